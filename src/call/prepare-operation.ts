@@ -16,6 +16,7 @@ import { bind } from "../statement/placeholders.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Batch, Operation, PinnedConnection } from "./operation.ts";
+import { refuseSessionState } from "./refuse-session-state.ts";
 import type { CallClient, CallScope } from "./state.ts";
 
 /** A call with its options, after these were checked. */
@@ -229,22 +230,6 @@ function refuseTransactionControl({ control, classification }: Plan, call: Call)
       `${control.needsOther} acts on the transaction it runs in, and a query on its own is in none: ` +
         "run it inside of transaction(async (tx) => { … })",
     );
-  }
-}
-
-/** Refuses session state, such as `SET`, in a single call: the next call may run on another connection without it. */
-function refuseSessionState(
-  { loss, session }: Plan,
-  { pinnedConnection, isControl, batch }: Call,
-): void {
-  if (isControl === true || batch !== undefined || session === undefined) return;
-  if (pinnedConnection === undefined && loss !== undefined) throw new UsageError(loss);
-  // A LISTEN takes effect with the commit, and then the transaction's connection goes back to the pool.
-  if (
-    pinnedConnection !== undefined && loss !== undefined &&
-    session.some(({ leaves }) => leaves === "listen")
-  ) {
-    throw new UsageError(loss);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
- * Refuses session state behind a pooler in transaction mode (PgBouncer). There, a `SET`, a lock or a temporary table stays
- * on the server's session, and the next transaction of any other client gets it. With a connection of our own it ends
- * when the connection is closed or cleared.
+ * Refuses session state that its caller would lose, and session state behind a pooler in transaction mode (PgBouncer).
+ * There, a `SET`, a lock or a temporary table stays on the server's session, and the next transaction of any other client
+ * gets it. With a connection of our own it ends when the connection is closed or cleared.
  *
  * @module
  */
@@ -13,7 +13,31 @@ import { type Left, leftToOthers } from "../statement/session/left-to-others.ts"
 import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Operation } from "./operation.ts";
+import type { Plan } from "../statement/statement-cache.ts";
+import type { Batch, Operation, PinnedConnection } from "./operation.ts";
+
+/** The parts of a call that decide whether its session state would be lost. */
+interface StateCall {
+  readonly pinnedConnection?: PinnedConnection;
+  readonly isControl?: boolean;
+  readonly batch?: Batch;
+}
+
+/** Refuses session state, such as `SET`, in a single call: the next call may run on another connection without it. */
+export function refuseSessionState(
+  { loss, session }: Plan,
+  { pinnedConnection, isControl, batch }: StateCall,
+): void {
+  if (isControl === true || batch !== undefined || session === undefined) return;
+  if (pinnedConnection === undefined && loss !== undefined) throw new UsageError(loss);
+  // A LISTEN takes effect with the commit, and then the transaction's connection goes back to the pool.
+  if (
+    pinnedConnection !== undefined && loss !== undefined &&
+    session.some(({ leaves }) => leaves === "listen")
+  ) {
+    throw new UsageError(loss);
+  }
+}
 
 /** Whether `refuseLeak` has to check. Most texts leave no state, and most connections go to the server itself. */
 export function mayLeak(

@@ -44,6 +44,14 @@ export interface ServerReport {
    * there.
    */
   readonly where?: string;
+  /** The data type that the error is about, such as a domain. */
+  readonly dataType?: string;
+  /** The failed statement inside a function, and the position of the error in it. It may quote values. */
+  readonly internalQuery?: string;
+  readonly internalPosition?: number;
+  /** The place in the server's source that reported the error. */
+  readonly file?: string;
+  readonly line?: number;
 }
 
 /** The fields of a {@link Failure}. */

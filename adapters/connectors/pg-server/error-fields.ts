@@ -22,6 +22,12 @@ export interface ServerFields {
   readonly constraint_name?: string;
   readonly routine?: string;
   readonly where?: string;
+  /** postgres.js spells it with a space. */
+  readonly "data type_name"?: string;
+  readonly internal_position?: string;
+  readonly internal_query?: string;
+  readonly file?: string;
+  readonly line?: string;
 }
 
 /** PostgreSQL manual, "Error and Notice Message Fields". `V` is never translated, `S` is. */
@@ -39,6 +45,11 @@ const NAMES: ReadonlyMap<string, keyof ServerFields> = new Map([
   ["n", "constraint_name"],
   ["R", "routine"],
   ["W", "where"],
+  ["d", "data type_name"],
+  ["p", "internal_position"],
+  ["q", "internal_query"],
+  ["F", "file"],
+  ["L", "line"],
 ]);
 
 /** Reads the body of one frame, `bytes[from .. to]`. */

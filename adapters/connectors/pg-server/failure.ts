@@ -211,5 +211,12 @@ function reportOf(fields: ServerFields): ServerReport {
   if (fields.constraint_name !== undefined) report.constraint = fields.constraint_name;
   if (fields.routine !== undefined) report.routine = fields.routine;
   if (fields.where !== undefined) report.where = fields.where;
+  if (fields["data type_name"] !== undefined) report.dataType = fields["data type_name"];
+  if (fields.internal_query !== undefined) {
+    report.internalQuery = fields.internal_query;
+    report.internalPosition = Number(fields.internal_position);
+  }
+  if (fields.file !== undefined) report.file = fields.file;
+  if (fields.line !== undefined) report.line = Number(fields.line);
   return report;
 }
