@@ -334,7 +334,7 @@ const config: OxlintConfig = {
         "!**/src/errors.ts",
         "!**/src/holdfast.ts",
         "!**/src/session.ts",
-        "!**/src/reserved.ts",
+        "!**/src/native-session.ts",
         "!**/src/options",
         "!**/src/options/call.ts",
       ],

@@ -152,6 +152,17 @@ export interface RunOptions {
    * @default {false}
    */
   readonly raw?: boolean;
+  /**
+   * Whether the database has to refuse the statement if it writes. It is set for the second copy of a read, because a
+   * `select` can write through a view.
+   * @default {false}
+   */
+  readonly readOnly?: boolean;
+  /**
+   * @internal Sends a `raw` statement as `pg` does, with nothing remembered from earlier runs: in a simple query, or as
+   * the unnamed statement.
+   */
+  readonly protocol?: "simple" | "unnamed" | undefined;
 }
 
 /** A notification, as `NOTIFY` sends it to sessions that `LISTEN`. */

@@ -14,7 +14,6 @@ import { RESERVED_STATEMENT_KEYS, type ReservedStatementOptions } from "./option
 import type { Notice, Notification, TransactionState } from "./ports.ts";
 import { readSql, type Sql } from "./options/statement.ts";
 import { sql } from "./statement/sql-tag.ts";
-import type { ReservedCall } from "./transactions/reserved-statement.ts";
 import { statementTexts } from "./statement/statements.ts";
 
 /**
@@ -117,16 +116,6 @@ export class ReservedConnection implements AsyncDisposable {
       attempts,
       elapsedMs,
     }));
-  }
-
-  /** @internal For an entry that stands in for a driver (`holdfast/pg`): the text is the driver's own. */
-  queryNative<R>(call: ReservedCall): Promise<Result<R>> {
-    return this.#reservation.run<R>({ ...call, raw: true, isNative: true });
-  }
-
-  /** @internal Whether the connection keeps the process alive. Set it back to `true` before `release()`. */
-  setRef(keepsAlive: boolean): void {
-    this.#reservation.setRef(keepsAlive);
   }
 
   /**

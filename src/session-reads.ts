@@ -54,8 +54,13 @@ export class SessionReads {
       : { preference, bookmark: need };
   }
 
+  /** A call's own read preference, completed by the session's. */
+  preferenceOf(given: NonNullable<QueryOptions["readPreference"]>): ReadPreference {
+    return withLimit(parsePreference(given), this.usual);
+  }
+
   #preference(given: QueryOptions["readPreference"]): ReadPreference | undefined {
-    if (given !== undefined) return withLimit(parsePreference(given), this.usual);
+    if (given !== undefined) return this.preferenceOf(given);
     return this.#own === undefined ? undefined : this.usual;
   }
 }

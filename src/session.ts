@@ -8,7 +8,6 @@ import type { Bookmarks } from "./bookmarks.ts";
 import { type Capabilities, required } from "./capabilities.ts";
 import type { Call } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
-import { raiseDefaultPoolMax } from "./client/endpoints.ts";
 import { withDeadline } from "./call/with-deadline.ts";
 import type { ReserveTerms } from "./call/take-connection.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
@@ -16,7 +15,7 @@ import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
 import { ClosedError, isHoldfastError, UsageError } from "./errors.ts";
 import type { LimitedAnswer, LimitedRead } from "./model/limited-read.ts";
 import type { Executed } from "./model/outcome.ts";
-import type { RawRow, Result, Row } from "./model/result.ts";
+import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
 import {
   BATCH_KEYS,
@@ -38,12 +37,20 @@ import { send, sendBatch, sendTransaction } from "./sending.ts";
 import { SessionReads } from "./session-reads.ts";
 import { type BatchStatement, readBatch, readSql, type Sql } from "./options/statement.ts";
 import { sql } from "./statement/sql-tag.ts";
-import { type Plan, planFor } from "./statement/statement-cache.ts";
 import { tokenFor } from "./options/tokens.ts";
 import { type MarkedTransaction, readTransaction } from "./transaction-call.ts";
 import type { Tokens } from "./tokens.ts";
 import { Transaction } from "./transaction.ts";
 import type { ClientState, IoScope } from "./client/client-state.ts";
+
+/** @internal The parts of a session. */
+export interface SessionInternals {
+  readonly scope: IoScope;
+  readonly defaults: SessionDefaults;
+  readonly reads: SessionReads;
+  readonly run: <R>(makeCall: () => Call) => Promise<Result<R>>;
+  readonly begin: (terms: () => ReserveTerms) => Promise<unknown> | undefined;
+}
 
 /** Calls that belong together, such as those of one request or unit of work. A session sees its own writes. */
 export class Session implements AsyncDisposable {
@@ -174,16 +181,22 @@ export class Session implements AsyncDisposable {
     second: ReserveOptions = {},
   ): Promise<T | ReservedConnection> {
     const [work, options] = typeof first === "function" ? [first, second] : [undefined, first];
-    if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
-    this.#refuseIfClosed();
-    const { reserveOne, reserveFor } = required(this.#has, "transactions");
     const terms = (): ReserveTerms =>
       reserveTerms(this.#scope, this.#defaults, this.#reads, options);
-    if (!this.#isReady) await this.#ready(terms);
-    startBackgroundTasks(this.#client);
+    const ready = this.#begin(terms);
+    if (ready !== undefined) await ready;
+    const { reserveOne, reserveFor } = required(this.#has, "transactions");
     return work === undefined
       ? await reserveOne(this.#scope, terms())
       : await reserveFor(this.#scope, terms(), work);
+  }
+
+  /** Before a connection is reserved: throws if the session is closed, and returns what has to be waited for. */
+  #begin(terms: () => ReserveTerms): Promise<unknown> | undefined {
+    if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
+    this.#refuseIfClosed();
+    startBackgroundTasks(this.#client);
+    return this.#isReady ? undefined : this.#ready(terms);
   }
 
   #transactionCall(options: TransactionOptions, keys: readonly string[]): MarkedTransaction {
@@ -197,61 +210,15 @@ export class Session implements AsyncDisposable {
     );
   }
 
-  /** @internal What is known of a text, for an entry that stands in for a driver (`holdfast/pg`). */
-  planOf(text: string): Plan {
-    return planFor(this.#client.plans, text, this.#client.dialect);
-  }
-
-  /** @internal As `query`, for such an entry: the text is the driver's own, and the values come as texts. */
-  queryNative(
-    text: string,
-    params: readonly unknown[],
-    options: Pick<QueryOptions, "timeoutMs" | "readPreference">,
-  ): Promise<Result<RawRow>> {
-    // No idempotency key: with one the parameters would be written by their values, not taken for texts.
-    return this.#run(() => ({
-      text,
-      params,
-      raw: true,
-      isNative: true,
-      timeoutMs: options.timeoutMs ?? this.#defaults.timeoutMs,
-      signal: this.#defaults.signal,
-      ...this.#reads.where(options.readPreference),
-    }));
-  }
-
-  /** @internal The option `pool.allowExitOnIdle`. */
-  get allowsExitOnIdle(): boolean {
-    return this.#client.settings.pool.allowExitOnIdle === true;
-  }
-
-  /** @internal The most connections that every endpoint allows. */
-  get maxConnections(): number {
-    return Math.min(
-      ...Array.from(this.#client.endpoints.values(), ({ pool }) => pool.permits.most),
-    );
-  }
-
-  /** @internal For such an entry: raises `pool.max`, unless the application set it. */
-  raiseDefaultPoolMax(max: number): void {
-    raiseDefaultPoolMax(this.#client, max);
-  }
-
-  /** @internal For such an entry, if it keeps the process alive itself: idle connections no longer do. */
-  unrefIdle(): void {
-    this.#client.unrefsIdle = true;
-    for (const { pool } of this.#client.endpoints.values()) pool.unrefIdle();
-  }
-
-  /**
-   * @internal Calls `listener` when the holdfast is closed; the returned function removes it. `undefined`: it would
-   * never be called, because the holdfast is closed already or I/O belongs to requests.
-   */
-  onClientClose(listener: () => void): (() => void) | undefined {
-    const { cancels, closed, runtime } = this.#client;
-    if (closed || !runtime.persistentIO) return undefined;
-    cancels.add(listener);
-    return () => void cancels.delete(listener);
+  /** @internal For an entry that stands in for a driver (`holdfast/pg`). */
+  get internals(): SessionInternals {
+    return {
+      scope: this.#scope,
+      defaults: this.#defaults,
+      reads: this.#reads,
+      run: (makeCall) => this.#run(makeCall),
+      begin: (make) => this.#begin(make),
+    };
   }
 
   /** @internal One query in a read-only transaction that is rolled back, for `holdfast/hono`. */

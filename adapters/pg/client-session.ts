@@ -1,25 +1,27 @@
 /**
- * Where the statements of one client run: on any connection, as `db.query` does it, until one of them needs a
- * connection that stays; from then on all of them on that one, until the client is released.
+ * Where the statements of one client run. A plain read runs on any connection, as with `db.query`. From its first other
+ * statement on, the client is one server session: until it is released, and beyond that while it may have left state there.
  *
  * @module
  */
 
-import type { HoldfastError } from "../../src/errors.ts";
-import type { Answer, RawRow, Result } from "../../src/model/result.ts";
-import type { QueryOptions } from "../../src/options/call.ts";
+import { setImmediate } from "node:timers";
+import { type HoldfastError, isHoldfastError } from "../../src/errors.ts";
+import type { Failure } from "../../src/model/failure.ts";
+import type { RawRow, Result } from "../../src/model/result.ts";
 import type { Notice, Notification, TransactionState } from "../../src/ports.ts";
-import type { ReservedConnection } from "../../src/reserved.ts";
-import type { Session } from "../../src/session.ts";
+import type { Plan } from "../../src/statement/statement-cache.ts";
+import type { ClientGroup } from "./client-group.ts";
+import type { IdleHolder } from "./idle-holders.ts";
 import type { Answered } from "./messages.ts";
-import { type Needs, needsOf } from "./needs-connection.ts";
-import { cancelledProcess, repeatCancel, type Running } from "./repeat-cancel.ts";
-import { isTimeout, throwWithQueryTimeout } from "./to-pg-error.ts";
+import type { NativeOptions, Reservation, StatementListener } from "../../src/native-session.ts";
+import { OwnConnection } from "./own-connection.ts";
+import { type Needs, readsSequence } from "./state/needs.ts";
+import { leavesAny } from "./state/words.ts";
+import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 
 /** What a client hears beside its answers. */
 export interface SessionListener {
-  /** Its statements run in this process of the server from now on; `undefined`: in any. */
-  serves(processId: number | undefined): void;
   notified(notification: Notification): void;
   noticed(notice: Notice): void;
   /** Whether the application listens for notices. */
@@ -28,179 +30,343 @@ export interface SessionListener {
   lost(): void;
 }
 
-/** What all clients of a pool share. */
-export interface PoolSession {
-  /** So that each client sees what the others wrote. */
-  readonly session: Session;
-  readonly options: Pick<QueryOptions, "readPreference"> & { readonly timeoutMs: number };
-  /** `options.timeoutMs` is the application's `query_timeout`. */
-  readonly hasQueryTimeout: boolean;
-  /** There are more clients than connections: one that is idle must not keep a connection for its settings. */
-  readonly lacksConnections: () => boolean;
-  readonly running: Running;
-  readonly allowExitOnIdle: boolean;
+/** A statement with its values, and how `pg` has sent it. */
+export interface Bound {
+  readonly text: string;
+  readonly values: readonly unknown[];
+  readonly protocol: "simple" | "unnamed" | "named";
 }
 
+/** The result of a statement, or the answer of each statement of a script. */
+export type Outcome = Result<RawRow> | readonly Answered[];
+
 /**
- * What the pool does with a released client. `leaves`: the application has read the client's server process id. If the process
- * served another client next, a late `pg_cancel_backend` would cancel that client's statement.
+ * What the pool does with a released client. `leaves`: another one takes its place, for example because the application
+ * knows its server process: a late `pg_cancel_backend` would cancel the statement of whoever uses that next.
  */
 export type Fate = "stays" | "leaves" | "lost";
 
 const ROLLBACK = /^\s*rollback(?:\s+(?:work|transaction))?\s*;?\s*$/i;
 const TO_SAVEPOINT = /^\s*rollback\s+(?:(?:work|transaction)\s+)?to\b/i;
 const ROLLED_BACK: Answered = { rows: [], fields: [], rowsAffected: 0, command: "ROLLBACK" };
+/** How long `connect()` waits for a connection that only `processID` may need (our choice). */
+const CONNECT_MS = 1_000;
 
 /** One client's. */
-export class ClientSession {
-  readonly #pool: PoolSession;
+export class ClientSession implements IdleHolder, StatementListener {
+  readonly #group: ClientGroup;
   readonly #listener: SessionListener;
-  #own: ReservedConnection | undefined;
-  /** Something was set for the session. `pg` hands such a client out again as it is. */
-  #isSet = false;
-  #isLost = false;
+  /** Fires when the client is destroyed: its statement is cancelled, or never sent. */
+  readonly #destroyed = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #options: { [Protocol in Bound["protocol"]]?: NativeOptions } = {};
+  #own: OwnConnection | undefined;
+  /** That connection is only there for a `processID` or a `currval()` that may come next. */
+  #isSpare = false;
+  /** What runs without a connection of the client's own: whether to keep the one that it gets, and which that is. */
+  #shared: { keeps: boolean; forGood: boolean; processId: number | undefined } | undefined;
+  #failure: Failure | undefined;
+  #isRunning = false;
+  #isReleased = false;
+  /** Why the client's session is gone, or could not be had. */
+  #loss: Error | undefined;
   /** The timeout for which its connection was closed. That is no `error` of the pool, on which applications may exit. */
   #timeout: HoldfastError | undefined;
   /** That ended a transaction. Tools send `rollback` next, and would throw its error instead of the timeout. */
   #awaitsRollback = false;
-  /** All sequence values that its connection remembers are those of other clients. */
-  #hasForeignSequences = true;
-  /** Somebody knows which process serves it. */
-  isProcessKnown = false;
+  #lastProcessId: number | undefined;
 
-  constructor(pool: PoolSession, listener: SessionListener) {
-    this.#pool = pool;
+  constructor(group: ClientGroup, listener: SessionListener) {
+    this.#group = group;
     this.#listener = listener;
+    const { signal } = this.#destroyed;
+    const ofSession = group.session.signal;
+    this.#signal = ofSession === undefined ? signal : AbortSignal.any([signal, ofSession]);
   }
 
   get transactionState(): TransactionState {
-    return this.#own?.transactionState ?? "idle";
+    return this.#own?.reservation.transactionState ?? "idle";
   }
 
   /** Whether a text is one query, which a cursor could be declared for. */
   isQuery(text: string): boolean {
-    const { queryType, statements } = this.#pool.session.planOf(text).classification;
+    const { queryType, statements } = this.#group.session.planOf(text).classification;
     return queryType === "select" && statements === 1;
   }
 
-  /** Runs a text. Of a script it resolves to the answer of each statement. */
-  run(
-    text: string,
-    values: readonly unknown[],
-  ): Promise<Result<RawRow> | readonly Answered[]> {
-    if (this.#awaitsRollback && ROLLBACK.test(text)) {
+  /** Rejects if there is no database. */
+  async connect(): Promise<void> {
+    const { session, options: { connectionTimeoutMillis } } = this.#group;
+    await this.#group.reach();
+    if (!this.#group.connectsAtOnce || !session.hasSessions) return;
+    const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 2));
+    const reservation = session.reserveIdle() ??
+      await session.reserve({ timeoutMs }).catch(() => undefined);
+    if (reservation === undefined) return;
+    if (this.#signal.aborted || this.#own !== undefined) return void reservation.release(false);
+    this.#take(reservation);
+    this.#isSpare = true;
+    this.#rest();
+  }
+
+  /** The server process that serves the client from now on; `undefined`: there is no connection for it at this moment. */
+  claimProcess(): number | undefined {
+    if (this.#signal.aborted || this.#loss !== undefined) return this.#lastProcessId;
+    this.#group.shared.readsProcessIds = true;
+    if (this.#shared?.processId !== undefined) {
+      this.#shared.forGood = true;
+      return this.#shared.processId;
+    }
+    const idle = this.#own === undefined ? this.#group.session.reserveIdle() : undefined;
+    const own = idle === undefined ? this.#own : this.#take(idle);
+    this.#lastProcessId = own?.reservation.processId;
+    if (this.#lastProcessId !== undefined) {
+      this.#isSpare = false;
+      own?.keepForGood();
+    }
+    if (!this.#isRunning) this.#rest();
+    return this.#lastProcessId;
+  }
+
+  /** Runs a statement. Rejects with the error that `pg` would have. */
+  run(bound: Bound): Promise<Outcome> {
+    if (this.#awaitsRollback && ROLLBACK.test(bound.text)) {
       this.#awaitsRollback = false;
       this.#reportLoss();
       return Promise.resolve([ROLLED_BACK]);
     }
-    const { session, options, running, hasQueryTimeout } = this.#pool;
-    const needs = needsOf(session.planOf(text));
-    // Notices arrive only on a reserved connection. Reads do without them, or no replica would be read.
-    const reserves = needs.connection || !needs.isRead && this.#listener.wantsNotices();
-    const result = this.#own === undefined && !reserves
-      ? session.queryNative(text, values, options)
-      : this.#runOnOwn(text, values, needs);
-    const cancelled = needs.cancels ? cancelledProcess(text, values) : undefined;
-    if (cancelled !== undefined) {
-      void repeatCancel(running, cancelled, (again, to) => session.queryNative(again, to, options));
-    }
-    return hasQueryTimeout ? result.catch(throwWithQueryTimeout) : result;
+    const { session, catalog, idleHolders } = this.#group;
+    const plan = session.planOf(bound.text);
+    const isGone = this.#own?.reservation.isLost === true && !this.#own.isNeeded;
+    if (isGone || this.#isSpare && !readsSequence(plan)) this.#giveBack();
+    if (this.#own !== undefined) idleHolders.delete(this);
+    this.#isSpare = false;
+    this.#isRunning = true;
+    this.#failure = undefined;
+    // A client with a connection does not wait for the catalog, whose query may be waiting for that connection.
+    const updated = this.#own === undefined ? catalog.update(plan) : undefined;
+    const outcome = updated?.then(() => this.#send(plan, bound)) ?? this.#send(plan, bound);
+    return outcome.then(this.#answered, this.#refused);
   }
 
-  /** Runs a text on the client's own connection, which it gets now if it has none. */
-  async #runOnOwn(
-    text: string,
-    values: readonly unknown[],
-    { isScript, sets, asksProcess, readsSequence, mayAdvanceSequence }: Needs,
-  ): Promise<Result<RawRow> | readonly Answered[]> {
-    if (this.#awaitsRollback && this.#timeout !== undefined && TO_SAVEPOINT.test(text)) {
-      throw this.#timeout;
-    }
-    const isNew = this.#own === undefined;
-    const own = this.#own ??= await this.#reserve();
-    this.#isSet ||= sets;
-    this.isProcessKnown ||= asksProcess;
-    const { running, options: { timeoutMs } } = this.#pool;
-    const call = { text, params: values, timeoutMs };
-    const { processId, transactionState } = own;
-    if (processId !== undefined) running.set(processId, call);
-    try {
-      // The client's insert ran on any connection: `currval()` has to fail, not return another client's id.
-      if (readsSequence && this.#hasForeignSequences) {
-        await own.queryNative({ ...call, text: "discard sequences", params: [] });
-      }
-      if (mayAdvanceSequence) this.#hasForeignSequences = false;
-      const result = isScript && values.length === 0
-        ? (await own.queryNative<Answer<RawRow>>({ ...call, isScript })).rows
-        : await own.queryNative<RawRow>(call);
-      // Until the first answer it may be replaced by another one.
-      if (isNew) this.#listener.serves(own.processId);
-      return result;
-    } catch (error) {
-      if (isTimeout(error)) {
-        this.#timeout = error;
-        this.#awaitsRollback = transactionState !== "idle" ||
-          this.#pool.session.planOf(text).control?.movesBoundary === true;
-      }
-      throw error;
-    } finally {
-      if (processId !== undefined && running.get(processId) === call) running.delete(processId);
-    }
+  /** The client was checked out. */
+  acquire(): void {
+    this.#isReleased = false;
+    if (!this.#isRunning) this.#rest();
+  }
+
+  /** The client was released. While `isBusy`, its statements go on, and `idle` says what becomes of it. */
+  release(isBusy: boolean): Fate {
+    this.#isReleased = true;
+    return isBusy && this.#timeout === undefined ? "stays" : this.idle();
   }
 
   /**
-   * The client was released. It keeps its connection while a transaction is open or session settings are changed, so that
-   * `begin`, a write and `rollback` sent one by one with `pool.query` run in one transaction.
+   * The client has nothing more to run. In the pool it keeps its connection while a transaction is open or state is left, so
+   * that `begin`, a write and `rollback` sent one by one with `pool.query` run in one transaction.
    */
-  release(): Fate {
-    const hasTimedOut = this.#timeout !== undefined;
-    const blocksOthers = this.#isSet && this.transactionState === "idle" &&
-      this.#pool.lacksConnections();
-    const leaves = this.isProcessKnown || hasTimedOut || blocksOthers;
-    const fate = this.#isLost && !hasTimedOut ? "lost" : leaves ? "leaves" : "stays";
-    const isKept = this.#isSet || this.transactionState !== "idle";
-    if (!isKept || fate !== "stays") this.end(false);
-    return fate;
+  idle(): Fate {
+    const own = this.#own;
+    if (!this.#isReleased) {
+      this.#rest();
+      return "stays";
+    }
+    if (this.#timeout !== undefined) return "leaves";
+    if (this.#loss !== undefined) return "lost";
+    if (own === undefined) return "stays";
+    const { left, isInTransaction, isProcessKnown } = own;
+    if (own.mayHaveLetGo) void own.checkHolds().then(() => this.#giveBackIfUnused(own));
+    if (!left.holds && !isInTransaction) {
+      if (left.sets ? this.#group.lacksConnections : isProcessKnown) return "leaves";
+      if (!left.sets && !left.hasSequences) this.#giveBack();
+      else if (!left.sets && !this.#isSpare) this.#spare(own);
+    }
+    this.#rest();
+    return "stays";
+  }
+
+  giveBackIfAwaited(): void {
+    if (this.#own?.isNeeded === false && this.#own.reservation.isAwaited) this.#giveBack();
   }
 
   /** Whether the client's own connection, if it has one, keeps the process alive. */
   setRef(keepsAlive: boolean): void {
-    this.#own?.setRef(keepsAlive);
+    this.#own?.reservation.setRef(keepsAlive);
   }
 
-  /** Gives the connection back; `destroys`: it is not to be used again. */
-  end(destroys: boolean): void {
-    const own = this.#own;
-    if (own === undefined) return;
-    this.#own = undefined;
-    this.#isSet = false;
-    this.#hasForeignSequences = true;
-    this.#listener.serves(undefined);
-    own.setRef(true);
-    void own.release(destroys);
+  /** The client ends. Resolves when its session is cleared, or its connection closed. */
+  end(): Promise<void> | undefined {
+    this.#destroyed.abort();
+    const own = this.#detach();
+    return own?.release(this.#isRunning);
   }
 
-  async #reserve(): Promise<ReservedConnection> {
-    const { session, options: { timeoutMs }, hasQueryTimeout } = this.#pool;
-    const own = await session.reserve({
-      idleTimeoutMs: 0,
-      ...(hasQueryTimeout ? { timeoutMs } : {}),
+  failed(failure: Failure): void {
+    this.#failure = failure;
+  }
+
+  sent(processId: number | undefined): void {
+    if (this.#shared !== undefined) this.#shared.processId = processId;
+  }
+
+  wantsConnection(): boolean {
+    return this.#own === undefined &&
+      (this.#shared?.keeps === true || this.#shared?.forGood === true);
+  }
+
+  keep(reservation: Reservation): void {
+    const own = this.#take(reservation);
+    own.left.hasSequences = this.#shared?.keeps === true;
+    if (this.#shared?.forGood === true) own.keepForGood();
+  }
+
+  #send(plan: Plan, bound: Bound): Promise<Outcome> {
+    const group = this.#group;
+    const { session } = group;
+    const needs = group.catalog.needsOf(plan);
+    if (needs.cancels) group.repeatCancel(bound.text, bound.values);
+    // Notices arrive only on a reserved connection. Plain reads do without them, or no replica would be read.
+    const wantsOwn = !needs.isPlainRead &&
+      (leavesAny(needs.leaves) || this.#listener.wantsNotices()) && session.hasSessions;
+    if (this.#own !== undefined || this.#loss !== undefined || needs.connection || wantsOwn) {
+      return this.#runOnOwn(plan, bound, needs);
+    }
+    this.#shared = { keeps: !needs.isPlainRead, forGood: false, processId: undefined };
+    if (needs.isPlainRead || plan.classification.intent !== "read") {
+      return session.query(bound.text, bound.values, this.#optionsFor(bound, plan));
+    }
+    const options = { ...this.#optionsFor(bound, plan), readPreference: group.doubtfulReads };
+    return session.query(bound.text, bound.values, options).then((result) => {
+      if (this.#own !== undefined) session.noteWrite();
+      return result;
     });
-    own.on("notification", (notification) => this.#listener.notified(notification));
-    own.on("notice", (notice) => this.#listener.noticed(notice));
-    void own.closed.then((error) => {
-      if (error === undefined || this.#own !== own) return;
-      this.#isLost = true;
-      this.#reportLoss();
+  }
+
+  /** Runs a text on the client's own connection, which it gets now if it has none. */
+  async #runOnOwn(plan: Plan, bound: Bound, needs: Needs): Promise<Outcome> {
+    const timeout = this.#awaitsRollback ? this.#timeout : undefined;
+    if (timeout !== undefined && TO_SAVEPOINT.test(bound.text)) throw timeout;
+    if (this.#own === undefined && this.#loss !== undefined) throw this.#loss;
+    const movesBoundary = plan.control?.movesBoundary === true;
+    // Without its `begin` or `set`, the statements that were queued behind this one must not run.
+    const isRelied = movesBoundary || leavesAny(needs.leaves);
+    let own = this.#own;
+    try {
+      own ??= await this.#reserve(plan);
+      const outcome = await own.run(plan, bound.values, needs, this.#optionsFor(bound, plan));
+      if (own.mayHaveLetGo && this.#group.lacksConnections) await own.checkHolds();
+      return outcome;
+    } catch (error) {
+      const isLost = own?.reservation.isLost ?? !(isHoldfastError(error) && error.code === "USAGE");
+      if (isLost && this.#loss === undefined) {
+        if (isRelied || own?.isNeeded === true) this.#lose(error as Error);
+        else this.#giveBack();
+      }
+      if (isTimeout(error) && this.#loss === error) {
+        this.#timeout = error;
+        this.#awaitsRollback = movesBoundary || own?.isInTransaction === true;
+      }
+      throw error;
+    }
+  }
+
+  async #reserve({ classification: { intent } }: Plan): Promise<OwnConnection> {
+    const { session, options, timeoutMs } = this.#group;
+    const reservation = await session.reserve({
+      signal: this.#signal,
+      ...(options.query_timeout ? { timeoutMs } : {}),
+      ...(intent === "read" && session.hasOnlyReplicas ? { readPreference: "nearest" } : {}),
+    });
+    if (this.#own === undefined && !this.#signal.aborted) return this.#take(reservation);
+    void reservation.release(false);
+    this.#signal.throwIfAborted();
+    // `processID` was read meanwhile.
+    return this.#own as OwnConnection;
+  }
+
+  #optionsFor({ protocol }: Bound, { classification }: Plan): NativeOptions {
+    const { options: { readPreference, prepare }, timeoutMs, session } = this.#group;
+    const isPrepared = (protocol === "named" || prepare === true) &&
+      classification.statements === 1;
+    const how = isPrepared ? "named" : protocol === "simple" ? protocol : "unnamed";
+    return this.#options[how] ??= {
+      native: session.statement(how === "named" ? undefined : how, this),
+      timeoutMs,
+      signal: this.#signal,
+      readPreference,
+    };
+  }
+
+  readonly #answered = (outcome: Outcome): Outcome => {
+    this.#isRunning = false;
+    this.#shared = undefined;
+    return outcome;
+  };
+
+  readonly #refused = (error: unknown): never => {
+    this.#isRunning = false;
+    this.#shared = undefined;
+    const { query_timeout: limitMs, redactErrors } = this.#group.options;
+    if (limitMs && isTimeout(error)) throw toQueryTimeout(error);
+    throw toPgError(error, this.#failure, redactErrors === true);
+  };
+
+  #take(reservation: Reservation): OwnConnection {
+    const own = this.#own = new OwnConnection(this.#group, reservation);
+    reservation.listeners.add((notification) => this.#listener.notified(notification));
+    reservation.noticeListeners.add((notice) => this.#listener.noticed(notice));
+    void reservation.closed.then((error) => {
+      // A running statement reports the loss itself.
+      if (error === undefined || this.#own !== own || this.#isRunning) return;
+      if (own.isNeeded) this.#lose(error);
+      else this.#giveBack();
     });
     return own;
   }
 
+  /** Between two statements. */
+  #rest(): void {
+    const own = this.#own;
+    if (own === undefined) return;
+    own.reservation.setDispensable(this.#isReleased || !own.isNeeded);
+    if (!own.isNeeded) this.#group.idleHolders.add(this);
+  }
+
+  /** Keeps the connection for this turn of the event loop: `pool.query` may ask for `lastval()` right after an insert. */
+  #spare(own: OwnConnection): void {
+    this.#isSpare = true;
+    setImmediate(() => {
+      if (this.#own === own && this.#isSpare) this.#giveBack();
+    });
+  }
+
+  #giveBackIfUnused(own: OwnConnection): void {
+    if (this.#own === own && this.#isReleased && !this.#isRunning && !own.isNeeded) {
+      this.#giveBack();
+    }
+  }
+
+  #giveBack(): void {
+    void this.#detach()?.release(false);
+  }
+
+  #detach(): OwnConnection | undefined {
+    const own = this.#own;
+    this.#own = undefined;
+    this.#isSpare = false;
+    this.#group.idleHolders.delete(this);
+    return own;
+  }
+
+  #lose(error: Error): void {
+    this.#loss = error;
+    this.#reportLoss();
+  }
+
   /** As with `pg`: first the statement ends that was running. */
   #reportLoss(): void {
-    const own = this.#own;
     setImmediate(() => {
-      if (own !== undefined && this.#own === own && !this.#awaitsRollback) this.#listener.lost();
+      if (!this.#awaitsRollback) this.#listener.lost();
     });
   }
 }

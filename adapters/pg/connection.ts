@@ -8,19 +8,21 @@
 import { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
 import type { BindConfig } from "pg";
-import type { RawRow, Result } from "../../src/model/result.ts";
 import type { Notice, Notification } from "../../src/ports.ts";
+import type { ClientGroup } from "./client-group.ts";
 import {
+  type Bound,
   ClientSession,
   type Fate,
-  type PoolSession,
+  type Outcome,
   type SessionListener,
 } from "./client-session.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { type Answered, tellResult, tellSafely } from "./messages.ts";
+import { parametersOf, wellFormed } from "./parameters.ts";
 import { PieceReader } from "./piece-reader.ts";
-import { type Bound, Portal } from "./portal.ts";
-import { toPgError } from "./to-pg-error.ts";
+import { Portal } from "./portal.ts";
+import { fieldsOf, toPgError } from "./to-pg-error.ts";
 
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
@@ -36,9 +38,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   _connecting = false;
   /** Set by the client, which has the listeners. */
   wantsNotices: () => boolean = () => false;
-  readonly #pool: PoolSession;
+  /** Set by the pool: removes the client, which is idle there. */
+  leavePool: () => void = noop;
+  readonly #group: ClientGroup;
   readonly #session: ClientSession;
-  readonly #reach: () => Promise<void>;
   #keepAlive: KeepAlive | undefined;
   #texts = new Map<string, string>();
   #bound: Bound | undefined;
@@ -51,14 +54,13 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Sent without waiting for the answer before, as clients with `pipeline` do. */
   readonly #waiting: Bound[] = [];
 
-  constructor(pool: PoolSession, reach: () => Promise<void>) {
+  constructor(group: ClientGroup) {
     super();
-    this.#pool = pool;
-    this.#session = new ClientSession(pool, this);
-    this.#reach = reach;
+    this.#group = group;
+    this.#session = new ClientSession(group, this);
     this.stream = Object.assign(new EventEmitter(), {
       writable: true,
-      destroy: () => this.#end(true),
+      destroy: () => this.end(),
       ref: noop,
       unref: noop,
     });
@@ -68,32 +70,28 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this._connecting = true;
     // The pool's timeout has ended it before the client listened.
     if (this.#isEnded) return nextTick(() => this.emit("end"));
-    this.#keepAlive = new KeepAlive(this.#pool.session);
-    this.#reach().then(() => this.#ready(), (error: unknown) => {
+    this.#keepAlive = new KeepAlive(this.#group.session);
+    this.#group.count("clients", 1);
+    this.#session.connect().then(() => this.#ready(), (error: unknown) => {
       if (this.#isEnded) return;
       this.emit("error", toPgError(error));
-      this.#end(true);
+      this.end();
     });
   }
 
   /** A text without values. */
   query(text: string): void {
-    this.#run({ text, values: NONE });
+    this.#run({ text: wellFormed(text), values: NONE, protocol: "simple" });
   }
 
   parse({ name, text }: { readonly name?: string; readonly text: string }): void {
-    this.#texts.set(name ?? "", text);
+    this.#texts.set(name ?? "", wellFormed(text));
   }
 
-  bind({ statement, values, valueMapper }: BindConfig): void {
-    const text = this.#texts.get(statement ?? "") ?? "";
-    const given: readonly unknown[] = values ?? NONE;
-    this.#bound = {
-      text,
-      values: valueMapper === undefined
-        ? given
-        : given.map((value, i): unknown => valueMapper(value, i)),
-    };
+  bind(config: BindConfig): void {
+    const name = config.statement ?? "";
+    const text = this.#texts.get(name) ?? "";
+    this.#bound = { text, values: parametersOf(config), protocol: name ? "named" : "unnamed" };
   }
 
   describe(): void {}
@@ -139,24 +137,34 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this.#setRef(false);
   }
 
+  /** What runs is cancelled, and what waits is never sent. */
   end(): void {
-    this.#end(false);
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#waiting.length = 0;
+    if (this.#keepAlive !== undefined) this.#group.count("clients", -1);
+    const ended = (): void => {
+      this.#keepAlive?.stop();
+      for (const event of ["end", "close"]) this.stream.emit(event);
+      this.emit("end");
+    };
+    const cleared = this.#session.end();
+    if (cleared === undefined) nextTick(ended);
+    else void cleared.then(() => nextTick(ended));
   }
 
-  /** The pool has its client back; `destroys`: it will end it. */
-  release(destroys: boolean): Fate {
-    if (!destroys) return this.#session.release();
-    this.#session.end(true);
-    return "leaves";
+  /** The pool hands its client out. */
+  acquire(): void {
+    this.#session.acquire();
   }
 
-  /** Somebody has read which process serves the client. */
-  noteProcessKnown(): void {
-    this.#session.isProcessKnown = true;
+  /** The pool has its client back. */
+  release(): Fate {
+    return this.#session.release(this.#isBusy);
   }
 
-  serves(processId: number | undefined): void {
-    this.emit("backendKeyData", { processID: processId ?? null, secretKey: null });
+  claimProcess(): number | undefined {
+    return this.#session.claimProcess();
   }
 
   notified({ channel, payload, processId }: Notification): void {
@@ -169,73 +177,70 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     });
   }
 
-  noticed({ position, ...notice }: Notice): void {
-    const place = position === undefined ? undefined : String(position);
+  noticed({ code, message, ...report }: Notice): void {
     this.emit("notice", {
-      ...notice,
-      position: place,
+      length: message.length,
+      message,
       name: "notice",
-      length: notice.message.length,
+      ...fieldsOf(report, code),
     });
   }
 
   /** The client makes an error of it. */
   lost(): void {
     // A cursor that failed gets its ReadyForQuery first (`piece-reader.ts`).
-    if (this.#pieces === undefined) this.#end(true);
-    else setImmediate(() => this.#end(true));
+    if (this.#pieces === undefined) this.end();
+    else setImmediate(() => this.end());
+  }
+
+  get #isBusy(): boolean {
+    return this.#isRunning || this.#pieces !== undefined;
   }
 
   #setRef(keepsAlive: boolean): void {
-    if (!this.#pool.allowExitOnIdle) return;
+    if (!this.#group.allowExitOnIdle) return;
     this.#keepAlive?.setRef(keepsAlive);
     this.#session.setRef(keepsAlive);
   }
 
   #run(bound: Bound): void {
+    if (this.#isEnded) return;
     if (this.#isRunning) return void this.#waiting.push(bound);
     this.#isRunning = true;
-    this.#session.run(bound.text, bound.values).then(
-      (result) => this.#settle(() => this.#tell(result)),
-      (error: unknown) => this.#settle(() => this.emit("errorMessage", toPgError(error))),
+    this.#session.run(bound).then(
+      (outcome) => this.#settle(() => this.#tell(outcome, bound)),
+      (error: unknown) => this.#settle(() => this.emit("errorMessage", error)),
     );
   }
 
-  #tell(result: Result<RawRow> | readonly Answered[]): void {
-    if (!isScript(result)) return tellResult(this, result);
-    for (const answer of result) {
-      if (answer.command === undefined) this.emit("emptyQuery", { name: "emptyQuery" });
-      else tellResult(this, answer);
+  #tell(outcome: Outcome, { protocol }: Bound): void {
+    if (protocol === "named") this.emit("parseComplete", { name: "parseComplete" });
+    for (const answer of isScript(outcome) ? outcome : [outcome]) {
+      if (answer.command === undefined && answer.fields.length === 0) {
+        this.emit("emptyQuery", { name: "emptyQuery" });
+      } else tellResult(this, answer);
     }
   }
 
   #settle(tell: () => void): void {
+    // The client has failed the query itself, as one whose socket was closed.
+    if (this.#isEnded) return;
     tellSafely(tell);
     this.#isRunning = false;
     this.#ready();
-    const next = this.#isRunning ? undefined : this.#waiting.shift();
-    if (next !== undefined) this.#run(next);
   }
 
   #ready(): void {
     if (this.#isEnded) return;
     const status = STATUS[this.#session.transactionState];
     this.emit("readyForQuery", { name: "readyForQuery", status });
-  }
-
-  #end(destroys: boolean): void {
-    if (this.#isEnded) return;
-    this.#isEnded = true;
-    this.#keepAlive?.stop();
-    this.#session.end(destroys);
-    nextTick(() => {
-      for (const event of ["end", "close"]) this.stream.emit(event);
-      this.emit("end");
-    });
+    const next = this.#isRunning ? undefined : this.#waiting.shift();
+    if (next !== undefined) this.#run(next);
+    if (!this.#isBusy && !this.#isEnded && this.#session.idle() === "leaves") this.leavePool();
   }
 }
 
-function isScript(result: Result<RawRow> | readonly Answered[]): result is readonly Answered[] {
+function isScript(result: Outcome): result is readonly Answered[] {
   return Array.isArray(result);
 }
 

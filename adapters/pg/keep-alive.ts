@@ -6,16 +6,16 @@
  */
 
 import { clearInterval, setInterval } from "node:timers";
-import type { Session } from "../../src/session.ts";
 import { MAX_TIMEOUT_MS } from "../query-builders/session.ts";
+import type { NativeSession } from "../../src/native-session.ts";
 
 /** Lasts until its client ends or the holdfast is closed. */
 export class KeepAlive {
   readonly #unsubscribe: (() => void) | undefined;
   readonly #timer: ReturnType<typeof setInterval> | undefined;
 
-  constructor(session: Session) {
-    this.#unsubscribe = session.onClientClose(() => this.stop());
+  constructor(session: NativeSession) {
+    this.#unsubscribe = session.onClose(() => this.stop());
     if (this.#unsubscribe !== undefined) this.#timer = setInterval(noop, MAX_TIMEOUT_MS);
   }
 

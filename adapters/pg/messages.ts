@@ -49,24 +49,17 @@ export function tellRows(to: EventEmitter, rows: readonly RawRow[]): void {
   for (const fields of rows) to.emit("dataRow", { name: "dataRow", fields });
 }
 
-/** By the list of columns, which a prepared statement keeps. */
-const DEFINITIONS = new WeakMap<readonly Field[], readonly FieldDef[]>();
-
-function definitionsOf(fields: readonly Field[]): readonly FieldDef[] {
-  let made = DEFINITIONS.get(fields);
-  if (made === undefined) {
-    made = fields.map(({ name, type, origin }) => ({
-      name,
-      tableID: origin?.table ?? 0,
-      columnID: origin?.column ?? 0,
-      dataTypeID: type,
-      dataTypeSize: origin?.size ?? -1,
-      dataTypeModifier: origin?.modifier ?? -1,
-      format: "text",
-    }));
-    DEFINITIONS.set(fields, made);
-  }
-  return made;
+/** New objects for each result, as with `pg`: tools rename the fields in place. */
+function definitionsOf(fields: readonly Field[]): FieldDef[] {
+  return fields.map(({ name, type, origin }) => ({
+    name,
+    tableID: origin?.table ?? 0,
+    columnID: origin?.column ?? 0,
+    dataTypeID: type,
+    dataTypeSize: origin?.size ?? -1,
+    dataTypeModifier: origin?.modifier ?? -1,
+    format: "text",
+  }));
 }
 
 /** Commands whose tag has a count (`cmdtaglist.h`): of rows changed, or of rows returned. */

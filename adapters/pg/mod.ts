@@ -1,7 +1,9 @@
 /**
- * A `pg.Pool` over a holdfast, for the tools that take one.
+ * A `pg.Pool` and a `pg.Client` over a holdfast, for the tools that take one.
  *
  * @module
  */
 
+export { Client, type ClientOptions } from "./client.ts";
+export type { HoldfastPgOptions } from "./client-group.ts";
 export { Pool, type PoolOptions } from "./pool.ts";

@@ -8,7 +8,6 @@ import type { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
 import { tellColumns, tellCommand, tellRows, tellSafely } from "./messages.ts";
 import type { Piece, Portal } from "./portal.ts";
-import { toPgError } from "./to-pg-error.ts";
 
 /** One query's. */
 export class PieceReader {
@@ -87,6 +86,6 @@ export class PieceReader {
   #fail(error: unknown): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    tellSafely(() => this.#to.emit("errorMessage", toPgError(error)));
+    tellSafely(() => this.#to.emit("errorMessage", error));
   }
 }

@@ -6,15 +6,8 @@
  */
 
 import type { RawRow } from "../../src/model/result.ts";
-import type { ClientSession } from "./client-session.ts";
+import type { Bound, ClientSession } from "./client-session.ts";
 import type { Answered } from "./messages.ts";
-import { toPgError } from "./to-pg-error.ts";
-
-/** A statement with its values. */
-export interface Bound {
-  readonly text: string;
-  readonly values: readonly unknown[];
-}
 
 /** One piece. */
 export interface Piece extends Answered {
@@ -77,7 +70,7 @@ export class Portal {
     try {
       await this.#run(before + text, values);
     } catch (error) {
-      const told: Error & { position?: string } = toPgError(error);
+      const told = error as Error & { position?: string };
       // It is one in the caller's own text.
       if (told.position !== undefined) {
         told.position = String(Number(told.position) - before.length);
@@ -96,7 +89,7 @@ export class Portal {
   }
 
   async #run(text: string, values: readonly unknown[] = []): Promise<Answered> {
-    const result = await this.#session.run(text, values);
+    const result = await this.#session.run({ text, values, protocol: "unnamed" });
     return "rows" in result ? result : result.at(-1) ?? NOTHING;
   }
 }

@@ -7,22 +7,54 @@
 import { constants } from "node:os";
 import pg from "pg";
 import { type HoldfastError, isHoldfastError, type QueryError } from "../../src/errors.ts";
+import type { Failure, ServerReport } from "../../src/model/failure.ts";
 
-/** The error of `pg` for one of holdfast's, which becomes its `cause`. Others pass as they are. */
-export function toPgError(error: unknown): Error {
+/**
+ * The error of `pg` for one of holdfast's, which becomes its `cause`. Others pass as they are.
+ *
+ * @param failure what the server reported, with the values that holdfast's error is without
+ */
+export function toPgError(error: unknown, failure?: Failure, redacts = false): Error {
   if (!isHoldfastError(error)) return error instanceof Error ? error : new Error(String(error));
-  const said = isQueryError(error)
-    ? error
-    : isHoldfastError(error.cause) && isQueryError(error.cause)
-    ? error.cause
-    : undefined;
-  if (error.sqlState !== undefined) return databaseError(error, said);
-  return error.networkCode === undefined ? error : systemError(error, error.networkCode);
+  if (error.sqlState === undefined) {
+    return error.networkCode === undefined ? error : systemError(error, error.networkCode);
+  }
+  const reported = failure?.code === error.sqlState ? failure : undefined;
+  const isWhole = reported !== undefined && !redacts;
+  const report = isWhole ? reported.report : { ...reported?.report, ...redactedReport(error) };
+  const message = isWhole ? reported.message : (answerIn(error) ?? error).message;
+  const made = new pg.DatabaseError(message, message.length, "error");
+  return Object.assign(made, fieldsOf({ severity: "ERROR", ...report }, error.sqlState), {
+    cause: error,
+  });
 }
 
-/** Throws the error of a statement that had a `query_timeout`; in the words of `pg` if that was reached. */
-export function throwWithQueryTimeout(error: unknown): never {
-  throw isTimeout(error) ? new Error("Query read timeout", { cause: error }) : error;
+/** The error of a statement that has reached its `query_timeout`, in the words of `pg`. */
+export function toQueryTimeout(cause: HoldfastError): Error {
+  return new Error("Query read timeout", { cause });
+}
+
+/** The fields of an error or a notice, as `pg` names and orders them. */
+export function fieldsOf(report: Report, code: string | undefined): object {
+  const { severity, detail, hint, internalQuery, where, schema, table, column } = report;
+  return {
+    severity,
+    code,
+    detail,
+    hint,
+    position: report.position?.toString(),
+    internalPosition: report.internalPosition?.toString(),
+    internalQuery,
+    where,
+    schema,
+    table,
+    column,
+    dataType: report.dataType,
+    constraint: report.constraint,
+    file: report.file,
+    line: report.line?.toString(),
+    routine: report.routine,
+  };
 }
 
 /** Whether the call's time was up. */
@@ -30,33 +62,20 @@ export function isTimeout(error: unknown): error is HoldfastError {
   return isHoldfastError(error) && error.kind === "timeout";
 }
 
-function isQueryError(error: HoldfastError): error is QueryError {
-  return error.code === "QUERY";
+type Report = { readonly [Name in keyof ServerReport]?: ServerReport[Name] | undefined };
+
+/** The error that has the database's own words. */
+function answerIn(error: HoldfastError): QueryError | undefined {
+  return [error, error.cause].find((one): one is QueryError =>
+    isHoldfastError(one) && one.code === "QUERY"
+  );
 }
 
-function databaseError(error: HoldfastError, said: QueryError | undefined): Error {
-  const message = said?.message ?? error.message;
-  const made = new pg.DatabaseError(message, message.length, "error");
-  const position = said?.position;
-  return Object.assign(made, {
-    severity: error.severity ?? "ERROR",
-    code: error.sqlState,
-    detail: said?.detail,
-    hint: said?.hint,
-    position: position === undefined ? undefined : String(position),
-    internalPosition: undefined,
-    internalQuery: undefined,
-    where: error.where,
-    schema: said?.schema,
-    table: said?.table,
-    column: said?.column,
-    dataType: undefined,
-    constraint: said?.constraint,
-    file: undefined,
-    line: undefined,
-    routine: error.routine,
-    cause: error,
-  });
+function redactedReport(error: HoldfastError): Report {
+  const { severity = "ERROR", where, routine } = error;
+  const { detail, hint, position, schema, table, column, constraint } = answerIn(error) ?? {};
+  const names = { schema, table, column, constraint };
+  return { severity, detail, hint, position, where, routine, ...names, internalQuery: undefined };
 }
 
 /** The system's words for what a connector found out itself. */

@@ -148,6 +148,14 @@ export function pipelineBroke(failure: Failure): LocalFailure {
   );
 }
 
+/** A read was sent with the login of a connection that did not come to serve the call. */
+export function loginBroke(): LocalFailure {
+  return new LocalFailure(
+    { kind: "disconnected", scope: "client", executed: "unknown" },
+    "The connection was given up after its login",
+  );
+}
+
 /**
  * A pinned connection that ended between two statements, for example by the server's limit for idle transactions. The
  * connection knows the reason, and rejects the next statement with it.

@@ -11,7 +11,7 @@
 import type { ClosedError } from "../errors.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
-import { type LocalFailure, unsent } from "./local-failure.ts";
+import { classifyAttempt, type LocalFailure, unsent } from "./local-failure.ts";
 import { abandoned, began, ended, overtaken } from "../health/rules/load.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import type { CloseReason } from "../model/connection-event.ts";
@@ -25,6 +25,7 @@ import {
   connectionEnded,
   deadlinePassed,
   endpointSilent,
+  loginBroke,
   mayJoin,
   pipelineBroke,
   queueFullAt,
@@ -50,8 +51,9 @@ import { reportSilence } from "../health/record-attempt.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
 import type { Entry } from "../async/deadline-timers.ts";
 import { type Operation, pinConnection } from "./operation.ts";
-import { runStatement, type StatementStart } from "./run-statement.ts";
+import { isKeptByCaller, runStatement, type StatementStart } from "./run-statement.ts";
 import { recordLoadFailure } from "./attribute-failure.ts";
+import { PipelineCopy, recordLostCopy } from "./second-copy.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
@@ -118,6 +120,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   /** The pipeline in which the statement was sent. It returns the connection to the pool, not the attempt. */
   #pipeline: Pipeline | undefined = undefined;
   #early: SentEarly<R> | undefined = undefined;
+  #copy: PipelineCopy<R> | undefined = undefined;
   #settled = false;
   #isForsaken = false;
   /** Time until the next liveness check. It doubles while the endpoint is alive: a long statement causes few checks. */
@@ -152,6 +155,10 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   get cost(): StatementCost {
     return this.#operation.plan.cost;
+  }
+
+  get hasToStay(): boolean {
+    return this.#copy?.isWrite === true;
   }
 
   /** Asked anew each time: the text may have turned out slow while the call waited. */
@@ -193,7 +200,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   granted(lease: Lease): void {
     if (this.#early?.connection !== lease.connection) {
-      this.#early = undefined;
+      this.#dropEarly();
       this.begins();
     }
     const localFailure = whyNotUsable(this.#client, this.#endpoint, this.#operation, lease);
@@ -215,10 +222,32 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     return true;
   }
 
-  requeue(mayHaveRun: boolean): void {
+  stalled(): void {
+    if (this.#copy !== undefined) return;
+    const { load } = this.#endpoint.member;
+    const operation = this.#operation;
+    this.#copy = new PipelineCopy<R>(
+      this.#endpoint,
+      operation,
+      this.waitsSince,
+      (answer, ranMs) => {
+        this.#pipeline?.forget(this);
+        this.#settle();
+        operation.now = this.#client.runtime.clock.now();
+        operation.serviceMs = ranMs;
+        ended(load, ranMs, operation.now);
+        this.#callbacks.resolve(answer);
+      },
+    );
+    this.#pool.requeue(this.#copy);
+  }
+
+  requeue(lost?: Failure): void {
     const { runtime, deadlineTimers, settings } = this.#client;
     const now = runtime.clock.now();
-    this.#operation.mayHaveRun ||= mayHaveRun;
+    if (lost !== undefined) this.#recordLost(pipelineBroke(lost));
+    this.#copy?.cancel();
+    this.#copy = undefined;
     this.lane = "alone";
     this.#lease = this.#pipeline = undefined;
     this.#acquireBy = deadlineTimers.awake(now) + settings.pool.acquireTimeoutMs;
@@ -358,7 +387,9 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.#fail(failure);
     if (failure.connection === "broken") this.#destroyConnection(lease, "broken");
-    else if (this.#operation.pinnedConnection?.lease === undefined) this.#releaseConnection(lease);
+    else if (this.#operation.pinnedConnection?.lease === undefined) {
+      this.#releaseConnection(lease, failure);
+    }
     this.#fail(failure);
   }
 
@@ -410,7 +441,6 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   #giveUp(localFailure: LocalFailure): void {
     if (this.#settled) return;
-    if (this.#early !== undefined) this.#operation.mayHaveRun = true;
     if (this.#lease === undefined) this.#pool.forget(this);
     else this.#destroyConnection(this.#lease, "abandoned");
     this.#fail(localFailure);
@@ -419,6 +449,9 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   #fail(reason: AttemptError): void {
     if (this.#settled) return;
     this.#operation.now = this.#client.runtime.clock.now();
+    // A server that refuses a login runs nothing of what came with it.
+    const isRefused = "origin" in reason && reason.origin === "server";
+    if (this.#lease === undefined && !isRefused) this.#dropEarly();
     this.#settle();
     const sent = this.#lease !== undefined;
     const { now } = this.#operation;
@@ -429,6 +462,18 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
       now,
     });
     this.#callbacks.reject(reason);
+  }
+
+  /** The read that was sent with a login may have run, and its answer will not be used. */
+  #dropEarly(): void {
+    if (this.#early === undefined) return;
+    this.#early = undefined;
+    this.#recordLost(loginBroke());
+  }
+
+  #recordLost(failure: LocalFailure): void {
+    const failed = classifyAttempt(failure, this.#endpoint, this.#operation);
+    recordLostCopy(this.#endpoint, this.#operation, failed);
   }
 
   /** Its request was cut off (Workers): a call that never ends must not count as load for ever. */
@@ -447,6 +492,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   #settle(): void {
     this.#settled = true;
+    this.#copy?.cancel();
     this.#client.deadlineTimers.remove(this);
     this.#client.requestWatchdog?.remove(this);
     if (this.lane === "slow") this.#pool.bulkhead.leave(this);
@@ -456,8 +502,9 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     }
   }
 
-  #releaseConnection(lease: Lease): void {
+  #releaseConnection(lease: Lease, failure?: Failure): void {
     if (this.#pipeline !== undefined) return;
+    if (isKeptByCaller(this.#endpoint, this.#operation, lease, failure)) return;
     const { classification } = this.#operation.statement;
     this.#pool.release(lease, !classification.leavesState, this.#operation.now);
   }

@@ -9,7 +9,7 @@ import { balance, withdraw } from "./rules/retry-budget.ts";
 import { decide, type Decision } from "./rules/retry.ts";
 import { delayBefore } from "./rules/retry-delay.ts";
 import { elsewhere } from "../routing/select-endpoint.ts";
-import { learnWrite } from "../statement/statement-cache.ts";
+import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
 import { remainingMs } from "./operation.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
 import type { CallClient } from "./state.ts";
@@ -38,10 +38,10 @@ export function decideRetry(
   if (outcome.kind === "readOnly" && failed.failure !== undefined) treatAsWrite(client, operation);
   // A BEGIN that may have run ended with its connection: it can be repeated.
   if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
-    operation.mayHaveRun = true;
+    recordLostCopy(endpoint, operation, failed);
   }
   if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
-  // The replica's refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
+  // The refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
     return { action: "fail", because: "an earlier attempt may have run" };
   }
@@ -83,12 +83,4 @@ export function decideRetry(
     delayMs: decision.delayMs,
   });
   return decision;
-}
-
-/** A replica refused what was classified as a read: it calls a function that writes. From now on the text is a write. */
-function treatAsWrite(client: CallClient, operation: Operation): void {
-  if (operation.work !== "read") return;
-  operation.work = "write";
-  operation.safety = "write";
-  learnWrite(client.plans, operation.plan, client.dialect);
 }

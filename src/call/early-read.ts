@@ -36,5 +36,6 @@ function isPlainRead(operation: Operation): boolean {
   const { intent, callsUnknown, leavesState, statements } = operation.plan.classification;
   return intent === "read" && callsUnknown !== true && !leavesState && statements === 1 &&
     operation.safety === "read" && operation.bookmark === undefined &&
-    operation.pinnedConnection === undefined && operation.batch === undefined;
+    !operation.isSecondCopy && operation.pinnedConnection === undefined &&
+    operation.batch === undefined;
 }

@@ -17,6 +17,7 @@ import { reportOvertaken } from "../health/record-attempt.ts";
 import { p95Ms, reportOvertakenFirst } from "./hedge-delay.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { classifyAttempt } from "./local-failure.ts";
+import { recordLostCopy, rememberWrite } from "./second-copy.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./operation.ts";
@@ -81,7 +82,12 @@ class HedgedRead<R> {
     const first = this.#first.endpoint;
     // The endpoint turned out to be a primary: an unknown function in the statement may write there.
     if (operation.safety !== "read") return Infinity;
-    const view: Operation = { ...operation, now, tried: [...operation.tried, first.id] };
+    const view: Operation = {
+      ...operation,
+      now,
+      tried: [...operation.tried, first.id],
+      isSecondCopy: true,
+    };
     const decision = decideHedge({
       dueAt,
       now,
@@ -110,9 +116,15 @@ class HedgedRead<R> {
   failed(current: HedgedAttempt<R>, reason: AttemptError): void {
     if (this.#otherOf(current)?.running === true && !(reason instanceof ClosedError)) {
       const failed = classifyAttempt(reason, current.endpoint, current.operation);
-      if (!endsHedge(failed.outcome.kind)) {
+      // The second copy may not write. If the read does, the outcome of the first one counts.
+      const isRefusedCopy = current === this.#second && failed.outcome.kind === "readOnly";
+      if (isRefusedCopy) rememberWrite(this.#client, current.operation);
+      if (isRefusedCopy || !endsHedge(failed.outcome.kind)) {
         attributeFailure(this.#client, current.endpoint, current.operation, failed);
-        if (failed.outcome.executed !== "no") this.#operation.mayHaveRun = true;
+        if (failed.outcome.executed !== "no") {
+          this.#operation.mayHaveRun = true;
+          if (current === this.#first) recordLostCopy(current.endpoint, this.#operation, failed);
+        }
         this.#operation.tried = [...this.#operation.tried, current.endpoint.id];
         return;
       }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Failure } from "../model/failure.ts";
 import type { Bookmark } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Answer } from "../model/result.ts";
@@ -16,6 +17,7 @@ import type { Plan } from "../statement/statement-cache.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import type { ClassifiedFailure } from "./local-failure.ts";
 import type { CallScope } from "./state.ts";
 
 /** A pinned connection (MongoDB): a transaction, or a reservation, keeps it from statement to statement. */
@@ -47,6 +49,18 @@ export interface Batch {
   readonly runPipelined?:
     | ((connection: Connection, receiver: PipelineReceiver) => boolean)
     | undefined;
+}
+
+/** A statement of another driver's (`holdfast/pg`): a `?` is no placeholder, and the database counts the parameters. */
+export interface NativeStatement {
+  /** How it is sent; `undefined`: it may be prepared. */
+  readonly protocol: RunOptions["protocol"];
+  /** Gets the failure that the call's error is made of. Its texts are not redacted. */
+  readonly onFailure?: ((failure: Failure) => void) | undefined;
+  /** Is told of the connection that the statement is sent on, unless other statements share it. */
+  readonly onSent?: ((endpoint: HealthEndpoint, lease: Lease) => void) | undefined;
+  /** Is offered the connection after the statement has ended on it, and returns whether it has taken it. */
+  readonly keeps?: ((endpoint: HealthEndpoint, lease: Lease) => boolean) | undefined;
 }
 
 /** Given to a call that waited for a primary and may go on; it is returned when the call is answered. */
@@ -95,6 +109,9 @@ export interface Operation {
   readonly mayStay: boolean;
   /** The text holds several statements, and the result of each is wanted. */
   readonly isScript: boolean;
+  readonly native: NativeStatement | undefined;
+  /** The caller allows the statement to run twice in a row. */
+  readonly isIdempotent: boolean;
   /** Whether the call carries an idempotency key: then it can be found out later whether the write was committed. */
   readonly hasIdempotencyKey: boolean;
   /** When to send a second attempt to another endpoint (hedged read); `undefined`: never. */
@@ -119,6 +136,10 @@ export interface Operation {
   epoch: number;
   /** Whether an attempt without an answer may have run the statement. */
   mayHaveRun: boolean;
+  /** Another copy of this read may run, or may have run: the database has to refuse this one if it writes. */
+  isSecondCopy: boolean;
+  /** How the first copy was lost. That is the call's outcome if the second one is refused. */
+  firstCopy: { readonly endpoint: HealthEndpoint; readonly failed: ClassifiedFailure } | undefined;
   /** How long the last attempt ran, without its wait for a connection. */
   serviceMs: number;
   /** The delay before the last retry: decorrelated jitter needs it. */
@@ -193,7 +214,19 @@ async function runBatchOn<R>(
  * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
  */
 export function runOptionsFor(operation: Operation): RunOptions {
+  const how = optionsOfFirstCopy(operation);
+  return operation.isSecondCopy ? { ...how, readOnly: true } : how;
+}
+
+function optionsOfFirstCopy(operation: Operation): RunOptions {
   const how = optionsByText(operation);
+  const protocol = operation.native?.protocol;
+  if (protocol !== undefined) {
+    // Only a simple query may hold several statements.
+    const prepare = how.prepare || protocol === "unnamed";
+    const { safety = "write", mayBeOld = false } = how;
+    return { prepare, safety, mayBeOld, raw: true, mayStay: false, protocol };
+  }
   if (!operation.mayStay) return { ...how, raw: operation.raw, mayStay: false };
   return operation.raw ? { ...how, raw: true } : how;
 }

@@ -22,7 +22,7 @@ import { type Operation, runOptionsFor } from "./operation.ts";
 /** How the call's statement may use a connection. */
 export function laneOf(operation: Operation, { pipelines }: Pool): Lane {
   const { plan: { cost, session, classification }, pinnedConnection, signal } = operation;
-  if (pinnedConnection !== undefined) return "alone";
+  if (pinnedConnection !== undefined || operation.isSecondCopy) return "alone";
   if (!isQuick(cost)) return isSlow(cost) ? "slow" : "alone";
   if (operation.timeoutMs < MIN_TIMEOUT_MS) return "alone";
   if (operation.batch !== undefined) {
@@ -39,7 +39,9 @@ export function laneOf(operation: Operation, { pipelines }: Pool): Lane {
   // input, run late, and undo the caller's next write.
   if (!pipelines.takesWrites || operation.safety !== "write") return "alone";
   // A signal or a hedged read's other attempt cancels one statement, which is not possible among writes.
-  return signal === undefined && operation.hedge === undefined ? "write" : "alone";
+  // The signal of a native statement is for the end of its client, which stops no write of `pg` either.
+  const isCancellable = signal !== undefined && operation.native === undefined;
+  return isCancellable || operation.hedge !== undefined ? "alone" : "write";
 }
 
 function isDml(type: QueryType): boolean {

@@ -15,7 +15,7 @@ import type { HedgeStrategy } from "./rules/hedge.ts";
 import { bind } from "../statement/placeholders.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
-import type { Batch, Operation, PinnedConnection } from "./operation.ts";
+import type { Batch, NativeStatement, Operation, PinnedConnection } from "./operation.ts";
 import { refuseSessionState } from "./refuse-session-state.ts";
 import type { CallClient, CallScope } from "./state.ts";
 
@@ -47,8 +47,9 @@ export interface Call {
   readonly prepare?: boolean | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
   readonly isScript?: boolean;
-  /** The text is the driver's own: a `?` is no placeholder, and the database counts the parameters. */
-  readonly isNative?: boolean;
+  readonly native?: NativeStatement;
+  /** The read was sent before, on a connection that was lost. */
+  readonly isSecondCopy?: boolean;
   /** Our own BEGIN, COMMIT or ROLLBACK. */
   readonly isControl?: boolean;
   /** The call carries an idempotency key: its outcome can be found out later, so it need not wait for a silent endpoint. */
@@ -66,7 +67,8 @@ export type InsideCall = Pick<
   | "raw"
   | "prepare"
   | "trace"
-  | "isNative"
+  | "native"
+  | "isSecondCopy"
 >;
 
 /** Throws a `ClosedError`, `AbortedError`, `UsageError` or `ParameterError`; nothing was sent then. */
@@ -107,7 +109,7 @@ class CallStatement implements Statement {
   readonly classification;
 
   constructor(call: Call, plan: Plan) {
-    const isAsGiven = call.isScript === true || call.isNative === true;
+    const isAsGiven = call.isScript === true || call.native !== undefined;
     this.text = isAsGiven ? call.text : plan.placeholders.text;
     this.params = isAsGiven ? call.params : bind(plan.placeholders, call.params);
     this.classification = plan.classification;
@@ -135,6 +137,10 @@ class CallOperation implements Operation {
   readonly raw;
   readonly mayStay;
   readonly isScript;
+  readonly native;
+  readonly isIdempotent;
+  isSecondCopy;
+  firstCopy = undefined;
   readonly hasIdempotencyKey;
   readonly hedge;
   laggingReplicas = NONE;
@@ -176,6 +182,9 @@ class CallOperation implements Operation {
     this.raw = call.raw === true;
     this.mayStay = call.prepare !== false;
     this.isScript = call.isScript === true;
+    this.native = call.native;
+    this.isIdempotent = call.idempotent === true;
+    this.isSecondCopy = call.isSecondCopy === true;
     this.hasIdempotencyKey = call.hasIdempotencyKey === true;
     this.hedge = isRead ? hedgeOf(client, call) : undefined;
   }

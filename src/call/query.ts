@@ -86,6 +86,8 @@ function retryOrThrow(
   attributeFailure(client, endpoint, operation, failed); // report
   const next = decideRetry(client, endpoint, operation, failed); // decide
   if (next.action === "fail") {
+    const first = failed.outcome.kind === "readOnly" ? operation.firstCopy : undefined;
+    if (first !== undefined) throw toError(first.endpoint, operation, first.failed, next.because);
     throw failed.failure?.passOn ?? toError(endpoint, operation, failed, next.because);
   }
   const fail = (): never => {

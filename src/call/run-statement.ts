@@ -5,6 +5,8 @@
  */
 
 import type { HealthEndpoint } from "../health/state.ts";
+import type { Failure } from "../model/failure.ts";
+import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -22,6 +24,7 @@ export function runStatement<R>(
   operation: Operation,
   start: StatementStart,
 ): Promise<Answer<R>> {
+  operation.native?.onSent?.(endpoint, lease);
   if (mayLeak(lease.connection, operation)) {
     return refuseLeak(endpoint, lease.connection, operation).then(() => {
       start.begins();
@@ -29,6 +32,19 @@ export function runStatement<R>(
     });
   }
   return runTraced<R>(endpoint, lease, operation, start);
+}
+
+/** Offers the connection to a caller that wants to keep it. Not after a failure that may be retried on another one. */
+export function isKeptByCaller(
+  endpoint: HealthEndpoint,
+  { native }: Operation,
+  lease: Lease,
+  failure: Failure | undefined,
+): boolean {
+  if (native?.keeps === undefined) return false;
+  const kind = failure && classifyFailure(failure, endpoint.connector.dialect).kind;
+  const isLast = kind === undefined || kind === "statement" || kind === "cancelled";
+  return isLast && native.keeps(endpoint, lease);
 }
 
 function runTraced<R>(

@@ -46,6 +46,8 @@ export function toError(
   because: string,
 ): HoldfastError {
   const { outcome, failure } = failed;
+  const reported = failed.earlier ?? failure;
+  if (reported !== undefined) operation.native?.onFailure?.(reported);
   const said = messageOf(failed, operation.statement.params);
   const executed = executedAfterAll(operation, outcome.executed);
   const plain: ErrorFacts = {
@@ -54,7 +56,7 @@ export function toError(
     attempts: operation.attempts,
     kind: outcome.kind,
     ...(outcome.retryAfterMs === undefined ? {} : { retryAfterMs: outcome.retryAfterMs }),
-    ...saidBy(failed.earlier ?? failure, operation.statement.params),
+    ...saidBy(reported, operation.statement.params),
   };
   const isRefusal = outcome.kind === "statement" || outcome.kind === "cancelled" ||
     outcome.kind === "readOnly";
@@ -166,7 +168,10 @@ function messageOf({ message, failure }: ClassifiedFailure, params: readonly unk
 
 /** Whether any attempt may have run the statement. Of a transaction without a commit, nothing is kept. */
 function executedAfterAll(operation: Operation, last: Executed): Executed {
-  if (operation.pinnedConnection !== undefined && operation.safety !== "write") return "no";
+  const { pinnedConnection, safety } = operation;
+  // Outside a transaction a read commits what it writes through a view.
+  const commits = safety === "write" || safety === "read" && pinnedConnection?.commits === true;
+  if (pinnedConnection !== undefined && !commits) return "no";
   return last === "no" && operation.mayHaveRun ? "unknown" : last;
 }
 

@@ -24,14 +24,18 @@ export interface PipelineMember extends Waiter {
   readonly cost: StatementCost;
   /** Its deadline. */
   readonly until: number;
+  /** Its second copy was refused: only this pipeline can answer it. */
+  readonly hasToStay: boolean;
   /** Sends the statement behind the others. `false`: it cannot go there, and nothing has changed. */
   join(pipeline: Pipeline): boolean;
+  /** The read waits behind a slow statement. It stays in the pipeline, and may send a second copy elsewhere. */
+  stalled(): void;
   answered(lease: Lease, answer: Answer<unknown>, now: number): void;
   failed(lease: Lease, failure: Failure): void;
   /** The connection broke while a statement before this write was running. The write may have run. */
   interrupted(failure: Failure): void;
-  /** The statement has to be sent again, on a connection of its own. */
-  requeue(mayHaveRun: boolean): void;
+  /** The statement has to be sent again, on a connection of its own. `lost`: why its answer will not come, if it may have run. */
+  requeue(lost?: Failure): void;
 }
 
 const RESOLVED: Promise<void> = Promise.resolve();
@@ -110,16 +114,24 @@ export class Pipeline implements PipelineReceiver {
     if (this.#isBroken || this.#isAbandoned) this.#pool.destroy(this.lease, because);
   }
 
-  /** The running statement is slow: the reads behind it go to other connections. */
+  /** The read was answered by its second copy. What it has sent here runs on, until a stall finds no caller left. */
+  forget(member: PipelineMember): void {
+    this.#remove(this.#members.indexOf(member));
+  }
+
+  /** The running statement is slow: the reads behind it are sent on other connections as well. */
   stalled(): void {
     const slow = this.#members[this.#running];
     if (slow !== undefined) recordSlowRun(slow.cost);
     if (this.lane === "read" && !this.#pool.isClosed) {
       for (let place = this.#running + 1; place < this.depth; place++) {
-        this.#remove(place)?.requeue(true);
+        this.#members[place]?.stalled();
       }
     }
-    if (this.#isAbandoned) this.#pool.destroy(this.lease, "abandoned");
+    // Reads need not keep a slow statement running that has no caller any more.
+    const canMove = slow === undefined && this.lane === "read" &&
+      !this.#members.some((member) => member?.hasToStay === true);
+    if (canMove || this.#isAbandoned) this.#pool.destroy(this.lease, "abandoned");
   }
 
   get #isAbandoned(): boolean {
@@ -146,9 +158,9 @@ export class Pipeline implements PipelineReceiver {
       this.#pool.destroy(this.lease, "broken");
     }
     // A broken connection is one failure for the circuit breaker and the retry budget, however many statements it had.
-    if (failure.code === NOT_RUN) member?.requeue(false);
+    if (failure.code === NOT_RUN) member?.requeue();
     else if (!wasBroken) member?.failed(this.lease, failure);
-    else if (this.lane === "read") member?.requeue(true);
+    else if (this.lane === "read") member?.requeue(failure);
     else member?.interrupted(failure);
   }
 

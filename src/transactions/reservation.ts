@@ -32,6 +32,7 @@ import {
   noLongerPrimary,
   perhapsLent,
   RELEASED,
+  wroteAfterAll,
 } from "./reserve-loss.ts";
 import { type ReserveTerms, takeConnection } from "../call/take-connection.ts";
 import { type ReservedCall, ReservedRun } from "./reserved-statement.ts";
@@ -70,6 +71,8 @@ export class Reservation {
   readonly listeners: Set<(notification: Notification) => void> = new Set();
   /** Called with each notice of the server. */
   readonly noticeListeners: Set<(notice: Notice) => void> = new Set();
+  /** How often another connection has taken the place of its own. */
+  replacements = 0;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
   readonly #pinned: PinnedConnection = { endpoint: undefined, lease: undefined, tainted: false };
@@ -87,6 +90,8 @@ export class Reservation {
   #isLossReported = false;
   /** No statement was answered yet: the connection may still be replaced. */
   #isUnused = true;
+  #isRunning = false;
+  #isDispensable = false;
   #lastStatement: Promise<unknown> = Promise.resolve();
 
   constructor(scope: SessionScope, terms: ReserveTerms) {
@@ -114,6 +119,31 @@ export class Reservation {
     this.#pinned.lease?.connection.setRef?.(keepsAlive);
   }
 
+  get isLost(): boolean {
+    return this.#loss !== undefined;
+  }
+
+  /** Whether calls wait for a connection to its endpoint, and no further one may be opened. */
+  get isAwaited(): boolean {
+    const permits = this.#pool?.permits;
+    return permits !== undefined && permits.waiting > 0 && permits.inUse >= permits.most;
+  }
+
+  /** Whether `close()` may end it at once while it is idle outside a transaction. */
+  setDispensable(isDispensable: boolean): void {
+    if (this.#isDispensable === isDispensable) return;
+    this.#isDispensable = isDispensable;
+    const { endpoint, lease } = this.#pinned;
+    if (!this.#isRunning && endpoint !== undefined && lease !== undefined) {
+      this.#setIdle(endpoint, lease);
+    }
+  }
+
+  /** A function, view or trigger may have left state: the session is cleared before another caller gets it. */
+  noteHiddenState(): void {
+    this.#changes.noteHidden();
+  }
+
   /** Takes a connection. */
   async open(timeoutMs: number): Promise<void> {
     const pinned = this.#pinned;
@@ -125,6 +155,13 @@ export class Reservation {
       this.#scope.poolOf(endpoint).release(lease, true, this.client.runtime.clock.now());
       throw new UsageError(cannotHold(endpoint.connector.name), { endpoint: endpoint.id });
     }
+    this.adopt(endpoint, lease);
+  }
+
+  /** Takes a connection that is in use already. */
+  adopt(endpoint: HealthEndpoint, lease: Lease): void {
+    this.#pinned.endpoint = endpoint;
+    this.#pinned.lease = lease;
     this.#pool = this.#scope.poolOf(endpoint);
     countReserved(this.#pool.permits, 1);
     lease.connection.onNotification = (notification) => {
@@ -157,7 +194,11 @@ export class Reservation {
     return this.#lastStatement.then(noop);
   }
 
-  async #runInTurn<R>(call: ReservedCall): Promise<PinnedResult<R>> {
+  async #runInTurn<R>(given: ReservedCall): Promise<PinnedResult<R>> {
+    let call = given;
+    let lost: HoldfastError | undefined;
+    this.#isRunning = true;
+    this.#isUnused = call.mayMove ?? this.#isUnused;
     const { clock } = this.client.runtime;
     const deadlineAt = clock.now() + (call.timeoutMs ?? this.#terms.timeoutMs);
     const left = (): number => Math.max(0, deadlineAt - clock.now());
@@ -171,7 +212,13 @@ export class Reservation {
           if (!this.#isUnused || !(await this.#isBegunOnReadOnly(left()))) return result;
           await this.#runOnce({ text: "rollback", params: [], timeoutMs: left() });
         } catch (error) {
+          if (!isHoldfastError(error)) throw error;
+          if (lost !== undefined && error.kind === "readOnly") throw wroteAfterAll(lost);
           if (exchanges === MAX_EXCHANGES || !this.#mayReplaceConnection(error)) throw error;
+          if (error.executed !== "no") {
+            lost = error;
+            call = { ...call, isSecondCopy: true };
+          }
         }
         await this.#replaceConnection(left);
       }
@@ -183,6 +230,7 @@ export class Reservation {
       throw error;
     } finally {
       this.#isUnused = false;
+      this.#isRunning = false;
       const { endpoint, lease } = this.#pinned;
       if (endpoint === undefined || lease === undefined) this.#limits.setReleased();
       else this.#setIdle(endpoint, lease);
@@ -230,12 +278,12 @@ export class Reservation {
     return loss(executed);
   }
 
-  /** Whether the statement may run on another connection instead: nothing was done on this one. */
-  #mayReplaceConnection(error: unknown): boolean {
+  /** Whether the statement may run on another connection instead: nothing was done on this one, or it is a read. */
+  #mayReplaceConnection(error: HoldfastError): boolean {
     if (!this.#isUnused || this.#isDestroyed || this.#loss !== undefined) return false;
-    if (!isHoldfastError(error) || error.executed !== "no") return false;
+    // A write that may have run is an `AmbiguousWriteError`.
     return error.kind === "readOnly"
-      ? this.#terms.onPrimary
+      ? this.#terms.onPrimary && error.executed === "no"
       : error.code === "UNAVAILABLE" && this.#pinned.lease === undefined;
   }
 
@@ -250,6 +298,7 @@ export class Reservation {
     const { endpoint, lease } = this.#pinned;
     this.#limits.stop();
     this.#changes = new SessionChanges();
+    this.replacements++;
     this.#detach();
     if (endpoint !== undefined && lease !== undefined) {
       this.#scope.poolOf(endpoint).release(lease, false, this.client.runtime.clock.now());
@@ -261,7 +310,8 @@ export class Reservation {
   #setIdle(endpoint: HealthEndpoint, { connection }: Lease): void {
     connection.onLost = () => this.#lose(diedIdle(endpoint), "broken");
     const { listens, locks } = this.#changes;
-    this.#limits.setIdle(listens || locks, listens && !locks && this.transactionState === "idle");
+    const isDispensable = this.#isDispensable || listens && !locks;
+    this.#limits.setIdle(listens || locks, isDispensable && this.transactionState === "idle");
   }
 
   async #giveBack(): Promise<void> {

@@ -81,12 +81,12 @@ export class ReserveLimits {
    * The connection is idle.
    *
    * @param lasts it listens, or holds a lock: being idle is its purpose
-   * @param onlyListens no work is in progress on it: `close()` need not wait for it
+   * @param isDispensable no work is in progress on it: `close()` need not wait for it
    */
-  setIdle(lasts: boolean, onlyListens: boolean): void {
+  setIdle(lasts: boolean, isDispensable: boolean): void {
     this.#idleSince = this.#scope.client.runtime.clock.now();
     this.#lasts = lasts;
-    this.#countAsRunning(onlyListens ? undefined : this.#idleSince + this.#idleMs);
+    this.#countAsRunning(isDispensable ? undefined : this.#idleSince + this.#idleMs);
     if (this.#idle === undefined) this.#watchIdle();
   }
 

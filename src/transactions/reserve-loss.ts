@@ -6,6 +6,7 @@
 
 import {
   AbortedError,
+  AmbiguousWriteError,
   ClosedError,
   DeadlineError,
   type ErrorFacts,
@@ -13,6 +14,7 @@ import {
   UnavailableError,
 } from "../errors.ts";
 import type { Executed } from "../model/outcome.ts";
+import { saidIn } from "../outcomes/error-details.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** Creates the error; `executed`: whether the statement ran during which the connection was lost. */
@@ -60,6 +62,12 @@ export function diedIdle(endpoint: HealthEndpoint): Loss {
   return (executed) => {
     return new UnavailableError(message, { ...facts(endpoint, executed), kind: "disconnected" });
   };
+}
+
+/** A read lost its connection, and its second copy was refused because it writes. */
+export function wroteAfterAll(lost: HoldfastError): HoldfastError {
+  const message = `${lost.message}. The statement writes: it may or may not be committed`;
+  return new AmbiguousWriteError(message, { cause: lost, attempts: 2, ...saidIn(lost) });
 }
 
 export const RELEASED: string =

@@ -18,7 +18,11 @@ import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** A statement for a reserved connection. */
-export type ReservedCall = Omit<InsideCall, "isControl"> & { readonly isScript?: boolean };
+export type ReservedCall = Omit<InsideCall, "isControl"> & {
+  readonly isScript?: boolean;
+  /** The session has no state that the caller needs: as for a first statement, another connection may take its place. */
+  readonly mayMove?: boolean;
+};
 
 /** Runs statements on the pinned connection, and remembers whether the open transaction has written. */
 export class ReservedRun {
@@ -88,10 +92,12 @@ export class ReservedRun {
   }
 
   /** Notifies the session of a commit: its later reads have to see the writes. */
-  #note({ classification: { intent } }: Plan, command: string | undefined): void {
+  #note({ classification: { intent, callsUnknown } }: Plan, command: string | undefined): void {
     const { transactionState, inTransaction } = this.#pinned.lease?.connection ?? {};
     const isTold = transactionState !== undefined || inTransaction !== undefined;
-    this.#hasWritten ||= intent !== "read" && (intent !== "transaction" || !isTold);
+    this.#hasWritten ||= intent === "read"
+      ? callsUnknown === true && this.#terms.onPrimary
+      : intent !== "transaction" || !isTold;
     if (!this.#hasWritten || this.state !== "idle") return;
     this.#hasWritten = false;
     if (command !== "ROLLBACK") this.#terms.written(false);

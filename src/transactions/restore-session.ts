@@ -37,6 +37,11 @@ export class SessionChanges {
     else if (isDoubtful && this.#state === "nothing") this.#state = "something";
   }
 
+  /** The caller knows of state that no text has shown. */
+  noteHidden(): void {
+    if (this.#state === "nothing") this.#state = "something";
+  }
+
   /** Rolls back an open transaction, clears the session, and returns the connection to the pool; or closes it. Never rejects. */
   async giveBack(
     scope: SessionScope,

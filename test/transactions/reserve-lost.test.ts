@@ -65,7 +65,7 @@ describe("a reserved connection that is lost", () => {
       const queued = caught(c.query("select 3"));
       await s.clock.advance(10);
       await s.clock.runUntil(c.release(true));
-      expect(await asked).toMatchObject({ code: "UNAVAILABLE", executed: "no" });
+      expect(await asked).toMatchObject({ code: "UNAVAILABLE", executed: "unknown" });
       expect(await queued).toMatchObject({ code: "CLOSED", executed: "no" });
       expect(await c.closed).toBeUndefined();
       expect(s.a.statements).toEqual([...before, "select 2"]);

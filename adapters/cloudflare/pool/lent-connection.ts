@@ -62,8 +62,8 @@ export function lendConnection(borrower: () => Borrower, given: LifelineStub): L
   };
 
   return {
-    run: (text, params, prepare) => run(text, params, { prepare }),
-    runRaw: (text, params, prepare) => run(text, params, { prepare, raw: true }),
+    run: (text, params, prepare, more) => run(text, params, { ...more, prepare }),
+    runRaw: (text, params, prepare, more) => run(text, params, { ...more, prepare, raw: true }),
     async promote(): Promise<Outcome<undefined>> {
       // Two primaries are what comes of one that nobody waits for any more: so its borrower is watched from the start.
       ask();

@@ -138,14 +138,15 @@ export class PooledConnection implements Connection {
   async #send(
     text: string,
     params: readonly unknown[],
-    { prepare, raw }: RunOptions,
+    { prepare, raw, mayStay = prepare, readOnly = false, protocol }: RunOptions,
   ): Promise<Returned> {
     this.#loan ??= this.#open();
     const sent = params.map(toCloneable);
+    const more = { mayStay, readOnly, protocol };
     // A method of its own: an object of older code would run it, and answer rows of another form.
     return await (raw === true
-      ? this.#loan.runRaw(text, sent, prepare)
-      : this.#loan.run(text, sent, prepare));
+      ? this.#loan.runRaw(text, sent, prepare, more)
+      : this.#loan.run(text, sent, prepare, more));
   }
 
   #open(): LoanStub {

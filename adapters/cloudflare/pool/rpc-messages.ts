@@ -8,7 +8,7 @@
 import type { Role } from "../../../src/model/endpoint.ts";
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
-import type { RoleReport, Vitals } from "../../../src/ports.ts";
+import type { RoleReport, RunOptions, Vitals } from "../../../src/ports.ts";
 
 /** What an object is asked about its endpoint, and what it answers. */
 export interface HealthCheckReplies {
@@ -33,11 +33,25 @@ export type Returned = Outcome<Answer> & {
  */
 export type Lifeline = (news?: "lost") => Promise<void>;
 
+/** The options of a statement beside `prepare` and `raw`. */
+export type MoreOptions = Pick<RunOptions, "mayStay" | "readOnly" | "protocol">;
+
 /** Somebody's use of the pool, as its owner sees it over RPC. Let go with `[Symbol.dispose]()`. */
 export interface Loan {
-  run(text: string, params: readonly unknown[], prepare: boolean): Promise<Returned>;
+  /** An object of older code ignores `more`. */
+  run(
+    text: string,
+    params: readonly unknown[],
+    prepare: boolean,
+    more?: MoreOptions,
+  ): Promise<Returned>;
   /** The same, with rows as the database wrote them. */
-  runRaw(text: string, params: readonly unknown[], prepare: boolean): Promise<Returned>;
+  runRaw(
+    text: string,
+    params: readonly unknown[],
+    prepare: boolean,
+    more?: MoreOptions,
+  ): Promise<Returned>;
   /** Has the endpoint promoted, unless the loan is over before that was sent. */
   promote(): Promise<Outcome<undefined>>;
   /** Cuts what runs, and an open transaction. */

@@ -41,11 +41,14 @@ import {
 } from "../pg-server/failure.ts";
 import { isEnding, readFields, type ServerFields } from "../pg-server/error-fields.ts";
 import { FRAME, Framer, type FrameSink, readNotification, stateIn, TERMINATE } from "./frames.ts";
-import { isOfUnknownEnd } from "./hyperdrive/binding.ts";
+import { isOfUnknownEnd, uncacheable } from "./hyperdrive/binding.ts";
 import { identifyServer, sessionFeatures, UNTOLD } from "./connecting/login.ts";
 import type { ConnectionParts } from "./parts.ts";
 import { parameterProblem, textProblem } from "../pg-server/values/unicode.ts";
 import { sayGoodbye } from "./connecting/socket.ts";
+import { NativeStatement, withoutMemory } from "./statements/native-statement.ts";
+import { PreparedRun, type StatementMemory } from "./statements/prepared-run.ts";
+import { runReadOnlyCopy } from "./statements/read-only-copy.ts";
 import { ReadOnlyExchange } from "./statements/read-only-exchange.ts";
 import { ReadOnlyRun } from "./statements/read-only-run.ts";
 import { type StatementOwner, StatementRunner } from "./statements/run-statement.ts";
@@ -58,6 +61,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
   readonly #parts: ConnectionParts;
   readonly #framer: Framer;
   readonly #runner: StatementRunner;
+  readonly #noMemory: StatementMemory;
   #state: "login" | "open" | "closing" | "dead" = "login";
   /** Told when the server is done with what nobody waits for any more. */
   #abandoned: (() => void) | undefined;
@@ -100,6 +104,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
       descriptions,
       asyncMessages: this.#asyncMessages,
     });
+    this.#noMemory = withoutMemory(this.#runner.reading);
     this.#handshake = new Handshake(this.#runner.parts, (chunk) => this.#framer.push(chunk));
     socket.on("error", (error) => this.die(socketFailure(error, this.#phase)));
     socket.on("end", () => this.die(lineFailure("CONNECTION_CLOSED", this.#phase)));
@@ -165,8 +170,12 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
   ): boolean {
     // Behind a read-only transaction that fails, the statement would get its error (25P02).
     const isBehindReadOnly = (this.#followers.at(-1) ?? this.#exchange) instanceof ReadOnlyExchange;
-    return this.#takesPipelined && !isBehindReadOnly &&
-      this.#runner.runPipelined(text, params, options, receiver);
+    if (!this.#takesPipelined || isBehindReadOnly) return false;
+    const { protocol } = options;
+    if (protocol === undefined) return this.#runner.runPipelined(text, params, options, receiver);
+    if (textProblem(text) !== undefined) return false;
+    this.#sendNative(new NativeStatement(text, params), protocol, receiver, receiver.expectsMore);
+    return true;
   }
 
   runReadOnlyPipelined(
@@ -347,7 +356,26 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
   #start(text: string, params: readonly unknown[], options: RunOptions, settle: Settle): void {
     const problem = this.#refusal(text, params);
     if (problem !== undefined) return settle.reject(problem);
-    this.#runner.run(text, params, options, settle);
+    const { protocol, readOnly, mayBeOld } = options;
+    if (readOnly === true) {
+      const copy = runReadOnlyCopy(this, this.#runner, { text, params }, options);
+      return void copy.then(settle.resolve, settle.reject);
+    }
+    if (protocol === undefined) return this.#runner.run(text, params, options, settle);
+    const mustBeFresh = this.#parts.target.hyperdrive?.cached === true && mayBeOld !== true;
+    const sent = new NativeStatement(mustBeFresh ? uncacheable(text) : text, params);
+    this.#sendNative(sent, protocol, settle, false);
+  }
+
+  #sendNative(
+    sent: NativeStatement,
+    protocol: "simple" | "unnamed",
+    settle: Settle,
+    moreFollow: boolean,
+  ): void {
+    sent.encodeInto(this.#writes, protocol);
+    this.take(new PreparedRun(this, this.#noMemory, sent, settle));
+    this.#writes.send(moreFollow);
   }
 
   /** Why it cannot be sent now, or never. */

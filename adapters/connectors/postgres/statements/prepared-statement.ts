@@ -170,6 +170,22 @@ export function encodeInto(
   out.end = at + EXECUTE_AND_SYNC.length;
 }
 
+/** The end of a Parse's text, no declared types, then Describe of the unnamed statement. */
+const UNTYPED_AND_DESCRIBE = Buffer.from([0, 0, 0, 68, 0, 0, 0, 6, 83, 0]);
+
+/** Appends Parse and Describe of the unnamed statement, and leaves the types of its parameters to the server. */
+export function encodeParseInto(out: MessageBuffer, text: string): void {
+  const most = text.length < COUNT_FROM ? text.length * 3 : Buffer.byteLength(text);
+  out.reserve(6 + most + UNTYPED_AND_DESCRIBE.length);
+  const { bytes, end: start } = out;
+  bytes[start] = 80; // P
+  bytes[start + 5] = 0;
+  const at = putText(bytes, start + 6, text);
+  putInt32(bytes, start + 1, at + 3 - start - 1);
+  bytes.set(UNTYPED_AND_DESCRIBE, at);
+  out.end = at + UNTYPED_AND_DESCRIBE.length;
+}
+
 function isSmallNatural(value: unknown): value is number {
   return typeof value === "number" && value > 0 && (value | 0) === value;
 }

@@ -11,7 +11,7 @@ import type { LimitedRead } from "../../../../src/model/limited-read.ts";
 import type { Row } from "../../../../src/model/result.ts";
 import type { ServerFields } from "../../pg-server/error-fields.ts";
 import { lineFailure } from "../../pg-server/failure.ts";
-import { FRAME } from "../frames.ts";
+import { FRAME, readTag } from "../frames.ts";
 import { type Reading, readKept, readShape, takeRow, unreadable } from "../results/read-rows.ts";
 import type { Exchange, Line } from "./exchange.ts";
 import { readTypes } from "./prepared-run.ts";
@@ -36,6 +36,7 @@ export class ReadOnlyExchange implements Exchange {
   #resolve!: () => void;
   plan: PreparedStatement;
   readonly rows: Row[] = [];
+  tag = "";
   isDescribed = false;
   isBound = false;
   /** No statement was pipelined behind it. */
@@ -72,6 +73,8 @@ export class ReadOnlyExchange implements Exchange {
         if (this.#command === 0) this.#row(bytes, at, end);
         return;
       case FRAME.commandComplete:
+        if (this.#command++ === 0) this.tag = readTag(bytes, at, end);
+        return;
       case FRAME.emptyQuery:
       case PORTAL_SUSPENDED:
         this.#command++;

@@ -13,13 +13,16 @@
 import { Buffer } from "node:buffer";
 import type { Failure } from "../../../../src/model/failure.ts";
 import type { LimitedAnswer, LimitedRead } from "../../../../src/model/limited-read.ts";
+import type { Answer } from "../../../../src/model/result.ts";
 import type { BoundText } from "../../../../src/model/transaction.ts";
 import type { PipelineReceiver } from "../../../../src/ports.ts";
+import { answerOf } from "../../pg-server/answer.ts";
 import { clientFailure, lineFailure, notRun, serverFailure } from "../../pg-server/failure.ts";
 import { parameterProblem } from "../../pg-server/values/unicode.ts";
 import { SYNC } from "../frames.ts";
 import { NO_COLUMNS } from "../results/read-rows.ts";
 import { readWithUnknownTypes } from "../results/unknown-types.ts";
+import { NativeStatement } from "./native-statement.ts";
 import { encodeParse } from "./parse-message.ts";
 import type { SentStatement } from "./prepared-run.ts";
 import { hint, type PreparedStatement } from "./prepared-statement.ts";
@@ -35,7 +38,7 @@ const IN_FAILED_TRANSACTION = "25P02";
 /** The row limit of an Execute has 32 bits. */
 const MAX_ROW_LIMIT = 0x7fffffff;
 
-type Owner = StatementOwner & ReadOnlyLine & { readonly usable: boolean };
+export type Owner = StatementOwner & ReadOnlyLine & { readonly usable: boolean };
 
 /** One run. */
 export class ReadOnlyRun {
@@ -61,6 +64,19 @@ export class ReadOnlyRun {
         await this.#cleanUp();
       }
       return await this.#answer(text, await this.#execute(await this.#describe(text, params)));
+    } finally {
+      if (this.#owner.inTransaction) await this.#cleanUp();
+    }
+  }
+
+  /** As `run`, for a statement that goes in one message. `undefined`: it is outdated, and did not run. */
+  async runSent(sent: SentStatement): Promise<Answer | undefined> {
+    try {
+      const reply = await this.#execute(sent);
+      if (this.#isOutdated(sent, reply)) return undefined;
+      const answer = await this.#answer(sent.text, reply);
+      if (typeof answer === "string") return undefined;
+      return answerOf({ ...answer, tag: reply.tag, warning: undefined });
     } finally {
       if (this.#owner.inTransaction) await this.#cleanUp();
     }
@@ -108,6 +124,7 @@ export class ReadOnlyRun {
   }
 
   #isOutdated(sent: SentStatement, { error, isBound }: ReadOnlyExchange): boolean {
+    if (sent instanceof NativeStatement) return false;
     return error !== undefined && !isBound && this.#runner.doubt(sent, error) !== "none";
   }
 
@@ -126,7 +143,8 @@ export class ReadOnlyRun {
     const reply = this.#send(sent.plan, this.#encode(sent), END);
     await reply.done;
     // Also after an error: the server keeps what it has parsed.
-    if (sent.isParsed && reply.isDescribed) this.#runner.learn(sent.text, reply.plan);
+    const isLearned = sent.isParsed && reply.isDescribed && !(sent instanceof NativeStatement);
+    if (isLearned) this.#runner.learn(sent.text, reply.plan);
     return reply;
   }
 
@@ -134,7 +152,8 @@ export class ReadOnlyRun {
   #encode(sent: SentStatement): Buffer {
     let bytes: Buffer;
     try {
-      bytes = this.#runner.encode(sent).subarray(0, -SYNC.length);
+      const whole = sent instanceof NativeStatement ? sent.encode() : this.#runner.encode(sent);
+      bytes = whole.subarray(0, -SYNC.length);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       throw clientFailure(message, undefined, "sent", "usable");

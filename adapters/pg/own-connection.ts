@@ -1,0 +1,116 @@
+/**
+ * The connection that a client has for itself, with what its statements have left there.
+ *
+ * @module
+ */
+
+import type { Answer, RawRow, Result } from "../../src/model/result.ts";
+import type { Plan } from "../../src/statement/statement-cache.ts";
+import type { ClientGroup } from "./client-group.ts";
+import type { Answered } from "./messages.ts";
+import type { NativeOptions, Reservation } from "../../src/native-session.ts";
+import { LeftState, STILL_HOLDS } from "./state/left-state.ts";
+import { type Needs, readsSequence } from "./state/needs.ts";
+
+/** One client's, from its reservation until it is given back. */
+export class OwnConnection {
+  readonly reservation: Reservation;
+  readonly left: LeftState = new LeftState();
+  /** The application has read the id of the server process, and may cancel what runs there. */
+  isProcessKnown = false;
+  /** As of the last answer: the reservation forgets it when the connection is lost. */
+  isInTransaction = false;
+  readonly #group: ClientGroup;
+  #isKeeper = false;
+  /** Other clients see the change when the transaction ends. */
+  #hasChangedSchema = false;
+
+  constructor(group: ClientGroup, reservation: Reservation) {
+    this.#group = group;
+    this.reservation = reservation;
+  }
+
+  /** Whether the client would notice if another connection took its place, other than by `currval()`. */
+  get isNeeded(): boolean {
+    return this.left.isThere || this.isInTransaction || this.isProcessKnown;
+  }
+
+  /** The client keeps it until it ends. */
+  keepForGood(): void {
+    this.left.sets = true;
+    this.#count();
+  }
+
+  /** Runs a text. Of a script it resolves to the answer of each statement. */
+  async run(
+    plan: Plan,
+    params: readonly unknown[],
+    needs: Needs,
+    { native, timeoutMs, signal }: NativeOptions,
+  ): Promise<Result<RawRow> | readonly Answered[]> {
+    const { reservation, left } = this;
+    const { text, classification: { intent, statements } } = plan;
+    const { running } = this.#group.shared;
+    const { processId, replacements } = reservation;
+    const isSequenceRead = readsSequence(plan);
+    // The client's insert ran on another connection: `currval()` has to fail, not return another client's id.
+    const isForeign = isSequenceRead && !left.hasSequences;
+    const mayMove = !this.isNeeded && !isSequenceRead;
+    const call = { text, params, raw: true, native, timeoutMs, signal, mayMove };
+    left.note(needs, intent === "transaction");
+    this.isProcessKnown ||= needs.asksProcess;
+    this.#hasChangedSchema ||= needs.changesSchema;
+    this.#count();
+    if (processId !== undefined) running.set(processId, call);
+    try {
+      if (isForeign) await this.#ask("discard sequences");
+      const isScript = statements !== 1 && native.protocol === "simple";
+      return isScript
+        ? (await reservation.run<Answer<RawRow>>({ ...call, isScript })).rows
+        : await reservation.run<RawRow>(call);
+    } finally {
+      if (processId !== undefined && running.get(processId) === call) running.delete(processId);
+      if (reservation.replacements !== replacements) left.hasSequences = false;
+      if (!reservation.isLost) this.isInTransaction = reservation.transactionState !== "idle";
+      if (this.#hasChangedSchema && !this.isInTransaction) {
+        this.#hasChangedSchema = false;
+        this.#group.catalog.noteChange();
+      }
+    }
+  }
+
+  /** Whether `checkHolds` could find that the connection is no longer needed. */
+  get mayHaveLetGo(): boolean {
+    return this.left.mayHaveLetGo && !this.isInTransaction;
+  }
+
+  /** Asks the server whether the session still holds anything. Never rejects. */
+  async checkHolds(): Promise<void> {
+    const { left } = this;
+    const { takes } = left;
+    left.mayHaveLetGo = false;
+    const answer = await this.#ask(STILL_HOLDS).catch(() => undefined);
+    if (answer?.rows[0]?.[0] === "f" && left.takes === takes) left.holds = false;
+    this.#count();
+  }
+
+  /** Gives it back with its session cleared, or closes it at once. Never rejects. */
+  release(destroys: boolean): Promise<void> {
+    const { reservation, left } = this;
+    if (left.isThere) reservation.noteHiddenState();
+    left.sets = left.holds = false;
+    this.#count();
+    reservation.setRef(true);
+    return reservation.release(destroys);
+  }
+
+  #ask(text: string): Promise<Result<RawRow>> {
+    return this.reservation.run({ text, params: [], raw: true, native: { protocol: "unnamed" } });
+  }
+
+  #count(): void {
+    if (this.#isKeeper === this.left.isThere) return;
+    this.#isKeeper = !this.#isKeeper;
+    this.#group.count("keepers", this.#isKeeper ? 1 : -1);
+  }
+}

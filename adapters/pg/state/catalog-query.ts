@@ -1,0 +1,92 @@
+/**
+ * Asks the system catalog which functions, views and tables may leave session state: by their own code, or through the
+ * functions, triggers, rules, policies and defaults that they use.
+ *
+ * It takes no lock on a table, so a migration does not hold it up: `pg_get_viewdef()` would, and so the stored expression
+ * trees are searched instead. `pg_depend` cannot replace them, because it omits built-in functions.
+ *
+ * @module
+ */
+
+import { COMMENT, DYNAMIC, HOLDS, SETS } from "./words.ts";
+
+/**
+ * One row of the answer.
+ *
+ * - `version`: changes with the catalog. If it is the one that was given, there is no other row.
+ * - `function`: one of the database's own. `compiled`: it is volatile and written in C.
+ * - `read`, `write`: a relation that leaves state with any statement, or only with one that writes.
+ */
+export type CatalogRow = readonly [
+  kind: "version" | "function" | "read" | "write",
+  name: string,
+  state: "sets" | "holds" | "compiled" | null,
+];
+
+/** Objects made after `initdb` are numbered from here on (`transam.h`, FirstNormalObjectId). */
+const OWN = "oid >= 16384";
+
+const VERSIONS = [
+  `pg_proc where ${OWN}`,
+  `pg_rewrite where ${OWN}`,
+  "pg_trigger",
+  "pg_policy",
+  "pg_attrdef",
+  "pg_class where relhasrules or relhastriggers or relrowsecurity",
+].map((rows) => `(select sum(xmin::text::int8) from ${rows})`);
+
+export const CATALOG_QUERY: string = `with recursive
+version as (select concat_ws(' ', ${VERSIONS.join(", ")}) as version),
+routine as (
+  select p.oid, proname, provolatile = 'v' as is_volatile, lanname in ('c', 'internal') as is_compiled,
+    lanname in ('sql', 'plpgsql') as is_readable,
+    lower(prosrc || ';' || regexp_replace(prosrc, $5, ' ', 'g')) as source,
+    case when prosrc = '' then to_jsonb(p) ->> 'prosqlbody' end as tree
+  from pg_proc p join pg_language l on l.oid = prolang where p.${OWN}),
+part (class, id, owner, on_read, tree) as (
+  select 'pg_proc'::regclass, oid, oid, true, tree from routine
+  union all select 'pg_rewrite', oid, ev_class, ev_type = '1', ev_action::text from pg_rewrite
+    where ${OWN} and (select relkind from pg_class where oid = ev_class) <> 'm'
+  union all select 'pg_policy', oid, polrelid, true, concat(polqual, polwithcheck) from pg_policy
+  union all select 'pg_trigger', oid, tgrelid, false, '' from pg_trigger where not tgisinternal
+  union all select 'pg_attrdef', oid, adrelid, false, adbin::text from pg_attrdef
+  union all select 'pg_constraint', oid, conrelid, false, conbin::text from pg_constraint
+    where contype = 'c'),
+uses (owner, used, on_read) as (
+  select owner, refobjid, on_read from part join pg_depend on classid = class and objid = id
+  union all select confrelid, conrelid, false from pg_constraint
+    where confdeltype in ('c', 'n', 'd') or confupdtype in ('c', 'n', 'd')
+  union all select inhparent, inhrelid, false from pg_inherits),
+name (id, name) as (
+  select oid, proname from routine union all select oid, relname from pg_class where ${OWN}),
+stateful (id, on_read, state) as (
+  select oid, true, 'sets' from routine
+    where not is_compiled and (source ~ $2 or is_volatile and (source ~ $4 or not is_readable))
+  union select oid, true, 'holds' from routine where not is_compiled and source ~ $3
+  union select owner, on_read, case when proname like 'set%' then 'sets' else 'holds' end
+    from part join pg_proc f on strpos(tree, ':funcid ' || f.oid || ' ') > 0
+    where proname in ('set_config', 'setseed', 'pg_advisory_lock', 'pg_advisory_lock_shared',
+      'pg_try_advisory_lock', 'pg_try_advisory_lock_shared', 'pg_advisory_unlock',
+      'pg_advisory_unlock_shared', 'pg_advisory_unlock_all')
+  union select next.id, next.on_read, s.state from stateful s, lateral (
+    select owner, s.on_read and uses.on_read or owner in (select oid from routine) from uses
+      where used = s.id
+    union all select r.oid, true from name n, routine r
+      where n.id = s.id and not is_compiled and (s.on_read or is_volatile)
+        and case when strpos(source, lower(n.name)) > 0
+          then source ~ ('(?<!\\w)' || regexp_replace(lower(n.name), '\\W', '.', 'g') || '(?!\\w)') end
+  ) next (id, on_read))
+select 'version', version, null from version
+union all select * from (
+  select 'function', proname::text,
+    case when is_compiled and is_volatile then 'compiled' else state end
+  from routine left join stateful on id = oid
+  union select case when on_read then 'read' else 'write' end, relname, state
+  from stateful join pg_class on id = oid
+) objects where (select version from version) <> $1`;
+
+/** The parameters of the query. `version`: that of the last answer. */
+export function catalogParameters(version: string): readonly string[] {
+  // PostgreSQL writes a word boundary as \y.
+  return [version, ...[SETS, HOLDS, DYNAMIC, COMMENT].map((one) => one.replaceAll("\\b", "\\y"))];
+}

@@ -1,0 +1,72 @@
+/**
+ * What a text needs of its client's session, and what it may leave there.
+ *
+ * @module
+ */
+
+import type { Plan } from "../../../src/statement/statement-cache.ts";
+import type { KnownObjects } from "./known-objects.ts";
+import { either, type Leaves, leavesAny, leavesByWords, NOTHING } from "./words.ts";
+
+/** What a client has to know before it sends a text. */
+export interface Needs {
+  /** The text begins or ends a transaction, or uses its session: it cannot run without a connection of its own. */
+  readonly connection: boolean;
+  /** A read that certainly leaves nothing behind: any connection to any endpoint may answer it. */
+  readonly isPlainRead: boolean;
+  /** What it may leave beyond the values of sequences. */
+  readonly leaves: Leaves;
+  /** It may end what the session holds, or fail to get it. */
+  readonly mayLetGo: boolean;
+  readonly changesSchema: boolean;
+  /** It makes or changes a function, view or trigger that may leave state. */
+  readonly definesState: boolean;
+  /** It calls a function that the catalog did not have. */
+  readonly callsNew: boolean;
+  /** The text asks for the server process, to cancel later what runs there. */
+  readonly asksProcess: boolean;
+  /** The text cancels what a server process runs. */
+  readonly cancels: boolean;
+}
+
+const SETS: Leaves = { sets: true, holds: false };
+const PROCESS = /pg_backend_pid/i;
+const CANCELS = /pg_cancel_backend/i;
+const LETS_GO = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
+const BLOCK = /(?:^|;)\s*do\b/im;
+
+/** In doubt a text needs a connection, and leaves state. */
+export function needsOf(plan: Plan, objects: KnownObjects): Needs {
+  const { classification, session, text } = plan;
+  const { intent, statements, queryType, leavesState, callsUnknown = false } = classification;
+  const isUnread = intent === "unknown" || leavesState && BLOCK.test(text);
+  const callsNew = (callsUnknown || isUnread) && objects.lacksFunctionOf(text);
+  const hidden = objects.leavesOf(text, intent === "read");
+  const leaves = either(either(hidden, shownBy(plan, isUnread)), callsNew ? SETS : NOTHING);
+  const asksProcess = PROCESS.test(text);
+  const isAlone = (intent === "read" || intent === "write") && statements === 1 && !leavesState &&
+    session === undefined && queryType !== "procedure";
+  return {
+    connection: !isAlone || asksProcess,
+    isPlainRead: isAlone && intent === "read" && !callsUnknown && !leavesAny(leaves),
+    leaves,
+    mayLetGo: hidden.holds || LETS_GO.test(text),
+    changesSchema: intent === "ddl" || isUnread,
+    definesState: intent === "ddl" && leavesAny(leavesByWords(text)),
+    callsNew,
+    asksProcess,
+    cancels: CANCELS.test(text),
+  };
+}
+
+/** Whether the text calls `currval()` or `lastval()`. */
+export function readsSequence({ session }: Plan): boolean {
+  return session?.some(({ reads }) => reads === "sequence") === true;
+}
+
+/** `isUnread`: the classification has not read all of the text, and only fears that it leaves state. */
+function shownBy({ text, classification }: Plan, isUnread: boolean): Leaves {
+  if (!classification.leavesState) return NOTHING;
+  const leaves = leavesByWords(text);
+  return isUnread || leavesAny(leaves) ? leaves : SETS;
+}

@@ -1,0 +1,198 @@
+/**
+ * A session of holdfast, as an entry uses it that stands in for another driver (`holdfast/pg`): texts and values go
+ * as they are, and a connection can be kept after a statement. Only that entry imports this file.
+ *
+ * @module
+ */
+
+import type { NativeStatement } from "./call/operation.ts";
+import type { ReserveTerms } from "./call/take-connection.ts";
+import type { ClientState, EndpointState } from "./client/client-state.ts";
+import { raiseDefaultPoolMax } from "./client/endpoints.ts";
+import type { HealthEndpoint } from "./health/state.ts";
+import type { Failure } from "./model/failure.ts";
+import type { RawRow, Result } from "./model/result.ts";
+import type { QueryOptions } from "./options/call.ts";
+import type { ReserveOptions } from "./options/reserve.ts";
+import type { Lease } from "./pool/lease.ts";
+import { reserveTerms } from "./reserving.ts";
+import type { Session, SessionInternals } from "./session.ts";
+import { type Plan, planFor } from "./statement/statement-cache.ts";
+import { Reservation, reserve } from "./transactions/reservation.ts";
+
+export type { Reservation };
+
+/** Hears what becomes of a statement. */
+export interface StatementListener {
+  /** Gets the failure that the call's error is made of. Its texts are not redacted. */
+  failed(failure: Failure): void;
+  /** It was sent on a connection that no other statement shares. `undefined`: that one cannot be kept. */
+  sent(processId: number | undefined): void;
+  /** Asked when it has ended on such a connection. */
+  wantsConnection(): boolean;
+  keep(reservation: Reservation): void;
+}
+
+/** The options of one statement. */
+export interface NativeOptions {
+  readonly native: NativeStatement;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly readPreference: QueryOptions["readPreference"];
+}
+
+/** One pool's. */
+export class NativeSession {
+  /** The state of the holdfast. */
+  readonly client: ClientState;
+  readonly #parts: SessionInternals;
+  #primaryTerms: ReserveTerms | undefined;
+
+  constructor(session: Session) {
+    this.#parts = session.internals;
+    this.client = this.#parts.scope.client;
+  }
+
+  /** The signal that the session was made with. */
+  get signal(): AbortSignal | undefined {
+    return this.#parts.defaults.signal;
+  }
+
+  /** Whether a connection can be reserved at all. */
+  get hasSessions(): boolean {
+    return this.#endpoints.some(({ connector }) => connector.transactions);
+  }
+
+  get hasOnlyReplicas(): boolean {
+    return this.#endpoints.every(({ member }) => member.role === "replica");
+  }
+
+  /** The most connections that every endpoint allows. */
+  get maxConnections(): number {
+    return Math.min(...this.#endpoints.map(({ pool }) => pool.permits.most));
+  }
+
+  /** Where reads go, with the pool's own read preference. */
+  modeOf(readPreference: QueryOptions["readPreference"]): string {
+    const { reads } = this.#parts;
+    return (readPreference === undefined ? reads.usual : reads.preferenceOf(readPreference)).mode;
+  }
+
+  planOf(text: string): Plan {
+    return planFor(this.client.plans, text, this.client.dialect);
+  }
+
+  /** What to give statements as `native`. */
+  statement(protocol: NativeStatement["protocol"], listener: StatementListener): NativeStatement {
+    return {
+      protocol,
+      onFailure: (failure) => listener.failed(failure),
+      onSent: (endpoint, lease) =>
+        listener.sent(canBeKept(endpoint, lease) ? lease.connection.processId : undefined),
+      keeps: (endpoint, lease) => {
+        const isKept = listener.wantsConnection() && canBeKept(endpoint, lease);
+        if (isKept) listener.keep(this.#adopt(endpoint, lease));
+        return isKept;
+      },
+    };
+  }
+
+  /** As `query`, without an idempotency key: with one the parameters would be written by their values, not taken for texts. */
+  query(
+    text: string,
+    params: readonly unknown[],
+    { native, timeoutMs, signal, readPreference }: NativeOptions,
+  ): Promise<Result<RawRow>> {
+    const { run, reads } = this.#parts;
+    return run(() => ({
+      text,
+      params,
+      raw: true,
+      native,
+      timeoutMs,
+      signal,
+      ...reads.where(readPreference),
+    }));
+  }
+
+  /** Later reads of the session have to see what a function may have written. */
+  noteWrite(): void {
+    this.#parts.reads.written(false);
+  }
+
+  /** The rows of a query about the system catalog; none where the answer would be of no use, or there is no catalog. */
+  async askCatalog<R>(text: string, params: readonly string[], timeoutMs: number): Promise<R[]> {
+    const isScripted = this.#endpoints.some(({ connector }) => connector.name === "scripted");
+    if (isScripted || !this.hasSessions) return [];
+    const { rows } = await this.query(text, params, {
+      native: { protocol: "unnamed" },
+      timeoutMs,
+      signal: this.signal,
+      readPreference: "primaryPreferred",
+    });
+    return rows as R[]; // the caller knows its query
+  }
+
+  /** Reserves a connection, for as long as the caller likes. */
+  async reserve(options: ReserveOptions): Promise<Reservation> {
+    const terms = (): ReserveTerms => this.#termsOf(options);
+    await this.#parts.begin(terms);
+    return await reserve(this.#parts.scope, terms());
+  }
+
+  /** Reserves a connection to the primary at once; `undefined`: none is idle. */
+  reserveIdle(): Reservation | undefined {
+    const primary = this.#endpoints.find(({ member }) => member.role === "primary");
+    const { scope } = this.#parts;
+    if (primary === undefined || scope.over || !this.hasSessions) return undefined;
+    const pool = scope.poolOf(primary);
+    const lease = pool.permits.inUse < pool.permits.allowed ? pool.takeIdle() : undefined;
+    return lease && this.#adopt(primary, lease);
+  }
+
+  /** Reserves a connection to the primary that is in use for the caller. */
+  #adopt(endpoint: HealthEndpoint, lease: Lease): Reservation {
+    const reservation = new Reservation(
+      this.#parts.scope,
+      this.#primaryTerms ??= this.#termsOf({}),
+    );
+    reservation.adopt(endpoint, lease);
+    return reservation;
+  }
+
+  /** Raises `pool.max`, unless the application set it. */
+  raiseDefaultPoolMax(max: number): void {
+    raiseDefaultPoolMax(this.client, max);
+  }
+
+  /** The clients keep the process alive themselves: idle connections no longer do. */
+  unrefIdle(): void {
+    this.client.unrefsIdle = true;
+    for (const { pool } of this.#endpoints) pool.unrefIdle();
+  }
+
+  /**
+   * Calls `listener` when the holdfast is closed; the returned function removes it. `undefined`: it would never be
+   * called, because the holdfast is closed already or I/O belongs to requests.
+   */
+  onClose(listener: () => void): (() => void) | undefined {
+    const { cancels, closed, runtime } = this.client;
+    if (closed || !runtime.persistentIO) return undefined;
+    cancels.add(listener);
+    return () => void cancels.delete(listener);
+  }
+
+  get #endpoints(): readonly EndpointState[] {
+    return [...this.client.endpoints.values()];
+  }
+
+  #termsOf(options: ReserveOptions): ReserveTerms {
+    const { scope, defaults, reads } = this.#parts;
+    return reserveTerms(scope, defaults, reads, { ...options, idleTimeoutMs: 0 });
+  }
+}
+
+/** Whether the connection is a session of the primary. */
+function canBeKept({ member }: HealthEndpoint, { connection }: Lease): boolean {
+  return member.role !== "replica" && connection.transactionState !== undefined;
+}

@@ -1,0 +1,101 @@
+/** Clients of `holdfast/pg` that are cancelled, destroyed, or released before their statements have ended. */
+
+import { describe, expect, test } from "vitest";
+import { Pool } from "../../adapters/pg/mod.ts";
+import { until, whyNoCluster } from "../cluster/mod.ts";
+import { FROM_REPLICA, ground, valueOf } from "./ground.ts";
+
+describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
+  const at = ground("create table note (id int)");
+  const sleepers = (count: number) =>
+    until(async () => {
+      const text = "select count(*)::int from pg_stat_activity where wait_event = 'PgSleep'";
+      return await valueOf(at.other, text) === count;
+    }, { what: `${count} statements that sleep` });
+  const notes = (id: number) =>
+    valueOf(at.other, "select count(*)::int from note where id = $1", [id]);
+
+  test.each([
+    [[], "select pg_sleep(600)"],
+    [[], "insert into note select 1 from pg_sleep(600)"],
+    [["begin"], "select pg_sleep(600)"],
+  ])("a destroyed client's statement is cancelled: %j, %s", async (before, text) => {
+    const db = at.holdfast({ pool: { max: 1 } });
+    const pool = new Pool(db);
+    const client = await pool.connect();
+    for (const one of before) await client.query(one);
+    const running = client.query(text).catch(({ message }) => message);
+    await sleepers(1);
+    client.release(true);
+    expect(await running).toBe("Connection terminated");
+    await sleepers(0);
+    expect(await valueOf(pool, "select 1")).toBe(1);
+    expect(db.stats().endpoints[0]?.circuit).toBe("closed");
+  });
+
+  test.each(["insert into note values (2)", "insert into note values (2); select 1"])(
+    "what a destroyed client had not sent is never sent: %s",
+    async (text) => {
+      const pool = at.pool({}, { pool: { max: 1 } });
+      const [holder, client] = [await pool.connect(), await pool.connect()];
+      await holder.query("begin");
+      const waiting = client.query(text).catch(({ message }) => message);
+      await holder.query("select 1");
+      client.release(true);
+      expect(await waiting).toBe("Connection terminated");
+      await holder.query("commit");
+      holder.release();
+      await pool.query("insert into note values (3)");
+      expect(await notes(2)).toBe(0);
+    },
+  );
+
+  test.each(["begin", "begin; set app.a = 1"])(
+    "a client released before its commit was answered commits, and frees its connection: %s",
+    async (begin) => {
+      await at.other.query("delete from note");
+      const pool = at.pool({ idleTimeoutMillis: 0 }, { pool: { max: 1 } });
+      const [first, second] = [await pool.connect(), await pool.connect()];
+      await first.query(begin);
+      void first.query("insert into note values (4)");
+      void first.query("commit");
+      first.release();
+      expect(await valueOf(second, "select count(*)::int from note where id = 4")).toBe(1);
+    },
+  );
+
+  test("what was queued behind a begin that got no connection does not run", async () => {
+    const pool = at.pool({}, { pool: { max: 1, acquireTimeoutMs: 50 } });
+    const [holder, client] = [await pool.connect(), await pool.connect()];
+    await holder.query("begin");
+    const begun = client.query("begin").catch(() => holder.query("commit").then(() => "failed"));
+    await expect(client.query("insert into note values (5)")).rejects.toThrow();
+    expect(await begun).toBe("failed");
+    expect(await notes(5)).toBe(0);
+  });
+
+  test("processID is each client's own process, before its first statement", async () => {
+    const pool = at.pool();
+    const clients = await Promise.all([pool.connect(), pool.connect(), pool.connect()]);
+    const ids = clients.map((client) => Reflect.get(client, "processID"));
+    const asked = await Promise.all(clients.map((one) => valueOf(one, "select pg_backend_pid()")));
+    expect(ids).toEqual(asked);
+  });
+
+  test.each([
+    ["before", {}],
+    ["before", FROM_REPLICA],
+    ["during", {}],
+  ])("a statement is cancelled by the processID read %s it, with %j", async (when, options) => {
+    const pool = at.pool({}, options);
+    await pool.query("select 1");
+    const client = await pool.connect();
+    const early = when === "before" ? Reflect.get(client, "processID") : undefined;
+    const running = client.query("select pg_sleep(600)").catch(({ code }) => code);
+    await sleepers(1);
+    const id = early ?? Reflect.get(client, "processID");
+    await at.other.query("select pg_cancel_backend($1)", [id]);
+    expect(await running).toBe("57014");
+    expect(await valueOf(client, "select pg_backend_pid()")).toBe(id);
+  });
+});
