@@ -40,10 +40,7 @@ export interface Bound {
 /** The result of a statement, or the answer of each statement of a script. */
 export type Outcome = Result<RawRow> | readonly Answered[];
 
-/**
- * What the pool does with a released client. `leaves`: another one takes its place, for example because the application
- * knows its server process: a late `pg_cancel_backend` would cancel the statement of whoever uses that next.
- */
+/** What the pool does with a released client. `leaves`: a new one takes its place. */
 export type Fate = "stays" | "leaves" | "lost";
 
 const ROLLBACK = /^\s*rollback(?:\s+(?:work|transaction))?\s*;?\s*$/i;
@@ -174,10 +171,10 @@ export class ClientSession implements IdleHolder, StatementListener {
     if (this.#timeout !== undefined) return "leaves";
     if (this.#loss !== undefined) return "lost";
     if (own === undefined) return "stays";
-    const { left, isInTransaction, isProcessKnown } = own;
+    const { left, isInTransaction } = own;
     if (own.mayHaveLetGo) void own.checkHolds().then(() => this.#giveBackIfUnused(own));
     if (!left.holds && !isInTransaction) {
-      if (left.sets ? this.#group.lacksConnections : isProcessKnown) return "leaves";
+      if (left.sets && this.#group.lacksConnections) return "leaves";
       if (!left.sets && !left.hasSequences) this.#giveBack();
       else if (!left.sets && !this.#isSpare) this.#spare(own);
     }

@@ -16,8 +16,6 @@ import { type Needs, readsSequence } from "./state/needs.ts";
 export class OwnConnection {
   readonly reservation: Reservation;
   readonly left: LeftState = new LeftState();
-  /** The application has read the id of the server process, and may cancel what runs there. */
-  isProcessKnown = false;
   /** As of the last answer: the reservation forgets it when the connection is lost. */
   isInTransaction = false;
   readonly #group: ClientGroup;
@@ -32,7 +30,7 @@ export class OwnConnection {
 
   /** Whether the client would notice if another connection took its place, other than by `currval()`. */
   get isNeeded(): boolean {
-    return this.left.isThere || this.isInTransaction || this.isProcessKnown;
+    return this.left.isThere || this.isInTransaction;
   }
 
   /** The client keeps it until it ends. */
@@ -58,7 +56,6 @@ export class OwnConnection {
     const mayMove = !this.isNeeded && !isSequenceRead;
     const call = { text, params, raw: true, native, timeoutMs, signal, mayMove };
     left.note(needs, intent === "transaction");
-    this.isProcessKnown ||= needs.asksProcess;
     this.#hasChangedSchema ||= needs.changesSchema;
     this.#count();
     if (processId !== undefined) running.set(processId, call);

@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { ClosedError } from "../errors.ts";
+import { type AttemptCallbacks, type AttemptError, Resolvers } from "./attempt-callbacks.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
 import { classifyAttempt, type LocalFailure, unsent } from "./local-failure.ts";
@@ -57,17 +57,6 @@ import { PipelineCopy, recordLostCopy } from "./second-copy.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
-/** Why an attempt failed; a `ClosedError` ends the call. */
-export type AttemptError = Failure | LocalFailure | ClosedError;
-
-/** How an attempt reports its end: by one call of `resolve` or `reject`, or by none if it was cancelled. */
-export interface AttemptCallbacks<R> {
-  resolve(answer: Answer<R>): void;
-  reject(reason: AttemptError): void;
-  /** The attempt is still running at `dueAt`. Returns when to call this again. */
-  overdue?(now: number, dueAt: number): number;
-}
-
 /**
  * Runs the call's statement on the endpoint. Rejects with a `Failure` (of the connector, still to be classified), a
  * `LocalFailure`, or a `ClosedError`, which ends the call.
@@ -80,20 +69,6 @@ export function attempt<R>(
   return new Promise((resolve, reject) => {
     new Attempt<R>(client, endpoint, operation, new Resolvers(resolve, reject)).start();
   });
-}
-
-/**
- * Not an object literal: with many calls in flight V8 allocates those in the old generation (pretenuring), where this one
- * would keep the whole answer alive until a full collection.
- */
-class Resolvers<R> implements AttemptCallbacks<R> {
-  readonly resolve: (answer: Answer<R>) => void;
-  readonly reject: (reason: AttemptError) => void;
-
-  constructor(resolve: Resolvers<R>["resolve"], reject: Resolvers<R>["reject"]) {
-    this.resolve = resolve;
-    this.reject = reject;
-  }
 }
 
 /** One running attempt. */

@@ -69,7 +69,7 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
     const [holder, client] = [await pool.connect(), await pool.connect()];
     await holder.query("begin");
     const begun = client.query("begin").catch(() => holder.query("commit").then(() => "failed"));
-    await expect(client.query("insert into note values (5)")).rejects.toThrow();
+    await expect(client.query("insert into note values (5)")).rejects.toThrow(/connection/i);
     expect(await begun).toBe("failed");
     expect(await notes(5)).toBe(0);
   });

@@ -182,16 +182,12 @@ describe.skipIf(missing)(`a pool over a primary and a replica ${missing ?? ""}`,
     await own.end();
   });
 
-  test("makes a new client where somebody knows the old one's process, and may cancel it", async () => {
+  test("keeps a client on the process that it has asked for, which it may cancel later", async () => {
     const own = new Pool(db, { max: 1 });
-    const clients = new Set<pg.PoolClient>();
-    for (const text of ["select 1", "select pg_backend_pid()", "select 1", "select 1"]) {
-      const client = await own.connect();
-      clients.add(client);
-      await client.query(text);
-      client.release();
-    }
-    expect(clients.size).toBe(2);
+    const ask = async () => (await own.query("select pg_backend_pid()")).rows;
+    const first = await ask();
+    expect(await isOnReplica(own)).toBe(false);
+    expect(await ask()).toEqual(first);
     await own.end();
   });
 

@@ -116,7 +116,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
       expect(await valueOf(pool, IS_REPLICA)).toBe(false);
       expect(await isFree(5)).toBe(false);
       expect(await valueOf(pool, "select pg_advisory_unlock(5)")).toBe(true);
-      await reachesReplica(pool);
+      expect(await reachesReplica(pool)).toBe(true);
     },
   );
 
@@ -145,7 +145,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
   ])("reads reach the replica again after %s", async (text) => {
     const pool = at.pool({ max: 1 }, FROM_REPLICA);
     await pool.query(text);
-    await reachesReplica(pool);
+    expect(await reachesReplica(pool)).toBe(true);
   });
 
   test("a client is one session from a call of an unknown function on", async () => {
@@ -223,6 +223,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     const db = at.holdfast();
     const clients = Array.from({ length: 15 }, () => new Client(db));
     for (const client of clients) await (await client.connect()).query("begin");
+    expect(db.stats().endpoints[0]?.pool.inUse).toBe(15);
     await Promise.all(clients.map((client) => client.end()));
   });
 });

@@ -97,7 +97,7 @@ describe.skipIf(whyNoCluster() !== undefined)("statements", () => {
     const [expected, outcome] = await at.both(async (pool) => {
       const client = await pool.connect();
       const heard: unknown[] = [];
-      client.on("notice", (notice) => heard.push({ ...notice, length: 0 }));
+      client.on("notice", (notice) => heard.push(Object.assign({}, notice, { length: 0 })));
       await client.query("select warns() from person");
       client.release();
       return heard;

@@ -35,13 +35,13 @@ describe.skipIf(whyNoCluster() !== undefined)("the second copy of a read", () =>
     await client.settle(Promise.all(Array.from({ length: 8 }, () => ask(READ, [0, "pass"]))));
     await client.settle(client.idle());
     await clear();
-    const before = client.pool.pipelined;
+    const before = client.pool.pipelined ?? 0;
     // The only statement of a process is written at once.
     client.block();
     const slow = ask(READ, [1, "hang"]);
     const behind = [2, 3, 4].map((id) => ask(text, [id, "pass"]));
     await server.hanging(1);
-    expect(client.pool.pipelined - before).toBe(3);
+    expect(client.pool.pipelined).toBe(before + 3);
     return { slow, behind: Promise.all(behind) };
   }
 

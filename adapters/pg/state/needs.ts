@@ -23,8 +23,6 @@ export interface Needs {
   readonly definesState: boolean;
   /** It calls a function that the catalog did not have. */
   readonly callsNew: boolean;
-  /** The text asks for the server process, to cancel later what runs there. */
-  readonly asksProcess: boolean;
   /** The text cancels what a server process runs. */
   readonly cancels: boolean;
 }
@@ -42,19 +40,20 @@ export function needsOf(plan: Plan, objects: KnownObjects): Needs {
   const isUnread = intent === "unknown" || leavesState && BLOCK.test(text);
   const callsNew = (callsUnknown || isUnread) && objects.lacksFunctionOf(text);
   const hidden = objects.leavesOf(text, intent === "read");
-  const leaves = either(either(hidden, shownBy(plan, isUnread)), callsNew ? SETS : NOTHING);
+  // A client that knows its server process may have what runs there cancelled at any later time.
   const asksProcess = PROCESS.test(text);
+  const shown = either(shownBy(plan, isUnread), callsNew || asksProcess ? SETS : NOTHING);
+  const leaves = either(hidden, shown);
   const isAlone = (intent === "read" || intent === "write") && statements === 1 && !leavesState &&
     session === undefined && queryType !== "procedure";
   return {
-    connection: !isAlone || asksProcess,
+    connection: !isAlone,
     isPlainRead: isAlone && intent === "read" && !callsUnknown && !leavesAny(leaves),
     leaves,
     mayLetGo: hidden.holds || LETS_GO.test(text),
     changesSchema: intent === "ddl" || isUnread,
     definesState: intent === "ddl" && leavesAny(leavesByWords(text)),
     callsNew,
-    asksProcess,
     cancels: CANCELS.test(text),
   };
 }
