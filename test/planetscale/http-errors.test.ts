@@ -70,6 +70,21 @@ describe("requests that fail, as each runtime words them", () => {
     ["Node: connect timeout", caused("UND_ERR_CONNECT_TIMEOUT"), "unavailable endpoint no"],
     ["Node: a certificate", caused("DEPTH_ZERO_SELF_SIGNED_CERT"), "misconfigured endpoint no"],
     ["Node: reset", caused("ECONNRESET"), "disconnected endpoint unknown"],
+    [
+      "Node: no route",
+      caused("EHOSTUNREACH", "connect EHOSTUNREACH 192.0.2.1:443"),
+      "unavailable endpoint no",
+    ],
+    [
+      "Node: the route was lost after the request",
+      caused("EHOSTUNREACH", "read EHOSTUNREACH"),
+      "disconnected endpoint unknown",
+    ],
+    [
+      "Node: a damaged TLS record",
+      caused("ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC", "decryption failed or bad record mac"),
+      "disconnected endpoint unknown",
+    ],
     ["Node: other side closed", caused("UND_ERR_SOCKET"), "disconnected endpoint unknown"],
     [
       "Bun: refused",

@@ -139,7 +139,8 @@ export function fetchFailure(error: unknown): Failure {
   if (limit !== undefined) return limit;
   const code = codeOf(error);
   const text = messagesOf(error);
-  const isUnreached = (code !== undefined && UNREACHED.test(code)) || BEFORE_SENDING.test(text);
+  const isUnreached = !ON_OPEN_CONNECTION.test(text) &&
+    ((code !== undefined && UNREACHED.test(code)) || BEFORE_SENDING.test(text));
   const name = code ?? (isUnreached ? "CONNECT" : "FETCH");
   const failed = isUnreached ? "PlanetScale's API could not be reached" : "The request failed";
   // Deno's and workerd's texts hold the address: only what has no code of its own is told by kind.
@@ -154,6 +155,9 @@ export function fetchFailure(error: unknown): Failure {
  */
 const UNREACHED =
   /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|FailedToOpenSocket|DNS\w*|ERR_INVALID_URL|ERR_TLS_\w+|ERR_SSL_\w+|\w*CERT\w*|HOSTNAME_MISMATCH|INVALID_CA)$/;
+
+/** An open connection can end with these codes too: a route that is lost, a TLS record that is damaged. */
+const ON_OPEN_CONNECTION = /\b(?:read|write) E[A-Z]+\b|bad record mac|decryption failed/i;
 
 /** Deno's words, which have no code; and what the fetch standard forbids (its list of bad ports). */
 const BEFORE_SENDING = /client error \(Connect\)|\bbad port\b/;
