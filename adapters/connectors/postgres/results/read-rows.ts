@@ -44,6 +44,8 @@ export interface AskingLine extends Pick<Line, "die"> {
   readonly inTransaction: boolean;
   /** Rows come as texts. */
   ask(text: string, settle: ScriptSettle): void;
+  /** The server is ready again after a statement or a script. */
+  answered(hasFailed: boolean): void;
 }
 
 /** What a result consists of. */

@@ -100,6 +100,7 @@ export class DriverRun implements Exchange {
     const result = this.#result;
     if (!this.#ready || (failure === undefined && result === undefined)) return;
     const late = this.#line.finish();
+    this.#manner.reading.line.answered(failure !== undefined);
     if (failure !== undefined) return this.reject(failure);
     this.#results.settle({
       resolve: (answers, columns) => {

@@ -161,6 +161,7 @@ export class PreparedRun implements Exchange {
     const { hasFollowers } = this.#line;
     const warning = this.#line.finish();
     const error = this.#error;
+    this.#memory.reading.line.answered(error !== undefined);
     if (error !== undefined) return this.#fail(error, status === IDLE, hasFollowers);
     if (this.#unreadable !== undefined) return this.reject(this.#unreadable);
     const result = { shape: this.#plan, rows: this.#rows ?? [], tag: this.#tag ?? "", warning };

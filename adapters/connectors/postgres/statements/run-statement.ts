@@ -1,7 +1,7 @@
 /**
  * The ways a statement can take on its connection. The first time in a process postgres.js runs it, which asks the
  * server for its parameters' types; from then on it goes in one message, and where the session is this connection's own
- * it is prepared there.
+ * it is prepared there, unless it has a time literal (`time-literals.ts`).
  *
  * @module
  */
@@ -17,6 +17,7 @@ import { parameterProblem } from "../../pg-server/values/unicode.ts";
 import type { AsyncMessages } from "../async-messages.ts";
 import { type Described, describedBy, type Descriptions } from "./parameter-descriptions.ts";
 import { type Driver, type DriverOptions, SCRIPT, UNNAMED } from "../driver.ts";
+import type { DatedStatement } from "./description-age.ts";
 import { DriverRun } from "./driver-run.ts";
 import type { Exchange, Line, Settle } from "./exchange.ts";
 import { uncacheable } from "../hyperdrive/binding.ts";
@@ -43,6 +44,8 @@ import { NO_COLUMNS, type Reading } from "../results/read-rows.ts";
 import { whatIsOutdated } from "./outdated-statement.ts";
 import { encodeScript, ScriptRun, type ScriptSettle } from "./script-run.ts";
 import { INTEGER_TYPES, rowReaderFor } from "../results/row-reader.ts";
+import { SessionTracker } from "./session-tracker.ts";
+import { isFixedByParse } from "./text-facts.ts";
 import type { WriteBuffer } from "../write-buffer.ts";
 
 /** Whose statements they are. */
@@ -83,12 +86,14 @@ export class StatementRunner implements StatementMemory {
   readonly #owner: StatementOwner;
   readonly parts: RunnerParts;
   readonly #cache: StatementCache;
+  readonly #session: SessionTracker;
   #integerTypes: readonly number[] | undefined;
 
   constructor(owner: StatementOwner, parts: RunnerParts) {
     this.#owner = owner;
     this.parts = parts;
     this.#cache = new StatementCache(parts.descriptions);
+    this.#session = new SessionTracker(owner);
     const { parsers, transforms } = parts.driver;
     this.reading = {
       parsers,
@@ -100,8 +105,17 @@ export class StatementRunner implements StatementMemory {
           return owner.inTransaction;
         },
         ask: (text, settle) => this.runScript(text, true, settle),
+        answered: (hasFailed) => this.#session.answered(hasFailed),
       },
     };
+  }
+
+  /**
+   * To be called before a statement is sent past this runner: it may set `search_path` or the role, or change the schema.
+   * Its run reports the outcome, by `reading.line.answered`.
+   */
+  note(text: string, params: readonly unknown[]): void {
+    this.#session.note(text, params);
   }
 
   /** Sends a statement whose text and parameters can be sent. */
@@ -111,12 +125,14 @@ export class StatementRunner implements StatementMemory {
     const text = isKept ? uncacheable(given) : given;
     const raw = options.raw === true;
     if (!options.prepare && params.length === 0) {
+      this.note(text, params);
       return this.runByDriver(text, params, inManner(SCRIPT, raw), settle);
     }
-    if (driver.writing === undefined) return this.#ask(text, params, raw, settle);
     const mayPrepare = options.prepare && options.mayStay !== false && !isKept;
     const sent = this.choose(text, params, raw, mayPrepare);
-    if (sent === undefined) this.#ask(text, params, raw, settle);
+    const plan: DatedStatement | undefined = sent?.plan;
+    if (plan?.hasChanges !== false) this.note(text, params);
+    if (sent === undefined || driver.writing === undefined) this.#ask(text, params, raw, settle);
     else this.#send(sent, settle);
   }
 
@@ -127,10 +143,12 @@ export class StatementRunner implements StatementMemory {
     raw: boolean,
     mayPrepare: boolean,
   ): SentStatement | undefined {
+    this.#cache.begin(this.#session.key());
     const known = this.#cache.find(text, params);
     const prepares = mayPrepare && this.parts.target.prepare && this.#keepsStatements;
     if (prepares && known !== undefined && this.#isLasting(known, params, raw)) {
       if (known.name !== "") return new PreparedCall(text, params, raw, known);
+      if (isFixedByParse(text)) return unnamed(text, params, raw, known);
       const plan = this.#cache.named(known);
       return { text, params, raw, plan, isParsed: true, declared: plan.types };
     }
@@ -141,8 +159,8 @@ export class StatementRunner implements StatementMemory {
   }
 
   /**
-   * Sends a statement that is prepared here, and whose answer can be read without another question to the server.
-   * `false`: it is no such statement, and nothing was sent.
+   * Sends a statement that is prepared here, or never will be, and whose answer can be read without another question to
+   * the server. `false`: it is no such statement, and nothing was sent.
    */
   runPipelined(
     text: string,
@@ -152,16 +170,20 @@ export class StatementRunner implements StatementMemory {
   ): boolean {
     const { driver: { writing }, writes } = this.parts;
     if (!options.prepare || options.mayStay === false || writing === undefined) return false;
+    this.#cache.begin(this.#session.key());
     const plan = this.#cache.find(text, params);
-    if (plan === undefined || plan.name === "") return false;
     const raw = options.raw === true;
-    if (!raw && plan.newTypes !== undefined) return false;
-    const sent = new PreparedCall(text, params, raw, plan);
+    if (plan?.hasChanges !== false || (!raw && plan.newTypes !== undefined)) return false;
+    if (plan.name === "" && !isPipelinedUnnamed(text, plan, raw)) return false;
+    const sent = plan.name === ""
+      ? unnamed(text, params, raw, plan)
+      : new PreparedCall(text, params, raw, plan);
     try {
       if (parameterProblem(params) !== undefined || !this.#isLasting(plan, params, raw)) {
         return false;
       }
-      encodeInto(writes, sent, writing);
+      if (sent.isParsed) writes.append(this.encode(sent));
+      else encodeInto(writes, sent, writing);
     } catch {
       // `run` reports what is wrong with the parameters.
       return false;
@@ -175,6 +197,7 @@ export class StatementRunner implements StatementMemory {
   runScript(given: string, raw: boolean, settle: ScriptSettle): void {
     const { socket, target } = this.parts;
     const text = target.hyperdrive?.cached === true ? uncacheable(given) : given;
+    this.note(text, []);
     this.#owner.take(new ScriptRun(this.#owner, settle, this.reading, raw));
     socket.write(encodeScript(text));
   }
@@ -252,6 +275,12 @@ export class StatementRunner implements StatementMemory {
     this.runByDriver(text, params, inManner(UNNAMED, raw), settle);
   }
 
+  /** What ends a text that a pooler is to prepare. Hyperdrive's cache finds a result by its text, which must not age. */
+  get #mark(): string {
+    const { descriptions, target } = this.parts;
+    return descriptions.mark + (target.hyperdrive?.cached === true ? "" : this.#cache.mark);
+  }
+
   /** Whether what is prepared is there for the next statement. */
   get #keepsStatements(): boolean {
     return !this.parts.asyncMessages.isPooled || this.parts.descriptions.isFollowed === true;
@@ -283,7 +312,7 @@ export class StatementRunner implements StatementMemory {
     // What another connection was told would undo a transaction if it is outdated. Where statements cannot be prepared
     // it would cost a round trip for each.
     const isRisky = this.#owner.inTransaction && this.#keepsStatements;
-    return isRisky ? undefined : this.parts.descriptions.find(text, params, raw);
+    return isRisky ? undefined : this.#cache.findShared(text, params, raw);
   }
 
   #send(sent: SentStatement, settle: Settle): void {
@@ -302,16 +331,32 @@ export class StatementRunner implements StatementMemory {
 
   /** Its messages, which end with Execute and Sync. Throws for a parameter that cannot be written. */
   encode({ plan, params, raw, text, declared }: SentStatement): Buffer {
-    const { asyncMessages, descriptions, driver } = this.parts;
+    const { asyncMessages, driver } = this.parts;
     let bytes = encode(plan, params, driver.writing ?? NO_WRITING, raw);
     if (declared !== undefined) {
       const closes = this.#cache.takeClosing().map(encodeClose);
-      const marked = asyncMessages.isPooled && plan.name !== "" ? text + descriptions.mark : text;
+      const marked = asyncMessages.isPooled && plan.name !== "" ? text + this.#mark : text;
       bytes = Buffer.concat([...closes, encodeParse(plan.name, marked, declared), bytes]);
     } // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     else if (asyncMessages.isPooled) bytes = describedAgain(bytes);
     return bytes;
   }
+}
+
+/** A statement that could be prepared but for its text: it is parsed with each run, in the same round trip. */
+function unnamed(
+  text: string,
+  params: readonly unknown[],
+  raw: boolean,
+  plan: PreparedStatement,
+): SentStatement {
+  const declared = describedBy(plan, params, raw)?.declared ?? plan.types;
+  return { text, params, raw, plan, isParsed: true, declared };
+}
+
+/** A text that is parsed anew may have a column of a new type, and in a pipeline the server cannot be asked about that. */
+function isPipelinedUnnamed(text: string, { columns }: PreparedStatement, raw: boolean): boolean {
+  return (raw || columns.length === 0) && isFixedByParse(text);
 }
 
 /** A Bind with its Execute, and the columns told in between. */

@@ -26,6 +26,7 @@ export class ScriptRun implements Exchange {
   readonly reject: (failure: Failure) => void;
   readonly #line: Line;
   readonly #settle: ScriptSettle;
+  readonly #reading: Reading;
   readonly #results: Results;
   #error: ServerFields | undefined;
 
@@ -33,6 +34,7 @@ export class ScriptRun implements Exchange {
     this.reject = settle.reject;
     this.#line = line;
     this.#settle = settle;
+    this.#reading = reading;
     this.#results = new Results(line, reading, raw);
   }
 
@@ -62,6 +64,7 @@ export class ScriptRun implements Exchange {
 
   #ready(): void {
     this.#line.finish();
+    this.#reading.line.answered(this.#error !== undefined);
     if (this.#error === undefined) this.#results.settle(this.#settle);
     else this.reject(serverFailure(this.#error, "answering"));
   }

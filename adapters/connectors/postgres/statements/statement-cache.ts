@@ -1,12 +1,15 @@
 /**
- * The statements one connection knows: described once, prepared from the second run on.
+ * The statements one connection knows: described once, prepared from the second run on. Each is known for the settings that
+ * it was parsed under (`parse-settings.ts`), and for a limited time (`description-age.ts`).
  *
  * @module
  */
 
-import { type Descriptions, LONGEST_TEXT } from "./parameter-descriptions.ts";
+import { type DatedStatement, isCurrent, poolerMark, schemaVersion } from "./description-age.ts";
+import { type Described, type Descriptions, LONGEST_TEXT } from "./parameter-descriptions.ts";
 import { fits, FOREIGN, type PreparedStatement } from "./prepared-statement.ts";
 import { newPrefix } from "../connecting/detect-pooler.ts";
+import { factsOf } from "./text-facts.ts";
 import type { Shape } from "../results/read-rows.ts";
 
 /** Most texts one connection knows, and most characters in them: each costs memory in the server too. */
@@ -16,7 +19,7 @@ const MAX_LENGTH = 1_048_576;
 const MAX_PER_TEXT = 4;
 
 interface Entry {
-  plans: readonly PreparedStatement[];
+  plans: readonly DatedStatement[];
   /** Since somebody last looked for what to forget. */
   isUsed: boolean;
 }
@@ -31,20 +34,43 @@ export class StatementCache {
   #era: number;
   /** Names that the server may forget. */
   #closing: string[] = [];
+  /** The settings and the moment of the last statement that was sent. */
+  #settings = "";
+  readonly #now = { at: 0, schema: "" };
 
   constructor(descriptions: Descriptions) {
     this.#descriptions = descriptions;
     this.#era = descriptions.era;
   }
 
-  /** One without a name was described here, but not prepared yet. */
-  find(text: string, params: readonly unknown[]): PreparedStatement | undefined {
+  /** Before each statement: all that is found, learned and forgotten until the next one belongs to these settings. */
+  begin(settings: string): void {
     if (this.#era !== this.#descriptions.era) this.#forgetAll();
-    const entry = this.#byText.get(text);
+    this.#settings = settings;
+    this.#now.at = Date.now();
+    this.#now.schema = schemaVersion();
+  }
+
+  /** Tells a pooler under which settings, and when, the statement is prepared. */
+  get mark(): string {
+    return poolerMark(this.#settings, this.#now);
+  }
+
+  /** One without a name was described here, but not prepared yet. */
+  find(text: string, params: readonly unknown[]): DatedStatement | undefined {
+    const entry = this.#byText.get(this.#keyOf(text));
     if (entry === undefined) return undefined;
     entry.isUsed = true;
-    for (const plan of entry.plans) if (fits(plan, params)) return plan;
+    for (const plan of entry.plans) {
+      if (fits(plan, params)) return isCurrent(plan, this.#now) ? plan : undefined;
+    }
     return undefined;
+  }
+
+  /** What another connection was told. */
+  findShared(text: string, params: readonly unknown[], raw: boolean): Described | undefined {
+    const found = this.#descriptions.find(this.#keyOf(text), params, raw);
+    return found !== undefined && isCurrent(found.plan, this.#now) ? found : undefined;
   }
 
   /** The same plan under a name to prepare it by. */
@@ -53,8 +79,12 @@ export class StatementCache {
   }
 
   /** Takes the place of the one for the same parameters. */
-  learn(text: string, plan: PreparedStatement): void {
-    if (plan.hints.includes(FOREIGN)) return;
+  learn(given: string, told: DatedStatement): void {
+    if (told.hints.includes(FOREIGN)) return;
+    const text = this.#keyOf(given);
+    const plan = told.described === undefined
+      ? { ...told, described: { ...this.#now }, hasChanges: factsOf(given).changes.length > 0 }
+      : told;
     this.#descriptions.learn(text, plan);
     if (text.length > LONGEST_TEXT) return this.#close([plan]);
     const entry = this.#byText.get(text);
@@ -72,7 +102,8 @@ export class StatementCache {
   }
 
   /** For a text whose plans are outdated. */
-  forget(text: string): void {
+  forget(given: string): void {
+    const text = this.#keyOf(given);
     this.#descriptions.forget(text);
     const entry = this.#byText.get(text);
     if (entry === undefined) return;
@@ -86,6 +117,11 @@ export class StatementCache {
     const closing = this.#closing;
     if (closing.length > 0) this.#closing = [];
     return closing;
+  }
+
+  /** No text contains a NUL. */
+  #keyOf(text: string): string {
+    return this.#settings === "" ? text : `${this.#settings}\0${text}`;
   }
 
   #forgetAll(): void {

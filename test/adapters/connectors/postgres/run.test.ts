@@ -97,10 +97,17 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
       }
     });
 
+    /** The connector does not see what a function does. */
+    async function createWiden(): Promise<void> {
+      await run(`create function pg_temp.widen() returns void language sql
+        as 'alter table t add column y int default 5'`);
+    }
+
     test("run() goes on when a table changes under a prepared statement", async () => {
+      await createWiden();
       await run("insert into t (x) values ('a')");
       await twice("select * from t");
-      await run("alter table t add column y int default 5");
+      await run("select pg_temp.widen()");
       expect((await twice("select * from t")).rows).toEqual([{ id: 1, x: "a", y: 5 }]);
     });
 
@@ -111,10 +118,11 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     });
 
     test("run() never hides a changed table inside a transaction", async () => {
+      await createWiden();
       await twice("select * from t");
       await run("begin");
       await run("insert into t (x) values ('a')");
-      await run("alter table t add column y int");
+      await run("select pg_temp.widen()");
       const select = run("select * from t");
       if (options.prepare === false) {
         expect((await select).fields).toHaveLength(3);
