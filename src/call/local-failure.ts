@@ -10,6 +10,7 @@ import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { Failure } from "../model/failure.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
 import { isBlockWhole } from "../statement/block-commits.ts";
+import { isConcurrentDdl } from "../statement/concurrent-ddl.ts";
 import { isAllOrNothing } from "../statement/statements.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./operation.ts";
@@ -62,9 +63,12 @@ export function classifyAttempt(
   // Inside a transaction a procedure cannot commit halfway: an error then means that nothing was kept.
   const { pinnedConnection, plan, statement: { classification } } = operation;
   const isInside = pinnedConnection?.lease !== undefined && pinnedConnection.commits !== true;
-  const isWhole = isInside || endpoint.connector.dialect === "postgres" &&
+  const isPostgres = endpoint.connector.dialect === "postgres";
+  const isWhole = isInside || isPostgres &&
       (classification.statements > 1 ? isAllOrNothing(plan.text) : isBlockWhole(plan.text));
-  const running = isWhole ? undefined : classification;
+  const running = isWhole
+    ? undefined
+    : { ...classification, isConcurrent: isPostgres && isConcurrentDdl(plan.text) };
   return {
     outcome: classifyFailure(thrown, endpoint.connector.dialect, running),
     message: thrown.message,

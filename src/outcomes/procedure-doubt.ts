@@ -1,5 +1,5 @@
 /**
- * Partial commits: a procedure or a script may have committed a part of its work before its error.
+ * Partial commits: a procedure, a script or concurrent DDL may have committed a part of its work before its error.
  *
  * @module
  */
@@ -9,21 +9,31 @@ import type { Outcome } from "../model/outcome.ts";
 import type { Classification } from "../model/statement.ts";
 
 /** The parts of a classification that decide this. */
-export type Running = Pick<Classification, "queryType" | "intent" | "statements">;
+export interface Running extends Pick<Classification, "queryType" | "intent" | "statements"> {
+  /** It is DDL that PostgreSQL runs in several transactions. */
+  readonly isConcurrent?: boolean;
+}
 
 /**
  * Turns "did not run" into "unknown" if a part may be committed.
  *
  * A database rolls back only the statement that failed. A procedure (`CALL`, `DO`) may have committed before,
- * and so may a script: `insert …; commit; insert …`. Both are then ambiguous (law 4).
+ * and so may a script: `insert …; commit; insert …`. CREATE INDEX CONCURRENTLY leaves an invalid index. All are
+ * then ambiguous (law 4).
  */
 export function allowPartialCommit(outcome: Outcome, failure: Failure, running: Running): Outcome {
-  if (outcome.executed !== "no" || failure.origin !== "server") return outcome;
+  // The client refuses a COPY only when the server has come to it.
+  const hasBegun = failure.origin === "server" || failure.code === "COPY_UNSUPPORTED";
+  if (outcome.executed !== "no" || !hasBegun) return outcome;
   if (failure.phase === "connecting" || running.intent === "read") return outcome;
   const isScript = running.statements > 1;
   const isProcedure = running.queryType === "procedure" && !refusedAtOnce(failure);
-  return isScript || isProcedure ? { ...outcome, executed: "unknown" } : outcome;
+  const isHalfDone = running.isConcurrent === true && !BEFORE_FIRST_COMMIT.test(failure.code ?? "");
+  return isScript || isProcedure || isHalfDone ? { ...outcome, executed: "unknown" } : outcome;
 }
+
+/** Refusals of concurrent DDL as it is written: not supported, not in this transaction or state, a wrong name or text. */
+const BEFORE_FIRST_COMMIT = /^(?:0A|25|2B|3F|42|55000)/;
 
 /**
  * Whether a procedure was refused before it began. An error from inside a procedure names its place (`where`),

@@ -165,10 +165,18 @@ export function isSessionEnd({ origin, report }: Failure): boolean {
   return origin === "server" && report?.routine !== undefined;
 }
 
-/** Nothing of a copy from or to the client has run: it is undone with the connection. */
-export function copyRefused(): Failure {
+/**
+ * A copy from the client waits for its data, and is undone with the connection. A copy to the client needs nothing more:
+ * the server may run it to its end, with the rest of its script, and commit.
+ */
+export function copyRefused(direction: "from" | "to"): Failure {
   const message = "COPY from or to the client is not possible in a query";
-  return clientFailure(message, "COPY_UNSUPPORTED", "sent", "broken");
+  return clientFailure(
+    message,
+    "COPY_UNSUPPORTED",
+    direction === "from" ? "sent" : "answering",
+    "broken",
+  );
 }
 
 /**

@@ -76,7 +76,7 @@ export class DriverRun implements Exchange {
       case FRAME.copyIn:
       case FRAME.copyOut:
       case FRAME.copyBoth:
-        return this.#line.die(copyRefused());
+        return this.#line.die(copyRefused(bytes[at] === FRAME.copyIn ? "from" : "to"));
       default:
     }
   }

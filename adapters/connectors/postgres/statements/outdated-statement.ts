@@ -25,6 +25,12 @@ const OUTDATED: ReadonlySet<string> = new Set([
   "XX000",
 ]);
 
+/**
+ * What a parameter of an outdated type can cause: a data exception, a violated domain constraint, an error in the text.
+ * Parse and Bind also wait for table locks, and a cancel, a timeout or a deadlock there says nothing about a type.
+ */
+const OF_A_PARAMETER = /^(?:22|23|42|P0)/;
+
 /** For an error that came before anything ran. */
 export function whatIsOutdated(
   { params, plan, isParsed }: SentStatement,
@@ -33,5 +39,5 @@ export function whatIsOutdated(
   // Sent with nothing remembered.
   if (isParsed && params.length === 0 && plan.name === "") return "none";
   if (OUTDATED.has(code)) return "outdated";
-  return isParsed && params.length > 0 ? "perhaps" : "none";
+  return isParsed && params.length > 0 && OF_A_PARAMETER.test(code) ? "perhaps" : "none";
 }

@@ -50,7 +50,7 @@ export class ScriptRun implements Exchange {
       case FRAME.copyIn:
       case FRAME.copyOut:
       case FRAME.copyBoth:
-        return this.#line.die(copyRefused());
+        return this.#line.die(copyRefused(bytes[at] === FRAME.copyIn ? "from" : "to"));
       default:
         this.#line.die(lineFailure("PROTOCOL", this.phase));
     }
