@@ -167,14 +167,15 @@ export function isSessionEnd({ origin, report }: Failure): boolean {
 
 /**
  * A copy from the client waits for its data, and is undone with the connection. A copy to the client needs nothing more:
- * the server may run it to its end, with the rest of its script, and commit.
+ * once it is sent, the server may run it to its end, with the rest of its script, and commit.
  */
-export function copyRefused(direction: "from" | "to"): Failure {
+export function copyRefused(copy: "unsent" | "from" | "to"): Failure {
   const message = "COPY from or to the client is not possible in a query";
+  if (copy === "unsent") return clientFailure(message, "COPY_UNSUPPORTED", "connecting", "usable");
   return clientFailure(
     message,
     "COPY_UNSUPPORTED",
-    direction === "from" ? "sent" : "answering",
+    copy === "from" ? "sent" : "answering",
     "broken",
   );
 }

@@ -17,6 +17,7 @@ import { parameterProblem } from "../../pg-server/values/unicode.ts";
 import type { AsyncMessages } from "../async-messages.ts";
 import { type Described, describedBy, type Descriptions } from "./parameter-descriptions.ts";
 import { type Driver, type DriverOptions, SCRIPT, UNNAMED } from "../driver.ts";
+import { copyProblem } from "./copy-to-client.ts";
 import type { DatedStatement } from "./description-age.ts";
 import { DriverRun } from "./driver-run.ts";
 import type { Exchange, Line, Settle } from "./exchange.ts";
@@ -125,13 +126,13 @@ export class StatementRunner implements StatementMemory {
     const text = isKept ? uncacheable(given) : given;
     const raw = options.raw === true;
     if (!options.prepare && params.length === 0) {
-      this.note(text, params);
+      if (!this.#admit(text, params, settle)) return;
       return this.runByDriver(text, params, inManner(SCRIPT, raw), settle);
     }
     const mayPrepare = options.prepare && options.mayStay !== false && !isKept;
     const sent = this.choose(text, params, raw, mayPrepare);
     const plan: DatedStatement | undefined = sent?.plan;
-    if (plan?.hasChanges !== false) this.note(text, params);
+    if (plan?.hasChanges !== false && !this.#admit(text, params, settle)) return;
     if (sent === undefined || driver.writing === undefined) this.#ask(text, params, raw, settle);
     else this.#send(sent, settle);
   }
@@ -197,7 +198,7 @@ export class StatementRunner implements StatementMemory {
   runScript(given: string, raw: boolean, settle: ScriptSettle): void {
     const { socket, target } = this.parts;
     const text = target.hyperdrive?.cached === true ? uncacheable(given) : given;
-    this.note(text, []);
+    if (!this.#admit(text, [], settle)) return;
     this.#owner.take(new ScriptRun(this.#owner, settle, this.reading, raw));
     socket.write(encodeScript(text));
   }
@@ -269,6 +270,14 @@ export class StatementRunner implements StatementMemory {
 
   again({ text, params, raw }: SentStatement, settle: Settle): void {
     this.#ask(text, params, raw, settle);
+  }
+
+  /** Looks at a text that is about to be sent. `false`: it was refused. */
+  #admit(text: string, params: readonly unknown[], { reject }: Pick<Settle, "reject">): boolean {
+    const problem = copyProblem(text);
+    if (problem === undefined) this.note(text, params);
+    else reject(problem);
+    return problem === undefined;
   }
 
   #ask(text: string, params: readonly unknown[], raw: boolean, settle: Settle): void {

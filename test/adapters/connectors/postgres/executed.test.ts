@@ -106,26 +106,31 @@ describe.skipIf(whyNoCluster() !== undefined)("whether a statement ran", () => {
   });
 
   describe("COPY", () => {
-    const COMMITTING = [
+    const TO_CLIENT = [
       "copy (delete from t returning *) to stdout",
-      "delete from t; copy (select 1) to stdout",
-      "delete from t; commit; copy t from stdin",
-      "begin; delete from t; copy (select 1) to stdout; commit",
+      "delete from t; /* all */ COPY (select 1) TO STDOUT (format csv)",
+      "begin; delete from t; commit; copy t to stdout",
     ];
+    /** PostgreSQL takes STDIN for STDOUT. */
+    const COMMITTING = [
+      "copy (delete from t returning *) to stdin",
+      "delete from t; commit; copy t from stdin",
+    ];
+
+    test.each(TO_CLIENT)("to the client is not sent: %s", async (text) => {
+      await using db = client();
+      await expect(db.query(text)).rejects.toMatchObject({ code: "QUERY", executed: "no" });
+      await using reserved = await db.reserve();
+      await expect(reserved.query(text)).rejects.toMatchObject({ code: "QUERY", executed: "no" });
+      expect(await ids()).toEqual([1]);
+    });
 
     test.each(COMMITTING)("may have committed: %s", async (text) => {
       await using db = client();
-      await expect(db.query(text)).rejects.toMatchObject({
-        code: "AMBIGUOUS_WRITE",
-        executed: "unknown",
-        attempts: 1,
-      });
-    });
-
-    test.each(COMMITTING)("may have committed on a reserved connection: %s", async (text) => {
-      await using db = client();
+      const ambiguous = { code: "AMBIGUOUS_WRITE", executed: "unknown", attempts: 1 };
+      await expect(db.query(text)).rejects.toMatchObject(ambiguous);
       await using reserved = await db.reserve();
-      await expect(reserved.query(text)).rejects.toMatchObject({ executed: "unknown" });
+      await expect(reserved.query(text)).rejects.toMatchObject(ambiguous);
     });
 
     test("may have committed the open transaction of a reserved connection", async () => {
@@ -133,7 +138,7 @@ describe.skipIf(whyNoCluster() !== undefined)("whether a statement ran", () => {
       await using reserved = await db.reserve();
       await reserved.query("begin");
       await reserved.query("delete from t");
-      await expect(reserved.query("copy t to stdout; commit")).rejects
+      await expect(reserved.query("commit; copy t from stdin")).rejects
         .toMatchObject({ executed: "unknown" });
     });
 
@@ -146,12 +151,12 @@ describe.skipIf(whyNoCluster() !== undefined)("whether a statement ran", () => {
 
     test("is undone with its transaction", async () => {
       await using db = client();
-      await expect(db.transaction((tx) => tx.query("copy (delete from t returning *) to stdout")))
+      await expect(db.transaction((tx) => tx.query("copy (delete from t returning *) to stdin")))
         .rejects.toMatchObject({ executed: "no" });
       expect(await ids()).toEqual([1]);
     });
 
-    test.each([...COMMITTING, "delete from t; copy t from stdin"])(
+    test.each([...TO_CLIENT, ...COMMITTING, "delete from t; copy t from stdin"])(
       "over Neon's WebSocket says no only if nothing is kept: %s",
       async (text) => {
         await using db = client(neon(double.options()));

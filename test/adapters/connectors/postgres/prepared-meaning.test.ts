@@ -122,7 +122,8 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
       const sent = text.includes(";")
         ? connection.runScript?.(text)
         : connection.run(text, params, PREPARE);
-      await (text.includes("1/0") ? expect(sent).rejects.toThrow("zero") : sent);
+      if (text.includes("1/0")) await expect(sent).rejects.toThrow("zero");
+      else await sent;
     }
 
     /** In a transaction, where a statement of another schema cannot be sent again unseen. */
@@ -207,7 +208,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
       ["set_config", (name) => [JOINED, name]],
     ])("takes one round trip for each tenant that was seen: %s", async (_, choose) => {
       const connection = await connect();
-      for (const [turn, name] of [..."ababab"].entries()) {
+      for (const [turn, name] of "ababab".split("").entries()) {
         trips.count = 0;
         for (const step of ["begin", choose(name), "savepoint s", "rollback to s"]) {
           await send(connection, step);

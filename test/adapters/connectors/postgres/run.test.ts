@@ -149,8 +149,10 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
       expect((await run("select 1 as n")).rows).toEqual([{ n: 1 }]);
     });
 
-    test("run() refuses COPY and gives the connection up", async () => {
-      for (const text of ["copy t from stdin", "copy t to stdout"]) {
+    test("run() refuses COPY and gives the connection up once it has begun", async () => {
+      await expect(run("copy t to stdout")).rejects
+        .toMatchObject({ code: "COPY_UNSUPPORTED", connection: "usable" });
+      for (const text of ["copy t from stdin", "copy t to stdin"]) {
         const own = await postgres(cluster.primary.url()).connect({ timeoutMs: 10_000 });
         await own.run("create temp table t (x text)", [], { prepare: false });
         await expect(own.run(text, [], { prepare: false })).rejects.toMatchObject({
