@@ -24,3 +24,10 @@ export interface BoundText {
   readonly text: string;
   readonly params: readonly unknown[];
 }
+
+/** The terms of a transaction that may only read. */
+export const READ_ONLY: TransactionTerms = {
+  readOnly: true,
+  isolation: undefined,
+  deferrable: false,
+};

@@ -260,6 +260,16 @@ describe.skipIf(missing)(`errors ${missing ?? ""}`, () => {
     expect([failure.code, said(failure)]).toEqual(["ECONNREFUSED", "unavailable endpoint no"]);
   });
 
+  test.each([
+    ["connect", "unavailable endpoint no"],
+    ["read", "disconnected endpoint unknown"],
+  ])("no route leads there, says %s", async (call, outcome) => {
+    const cause = Object.assign(new Error(`${call} EHOSTUNREACH`), { code: "EHOSTUNREACH" });
+    const fetch = () => Promise.reject(new TypeError("fetch failed", { cause }));
+    const connection = await neon({ ...double.options(), fetch }).connect(LIMIT);
+    expect(said(await failing(connection))).toBe(outcome);
+  });
+
   test("a name that nobody has: nothing was sent", async () => {
     const options = { ...double.options(), sqlUrl: "https://nowhere.invalid/sql" };
     expect(said(await failing(await neon(options).connect(LIMIT)))).toBe(

@@ -17,6 +17,9 @@ import { requestLimit } from "./request-limit.ts";
 const NOT_CONNECTED =
   /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_INVALID_URL|ERR_TLS_.*|.*CERT.*)$/;
 
+/** An open connection can end with these codes too, when its route or its address is lost. */
+const ON_OPEN_CONNECTION = /\b(?:read|write) E[A-Z]+\b/;
+
 /** Deno's errors have no code, hyper says so in words; a port that `fetch` itself refuses has none anywhere. */
 const NOT_CONNECTED_WORDS = /client error \(Connect\)|bad port/;
 
@@ -41,7 +44,8 @@ export function noResponse(error: unknown): Failure {
   const message = error instanceof Error ? error.message : "";
   const words = error instanceof Error && error.cause instanceof Error ? error.cause.message : "";
   if (found !== undefined) {
-    return lineFailure(CODES[found] ?? found, NOT_CONNECTED.test(found) ? "connecting" : "sent");
+    const isUnsent = NOT_CONNECTED.test(found) && !ON_OPEN_CONNECTION.test(`${message} ${words}`);
+    return lineFailure(CODES[found] ?? found, isUnsent ? "connecting" : "sent");
   }
   return new Failure({
     origin: "network",

@@ -8,7 +8,11 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { Place, Reach } from "../../../src/model/place.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
-import type { BoundText, TransactionTerms } from "../../../src/model/transaction.ts";
+import {
+  type BoundText,
+  READ_ONLY,
+  type TransactionTerms,
+} from "../../../src/model/transaction.ts";
 import type {
   Connection,
   ConnectOptions,
@@ -56,6 +60,8 @@ interface How extends RunOptions {
 
 interface Statement extends Posted {
   readonly needsSession: boolean;
+  /** It is the second copy of a read. */
+  readonly readOnly: boolean;
   /** Rows are wanted as values. */
   readonly wantsValues: boolean;
 }
@@ -185,7 +191,7 @@ export class NeonConnection implements Connection {
 
   /** Throws the `Failure` of what cannot be run. */
   #read(text: string, params: readonly unknown[], how: How): Statement {
-    const { prepare, raw = false, isAside = false } = how;
+    const { prepare, raw = false, isAside = false, readOnly = false } = how;
     if (this.#isOver) throw afterwards(this.#death);
     if (this.#running !== undefined) {
       const message = "A connection runs one statement at a time";
@@ -195,7 +201,14 @@ export class NeonConnection implements Connection {
     if (problem !== undefined) throw problem;
     const needsSession = BEGINS.test(text) || (!prepare && params.length === 0);
     try {
-      return { text, params: params.map(encode), isAside, needsSession, wantsValues: !raw };
+      return {
+        text,
+        params: params.map(encode),
+        isAside,
+        needsSession,
+        readOnly,
+        wantsValues: !raw,
+      };
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       throw clientFailure(message, undefined, "sent", "usable");
@@ -230,6 +243,11 @@ export class NeonConnection implements Connection {
   async #send(statement: Statement, running: Running): Promise<Answer> {
     const { target, secrets } = this.#parts;
     if (this.#session === undefined && !statement.needsSession) {
+      if (statement.readOnly) {
+        const batch = { statements: [statement], terms: READ_ONLY };
+        const [answer] = await runHttpBatch(target, secrets, batch, running.abort.signal);
+        return answer as Answer; // one for each statement
+      }
       try {
         return await runHttpQuery(target, secrets, statement, running.abort.signal);
       } catch (error) {
@@ -245,7 +263,13 @@ export class NeonConnection implements Connection {
     }
     this.#session = line;
     running.phase = "sent";
-    return await line.run(statement);
+    if (!statement.readOnly) return await line.run(statement);
+    await line.run({ ...statement, text: "begin read only", params: [] });
+    try {
+      return await line.run(statement);
+    } finally {
+      await line.run({ ...statement, text: "rollback", params: [] }).catch(() => this.destroy());
+    }
   }
 
   async #open(signal: AbortSignal): Promise<WebSocketSession> {

@@ -362,6 +362,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
       return void copy.then(settle.resolve, settle.reject);
     }
     if (protocol === undefined) return this.#runner.run(text, params, options, settle);
+    if (!this.#runner.admit(text, params, settle)) return;
     const mustBeFresh = this.#parts.target.hyperdrive?.cached === true && mayBeOld !== true;
     const sent = new NativeStatement(mustBeFresh ? uncacheable(text) : text, params);
     this.#sendNative(sent, protocol, settle, false);

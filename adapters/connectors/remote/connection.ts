@@ -6,7 +6,11 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
-import type { BoundText, TransactionTerms } from "../../../src/model/transaction.ts";
+import {
+  type BoundText,
+  READ_ONLY,
+  type TransactionTerms,
+} from "../../../src/model/transaction.ts";
 import type { Connection, RoleReport, RunOptions } from "../../../src/ports.ts";
 import type { QueryBody, StatementBody, TransactionBody } from "../../wire/statement.ts";
 import { afterwards, clientFailure, lineFailure } from "../pg-server/failure.ts";
@@ -49,8 +53,13 @@ export class RemoteConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { safety = "write", mayBeOld = false, raw = false }: RunOptions,
+    { safety = "write", mayBeOld = false, raw = false, readOnly, prepare }: RunOptions,
   ): Promise<Answer<R>> {
+    // A batch takes no script.
+    if (readOnly === true && prepare) {
+      const answers = this.runBatch([{ text, params }], READ_ONLY, { raw, mayBeOld });
+      return answers.then(([answer]) => answer as Answer<R>);
+    }
     const { dialect } = this.#target;
     const answer = this.#start(() => {
       if (BEGINS.test(text)) throw noTransactions();

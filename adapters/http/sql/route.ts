@@ -85,7 +85,11 @@ function runnerFor(edge: Edge, caller: Caller, session: Session): SqlRunner {
       one: ({ statement, params }) => session.query<RawRow>(statement, params, terms),
       all: async (statements, given) => {
         const texts = statements.map(({ statement, params = [] }) => ({ text: statement, params }));
-        const onResult = countedTogether(edge.limits, "no");
+        // MySQL may have committed some of it by itself.
+        const onResult = countedTogether(
+          edge.limits,
+          edge.db.dialect === "postgres" ? "no" : "unknown",
+        );
         return asRaw(await session.batch(texts, { ...terms, ...given, onResult }));
       },
     };

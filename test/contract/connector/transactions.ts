@@ -43,6 +43,21 @@ const [A, B, C] = ["a", "b", "c"].map((word, i) =>
 const STEPS = ["begin", A, "savepoint s", B];
 
 export const transactions: readonly ConnectorCase[] = [
+  withTable(
+    "the second copy of a read answers, and cannot write",
+    async (stage, table) => {
+      const { connection, run } = stage;
+      const copy = { prepare: true, safety: "read", readOnly: true } as const;
+      const write = `with row as (insert into ${table} values ($1, 'a', 1)) select 1 as one`;
+      for (const id of [1, 2, 3]) {
+        same((await connection.run("select $1::int as id", [id], copy)).rows, [{ id }], "its rows");
+        same((await failureOf(connection.run(write, [id], copy))).code, "25006", "its refusal");
+        await run(write, [id]);
+      }
+      same(await seen(stage, table), ["a", "a", "a"], "what others see");
+    },
+    ({ dialect }) => dialect === "mysql" ? "Vitess has no stored functions" : undefined,
+  ),
   inside("what is committed is there", ["begin", A, B, "commit"], ["a", "b"]),
   inside("what is rolled back is not", ["begin", A, B, "rollback"], []),
   inside("what is not committed yet nobody else sees", [A, "begin", B], ["a"]),

@@ -112,11 +112,14 @@ export class StatementRunner implements StatementMemory {
   }
 
   /**
-   * To be called before a statement is sent past this runner: it may set `search_path` or the role, or change the schema.
-   * Its run reports the outcome, by `reading.line.answered`.
+   * Looks at a text that is about to be sent: it may set `search_path` or the role, or change the schema. Its run reports
+   * the outcome, by `reading.line.answered`. `false`: it was refused.
    */
-  note(text: string, params: readonly unknown[]): void {
-    this.#session.note(text, params);
+  admit(text: string, params: readonly unknown[], { reject }: Pick<Settle, "reject">): boolean {
+    const problem = copyProblem(text);
+    if (problem === undefined) this.#session.note(text, params);
+    else reject(problem);
+    return problem === undefined;
   }
 
   /** Sends a statement whose text and parameters can be sent. */
@@ -126,13 +129,13 @@ export class StatementRunner implements StatementMemory {
     const text = isKept ? uncacheable(given) : given;
     const raw = options.raw === true;
     if (!options.prepare && params.length === 0) {
-      if (!this.#admit(text, params, settle)) return;
+      if (!this.admit(text, params, settle)) return;
       return this.runByDriver(text, params, inManner(SCRIPT, raw), settle);
     }
     const mayPrepare = options.prepare && options.mayStay !== false && !isKept;
     const sent = this.choose(text, params, raw, mayPrepare);
     const plan: DatedStatement | undefined = sent?.plan;
-    if (plan?.hasChanges !== false && !this.#admit(text, params, settle)) return;
+    if (plan?.hasChanges !== false && !this.admit(text, params, settle)) return;
     if (sent === undefined || driver.writing === undefined) this.#ask(text, params, raw, settle);
     else this.#send(sent, settle);
   }
@@ -198,7 +201,7 @@ export class StatementRunner implements StatementMemory {
   runScript(given: string, raw: boolean, settle: ScriptSettle): void {
     const { socket, target } = this.parts;
     const text = target.hyperdrive?.cached === true ? uncacheable(given) : given;
-    if (!this.#admit(text, [], settle)) return;
+    if (!this.admit(text, [], settle)) return;
     this.#owner.take(new ScriptRun(this.#owner, settle, this.reading, raw));
     socket.write(encodeScript(text));
   }
@@ -270,14 +273,6 @@ export class StatementRunner implements StatementMemory {
 
   again({ text, params, raw }: SentStatement, settle: Settle): void {
     this.#ask(text, params, raw, settle);
-  }
-
-  /** Looks at a text that is about to be sent. `false`: it was refused. */
-  #admit(text: string, params: readonly unknown[], { reject }: Pick<Settle, "reject">): boolean {
-    const problem = copyProblem(text);
-    if (problem === undefined) this.note(text, params);
-    else reject(problem);
-    return problem === undefined;
   }
 
   #ask(text: string, params: readonly unknown[], raw: boolean, settle: Settle): void {
