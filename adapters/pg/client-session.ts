@@ -6,6 +6,7 @@
  */
 
 import { setImmediate } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type HoldfastError, isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
@@ -96,7 +97,12 @@ export class ClientSession implements IdleHolder, StatementListener {
     const { session, options: { connectionTimeoutMillis } } = this.#group;
     await this.#group.reach();
     if (!this.#group.connectsAtOnce || !session.hasSessions) return;
-    const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 2));
+    const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
+    // First, so that the first statement need not give up this connection for it.
+    const loaded = this.#group.catalog.load();
+    if (loaded !== undefined) {
+      await Promise.race([loaded, sleep(timeoutMs, undefined, { ref: false })]);
+    }
     const reservation = session.reserveIdle() ??
       await session.reserve({ timeoutMs }).catch(() => undefined);
     if (reservation === undefined) return;
@@ -134,14 +140,20 @@ export class ClientSession implements IdleHolder, StatementListener {
     }
     const { session, catalog, idleHolders } = this.#group;
     const plan = session.planOf(bound.text);
-    const isGone = this.#own?.reservation.isLost === true && !this.#own.isNeeded;
-    if (isGone || this.#isSpare && !readsSequence(plan)) this.#giveBack();
+    if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#giveBack();
+    const hasSession = this.#own !== undefined && (!this.#isSpare || readsSequence(plan));
+    // A client with a connection does not wait for the catalog, whose query may be waiting for that connection.
+    const updated = hasSession ? undefined : catalog.update(plan);
+    if (!hasSession && this.#own !== undefined) {
+      // One that was used goes back to the pool first, or a busy client would keep it for ever.
+      const isOfUse = updated === undefined && !this.#own.left.hasSequences &&
+        this.#needsOwn(catalog.needsOf(plan));
+      if (!isOfUse) this.#giveBack();
+    }
     if (this.#own !== undefined) idleHolders.delete(this);
     this.#isSpare = false;
     this.#isRunning = true;
     this.#failure = undefined;
-    // A client with a connection does not wait for the catalog, whose query may be waiting for that connection.
-    const updated = this.#own === undefined ? catalog.update(plan) : undefined;
     const outcome = updated?.then(() => this.#send(plan, bound)) ?? this.#send(plan, bound);
     return outcome.then(this.#answered, this.#refused);
   }
@@ -222,10 +234,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     const { session } = group;
     const needs = group.catalog.needsOf(plan);
     if (needs.cancels) group.repeatCancel(bound.text, bound.values);
-    // Notices arrive only on a reserved connection. Plain reads do without them, or no replica would be read.
-    const wantsOwn = !needs.isPlainRead &&
-      (leavesAny(needs.leaves) || this.#listener.wantsNotices()) && session.hasSessions;
-    if (this.#own !== undefined || this.#loss !== undefined || needs.connection || wantsOwn) {
+    if (this.#own !== undefined || this.#loss !== undefined || this.#needsOwn(needs)) {
       return this.#runOnOwn(plan, bound, needs);
     }
     this.#shared = { keeps: !needs.isPlainRead, forGood: false, processId: undefined };
@@ -237,6 +246,13 @@ export class ClientSession implements IdleHolder, StatementListener {
       if (this.#own !== undefined) session.noteWrite();
       return result;
     });
+  }
+
+  /** Whether the connection has to be reserved before the statement is sent. */
+  #needsOwn({ connection, isPlainRead, leaves }: Needs): boolean {
+    if (connection || isPlainRead) return connection;
+    // Notices arrive only on a reserved connection. Plain reads do without them, or no replica would be read.
+    return (leavesAny(leaves) || this.#listener.wantsNotices()) && this.#group.session.hasSessions;
   }
 
   /** Runs a text on the client's own connection, which it gets now if it has none. */

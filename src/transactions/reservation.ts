@@ -246,7 +246,10 @@ export class Reservation {
     const isOver = this.#loss !== undefined || this.#isDestroyed;
     if (endpoint === undefined || lease === undefined || isOver) throw this.#lostError();
     const plan = planFor(client.plans, call.text, client.dialect);
-    const loss = this.transactionState === "idle" ? plan.loss : undefined;
+    // As with `pg`, a lone `set local` has no effect and is no error.
+    const isHarmless = call.native !== undefined &&
+      plan.session?.every(({ by }) => by === "SET LOCAL") === true;
+    const loss = this.transactionState === "idle" && !isHarmless ? plan.loss : undefined;
     if (loss !== undefined) {
       const lending = await lendingOf(this.#scope, endpoint, lease.connection);
       if (lending !== "kept") {

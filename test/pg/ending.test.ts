@@ -82,6 +82,12 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
     expect(ids).toEqual(asked);
   });
 
+  test("processID is known while the query of a connect listener runs", async () => {
+    const pool = at.pool().on("connect", (one) => void one.query("set app.a = 1"));
+    const client = await pool.connect();
+    expect(Reflect.get(client, "processID")).toBe(await valueOf(client, "select pg_backend_pid()"));
+  });
+
   test.each([
     ["before", {}],
     ["before", FROM_REPLICA],

@@ -18,6 +18,8 @@ create function enter_a() returns text language plpgsql as $$ begin -- the tenan
   set app.tenant = 'a'; return 'a'; end $$;
 create procedure enter_procedure(t text) language sql as $$ select enter(t) $$;
 create function "Enter it"(t text) returns text language sql as $$ select enter(t) $$;
+create operator <<< (rightarg = text, function = enter);
+create function entered(plain) returns text language sql as $$ select enter('a') $$;
 create view entering as select set_config('app.tenant', 'a', false) as tenant;
 create view over_entering as select * from entering;
 create view by_function as select outer_enter('a');
@@ -60,6 +62,8 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     "do $$ begin perform enter('a'); end $$",
     "do $$ begin set app.tenant = 'a'; end $$",
     "begin; select enter('a'); commit",
+    "select <<< 'a'",
+    "select p.entered from plain p",
     "select * from entering",
     "select * from over_entering",
     "select * from by_function",
@@ -167,6 +171,17 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     }));
     const id = await valueOf(pool, "insert into plain default values returning id");
     expect(await valueOf(pool, "select lastval()::int")).toBe(id);
+  });
+
+  test("currval() in a script is not another client's either", async () => {
+    const pool = at.pool();
+    let client = await pool.connect();
+    void client.query("insert into plain (n) select 1 / (random() * 0)::int").catch(() => {});
+    client.release();
+    client = await pool.connect();
+    await client.query("select count(*) from plain");
+    await expect(pool.query("begin; select currval('plain_id_seq'); commit")).rejects
+      .toMatchObject({ code: "55000" });
   });
 
   test("clients that keep their connections leave one for the holdfast's own calls", async () => {

@@ -15,10 +15,12 @@ import { COMMENT, DYNAMIC, HOLDS, SETS } from "./words.ts";
  *
  * - `version`: changes with the catalog. If it is the one that was given, there is no other row.
  * - `function`: one of the database's own. `compiled`: it is volatile and written in C.
- * - `read`, `write`: a relation that leaves state with any statement, or only with one that writes.
+ * - `operator`: one whose function leaves state.
+ * - `read`, `write`: a relation that leaves state with any statement, or only with one that writes. A function of one row
+ *   counts as `read` too, because it can be called as if it were a column.
  */
 export type CatalogRow = readonly [
-  kind: "version" | "function" | "read" | "write",
+  kind: "version" | "function" | "operator" | "read" | "write",
   name: string,
   state: "sets" | "holds" | "compiled" | null,
 ];
@@ -29,6 +31,7 @@ const OWN = "oid >= 16384";
 const VERSIONS = [
   `pg_proc where ${OWN}`,
   `pg_rewrite where ${OWN}`,
+  `pg_operator where ${OWN}`,
   "pg_trigger",
   "pg_policy",
   "pg_attrdef",
@@ -47,6 +50,7 @@ part (class, id, owner, on_read, tree) as (
   select 'pg_proc'::regclass, oid, oid, true, tree from routine
   union all select 'pg_rewrite', oid, ev_class, ev_type = '1', ev_action::text from pg_rewrite
     where ${OWN} and (select relkind from pg_class where oid = ev_class) <> 'm'
+  union all select 'pg_operator', oid, oid, true, '' from pg_operator where ${OWN}
   union all select 'pg_policy', oid, polrelid, true, concat(polqual, polwithcheck) from pg_policy
   union all select 'pg_trigger', oid, tgrelid, false, '' from pg_trigger where not tgisinternal
   union all select 'pg_attrdef', oid, adrelid, false, adbin::text from pg_attrdef
@@ -83,6 +87,9 @@ union all select * from (
   from routine left join stateful on id = oid
   union select case when on_read then 'read' else 'write' end, relname, state
   from stateful join pg_class on id = oid
+  union select 'operator', oprname, state from stateful join pg_operator on id = oid
+  union select 'read', proname, state from stateful join pg_proc p on id = p.oid
+    join pg_type t on t.oid = proargtypes[0] where typtype in ('c', 'p')
 ) objects where (select version from version) <> $1`;
 
 /** The parameters of the query. `version`: that of the last answer. */

@@ -51,6 +51,11 @@ export class Catalog {
     this.#cache.changes++;
   }
 
+  /** What to wait for before the first statement. Never rejects. */
+  load(): Promise<void> | undefined {
+    return this.#cache.covered === 0 ? this.#ask() : undefined;
+  }
+
   /** What to wait for before `needsOf` is right for the text. Never rejects. */
   update(plan: Plan): Promise<void> | undefined {
     const cache = this.#cache;

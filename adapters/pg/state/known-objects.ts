@@ -58,9 +58,12 @@ function namesOf(rows: readonly CatalogRow[]): Names {
 
 function patternOf(rows: readonly CatalogRow[]): RegExp | undefined {
   if (rows.length === 0) return undefined;
-  const names = rows.map(([kind, name]) => {
-    const literal = name.replace(/[^\w\u0080-\uffff]/g, ".{1,2}");
-    return kind === "function" ? String.raw`${literal}"?\s*\(` : String.raw`${literal}(?!\w)`;
-  });
-  return new RegExp(String.raw`(?<!\w)(?:${names.join("|")})`, "i");
+  return new RegExp(rows.map(mentionOf).join("|"), "i");
+}
+
+function mentionOf([kind, name]: CatalogRow): string {
+  if (kind === "operator") return name.replace(/./g, "\\$&");
+  // A quote in a quoted name is doubled.
+  const word = String.raw`(?<!\w)${name.replace(/[^\w\u0080-\uffff]/g, ".{1,2}")}`;
+  return word + (kind === "function" ? String.raw`"?\s*\(` : String.raw`(?!\w)`);
 }
