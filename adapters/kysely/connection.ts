@@ -61,17 +61,22 @@ export class HoldfastConnection implements DatabaseConnection {
   async #send<R>(text: string, params: readonly unknown[], raw: boolean): Promise<Answered<R>> {
     const signal = this.#running?.signal;
     const options = signal === undefined ? { raw } : { raw, signal };
-    if (this.#reserved === undefined && !NAMES_SESSION.test(text)) {
+    if (this.#reserved === undefined && !this.#needsSession(text)) {
       try {
         return await this.#session().query<R>(text, params, options);
       } catch (error) {
-        // What a text would leave on its connection is refused before anything is sent.
+        // A text that begins a transaction is refused before anything is sent.
         if (!(error instanceof UsageError) || error.executed !== "no") throw error;
       }
     }
     const reserved = await this.#reserve();
     const limit = WAITS.test(text) ? { timeoutMs: MAX_TIMEOUT_MS } : undefined;
     return await reserved.query<R>(text, params, { ...options, ...limit });
+  }
+
+  /** Whether later statements may rely on the session of this one, such as on a lock that it takes. */
+  #needsSession(text: string): boolean {
+    return NAMES_SESSION.test(text) || this.#session().planOf(text).loss !== undefined;
   }
 
   /** Reads a `select` on PostgreSQL through a cursor; everything else has come as a whole. */

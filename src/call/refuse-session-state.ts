@@ -23,20 +23,13 @@ interface StateCall {
   readonly batch?: Batch;
 }
 
-/** Refuses session state, such as `SET`, in a single call: the next call may run on another connection without it. */
+/** Refuses a single call that only leaves session state, such as `SET`: the next call may run on another connection. */
 export function refuseSessionState(
-  { loss, session }: Plan,
+  { refusal }: Plan,
   { pinnedConnection, isControl, batch }: StateCall,
 ): void {
-  if (isControl === true || batch !== undefined || session === undefined) return;
-  if (pinnedConnection === undefined && loss !== undefined) throw new UsageError(loss);
-  // A LISTEN takes effect with the commit, and then the transaction's connection goes back to the pool.
-  if (
-    pinnedConnection !== undefined && loss !== undefined &&
-    session.some(({ leaves }) => leaves === "listen")
-  ) {
-    throw new UsageError(loss);
-  }
+  if (refusal === undefined || isControl === true || batch !== undefined) return;
+  if (pinnedConnection === undefined) throw new UsageError(refusal);
 }
 
 /** Whether `refuseLeak` has to check. Most texts leave no state, and most connections go to the server itself. */

@@ -20,6 +20,7 @@ import {
   readSource,
   startSources,
 } from "./sources.ts";
+import { selectsIntoTemporary } from "./temporary.ts";
 
 /** What the caller says about the text: its dialect, and the caller's own functions. */
 export interface Rules {
@@ -165,18 +166,9 @@ function findClause(span: Span, at: number, dialect: Dialect): Finding {
   if (before === "insert" || before === "merge") return READS;
   return {
     intent: "ddl",
-    leavesState: isTemporary(span, at + 1),
+    leavesState: selectsIntoTemporary(span, at),
     because: "SELECT INTO makes a table",
   };
-}
-
-/** Whether the name of a new table, at this position, makes it temporary. */
-export function isTemporary(span: Span, at: number): boolean {
-  const place = wordAt(span, at) === "local" || wordAt(span, at) === "global" ? at + 1 : at;
-  const token = span.tokens[place];
-  if (isWord(token, "temp") || isWord(token, "temporary")) return true;
-  // `pg_temp`, and its long spelling `pg_temp_3`. An encoded name may be either.
-  return isName(token) && (token?.text.startsWith("pg_temp") === true || token?.kind === "encoded");
 }
 
 /**

@@ -5,11 +5,13 @@
  */
 
 import type { QueryType } from "../model/statement.ts";
-import { inspect, isTemporary, type Rules } from "./contents.ts";
+import { inspect, type Rules } from "./contents.ts";
 import { add, type Finding } from "./finding.ts";
 import { readCopy } from "./copy.ts";
+import { isHeld } from "./cursor.ts";
 import { readExplain } from "./explain.ts";
 import { isMark, isWord, type Span, wordAt } from "./span.ts";
+import { mayCreateTemporary } from "./temporary.ts";
 import { notUnderstood, type Reading, readVerb } from "./verbs.ts";
 
 /** Classifies one statement. Never throws: a statement that it does not understand is `unknown`. */
@@ -101,9 +103,9 @@ function readWrite(
  * rule for it.
  */
 function writesSettings({ tokens, from, to }: Span): boolean {
-  return tokens.slice(from, to).some((token) => {
-    return token.kind !== "string" && token.text === "pg_settings";
-  });
+  const own = tokens.slice(from, to);
+  return own.some((token) => token.text === "pg_settings") &&
+    own.some((token) => isWord(token, "update"));
 }
 
 /** Classifies SHOW. PostgreSQL shows a setting; MySQL shows many things, some of them state of the connection. */
@@ -117,11 +119,10 @@ function readShow(span: Span, rules: Rules): Reading {
 
 /** Classifies DECLARE. A cursor ends with its transaction, unless it is declared WITH HOLD. */
 function readDeclare(span: Span): Reading {
-  const holds = span.tokens.slice(span.from, span.to).some((token) => isWord(token, "hold"));
   return {
     intent: "session",
     queryType: "session",
-    leavesState: holds,
+    leavesState: isHeld(span),
     because: "opens a cursor on its connection",
   };
 }
@@ -133,7 +134,7 @@ function readOther(span: Span, rules: Rules, word: string): Reading {
   const third = wordAt(span, span.from + 2);
   switch (word) {
     case "create":
-      return createsTemporary(span)
+      return mayCreateTemporary(span)
         ? { ...reading, leavesState: true, because: "makes something that lives on its connection" }
         : reading;
     case "prepare":
@@ -162,12 +163,3 @@ const TRANSACTION: Reading = {
   leavesState: false,
   because: "controls a transaction",
 };
-
-/** Whether a CREATE makes a temporary object: CREATE [OR REPLACE] [LOCAL] TEMP …, CREATE … pg_temp.name */
-function createsTemporary(span: Span): boolean {
-  const replaces = wordAt(span, span.from + 1) === "or" ? 2 : 0;
-  if (isTemporary(span, span.from + 1 + replaces)) return true;
-  return span.tokens.slice(span.from, span.to).some((token) =>
-    token.kind === "encoded" || token.kind !== "string" && token.text.startsWith("pg_temp")
-  );
-}

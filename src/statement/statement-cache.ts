@@ -8,7 +8,7 @@
 import type { Classification, Dialect } from "../model/statement.ts";
 import { classify } from "./classify.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
-import { lossOf, sessionUses } from "./session/session-loss.ts";
+import { lossOf, refusalOf, sessionUses } from "./session/session-loss.ts";
 import { readTransactionControl, type TransactionControl } from "./transaction-control.ts";
 import { type SessionUse, WORKS } from "./session/session-state.ts";
 import { analyse, type PlaceholderPlan } from "./placeholders.ts";
@@ -27,8 +27,10 @@ export interface Plan {
   readonly placeholders: PlaceholderPlan;
   /** How the statements use their session; `undefined`: in no way that a caller would notice. */
   readonly session?: readonly SessionUse[];
-  /** The error message if the text would lose session state on a connection of its own, with what to do instead. */
+  /** The message if the text needs a session that lasts, for all of its effect or a part, with what to do instead. */
   readonly loss?: string;
+  /** The error message if the text cannot run in a call of its own: nothing of its effect would remain. */
+  readonly refusal?: string;
   /** How the text begins, ends or needs transactions, if it may. */
   readonly control?: TransactionControl;
   /** The usual duration, on any endpoint. It is updated in place with every call. */
@@ -72,6 +74,7 @@ export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   });
   const session = sessionUses(text, classification, dialect);
   const loss = session && lossOf(session, dialect);
+  const refusal = session && refusalOf(session, dialect);
   const { intent, statements } = classification;
   // A script that mixes transaction control with other statements is classified as unknown.
   const mayControl = intent === "transaction" || intent === "unknown" && statements > 1;
@@ -80,6 +83,7 @@ export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
     classification,
     ...(session === undefined ? undefined : { session }),
     ...(loss === undefined ? undefined : { loss }),
+    ...(refusal === undefined ? undefined : { refusal }),
     ...(mayControl ? { control: readTransactionControl(text, dialect) } : undefined),
     placeholders: analyse(text, dialect),
     pace: freshPace(),
@@ -89,15 +93,15 @@ export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   return plan;
 }
 
-/** The message about session state that a batch would lose on a connection of its own; `undefined`: there is none. */
-export function lossTogether(
+/** As a plan's `refusal`, for the statements of a batch. */
+export function refusalTogether(
   plans: Plans,
   texts: readonly string[],
   dialect: Dialect,
 ): string | undefined {
   const uses = texts.map((text) => planFor(plans, text, dialect).session);
   if (uses.every((use) => use === undefined)) return undefined;
-  return lossOf(uses.flatMap((use) => use ?? [WORKS]), dialect);
+  return refusalOf(uses.flatMap((use) => use ?? [WORKS]), dialect);
 }
 
 /** Records that a text writes, because a replica refused it. From now on it goes to the primary. */

@@ -15,7 +15,7 @@ import { freshPace } from "../time/pace.ts";
 import { unknownCost } from "../time/statement-cost.ts";
 import { commitsItself } from "../statement/implicit-commit.ts";
 import { refuseTooMany } from "../call/prepare-operation.ts";
-import { lossTogether, type Plan, planFor } from "../statement/statement-cache.ts";
+import { type Plan, planFor, refusalTogether } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
 import { runTransaction } from "./retry-transaction.ts";
 import type { OpenTransaction, TransactionCall } from "./transaction.ts";
@@ -59,8 +59,8 @@ export function checkBatch(
   texts: readonly BoundText[],
 ): readonly Statement[] {
   const statements = texts.map((one, index) => withIndex(index, () => checkStatement(client, one)));
-  const loss = lossTogether(client.plans, texts.map(({ text }) => text), client.dialect);
-  if (loss !== undefined) throw new UsageError(loss);
+  const refusal = refusalTogether(client.plans, texts.map(({ text }) => text), client.dialect);
+  if (refusal !== undefined) throw new UsageError(refusal);
   return statements;
 }
 

@@ -149,6 +149,15 @@ describe.skipIf(missing !== undefined)("Kysely over a primary and a lagging repl
     );
   });
 
+  test("keeps its connection for a lock that is a part of a larger statement", async () => {
+    await add("ann");
+    await kysely.connection().execute(async (one) => {
+      await sql`select id from people where pg_try_advisory_lock(id)`.execute(one);
+      const { rows } = await sql`select pg_advisory_unlock(1) as held`.execute(one);
+      expect(rows).toEqual([{ held: true }]);
+    });
+  });
+
   test("streams from the replica, in a transaction, and what cannot be streamed", async () => {
     await sql`insert into people (name) select 'p' || i from generate_series(1, 250) i`
       .execute(kysely);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { createPlans, planFor } from "../../src/statement/statement-cache.ts";
+import { classify } from "../../src/statement/classify.ts";
 import type { Dialect } from "../../src/model/statement.ts";
 import { NO_READS, READS_BY_HAND } from "./corpus.ts";
 
@@ -8,7 +9,104 @@ function lossOf(text: string, dialect: Dialect = "postgres"): string | undefined
   return planFor(plans, text, dialect).loss;
 }
 
-describe("a text that gets a connection for itself alone", () => {
+function refusalOf(text: string, dialect: Dialect = "postgres"): string | undefined {
+  const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
+  return planFor(plans, text, dialect).refusal;
+}
+
+describe("a text in a call of its own", () => {
+  test.each([
+    "select pg_try_advisory_lock(1) as mine",
+    "select pg_advisory_lock(hashtext($1)), pg_backend_pid()",
+    "select pg_advisory_lock((select id from jobs where name = $1))",
+    "select pg_advisory_lock(app.key_of($1))",
+    "select coalesce(pg_try_advisory_lock(1), false)",
+    "select * from pg_try_advisory_lock(1)",
+    "select pg_advisory_lock(k) from unnest($1::int[]) as k",
+    "begin; select pg_advisory_lock(1); commit",
+    "set role reader; listen news; prepare p as insert into t values (1)",
+    "select set_config('app.user', lower($1), false)",
+    "listen news",
+    "create temp table t (id int default nextval('s') references u on update cascade)",
+    "create local temporary table t as select * from u",
+    "create temp view v as select next_job()",
+    "select * into temp table t from u",
+    "select * into table pg_temp.t from u",
+    "declare c cursor with hold for select * from t",
+    "set a = 1; select lastval()",
+  ])("is refused if its whole effect would be lost: %s", (text) => {
+    expect(refusalOf(text)).toContain("db.reserve()");
+  });
+
+  test.each([
+    "update jobs set worker = 1 where pg_try_advisory_lock(id) returning id",
+    "delete from jobs where pg_try_advisory_lock(id)",
+    "insert into t select 1 where pg_try_advisory_lock(1)",
+    "insert into t values (pg_try_advisory_lock(1))",
+    "select id from jobs where pg_try_advisory_lock(id) limit 1",
+    "select id, pg_try_advisory_lock(id) from jobs",
+    "select k from unnest($1::int[]) as k where pg_try_advisory_lock(k)",
+    "with l as (select pg_advisory_lock(1)) select count(*) from l, t",
+    "with l as (select pg_try_advisory_lock(1) as free) select free from l",
+    "select pg_advisory_lock(1), next_job()",
+    "select * from pg_advisory_lock(1), next_job()",
+    "insert into t values (1); select pg_advisory_lock(1)",
+    "listen news; insert into t values (1)",
+    "insert into t values (1); listen news",
+    "insert into t values (1); prepare p as select 1",
+    "insert into t values (1); create temp table u (a int)",
+    "insert into t values (1); declare c cursor with hold for select 1",
+    "create temp table u as with d as (delete from t returning *) select * from d",
+    "with d as (delete from t returning *) select * into temp u from d",
+    "create temp table u as select nextval('s')",
+    "declare c cursor with hold for select next_job()",
+    "select set_config('a.b', nextval('s')::text, false)",
+  ])("runs if it has another effect, but needs a session for the rest: %s", (text) => {
+    expect(refusalOf(text)).toBeUndefined();
+    expect(lossOf(text)).toBeDefined();
+  });
+
+  test.each([
+    "insert into temp values (1)",
+    "insert into temporary select 1",
+    "insert into temp.t values (1)",
+    "merge into temp t using u on true when matched then delete",
+    "select * into temp from t",
+    "select 1 into temporary",
+    "select 1 into temp.t",
+    "select 1 into pg_temperature",
+    "create table temp (temp int)",
+    "create table if not exists temp.t (a int)",
+    "create index temp on t (a)",
+    "create schema temporary",
+    "create function f() returns int language sql set search_path = public, pg_temp as 'select 1'",
+    "declare c cursor without hold for select hold from t",
+    "insert into t select name from pg_settings",
+  ])("leaves nothing because of a name: %s", (text) => {
+    expect(classify(text).leavesState).toBe(false);
+    expect(lossOf(`set local a = 1; ${text}`)).toBeUndefined();
+  });
+
+  test.each([
+    ["select coalesce(get_lock('x', 1), 0)", true],
+    ["select count(*) into @n from t", true],
+    ["set @a = 1, sql_mode = ''", true],
+    ["create temporary table t select * from u", true],
+    ["update jobs set worker = 1 where get_lock(id, 0)", false],
+    ["select id from jobs where get_lock(id, 0)", false],
+    ["insert into t values (1); create temporary table u (a int)", false],
+    ["insert into t values (1); lock tables t write", false],
+    ["insert into temp values (@a := 1)", false],
+    ["set sql_mode = ''; create table temp (a int)", false],
+    ["set sql_mode = '', global max_connections = 10", false],
+    ["set @id = next_job()", false],
+    ["select @a := 2, @a * @a", false],
+  ])("on MySQL, %s is refused: %s", (text, isRefused) => {
+    expect(refusalOf(text, "mysql") !== undefined).toBe(isRefused);
+  });
+});
+
+describe("a text that needs a session which lasts", () => {
   test.each([
     "select pg_try_advisory_lock(1)",
     "select pg_catalog.pg_advisory_lock_shared(1, 2)",
@@ -42,7 +140,7 @@ describe("a text that gets a connection for itself alone", () => {
     "declare c cursor with hold for select 1",
     "select lastval()",
     "insert into child (parent) values (currval('parent_id_seq'))",
-  ])("is refused what it would lose: %s", (text) => {
+  ])("is told what it would lose: %s", (text) => {
     expect(lossOf(text)).toContain("db.reserve()");
   });
 
@@ -107,7 +205,7 @@ describe("a text that gets a connection for itself alone", () => {
     "select @id",
     "show warnings",
     "show count(*) errors",
-  ])("is refused what it would lose on MySQL: %s", (text) => {
+  ])("is told what it would lose on MySQL: %s", (text) => {
     expect(lossOf(text, "mysql")).toContain("db.reserve()");
   });
 

@@ -34,12 +34,12 @@ describe("batch() where statements go one by one", () => {
     expect(results[1]).toMatchObject({ kind: "rows", rows: [{ ok: true }], servedBy: "a" });
   });
 
-  test("may use what it sets, and is refused what it would lose", async () => {
+  test("may use what it sets, and is refused if all of its effect would be lost", async () => {
     const s = soloStage();
     await s.clock.runUntil(s.db.batch(["select set_config('a.b', 'c', true)", "select 1"]));
     await s.clock.runUntil(s.db.batch([INSERT, "select lastval()"]));
     const before = s.a.statements.length;
-    const lost = await errorOf(s, s.db.batch([INSERT, "select pg_advisory_lock(1)"]));
+    const lost = await errorOf(s, s.db.batch(["listen news", "select pg_advisory_lock(1)"]));
     expect(lost).toMatchObject({ code: "USAGE", executed: "no" });
     expect(s.a.statements).toHaveLength(before);
   });

@@ -4,7 +4,8 @@
  * @module
  */
 
-import type { SessionUse } from "./session-state.ts";
+import { mayWrite } from "./may-write.ts";
+import type { SessionState, SessionUse } from "./session-state.ts";
 import { isMark, isWord, type Span, wordAt } from "../span.ts";
 
 /** The session state that a SET leaves: none if all of it concerns the server or an account. */
@@ -13,19 +14,22 @@ export function readMysqlSet(span: Span): SessionUse {
   if (wordAt(span, span.from + 1) === "statement") return { by: "", works: true };
   let depth = 0;
   let isItem = true;
+  let leaves: SessionState | undefined;
+  let setsServer = false;
   for (let at = span.from + 1; at < span.to; at++) {
     const token = span.tokens[at];
-    if (isItem && !isForServer(span, at)) {
-      const state = token?.kind === "variable" && !token.text.startsWith("@@")
+    if (isItem && isForServer(span, at)) setsServer = true;
+    else if (isItem) {
+      leaves ??= token?.kind === "variable" && !token.text.startsWith("@@")
         ? "variable"
         : "setting";
-      return { leaves: state, by: "SET", works: false };
     }
     if (isMark(token, "(")) depth++;
     else if (isMark(token, ")")) depth--;
     isItem = isMark(token, ",") && depth === 0;
   }
-  return { by: "", works: true };
+  if (leaves === undefined) return { by: "", works: true };
+  return { leaves, by: "SET", works: setsServer || mayWrite(span, "mysql") };
 }
 
 function isForServer(span: Span, at: number): boolean {
@@ -62,10 +66,11 @@ export function readMysqlVariables(span: Span): VariableUse {
     } else if (!isMark(token, ",")) isInto = false;
   }
   const [first] = set;
+  const works = [...read].some((name) => set.has(name));
   const unset = [...read].find((name) => !set.has(name));
   return {
     answers,
-    sets: first === undefined ? undefined : { leaves: "variable", by: `${first} :=`, works: false },
+    sets: first === undefined ? undefined : { leaves: "variable", by: `${first} :=`, works },
     reads: unset === undefined ? undefined : { reads: "variable", by: unset, works: true },
   };
 }

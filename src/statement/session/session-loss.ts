@@ -3,7 +3,7 @@
  * that its caller relies on, or would read another caller's state.
  *
  * A text may use what it sets itself: `set statement_timeout = 0; create index …`. State that nothing after it
- * in the text uses is lost.
+ * in the text uses is lost. The text is refused only if that state is its whole effect.
  *
  * @module
  */
@@ -38,13 +38,36 @@ export function sessionUses(
   return uses.some((use) => use.leaves !== undefined || use.reads !== undefined) ? uses : undefined;
 }
 
-/** The message about state that would be lost, or read from another caller; `undefined`: there is none. */
+/**
+ * The message if a text cannot run in a call of its own: its whole effect would be lost, or it would read another caller's
+ * state. `undefined`: it runs, and what it leaves ends with the call.
+ */
+export function refusalOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
+  const borrowed = borrowedBy(uses, dialect);
+  if (borrowed !== undefined || uses.some(({ works }) => works)) return borrowed;
+  return lossOf(uses, dialect);
+}
+
+/** The message about state that is read before the text itself can have made it. */
+function borrowedBy(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
+  let hasLeft = false;
+  for (const { reads, leaves, works, by } of uses) {
+    if (reads !== undefined && !(reads === "variable" && hasLeft)) {
+      return wordedMemory(by, reads, dialect);
+    }
+    if (works) return undefined;
+    hasLeft ||= leaves !== undefined;
+  }
+  return undefined;
+}
+
+/** The message about any state that would be lost, or read from another caller; `undefined`: there is none. */
 export function lossOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
+  const borrowed = borrowedBy(uses, dialect);
+  if (borrowed !== undefined) return borrowed;
   let pending: SessionUse | undefined;
   let hasWorked = false;
   for (const use of uses) {
-    const isThere = hasWorked || use.reads === "variable" && pending !== undefined;
-    if (use.reads !== undefined && !isThere) return wordedMemory(use.by, use.reads, dialect);
     // Notifications only reach a caller with a session of its own.
     if (use.leaves === "listen") return wordedState(use.by, use.leaves, dialect);
     if (use.leaves !== undefined) pending = use;

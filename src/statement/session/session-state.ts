@@ -8,6 +8,9 @@
 
 import type { Dialect } from "../../model/statement.ts";
 import { closesValue, opensValue } from "../keywords.ts";
+import { isHeld } from "../cursor.ts";
+import { createsTemporary, selectsIntoTemporary } from "../temporary.ts";
+import { mayWrite } from "./may-write.ts";
 import { readMysqlSet, readMysqlVariables } from "./mysql-variables.ts";
 import { namesTable } from "../sources.ts";
 import { isOwnSequence, isTemporarySlot } from "../functions/session-arguments.ts";
@@ -29,13 +32,13 @@ export type SessionMemory = "sequence" | "insertId" | "rows" | "warnings" | "var
 
 /** How one statement uses its session. */
 export interface SessionUse {
-  /** The state that the statement leaves without using it itself. */
+  /** The state that the statement leaves, and that its caller may rely on afterwards. */
   readonly leaves?: SessionState;
   /** The state that the statement needs from earlier ones. */
   readonly reads?: SessionMemory;
   /** The words of the statement that do it, such as `pg_try_advisory_lock()` or `SET`. */
   readonly by: string;
-  /** Whether the statement does work for which earlier state may be meant. */
+  /** Whether the statement has an effect or a result besides the state that it leaves. */
   readonly works: boolean;
 }
 
@@ -72,9 +75,13 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
     case "get":
       return leaves("variable", "GET DIAGNOSTICS");
     case "declare":
-      return hasWord(span, "hold") ? leaves("cursor", "DECLARE … WITH HOLD") : WORKS;
+      return isHeld(span)
+        ? leaves("cursor", "DECLARE … WITH HOLD", mayWrite(queryIn(span), dialect))
+        : WORKS;
     case "create":
-      return makesTemporary(span) ? leaves("temporary", "CREATE TEMPORARY …") : WORKS;
+      return createsTemporary(span)
+        ? leaves("temporary", "CREATE TEMPORARY …", mayWrite(queryIn(span), dialect))
+        : WORKS;
     case "show":
       return isMysql && readsWarnings(span)
         ? { reads: "warnings", by: `SHOW ${next.toUpperCase()}`, works: true }
@@ -100,8 +107,8 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
   }
 }
 
-function leaves(state: SessionState, by: string): SessionUse {
-  return { leaves: state, by, works: false };
+function leaves(state: SessionState, by: string, works = false): SessionUse {
+  return { leaves: state, by, works };
 }
 
 function hasWord(span: Span, word: string): boolean {
@@ -119,24 +126,25 @@ function readsWarnings(span: Span): boolean {
     first === "count" && /^(?:warnings|errors)$/.test(wordAt(span, span.to - 1));
 }
 
-/**
- * Whether the statement creates a temporary object: `create temp table t`, `create or replace temporary view
- * v`, `create table pg_temp.t`.
- */
-function makesTemporary(span: Span): boolean {
-  for (let at = span.from + 1; at < span.to; at++) {
-    const token = span.tokens[at];
-    if (isWord(token, "temp") || isWord(token, "temporary")) return true;
-    // Only the schema makes a table temporary, not a table's own name.
-    if (isMark(span.tokens[at + 1], ".")) return /^pg_temp(?:_\d+)?$/.test(token?.text ?? "");
-    if (isMark(token, "(") || isWord(token, "as") || isWord(token, "on")) return false;
+/** The query that a CREATE TABLE … AS or a DECLARE runs. A view runs none. */
+function queryIn(span: Span): Span {
+  for (let at = span.from; at < span.to && wordAt(span, at) !== "view"; at++) {
+    if (isMark(span.tokens[at], "(")) at = afterParenthesis(span, at) - 1;
+    else if (/^(?:as|for)$/.test(wordAt(span, at))) return { ...span, from: at + 1 };
+    else if (wordAt(span, at) === "select") return { ...span, from: at };
   }
-  return false;
+  return { ...span, from: span.to };
 }
 
 /** Functions that take or release a lock of the session. */
-const LOCKS = /^(?:pg_(?:try_)?advisory_lock(?:_shared)?|get_lock)$/;
+const LOCKS: Readonly<Record<Dialect, RegExp>> = {
+  postgres: /^pg_(?:try_)?advisory_lock(?:_shared)?$/,
+  mysql: /^get_lock$/,
+};
 const UNLOCKS = /^(?:pg_advisory_unlock(?:_shared|_all)?|release_lock|release_all_locks)$/;
+/** Functions that make a query no more than its lock: they convert the lock's result, or name its session. */
+const BESIDE_LOCK =
+  /^(?:coalesce|ifnull|nullif|if|convert|bool_and|bool_or|pg_backend_pid|connection_id)$/;
 /** Functions that set something for later statements. */
 const SETS: ReadonlyMap<string, SessionState> = new Map([
   ["set_config", "setting"],
@@ -157,11 +165,17 @@ const MEMORY: ReadonlyMap<string, SessionMemory> = new Map([
 ]);
 /** Keywords before a parenthesis that are not in the tables of `keywords.ts`. */
 const NO_CALL = /^(?:exists|filter|over|insert|materialized|recursive|row|rows|set|interval|cast)$/;
+const ADVANCES = /^(?:nextval|setval)$/;
 const WRITES = /^(?:insert|update|delete|merge|replace)$/;
 
 /** How a query uses its session. */
 interface Found {
+  readonly dialect: Dialect;
   lock: string;
+  /** The position after the arguments of the last lock. */
+  lockEnd: number;
+  /** Whether the query does more than take locks: it reads rows, writes, or calls something else. */
+  isLarger: boolean;
   unlocks: boolean;
   sets: SessionUse | undefined;
   /** The settings that it passes to `set_config`, as they are written. */
@@ -175,7 +189,10 @@ interface Found {
 
 function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
   const found: Found = {
+    dialect,
     lock: "",
+    lockEnd: 0,
+    isLarger: false,
     unlocks: false,
     sets: undefined,
     settings: [],
@@ -188,11 +205,13 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
   for (let at = span.from; at < span.to; at++) {
     const word = wordAt(span, at);
     if (word === "from" || word === "join") {
-      found.others = readSources(span, at, made, sources) || found.others;
-    } else if (WRITES.test(word) && wordAt(span, at - 1) !== "for") found.others = true;
+      if (readSources(span, at, made, sources)) noteWork(found, at);
+      found.isLarger ||= at >= found.lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
+    } else if (word === "where") found.isLarger ||= at >= found.lockEnd && sources.size > 0;
+    else if (WRITES.test(word) && wordAt(span, at - 1) !== "for") noteWork(found, at);
     else if (word === "returning") found.makes = true;
-    else if (word === "into" && isTemporaryTarget(span, at + 1)) {
-      return leaves("temporary", "SELECT INTO TEMPORARY");
+    else if (word === "into" && dialect === "postgres" && selectsIntoTemporary(span, at)) {
+      return leaves("temporary", "SELECT INTO TEMPORARY", mayWrite(span, dialect));
     }
     if (isMark(span.tokens[at + 1], "(") && isName(span.tokens[at])) {
       if (isWord(span.tokens[at], "current_setting")) {
@@ -202,12 +221,31 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
       at = readCall(span, at, found, sources.has(at));
     }
   }
-  if (found.lock !== "" && !found.unlocks) return leaves("lock", `${found.lock}()`);
+  if (found.lock !== "" && !found.unlocks) {
+    return leaves("lock", `${found.lock}()`, found.isLarger || callsSource(span, sources, dialect));
+  }
   const variables = dialect === "mysql" ? readMysqlVariables(span) : undefined;
   const reads = found.reads ?? variables?.reads;
   if (reads !== undefined && !found.makes && !isOwnSequence(span, text)) return reads;
-  if (variables?.answers !== undefined) return variables.answers;
-  return found.others ? WORKS : found.sets ?? variables?.sets ?? WORKS;
+  if (variables?.answers !== undefined) {
+    return { ...variables.answers, works: mayWrite(span, dialect) };
+  }
+  const sets = found.others ? undefined : found.sets ?? variables?.sets;
+  return sets === undefined ? WORKS : { ...sets, works: sets.works || found.makes };
+}
+
+/** Records a table, a write or a call. Among the arguments of a lock it only computes the lock's key. */
+function noteWork(found: Found, at: number): void {
+  found.others = true;
+  found.isLarger ||= at >= found.lockEnd;
+}
+
+/** Whether a source of FROM is a function that may write: `select * from next_job(), pg_advisory_lock(1)`. */
+function callsSource(span: Span, sources: ReadonlySet<number>, dialect: Dialect): boolean {
+  return [...sources].some((from) => {
+    if (!isName(span.tokens[from]) || !isMark(span.tokens[from + 1], "(")) return false;
+    return mayWrite({ ...span, from, to: from + 2 }, dialect);
+  });
 }
 
 /** The first argument of a call, in lower case because setting names ignore case. */
@@ -243,7 +281,7 @@ function readCall(span: Span, at: number, found: Found, isSource: boolean): numb
   const token = span.tokens[at];
   const name = token?.text.toLowerCase() ?? "";
   if (isMark(span.tokens[at - 1], ".") && span.tokens[at - 2]?.text !== "pg_catalog") {
-    found.others = true;
+    noteWork(found, at);
     return at;
   }
   const state = SETS.get(name);
@@ -251,18 +289,23 @@ function readCall(span: Span, at: number, found: Found, isSource: boolean): numb
   if (state !== undefined) {
     found.sets ??= leaves(state, `${name}()`);
     // The arguments of the call do not use the setting.
-    return afterParenthesis(span, at + 1) - 1;
+    const end = afterParenthesis(span, at + 1);
+    found.makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
+    return end - 1;
   }
-  if (LOCKS.test(name)) found.lock ||= name;
-  else if (UNLOCKS.test(name)) found.unlocks = true;
+  if (LOCKS[found.dialect].test(name)) {
+    found.lock ||= name;
+    if (at >= found.lockEnd) found.lockEnd = afterParenthesis(span, at + 1);
+  } else if (UNLOCKS.test(name)) found.unlocks = true;
   else if (SLOTS.test(name)) {
     if (isTemporarySlot(span, at + 1)) found.sets ??= leaves("other", `${name}()`);
   } else if (memory !== undefined && !found.makes) {
     // MySQL's last_insert_id(id) sets the value that it returns.
     if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.others = true;
     else found.reads ??= { reads: memory, by: `${name}()`, works: true };
-  } else if (name === "nextval" || name === "setval") found.makes = found.others = true;
-  else if (!isSource && name !== "current_setting" && !isNoCall(span, at)) found.others = true;
+  } else if (ADVANCES.test(name)) found.makes = found.others = found.isLarger = true;
+  else if (BESIDE_LOCK.test(name)) found.others = true;
+  else if (!isSource && name !== "current_setting" && !isNoCall(span, at)) noteWork(found, at);
   return at;
 }
 
@@ -285,10 +328,4 @@ function withNames(span: Span): ReadonlyMap<string, boolean> {
     if (isWord(span.tokens[at], "as") && isPart && name !== undefined) made.set(name.text, false);
   }
   return made;
-}
-
-function isTemporaryTarget(span: Span, at: number): boolean {
-  const token = span.tokens[at];
-  return isWord(token, "temp") || isWord(token, "temporary") ||
-    token?.text === "pg_temp" && isMark(span.tokens[at + 1], ".");
 }

@@ -1,0 +1,50 @@
+/**
+ * Temporary objects: whether the words of a statement make one. A table, a column or a schema may be called `temp` too.
+ *
+ * @module
+ */
+
+import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
+
+/** What may follow the name of the new table in SELECT INTO. */
+const AFTER_TARGET =
+  /^(?:from|where|group|having|window|order|limit|offset|fetch|for|union|intersect|except)$/;
+
+/** Whether the keyword `[LOCAL | GLOBAL] TEMP[ORARY]` stands at this position, and not a name. */
+function hasTemporaryKeyword(span: Span, at: number): boolean {
+  const place = /^(?:local|global)$/.test(wordAt(span, at)) ? at + 1 : at;
+  return /^temp(?:orary)?$/.test(wordAt(span, place)) && place + 1 < span.to &&
+    isName(span.tokens[place + 1]) && !AFTER_TARGET.test(wordAt(span, place + 1));
+}
+
+/** Whether the session's own schema is named here: `pg_temp.t`, `pg_temp_3.t`, `schema pg_temp`. */
+export function isTemporarySchema({ tokens }: Span, at: number): boolean {
+  const token = tokens[at];
+  if (!isMark(tokens[at + 1], ".") && !isWord(tokens[at - 1], "schema")) return false;
+  // An encoded name may be any.
+  return token?.kind === "encoded" || isName(token) && /^pg_temp(?:_\d+)?$/.test(token?.text ?? "");
+}
+
+/** Whether the INTO at this position makes a temporary table. */
+export function selectsIntoTemporary(span: Span, into: number): boolean {
+  if (/^(?:insert|merge)$/.test(wordAt(span, into - 1))) return false;
+  const name = wordAt(span, into + 1) === "table" ? into + 2 : into + 1;
+  return hasTemporaryKeyword(span, into + 1) || isTemporarySchema(span, name);
+}
+
+/** Whether a CREATE makes a temporary object: `create or replace temp view v`, `create table pg_temp.t`. */
+export function createsTemporary(span: Span): boolean {
+  const first = span.from + (wordAt(span, span.from + 1) === "or" ? 3 : 1);
+  if (hasTemporaryKeyword(span, first)) return true;
+  for (let at = first; at < span.to; at++) {
+    if (isMark(span.tokens[at + 1], ".")) return isTemporarySchema(span, at);
+    if (isMark(span.tokens[at], "(") || /^(?:as|on)$/.test(wordAt(span, at))) return false;
+  }
+  return false;
+}
+
+/** Whether a CREATE may make one. A view is temporary also if it reads a temporary table. */
+export function mayCreateTemporary(span: Span): boolean {
+  for (let at = span.from; at < span.to; at++) if (isTemporarySchema(span, at)) return true;
+  return createsTemporary(span);
+}
