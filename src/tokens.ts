@@ -6,7 +6,7 @@
 
 import { explained, isQueryError, notPrepared } from "./exactly-once/token-error.ts";
 import { OptionError } from "./errors.ts";
-import type { Result } from "./model/result.ts";
+import type { RawRow, Result } from "./model/result.ts";
 import { Inspector } from "./options/inspector.ts";
 import type { Session } from "./session.ts";
 import {
@@ -54,8 +54,12 @@ export class Tokens {
     const { dialect, settings: { tokens: { table } } } = this.#client;
     const question = tokenTableQuestion(dialect, table);
     for (let tries = 1;; tries++) {
-      const { rows } = await this.#session.execute<PresentColumn>(question.text, question.params);
-      const changes = tokenTableStatements(dialect, table, rows);
+      // Raw, because the connector's `transform` and `types` are for the application's own rows.
+      const { rows } = await this.#session.execute<RawRow>(question.text, question.params, {
+        raw: true,
+      });
+      const present = rows.map(([name, indexed]): PresentColumn => ({ name: name ?? "", indexed }));
+      const changes = tokenTableStatements(dialect, table, present);
       try {
         for (const text of changes) await this.#change(text, rows.length > 0);
         return;
@@ -76,8 +80,7 @@ export class Tokens {
    * @param token `error.token`, or an idempotency key
    */
   async outcome(token: string): Promise<"committed" | "absent"> {
-    const { touch } = this.#client.tokens;
-    const { rowsAffected } = await this.#ask(touch, [token]);
+    const { rowsAffected } = await this.#ask(this.#client.tokens.seen, [token]);
     return rowsAffected > 0 ? "committed" : "absent";
   }
 

@@ -11,10 +11,10 @@
  * @module
  */
 
-import { type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
+import { AmbiguousWriteError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import type { Result } from "../model/result.ts";
 import type { Token, TokenFound } from "../model/token.ts";
-import { type Marked, markWith } from "../statement/attach-idempotency-key.ts";
+import { COUNTED, type Marked, markWith } from "../statement/attach-idempotency-key.ts";
 import { bind } from "../statement/placeholders.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
@@ -135,17 +135,16 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
   let doubt: HoldfastError | undefined;
   for (let run = 1;; run++) {
     const timeoutMs = Math.max(0, once.deadlineAt - client.runtime.clock.now());
+    let answer: Result<unknown>;
     try {
-      const answer = await query<Kept>(scope, {
+      answer = await query<unknown>(scope, {
         ...call,
         text: marked.text,
         params,
         intent: "write",
         idempotent: true,
-        raw: false,
         timeoutMs,
       });
-      return withOwnCommand(once, plan, asCommand<R>(answer, answer.rows[0]?.outcome));
     } catch (error) {
       const told = explainedBeside(client, withOwnPosition(error, marked.shift));
       if (!isHoldfastError(error) || told instanceof UsageError) throw told;
@@ -166,17 +165,40 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       if (!(await pauseAfter(scope, once, run, error.retryAfterMs))) {
         throw unresolved(token, doubt ?? error);
       }
+      continue;
     }
+    const outcome = countIn(answer) ?? await storedCount(once, answer);
+    return withOwnCommand(once, plan, asCommand<R>(answer, outcome));
   }
 }
 
-interface Kept {
-  readonly outcome: string;
+/**
+ * The number of affected rows that the combined statement returned. The caller's parameters decide whether it is asked for
+ * raw, so the connector's `transform` or `types` may have changed it; `undefined` then.
+ */
+function countIn({ rows, rows: [row] }: Result<unknown>): string | undefined {
+  if (rows.length === 0) return "0";
+  const [value, ...more] = Object.values(typeof row === "object" ? row ?? {} : {}) as unknown[];
+  const count = typeof value === "string" && more.length === 0 ? COUNTED.exec(value) : null;
+  return count?.[1];
 }
 
-function asCommand<R>(answer: Result<Kept>, outcome: string | undefined): Result<R> {
+/** The same number, as it is stored with the key. */
+async function storedCount(once: Once, { servedBy, attempts }: Result<unknown>): Promise<string> {
+  const doubt = new AmbiguousWriteError(
+    "The write was answered, but its result could not be read",
+    {
+      endpoint: servedBy,
+      attempts,
+    },
+  );
+  const found = await resolveOutcome(once.scope, once.token, once, doubt);
+  return found === "absent" ? "0" : found.outcome ?? "0";
+}
+
+function asCommand<R>(answer: Result<unknown>, outcome: string): Result<R> {
   const { servedBy, attempts, elapsedMs } = answer;
-  const rowsAffected = Number(outcome ?? 0);
+  const rowsAffected = Number(outcome);
   return { kind: "command", rows: [], fields: [], rowsAffected, servedBy, attempts, elapsedMs };
 }
 

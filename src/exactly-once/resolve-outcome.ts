@@ -15,12 +15,12 @@ import {
   KeyReusedError,
   UnreadableOutcomeError,
 } from "../errors.ts";
-import type { Result } from "../model/result.ts";
+import type { RawRow, Result } from "../model/result.ts";
 import type { Token, TokenFound } from "../model/token.ts";
 import { Unkeepable } from "./rules/codec.ts";
 import { FORM_V1 } from "./rules/fingerprint-v1.ts";
 import { query } from "../call/query.ts";
-import { explained, isQueryError } from "./token-error.ts";
+import { explained, isQueryError, isTaken } from "./token-error.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 
@@ -56,7 +56,10 @@ export async function resolveOutcome(
 ): Promise<TokenFound | "absent"> {
   for (let asked = 1;; asked++) {
     try {
-      return await findToken(scope, token.id, bounds);
+      const found = await findToken(scope, token.id, bounds);
+      if (found !== "absent" || !isTaken(doubt)) return found;
+      // The key may be stored as the application's own serializer for `text` wrote it.
+      return await findToken(scope, token.id, bounds, false);
     } catch (error) {
       if (!isTransient(error)) throw unresolved(token, doubt, explained(scope.client, error));
     }
@@ -64,11 +67,16 @@ export async function resolveOutcome(
   }
 }
 
-/** Looks a key up once, and changes the row that it finds. */
+/**
+ * Looks a key up once, and changes the row that it finds.
+ *
+ * @param raw whether the connector's `transform` and `types` are left out
+ */
 export async function findToken(
   scope: ExactlyOnceScope,
   id: string,
   { deadlineAt, signal }: Bounds,
+  raw = true,
 ): Promise<TokenFound | "absent"> {
   const { tokens } = scope.client;
   const ask = (text: string): Promise<Result<Kept>> =>
@@ -77,6 +85,7 @@ export async function findToken(
       params: [id],
       intent: "write",
       idempotent: true,
+      raw,
       timeoutMs: Math.max(0, deadlineAt - scope.client.runtime.clock.now()),
       signal,
     });
@@ -85,13 +94,12 @@ export async function findToken(
   const { rows, servedBy } = touched.rows.length > 0 ? touched : await ask(tokens.find);
   const [row] = rows;
   if (row === undefined) return "absent";
-  return { print: row.print ?? undefined, outcome: row.outcome ?? undefined, endpoint: servedBy };
+  const [print, outcome] = Object.values(row);
+  return { print: print ?? undefined, outcome: outcome ?? undefined, endpoint: servedBy };
 }
 
-interface Kept {
-  readonly print: string | null;
-  readonly outcome: string | null;
-}
+/** The columns `print` and `outcome`, in this order. */
+type Kept = RawRow | Readonly<Record<string, string | null>>;
 
 /**
  * Waits before the next attempt; `false`: the deadline is too near, or the wait was cancelled.

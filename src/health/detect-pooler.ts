@@ -14,6 +14,7 @@
  * @module
  */
 
+import type { RawRow } from "../model/result.ts";
 import type { Connection, Connector } from "../ports.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
@@ -39,9 +40,10 @@ const KEYS = [1_751_543_910, 1_819_239_283] as const;
 const PID = "select pg_catalog.pg_backend_pid() as pid";
 const LOCK = `select pg_catalog.pg_try_advisory_lock_shared(${KEYS.join(", ")}) as held`;
 
+/** The columns of an answer, as raw texts: the application's `transform` and `types` do not change those. */
 interface Seen {
-  readonly pid?: unknown;
-  readonly held?: unknown;
+  readonly pid: string | null | undefined;
+  readonly held: string | null | undefined;
 }
 
 /** Runs one statement on one connection. */
@@ -108,17 +110,17 @@ async function testOnce(
     await other("commit");
     const look = lockQuery(pid);
     const after = await other(look);
-    if (after.pid !== pid || after.held !== true) return "lent";
+    if (after.pid !== pid || after.held !== "t") return "lent";
     const before = await own(look);
     if (before.pid !== ownPid) return "lent";
     // The locks of another server are not visible here.
-    if (before.held !== true) return "unknown";
+    if (before.held !== "t") return "unknown";
     await guest.close();
     const endsAt = bound.clock.now() + bound.limitMs;
     while (bound.clock.now() < endsAt) {
       const seen = await own(look);
       if (seen.pid !== ownPid) return "lent";
-      if (seen.held === false) return "kept";
+      if (seen.held === "f") return "kept";
       if (await wait(scope, undefined, PAUSE_MS) !== "late") break;
     }
     return "unknown";
@@ -138,12 +140,12 @@ function lockQuery(pid: unknown): string {
 
 function askOver(connection: Connection, bound: Bound): Ask {
   return async (text) => {
-    const answer = connection.run<Seen>(text, [], { prepare: false });
-    const { rows } = await withTimeout(answer, bound, () => {
+    const answer = connection.run<RawRow>(text, [], { prepare: false, raw: true });
+    const { rows: [row = []] } = await withTimeout(answer, bound, () => {
       // A test that still runs would delay the next statement.
       connection.destroy();
       return noResponse("The endpoint did not answer in time");
     });
-    return rows[0] ?? {};
+    return { pid: row[0], held: row[1] };
   };
 }

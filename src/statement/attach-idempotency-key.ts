@@ -43,12 +43,15 @@ export function markWith(plan: PlaceholderPlan, table: string): Marked | undefin
   const before = `with ${WORK} as (`;
   const after = `\nreturning 1) insert into ${table} (id, print, outcome) ` +
     `select $${expected + 1}::text, $${expected + 2}::text, count(*)::text from ${WORK} ` +
-    "returning outcome";
+    "returning outcome || ' rows' as outcome";
   return {
     text: `${before}${text.slice(first.start, last.end)}${after}`,
     shift: before.length - first.start,
   };
 }
+
+/** The answer of such a statement. With the word, a value that the application's `transform` changed does not pass for it. */
+export const COUNTED: RegExp = /^(\d+)(?: rows)?$/;
 
 const WORK = "holdfast_work";
 

@@ -218,7 +218,7 @@ export class PlanetscaleConnection implements Connection {
     const exchange = new HttpRequest(this.#parts.target, isAside);
     this.#exchange = exchange;
     try {
-      return this.#answered(await exchange.send(query, this.#session), { raw, hasValues });
+      return this.#answered(await exchange.send(query, this.#session), { raw, isAside, hasValues });
     } finally {
       this.#exchange = undefined;
     }
@@ -226,14 +226,15 @@ export class PlanetscaleConnection implements Connection {
 
   #answered(
     { session, error, result }: Reply,
-    { raw, hasValues = false }: Omit<How, "isAside">,
+    { raw, isAside, hasValues = false }: How,
   ): Answer {
     if (session !== null) this.#session = session;
     if (error !== undefined) {
       throw databaseFailure(error, { phase: "answering", connection: "usable", hasValues });
     }
     try {
-      return answerOf(result, raw ? "raw" : this.#parts.target.cast);
+      // The application's cast is not for the answers to health checks.
+      return answerOf(result, raw ? "raw" : isAside ? undefined : this.#parts.target.cast);
     } catch (cause) {
       // It ran; what it gave cannot be read, by us or by the caller's own cast.
       const why = cause instanceof Error ? cause.message : "something that is no error was thrown";

@@ -131,6 +131,8 @@ export interface TokenTexts {
    * for the synchronous replicas.
    */
   readonly touch: string;
+  /** id. As `touch`, without rows. */
+  readonly seen: string;
   /** id → print, outcome, after a `touch` that returns no rows. */
   readonly find: string;
   /** Age in milliseconds, the most rows to delete. */
@@ -146,6 +148,7 @@ export function tokenTexts(dialect: Dialect, table: string): TokenTexts {
       insert: `insert into ${name} (id, print, outcome) values (?, ?, ?)`,
       keep: `update ${name} set outcome = ? where id = ?`,
       touch: `update ${name} set seen_at = current_timestamp(6) where id = ?`,
+      seen: `update ${name} set seen_at = current_timestamp(6) where id = ?`,
       find: `select print, outcome from ${name} where id = ?`,
       prune:
         `delete from ${name} where at < current_timestamp(6) - interval (? * 1000) microsecond ` +
@@ -157,6 +160,7 @@ export function tokenTexts(dialect: Dialect, table: string): TokenTexts {
     insert: `insert into ${name} (id, print, outcome) values ($1, $2, $3)`,
     keep: `update ${name} set outcome = $1 where id = $2`,
     touch: `update ${name} set seen_at = now() where id = $1 returning print, outcome`,
+    seen: `update ${name} set seen_at = now() where id = $1`,
     find: `select print, outcome from ${name} where id = $1`,
     prune: `delete from ${name} where ctid = any (array(select ctid from ${name} ` +
       "where at < now() - $1::float8 * interval '1 millisecond' limit $2::int))",

@@ -13,7 +13,20 @@ export type Ask = (
   params?: readonly string[],
 ) => Promise<Answer>;
 
-/** The values in the order they were asked for: a transform of the caller's may have renamed them. */
-export function firstRow({ rows: [row] }: Answer): readonly unknown[] {
-  return Object.values(row ?? {});
+/** The types that are not read as texts: bool; int2, int4, oid, float4, float8 (`pg_type.dat`). */
+const BOOL = 16;
+const NUMBERS: ReadonlySet<number> = new Set([21, 23, 26, 700, 701]);
+
+/**
+ * The values in the order they were asked for. A connector that takes the application's `transform` or `types` asks for
+ * raw rows, which those do not change.
+ */
+export function firstRow({ rows: [row], fields }: Answer): readonly unknown[] {
+  if (!Array.isArray(row)) return Object.values(row ?? {});
+  return fields.map(({ type }, i) => {
+    const text: unknown = row[i];
+    if (typeof text !== "string") return null;
+    if (type === BOOL) return text === "t";
+    return typeof type === "number" && NUMBERS.has(type) ? Number(text) : text;
+  });
 }

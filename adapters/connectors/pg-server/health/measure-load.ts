@@ -111,7 +111,7 @@ function optional<K extends keyof Vitals>(name: K, value: Vitals[K] | undefined)
   return value === undefined ? {} : { [name]: value };
 }
 
-/** A caller's own types or transforms may have made something else of it. */
+/** A server that only speaks like PostgreSQL may answer something else. */
 function parse(text: unknown): readonly unknown[] {
   try {
     const values: unknown = typeof text === "string" ? JSON.parse(text) : undefined;
