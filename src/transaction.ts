@@ -5,6 +5,7 @@
  */
 
 import type { OpenTransaction } from "./transactions/transaction.ts";
+import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
 import { checkedOptions, STATEMENT_KEYS, type StatementOptions } from "./options/call.ts";
 import { readSql, type Sql } from "./options/statement.ts";
@@ -13,10 +14,12 @@ import { sql } from "./statement/sql-tag.ts";
 /** A transaction, passed to your function. Its statements run one after the other. */
 export class Transaction {
   readonly #open: OpenTransaction;
+  readonly #savepoint: Scope | undefined;
 
-  /** @internal Made by `transaction()`. */
-  constructor(open: OpenTransaction) {
+  /** @internal Made by `transaction()` and `savepoint()`. */
+  constructor(open: OpenTransaction, savepoint?: Scope) {
     this.#open = open;
+    this.#savepoint = savepoint;
   }
 
   /** The id of the endpoint that the transaction runs on. */
@@ -35,9 +38,9 @@ export class Transaction {
     options?: StatementOptions,
   ): Promise<Result<R>> {
     const call = readSql(this.#open.client, statement, params);
-    if (options === undefined) return this.#open.run<R>(call);
+    if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
     const { raw = false, prepare } = checkedOptions(options, STATEMENT_KEYS);
-    return this.#open.run<R>({ ...call, raw, prepare });
+    return this.#open.run<R>({ ...call, raw, prepare }, this.#savepoint);
   }
 
   /** The same as `query`, because a transaction runs on one endpoint. */
@@ -54,8 +57,14 @@ export class Transaction {
     return this.query<R>(sql(strings, ...values));
   }
 
-  /** Runs `work` in a savepoint. If `work` throws, only its own changes are rolled back. */
+  /**
+   * Runs `work` in a savepoint. If `work` throws, only its own changes are rolled back. Savepoints that are asked for
+   * together run one after the other. Inside `work`, use the `tx` that it is given.
+   */
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
-    return this.#open.savepoint(() => work(this));
+    return this.#open.savepoint(
+      (scope) => work(new Transaction(this.#open, scope)),
+      this.#savepoint,
+    );
   }
 }

@@ -89,8 +89,9 @@ class HoldfastMySqlTransaction<F extends Schema, S extends Tables>
   }
 
   override transaction<T>(work: (tx: MySqlProxyTransaction<F, S>) => Promise<T>): Promise<T> {
-    const inner = new HoldfastMySqlTransaction<F, S>(this.#tx, this.#parts, this.nestedIndex + 1);
-    return this.#tx.savepoint(() => work(inner));
+    return this.#tx.savepoint((inner) =>
+      work(new HoldfastMySqlTransaction<F, S>(inner, this.#parts, this.nestedIndex + 1))
+    );
   }
 }
 

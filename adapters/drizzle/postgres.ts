@@ -129,8 +129,9 @@ class HoldfastPgTransaction<F extends Schema, S extends Tables> extends PgProxyT
   }
 
   override transaction<T>(work: (tx: PgProxyTransaction<F, S>) => Promise<T>): Promise<T> {
-    const inner = new HoldfastPgTransaction<F, S>(this.#tx, this.#parts, this.nestedIndex + 1);
-    return this.#tx.savepoint(() => work(inner));
+    return this.#tx.savepoint((inner) =>
+      work(new HoldfastPgTransaction<F, S>(inner, this.#parts, this.nestedIndex + 1))
+    );
   }
 }
 

@@ -78,7 +78,7 @@ export async function runTransactionOnce<T>(
           doubted = undefined;
           let value: T;
           try {
-            value = await work(open);
+            value = await open.complete(work);
           } catch (error) {
             thrownByWork = error;
             throw error;

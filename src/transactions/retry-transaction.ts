@@ -163,8 +163,7 @@ export async function runOnce<T>(
     await open.rollback();
     open = await begin(scope, call, deadlineAt, pinned);
   }
-  // Wrapped in an async function: the caller's may throw before it returns a promise.
-  const working = (async () => await work(open))();
+  const working = open.complete(work);
   const how = await wait(scope, call.signal, remainingMs(), working);
   // The caller's function cannot be stopped, but its connection can be closed.
   if (how !== "done") throw open.giveUp(how);

@@ -30,6 +30,12 @@ import type { PinnedConnection } from "../call/operation.ts";
 import { statementOf, traced } from "../observability/trace.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { endLocks } from "../call/end-locks.ts";
+import type { Classification } from "../model/statement.ts";
+import { planFor } from "../statement/statement-cache.ts";
+import type { Scope } from "./rules/savepoint-scope.ts";
+import { Savepoints } from "./savepoints.ts";
+import { SessionUseInTransaction } from "./session-use.ts";
 
 /** The options of a transaction, after they were checked. */
 export interface TransactionCall extends TransactionTerms {
@@ -55,7 +61,8 @@ export class OpenTransaction {
   readonly #signal: AbortSignal | undefined;
   readonly #call: TransactionCall;
   #state: "open" | "over" | "lost" = "open";
-  #savepoints = 0;
+  #savepoints: Savepoints | undefined;
+  readonly #session: SessionUseInTransaction;
   /** The last statement that was asked for: the protocol runs one at a time. */
   #lastStatement: Promise<unknown> = Promise.resolve();
 
@@ -72,6 +79,7 @@ export class OpenTransaction {
     this.#deadlineAt = deadlineAt;
     this.#signal = call.signal;
     this.#call = call;
+    this.#session = new SessionUseInTransaction(scope.client);
   }
 
   /** The endpoint that the transaction runs on. */
@@ -91,33 +99,48 @@ export class OpenTransaction {
     }
   }
 
-  /** Runs one statement, after those already asked for. */
-  run<R = Row>(call: InsideCall): Promise<Result<R>> {
-    const turn = this.#lastStatement.then(() => this.#runNow<R>(call));
-    // The next statement waits for the end of this one, also if this one fails.
-    this.#lastStatement = turn.then(noop, noop);
-    return turn;
+  /**
+   * Runs one statement, after those already asked for.
+   *
+   * @param handle the savepoint through whose handle it was asked for
+   */
+  run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
+    const send = (): Promise<Result<R>> => {
+      this.#session.note(call.text);
+      return this.#runNow<R>(call);
+    };
+    if (this.#savepoints === undefined) return this.#inTurn(send);
+    const { intent, callsUnknown } = this.#classify(call.text);
+    return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, send);
   }
 
   /** Runs `work` under a savepoint; when it throws, only what it did is undone. */
-  async savepoint<T>(work: () => Promise<T>): Promise<T> {
-    const name = `holdfast_${++this.#savepoints}`;
-    await this.run({ text: `savepoint ${name}`, params: [] });
-    try {
-      const value = await work();
-      await this.run({ text: `release savepoint ${name}`, params: [] });
-      return value;
-    } catch (error) {
-      if (this.#state === "open") {
-        await this.run({ text: `rollback to savepoint ${name}`, params: [] });
-      }
-      throw error;
-    }
+  savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
+    this.#savepoints ??= new Savepoints({
+      clock: this.client.runtime.clock,
+      inTurn: (task) => this.#inTurn(task),
+      last: () => this.#lastStatement,
+      send: (text) => this.#runNow({ text, params: [] }),
+      isOpen: () => this.#state === "open",
+    });
+    return this.#savepoints.run(handle, work);
+  }
+
+  /** Runs the caller's function, and waits for the savepoints that it did not await: half of one must not be committed. */
+  async complete<T>(work: (open: OpenTransaction) => Promise<T>): Promise<T> {
+    const value = await work(this);
+    if (this.#savepoints !== undefined) await this.#savepoints.ended();
+    return value;
   }
 
   /** Commits. If the connection is lost now, the outcome is unknown, unless the transaction is read-only. */
   async commit(): Promise<void> {
     await this.#lastStatement;
+    const refusal = this.#session.refusal() ?? this.#savepoints?.refusal();
+    if (refusal !== undefined) {
+      await this.rollback();
+      throw refusal;
+    }
     let outcome: Result & { readonly command?: string };
     try {
       outcome = await this.#runNow({ text: "commit", params: [], isControl: true }, "commit");
@@ -126,6 +149,7 @@ export class OpenTransaction {
       this.#pinned.tainted = true;
       throw error;
     } finally {
+      if (this.#session.hasLocked) await this.#endLocks();
       this.#releaseConnection();
     }
     // PostgreSQL answers ROLLBACK, and no error, to the COMMIT of a transaction in which a statement failed.
@@ -146,6 +170,7 @@ export class OpenTransaction {
     } catch {
       this.#pinned.tainted = true;
     }
+    if (this.#session.hasLocked) await this.#endLocks();
     this.#releaseConnection();
   }
 
@@ -173,6 +198,24 @@ export class OpenTransaction {
       default:
         return how satisfies never;
     }
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    const turn = this.#lastStatement.then(task);
+    // The next statement waits for the end of this one, also if this one fails.
+    this.#lastStatement = turn.then(noop, noop);
+    return turn;
+  }
+
+  #classify(text: string): Classification {
+    return planFor(this.client.plans, text, this.client.dialect).classification;
+  }
+
+  async #endLocks(): Promise<void> {
+    const { endpoint, lease } = this.#pinned;
+    if (this.#state === "open") this.#state = "over";
+    if (endpoint === undefined || lease === undefined) return;
+    await endLocks(this.#scope, endpoint, lease.connection);
   }
 
   #runNow<R>(
@@ -216,6 +259,8 @@ export class OpenTransaction {
         because: "it belongs to a transaction",
       });
     } catch (error) {
+      // A statement that failed may have taken a lock or prepared a statement: those outlast the rollback.
+      this.#pinned.tainted ||= this.#classify(call.text).leavesState;
       if (this.#pinned.lease !== undefined || !isHoldfastError(error)) throw error;
       this.#state = "lost";
       if (step === "commit") throw error;

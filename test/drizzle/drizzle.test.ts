@@ -65,6 +65,20 @@ describe.skipIf(missing !== undefined)("Drizzle over a primary and a lagging rep
   const names = async (on: On = orm): Promise<string[]> =>
     (await on.select().from(users).orderBy(users.id)).map(({ name }) => name);
 
+  test("nested transactions side by side keep the rows of those that succeed", async () => {
+    const told = await orm.transaction((tx) =>
+      Promise.allSettled(["a", "b", "c"].map((name) =>
+        tx.transaction(async (inner) => {
+          await add(name, inner);
+          await add(`${name} through the outer tx`, tx);
+          if (name === "a") inner.rollback();
+        })
+      ))
+    );
+    expect(told.map(({ status }) => status)).toEqual(["rejected", "fulfilled", "fulfilled"]);
+    expect(await names()).toEqual(["b", "b through the outer tx", "c", "c through the outer tx"]);
+  });
+
   test("reads from the replica, and what was just written from whoever has it", async () => {
     await until(() => onReplica(), { what: "reads on the replica" });
     for (let i = 0; i < 20; i++) {

@@ -19,6 +19,8 @@ const LEAVES = [
   ["set_config()", "select set_config('search_path', '', false)"],
   ["SET", "set app.tenant = 'A'"],
   ["pg_try_advisory_lock()", "select pg_try_advisory_lock(42)"],
+  ["pg_try_advisory_lock()", "insert into users select 1 where pg_try_advisory_lock(42)"],
+  ["LISTEN", "listen news"],
   ["CREATE TEMPORARY …", "create temp table work (a int)"],
 ] as const;
 
@@ -67,7 +69,7 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
     test.each(LEAVES)("%s: in a transaction, a script and a batch", async (by, text) => {
       const db = holdfast();
       const ways = [
-        () => db.transaction((tx) => tx.query(text)),
+        () => db.transaction(async (tx) => [await tx.query(text), await tx.query("select 1")]),
         () => db.query(`${text}; create table if not exists public.made (id int)`),
         () => db.batch([text, "insert into public.users values (1)"]),
       ];
@@ -112,6 +114,21 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
           /search_path.*ignore_startup_parameters, where it has no effect/,
         ),
       });
+    });
+
+    test("a write that takes a session's lock runs only where the lock can be released", async () => {
+      const written = holdfast().query("insert into users select 1 where pg_try_advisory_lock(42)");
+      const outcome = await written.catch((error: unknown) => error);
+      expect(outcome).toMatchObject(mode === "session" ? { rowsAffected: 1 } : { code: "USAGE" });
+      expect(await leftovers()).toEqual([CLEAN, CLEAN, CLEAN, CLEAN]);
+    });
+
+    test("the pooler's mode is found out under a transform", async () => {
+      const connector = postgres({ url: pooler.url(), transform: { row: () => ({}) } });
+      const db = createHoldfast({ endpoints: [{ id: "pooled", connector }], alerts: false });
+      open.push(db);
+      const outcome = await db.query("set a.b = 1; select 1").then(() => "done", () => "refused");
+      expect(outcome).toBe(mode === "session" ? "done" : "refused");
     });
 
     test("a transaction goes on after a refusal", async () => {

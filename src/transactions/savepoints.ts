@@ -1,0 +1,225 @@
+/**
+ * The savepoints of one transaction. The server can only nest them, so those that are asked for side by side run one after
+ * the other. Where they overlap all the same, a rollback that undoes other code's writes fails that code's savepoint, or
+ * the transaction.
+ *
+ * A call through an outer handle belongs to a savepoint if it directly follows the start of that savepoint's function, or
+ * the answer to one of its statements. For other calls see `rules/savepoint-scope.ts`.
+ *
+ * @module
+ */
+
+import { UsageError } from "../errors.ts";
+import type { Clock, Timer } from "../ports.ts";
+import { type Caller, callerOf, ownerOf, type Scope } from "./rules/savepoint-scope.ts";
+import { SavepointStack } from "./savepoint-stack.ts";
+
+/** A call follows an answer directly if it comes within so many microtasks: Drizzle takes about twenty (our choice). */
+const MAX_MICROTASKS = 200;
+/** How many statements of the code around a savepoint may go ahead of it (our choice). */
+const MAX_AHEAD = 100;
+/**
+ * If no statement runs for this long, the savepoints that wait for their turn begin: the running one may be waiting for
+ * them (our choice).
+ */
+const MAX_IDLE_MS = 1_000;
+
+/** What savepoints need of their transaction. */
+export interface SavepointHost {
+  readonly clock: Clock;
+  /** Runs `task` after all that was asked for before, and before all that is asked for later. */
+  inTurn<T>(task: () => Promise<T>): Promise<T>;
+  /** The end of the last task; never rejects. */
+  last(): Promise<unknown>;
+  /** Sends a statement at once. */
+  send(text: string): Promise<unknown>;
+  isOpen(): boolean;
+}
+
+/** Made with a transaction's first savepoint. */
+export class Savepoints {
+  readonly #host: SavepointHost;
+  readonly #stack: SavepointStack;
+  readonly #root: Scope = { maker: undefined, state: "running", isHandleUsed: false };
+  readonly #running: Scope[] = [];
+  /** The savepoints that have not ended, each with a promise of its end that never rejects. */
+  readonly #unfinished = new Map<Scope, Promise<unknown>>();
+  /** The last savepoint that was asked for in each scope. */
+  readonly #lastIn = new WeakMap<Scope, Scope>();
+  /** The functions that start the savepoints which wait for their turn. */
+  readonly #waiting = new Set<() => void>();
+  #idleTimer: Timer | undefined;
+  #resumed: Caller | undefined;
+  /** Settles when the code that was resumed last has made its next calls. */
+  #paused: Promise<void> = Promise.resolve();
+  #tasks = 0;
+
+  constructor(host: SavepointHost) {
+    this.#host = host;
+    this.#stack = new SavepointStack((text) => host.send(text));
+  }
+
+  /** Runs a statement in its turn. `handle` is `undefined` for the transaction's own. */
+  statement<T>(handle: Scope | undefined, mayWrite: boolean, send: () => Promise<T>): Promise<T> {
+    const caller = this.#callerOf(handle);
+    return this.#inTurn(async () => {
+      try {
+        const result = await send();
+        if (mayWrite) this.#stack.wrote(caller);
+        return result;
+      } finally {
+        this.#resume(caller);
+      }
+    });
+  }
+
+  /** Runs `work` under a savepoint, after the savepoints that the same scope asked for before. */
+  run<T>(handle: Scope | undefined, work: (scope: Scope) => Promise<T>): Promise<T> {
+    const maker = this.#callerOf(handle);
+    const scope: Scope = { maker, state: "waiting", isHandleUsed: false };
+    const before = this.#lastIn.get(ownerOf(maker));
+    this.#lastIn.set(ownerOf(maker), scope);
+    const turn = before === undefined ? undefined : this.#unfinished.get(before);
+    let finish = (): void => {};
+    this.#unfinished.set(scope, new Promise<void>((resolve) => finish = resolve));
+    return this.#runAfter(turn, scope, work).finally(() => {
+      this.#unfinished.delete(scope);
+      this.#resume(maker);
+      finish();
+    });
+  }
+
+  /** Waits for all savepoints, also for those that their callers did not await. Never rejects. */
+  async ended(): Promise<void> {
+    while (this.#unfinished.size > 0) {
+      await Promise.all(this.#unfinished.values());
+      await this.#paused;
+    }
+  }
+
+  /** The reason not to commit, if there is one. */
+  refusal(): UsageError | undefined {
+    if (!this.#stack.hasLost(this.#root)) return undefined;
+    return new UsageError(`The transaction was rolled back, not committed: ${OVERLAPPED}`);
+  }
+
+  async #runAfter<T>(
+    turn: Promise<unknown> | undefined,
+    scope: Scope,
+    work: (scope: Scope) => Promise<T>,
+  ): Promise<T> {
+    if (turn !== undefined) await this.#awaitTurn(turn);
+    await this.#letOthersGoAhead();
+    await this.#inTurn(() => this.#stack.begin(scope));
+    try {
+      const value = await this.#work(scope, work);
+      await this.#inTurn(async () => {
+        if (this.#stack.hasLost(scope)) {
+          throw new UsageError(`The savepoint was rolled back: ${OVERLAPPED}`);
+        }
+        await this.#stack.release(scope);
+      });
+      return value;
+    } catch (error) {
+      scope.state = "undone";
+      if (this.#host.isOpen()) await this.#inTurn(() => this.#stack.rollBack(scope));
+      throw error;
+    }
+  }
+
+  async #work<T>(scope: Scope, work: (scope: Scope) => Promise<T>): Promise<T> {
+    scope.state = "running";
+    this.#running.push(scope);
+    this.#resume({ handle: scope, scope, isGuess: false });
+    try {
+      return await work(scope);
+    } finally {
+      for (let inner = this.#endOfInner(scope); inner; inner = this.#endOfInner(scope)) await inner;
+      scope.state = "kept";
+      this.#running.splice(this.#running.indexOf(scope), 1);
+      this.#detachInner(scope);
+    }
+  }
+
+  /** The end of a savepoint that was made through this one's handle, if one has not ended. */
+  #endOfInner(scope: Scope): Promise<unknown> | undefined {
+    if (!scope.isHandleUsed) return undefined;
+    for (const [{ maker }, end] of this.#unfinished) if (maker?.handle === scope) return end;
+    return undefined;
+  }
+
+  /** A savepoint that was made through an outer handle, and outlasts this one, is no part of it. */
+  #detachInner(scope: Scope): void {
+    for (const inner of this.#unfinished.keys()) {
+      if (inner.maker?.scope === scope) inner.maker = { ...inner.maker, scope: inner.maker.handle };
+    }
+  }
+
+  /** Statements that were asked for beside a savepoint go first, so that its rollback cannot undo them. */
+  async #letOthersGoAhead(): Promise<void> {
+    for (let ahead = 0; ahead < MAX_AHEAD; ahead++) {
+      const last = this.#host.last();
+      await last;
+      await microtasks();
+      if (last === this.#host.last()) return;
+    }
+  }
+
+  #awaitTurn(turn: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const start = (): void => {
+        this.#waiting.delete(start);
+        if (this.#waiting.size === 0) this.#watchIdle();
+        resolve();
+      };
+      this.#waiting.add(start);
+      if (this.#waiting.size === 1) this.#watchIdle();
+      void turn.then(start);
+    });
+  }
+
+  /** Sets the timer anew, or cancels it. */
+  #watchIdle(): void {
+    this.#idleTimer?.cancel();
+    this.#idleTimer = undefined;
+    if (this.#waiting.size === 0 || this.#tasks > 0) return;
+    this.#idleTimer = this.#host.clock.background(MAX_IDLE_MS, () => {
+      for (const start of this.#waiting) start();
+    });
+  }
+
+  #callerOf(handle: Scope = this.#root): Caller {
+    handle.isHandleUsed = true;
+    return callerOf(handle, this.#resumed, this.#running);
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    this.#tasks++;
+    this.#watchIdle();
+    return this.#host.inTurn(async () => {
+      try {
+        await this.#paused;
+        return await task();
+      } finally {
+        this.#tasks--;
+        this.#watchIdle();
+      }
+    });
+  }
+
+  /** The calls of the next microtasks come from this caller's code. */
+  #resume(caller: Caller): void {
+    const resumed = this.#resumed = { ...caller };
+    this.#paused = microtasks().then(() => {
+      if (this.#resumed === resumed) this.#resumed = undefined;
+    });
+  }
+}
+
+async function microtasks(): Promise<void> {
+  for (let count = 0; count < MAX_MICROTASKS; count++) await Promise.resolve();
+}
+
+const OVERLAPPED =
+  "a savepoint that ran at the same time was rolled back, and that undid writes which were no part of it. Await each " +
+  "savepoint() before you run anything else in its transaction, and inside it use the tx that its function is given";
