@@ -1,0 +1,105 @@
+/**
+ * The clock of any place with web-standard globals.
+ *
+ * An application's tests may replace timers and the clock by fake ones (vitest, jest, sinon, `node:test`), at any time. A
+ * test that advances them moves this clock too. One that does not must not make a call wait for ever, so each fake timer has
+ * a real one beside it. If that fires first, this clock is set forward to the time that was waited for.
+ *
+ * @module
+ */
+
+import type { Clock, Timer } from "../../src/ports.ts";
+import { isFake } from "./fake-timers.ts";
+
+/** setTimeout takes a 32-bit count; a longer delay would fire at once (HTML, "timers"). */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+
+interface Timers {
+  readonly setTimeout: typeof setTimeout;
+  readonly clearTimeout: typeof clearTimeout;
+}
+
+class WebTimer implements Timer {
+  readonly #handle: ReturnType<typeof setTimeout>;
+  /** A fake `clearTimeout` does not cancel a real timer. */
+  readonly #clear: typeof clearTimeout;
+
+  constructor(timers: Timers, delayMs: number, wake: () => void, keepsAlive: boolean) {
+    const { setTimeout: set, clearTimeout: clear } = timers;
+    this.#handle = set(wake, delayMs);
+    this.#clear = clear;
+    // Edge runtimes and browsers give a number without `unref`; there is no process to keep alive.
+    if (!keepsAlive && typeof this.#handle === "object") this.#handle.unref?.();
+  }
+
+  cancel(): void {
+    const clear = this.#clear;
+    clear(this.#handle);
+  }
+}
+
+/** Creates the clock. Its functions can be taken from it, to make another clock of them. */
+export function createWebClock(): Clock {
+  const clock = new WebClock();
+  return {
+    now: () => clock.now(),
+    after: (delayMs, wake) => clock.timer(delayMs, wake, true),
+    background: (delayMs, wake) => clock.timer(delayMs, wake, false),
+  };
+}
+
+/** It does not jump when `performance.now` is replaced or restored. */
+class WebClock {
+  /** `undefined`: they were fake already. */
+  readonly #real: Timers | undefined = isFake(globalThis.setTimeout)
+    ? undefined
+    : { setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };
+  /** The function `performance.now` as it was last seen, and as it was first. */
+  #source: unknown;
+  #firstSource: unknown;
+  #offsetMs = 0;
+  #last = 0;
+
+  now(): number {
+    const { performance } = globalThis;
+    const read = performance.now();
+    const { now: source } = performance as { readonly now: unknown };
+    if (source !== this.#source) {
+      if (this.#source !== undefined) this.#offsetMs = this.#last - read;
+      this.#firstSource ??= source;
+      this.#source = source;
+    }
+    return this.#last = read + this.#offsetMs;
+  }
+
+  timer(givenMs: number, wake: () => void, keepsAlive: boolean): Timer {
+    const delayMs = Math.min(Math.max(givenMs, 0), MAX_TIMEOUT_MS);
+    const isReal = this.#real === undefined
+      ? !isFake(setTimeout)
+      : setTimeout === this.#real.setTimeout;
+    if (isReal && this.#source === this.#firstSource) {
+      return new WebTimer(globalThis, delayMs, wake, keepsAlive);
+    }
+    const dueAt = this.now() + delayMs;
+    const cancel = (): void => {
+      for (const timer of timers) timer.cancel();
+    };
+    const fire = (): void => {
+      cancel();
+      const behindMs = dueAt - this.now();
+      if (behindMs > 0) this.#offsetMs += behindMs;
+      wake();
+    };
+    const timers: Timer[] = [new WebTimer(globalThis, delayMs, fire, keepsAlive)];
+    if (!isReal) timers.push(this.#realTimer(delayMs, fire, keepsAlive));
+    return { cancel };
+  }
+
+  #realTimer(delayMs: number, wake: () => void, keepsAlive: boolean): Timer {
+    if (this.#real !== undefined) return new WebTimer(this.#real, delayMs, wake, keepsAlive);
+    // Its timer is the platform's own, which sinon does not replace.
+    const signal = AbortSignal.timeout(Math.ceil(delayMs));
+    signal.addEventListener("abort", wake);
+    return { cancel: () => signal.removeEventListener("abort", wake) };
+  }
+}
