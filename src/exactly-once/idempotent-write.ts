@@ -176,11 +176,11 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
  * The number of affected rows that the combined statement returned. The caller's parameters decide whether it is asked for
  * raw, so the connector's `transform` or `types` may have changed it; `undefined` then.
  */
-function countIn({ rows, rows: [row] }: Result<unknown>): string | undefined {
-  if (rows.length === 0) return "0";
+function countIn({ rowsAffected, rows: [row] }: Result<unknown>): string | undefined {
   const [value, ...more] = Object.values(typeof row === "object" ? row ?? {} : {}) as unknown[];
   const count = typeof value === "string" && more.length === 0 ? COUNTED.exec(value) : null;
-  return count?.[1];
+  // If no key was inserted, there is none to look up.
+  return count?.[1] ?? (rowsAffected === 0 ? "0" : undefined);
 }
 
 /** The same number, as it is stored with the key. */

@@ -115,6 +115,19 @@ describe.skipIf(missing)(`Drizzle over PlanetScale ${missing ?? ""}`, () => {
     expect([joined?.posts.title, joined?.users.name]).toEqual(["one", "Ada"]);
   });
 
+  test("nested transactions side by side keep the rows of those that succeed", async () => {
+    await orm.transaction((tx) =>
+      Promise.allSettled(["a", "b", "c"].map((title) =>
+        tx.transaction(async (inner) => {
+          await inner.insert(posts).values({ author: 9, title });
+          if (title === "a") inner.rollback();
+        })
+      ))
+    );
+    const kept = await orm.select().from(posts).where(eq(posts.author, 9)).orderBy(posts.id);
+    expect(kept.map(({ title }) => title)).toEqual(["b", "c"]);
+  });
+
   test("transactions, and those in them", async () => {
     await orm.transaction(async (tx) => {
       await tx.insert(users).values({ name: "Dan" });

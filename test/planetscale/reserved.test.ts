@@ -10,6 +10,15 @@ if (missing) console.error(missing);
 describe.skipIf(missing)(`a reserved connection to PlanetScale ${missing ?? ""}`, () => {
   const ground = planetscaleGround(["create table t (id int auto_increment primary key, n int)"]);
 
+  test("is not needed for a write under a lock, which ends with the batch", async () => {
+    const connector = planetscale(ground.double.url());
+    const endpoints = [{ id: "main", role: "primary", connector }] as const;
+    await using db = createHoldfast({ endpoints, alerts: false });
+    await db.batch(["delete from t where n = 9", "select get_lock('job', 0)"]);
+    const { rows } = await db.query("select is_used_lock('job') as holder");
+    expect(rows).toEqual([{ holder: null }]);
+  });
+
   test("keeps variables, the last key and a transaction begun by hand", async () => {
     const connector = planetscale(ground.double.url());
     const endpoints = [{ id: "main", role: "primary", connector }] as const;
