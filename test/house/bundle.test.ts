@@ -9,7 +9,17 @@ import { installPacked, type PackedProject } from "./packed.ts";
 const SPECIFIERS: RegExp =
   /(?:^import\s*(?:[\w$*{},\s]+\sfrom\s*)?|^export\s[\w$*{},\s]+\sfrom\s*|\bimport\s*\(\s*)["']([^"']+)["']/gm;
 /** A Worker has to be known for what it is, so the places and the one that tells them apart come along. */
-const RUNTIMES = ["web", "workers", "here", "signer", "buffer-of", "unique-id", "instances"].map((
+const RUNTIMES = [
+  "web",
+  "web-clock",
+  "fake-timers",
+  "workers",
+  "here",
+  "signer",
+  "buffer-of",
+  "unique-id",
+  "instances",
+].map((
   name,
 ) => join("adapters", "runtimes", `${name}.js`));
 
