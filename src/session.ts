@@ -37,6 +37,7 @@ import { send, sendBatch, sendTransaction } from "./sending.ts";
 import { SessionReads } from "./session-reads.ts";
 import { type BatchStatement, readBatch, readSql, type Sql } from "./options/statement.ts";
 import { sql } from "./statement/sql-tag.ts";
+import { planFor } from "./statement/statement-cache.ts";
 import { tokenFor } from "./options/tokens.ts";
 import { type MarkedTransaction, readTransaction } from "./transaction-call.ts";
 import type { Tokens } from "./tokens.ts";
@@ -219,6 +220,11 @@ export class Session implements AsyncDisposable {
       run: (makeCall) => this.#run(makeCall),
       begin: (make) => this.#begin(make),
     };
+  }
+
+  /** @internal Whether a text loses a part of its effect in a call of its own, for `holdfast/kysely`. */
+  needsSession(text: string): boolean {
+    return planFor(this.#client.plans, text, this.#client.dialect).loss !== undefined;
   }
 
   /** @internal One query in a read-only transaction that is rolled back, for `holdfast/hono`. */

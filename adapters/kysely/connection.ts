@@ -13,7 +13,6 @@ import {
   type Session,
   UsageError,
 } from "../../mod.ts";
-import { planFor } from "../../src/statement/statement-cache.ts";
 import type { PgTypes } from "../connectors/pg-server/values/pg-values.ts";
 import { parametersOf, type Reader, readersOf, rowsOf } from "../query-builders/pg-rows.ts";
 import { MAX_TIMEOUT_MS } from "../query-builders/session.ts";
@@ -77,8 +76,7 @@ export class HoldfastConnection implements DatabaseConnection {
 
   /** Whether later statements may rely on the session of this one, such as on a lock that it takes. */
   #needsSession(text: string): boolean {
-    const { plans, dialect } = this.#session().internals.scope.client;
-    return NAMES_SESSION.test(text) || planFor(plans, text, dialect).loss !== undefined;
+    return NAMES_SESSION.test(text) || this.#session().needsSession(text);
   }
 
   /** Reads a `select` on PostgreSQL through a cursor; everything else has come as a whole. */

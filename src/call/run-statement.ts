@@ -10,6 +10,7 @@ import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
+import { endingLocks, mayLock } from "./end-locks.ts";
 import { type Operation, runOn } from "./operation.ts";
 import { mayLeak, refuseLeak } from "./refuse-session-state.ts";
 
@@ -54,8 +55,10 @@ function runTraced<R>(
   start: StatementStart,
 ): Promise<Answer<R>> {
   const { trace } = operation;
-  if (trace === undefined) return runWhenReady<R>(endpoint, lease, operation, start);
-  return inTrace(trace, () => runWhenReady<R>(endpoint, lease, operation, start));
+  const answer = trace === undefined
+    ? runWhenReady<R>(endpoint, lease, operation, start)
+    : inTrace(trace, () => runWhenReady<R>(endpoint, lease, operation, start));
+  return mayLock(operation) ? endingLocks(answer, operation, endpoint, lease.connection) : answer;
 }
 
 function runWhenReady<R>(

@@ -88,7 +88,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
     this.#writes = new WriteBuffer(parts.socket);
     this.#asyncMessages = new AsyncMessages(parts.target);
     this.#healthChecks = new HealthChecks({
-      ask: (text, prepare, params = []) => this.run(text, params, { prepare }),
+      ask: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
       isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
     }, parts.lags);

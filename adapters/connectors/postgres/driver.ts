@@ -20,6 +20,8 @@ import type { Account } from "./connecting/authentication.ts";
 import { FLUSH, SYNC } from "./frames.ts";
 import type { Target } from "./options.ts";
 import type { Transforms } from "./results/read-rows.ts";
+import { hasFakeTimers } from "../../runtimes/fake-timers.ts";
+import { withoutFakeTimers } from "./driver-timers.ts";
 import { transformOf } from "./results/proto-column.ts";
 import { hint, type Writing } from "./statements/prepared-statement.ts";
 
@@ -89,7 +91,7 @@ class Port {
   write(bytes: Buffer): boolean {
     // Only its startup message has no type. It comes before its first statement, when the login is long over.
     if (bytes[0] === 0) {
-      queueMicrotask(() => this.deliver?.(READY));
+      void Promise.resolve().then(() => withoutFakeTimers(() => this.deliver?.(READY)));
       return true;
     }
     this.isSynced = !bytes.subarray(-FLUSH.length).equals(FLUSH);
@@ -109,6 +111,9 @@ class Port {
   pause(): void {}
   resume(): void {}
 }
+
+/** With it postgres.js writes its startup message, which is never sent, at once and without a timer. */
+const STARTUP_PADDING = " ".repeat(1_024);
 
 /** Options of postgres.js that its types do not mention. */
 interface Untyped {
@@ -143,7 +148,7 @@ export class Driver {
       ...(password === undefined ? {} : { password }),
       types: { ...target.types },
       transform: transformOf(target.transform),
-      connection: { ...target.startup },
+      connection: { ...target.startup, padding: STARTUP_PADDING },
       prepare: target.prepare,
       // One connection, one statement at a time, no time limit and no line of its own making. All
       // are given, because what is not is looked up in the environment (PGMAX, PGSSL, …).
@@ -203,7 +208,7 @@ export class Driver {
 
   /** Gives it whole messages of the server. */
   deliver(bytes: Buffer): void {
-    this.#port.deliver?.(bytes);
+    withoutFakeTimers(() => this.#port.deliver?.(bytes));
   }
 
   run(text: string, params: readonly unknown[], options: DriverOptions): Promise<DriverResult> {
@@ -228,6 +233,13 @@ export class Driver {
     const query = this.#sql.unsafe(text, given as postgres.ParameterOrJSON<never>[], how);
     // Rows are read off the line.
     void query.raw();
+    if (hasFakeTimers()) {
+      // `execute()` would do the same, but a microtask later.
+      const own = Object.assign(query, { executed: true }) as unknown as {
+        handler(query: unknown): void;
+      };
+      withoutFakeTimers(() => own.handler(query));
+    }
     // A result is an array with more to it; nothing else is assumed of it here.
     return query.execute() as Promise<unknown> as Promise<DriverResult>;
   }

@@ -11,6 +11,7 @@
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers";
+import { isFake } from "../../runtimes/fake-timers.ts";
 import { isWorkerd } from "./workerd.ts";
 
 const SLAB_BYTES = 16_384;
@@ -90,7 +91,7 @@ export class WriteBuffer extends MessageBuffer {
     this.isPending = true;
     if (!this.#isBusy) busy++;
     this.#isBusy = true;
-    if ((busy === 1 && !moreFollow) || isWorkerd) return this.flush();
+    if ((busy === 1 && !moreFollow) || isWorkerd || isFake(setImmediate)) return this.flush();
     const previous = due.at(-1);
     if (previous !== undefined && previous.size >= WORTH_A_WRITE) previous.flush();
     if (due.push(this) === 1) setImmediate(flushDue);
