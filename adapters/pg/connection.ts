@@ -7,6 +7,7 @@
 
 import { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
+import { setImmediate } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports.ts";
 import type { ClientGroup } from "./client-group.ts";

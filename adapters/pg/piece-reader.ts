@@ -6,6 +6,7 @@
 
 import type { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
+import { setImmediate } from "node:timers";
 import { tellColumns, tellCommand, tellRows, tellSafely } from "./messages.ts";
 import type { Piece, Portal } from "./portal.ts";
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { setImmediate } from "node:timers";
 import pg, { type PoolClient, type PoolConfig } from "pg";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";

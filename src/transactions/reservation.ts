@@ -18,7 +18,8 @@ import { findPrimaryAgain, isReplacedPrimary, type PinnedResult } from "./pinned
 import type { Lease } from "../pool/lease.ts";
 import { SessionChanges } from "./restore-session.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
-import { planFor } from "../statement/statement-cache.ts";
+import { leftToOthers } from "../statement/session/left-to-others.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Pool } from "../pool/pool.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
 import { isBegunOnReadOnly } from "./retry-transaction.ts";
@@ -246,10 +247,9 @@ export class Reservation {
     const isOver = this.#loss !== undefined || this.#isDestroyed;
     if (endpoint === undefined || lease === undefined || isOver) throw this.#lostError();
     const plan = planFor(client.plans, call.text, client.dialect);
-    // As with `pg`, a lone `set local` has no effect and is no error.
-    const isHarmless = call.native !== undefined &&
-      plan.session?.every(({ by }) => by === "SET LOCAL") === true;
-    const loss = this.transactionState === "idle" && !isHarmless ? plan.loss : undefined;
+    const isLost = this.transactionState === "idle" && plan.loss !== undefined &&
+      !(call.native !== undefined && endsWithItself(plan));
+    const loss = isLost ? plan.loss : undefined;
     if (loss !== undefined) {
       const lending = await lendingOf(this.#scope, endpoint, lease.connection);
       if (lending !== "kept") {
@@ -356,6 +356,11 @@ export class Reservation {
     lease.connection.onNotification = undefined;
     lease.connection.onNotice = undefined;
   }
+}
+
+/** Such as a lone `set local`: with `pg` it has no effect, and is no error. */
+function endsWithItself({ text, session = [] }: Plan): boolean {
+  return leftToOthers(text) === undefined && session.every(({ reads }) => reads === undefined);
 }
 
 function noop(): void {}

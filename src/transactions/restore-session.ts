@@ -33,7 +33,9 @@ export class SessionChanges {
     }
     const { intent, leavesState, callsUnknown, queryType } = classification;
     const isDoubtful = leavesState || callsUnknown === true || queryType === "procedure";
-    if (intent === "unknown" || leavesState && STAYS.test(text)) this.#state = "for good";
+    // The query of a cursor is not classified.
+    const mayStay = leavesState || intent === "session";
+    if (intent === "unknown" || mayStay && STAYS.test(text)) this.#state = "for good";
     else if (isDoubtful && this.#state === "nothing") this.#state = "something";
   }
 

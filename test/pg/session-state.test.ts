@@ -63,6 +63,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     "do $$ begin set app.tenant = 'a'; end $$",
     "begin; select enter('a'); commit",
     "select <<< 'a'",
+    "begin; declare c cursor for select set_config('app.tenant', 'a', false); fetch c; commit",
     "select p.entered from plain p",
     "select * from entering",
     "select * from over_entering",

@@ -41,7 +41,7 @@ export class KnownObjects {
   /** Whether the text calls a function that is neither built in nor in the catalog. */
   lacksFunctionOf(text: string): boolean {
     return statementTexts(text, "postgres").some((one) => {
-      const query = one.replace(/^\s*call\b/i, "select");
+      const query = one.replace(/^\s*call\b/i, "select").replace(/^\s*declare\b[^]*?\bfor\b/i, "");
       return classify(query, { readingFunctions: this.#functions }).callsUnknown === true;
     });
   }

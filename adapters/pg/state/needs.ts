@@ -31,13 +31,15 @@ const SETS: Leaves = { sets: true, holds: false };
 const PROCESS = /pg_backend_pid/i;
 const CANCELS = /pg_cancel_backend/i;
 const LETS_GO = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
+const CURSOR = /^\s*declare\b/i;
 const BLOCK = /(?:^|;)\s*do\b/im;
 
 /** In doubt a text needs a connection, and leaves state. */
 export function needsOf(plan: Plan, objects: KnownObjects): Needs {
   const { classification, session, text } = plan;
   const { intent, statements, queryType, leavesState, callsUnknown = false } = classification;
-  const isUnread = intent === "unknown" || leavesState && BLOCK.test(text);
+  const isUnread = intent === "unknown" || leavesState && BLOCK.test(text) ||
+    intent === "session" && CURSOR.test(text);
   const callsNew = (callsUnknown || isUnread) && objects.lacksFunctionOf(text);
   const hidden = objects.leavesOf(text, intent === "read");
   // A client that knows its server process may have what runs there cancelled at any later time.
@@ -51,7 +53,7 @@ export function needsOf(plan: Plan, objects: KnownObjects): Needs {
     isPlainRead: isAlone && intent === "read" && !callsUnknown && !leavesAny(leaves),
     leaves,
     mayLetGo: hidden.holds || LETS_GO.test(text),
-    changesSchema: intent === "ddl" || isUnread,
+    changesSchema: intent === "ddl" || isUnread && !CURSOR.test(text),
     definesState: intent === "ddl" && leavesAny(leavesByWords(text)),
     callsNew,
     cancels: CANCELS.test(text),
@@ -65,7 +67,7 @@ export function readsSequence({ session }: Plan): boolean {
 
 /** `isUnread`: the classification has not read all of the text, and only fears that it leaves state. */
 function shownBy({ text, classification }: Plan, isUnread: boolean): Leaves {
-  if (!classification.leavesState) return NOTHING;
+  if (!classification.leavesState && !isUnread) return NOTHING;
   const leaves = leavesByWords(text);
   return isUnread || leavesAny(leaves) ? leaves : SETS;
 }
