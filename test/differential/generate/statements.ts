@@ -1,0 +1,136 @@
+/**
+ * Puts statements together from the building blocks of some topics.
+ *
+ * @module
+ */
+
+import fc from "fast-check";
+import {
+  compose,
+  type Fragment,
+  fragment,
+  has,
+  MARK,
+  PAUSE,
+  type Setting,
+  type Statement,
+  type Trait,
+} from "../program.ts";
+import { canBeLiteral } from "../run/bind.ts";
+import { TABLES_TOPIC } from "./data-topics.ts";
+import type { Topic } from "./topic.ts";
+
+/** The statements of one program. */
+export interface Statements {
+  readonly any: fc.Arbitrary<Statement>;
+  /** Those whose runs give the same results in any order, with a `PAUSE`. */
+  readonly concurrent: fc.Arbitrary<Statement>;
+  readonly outside: fc.Arbitrary<Fragment>;
+}
+
+const NOT_CONCURRENT: readonly Trait[] = ["session", "hidden", "ordered"];
+const mark = fragment("¤", [], MARK);
+const pause = fragment("pg_sleep(¤)", [], PAUSE);
+const ordered = fragment("", ["ordered", "writes"]);
+const control = fragment("", ["control"]);
+
+/** Each evaluates the expression exactly once. */
+const PLACES: readonly ((expression: Fragment) => Fragment)[] = [
+  (e) => compose`select ${e} as v`,
+  (e) => compose`select ${e} as v from item where id = 1`,
+  (e) => compose`select (${e})::text as v`,
+  (e) => compose`values (${e})`,
+  (e) => compose`with w as materialized (select ${e} as v) select * from w`,
+  (e) => compose`(select (select ${e}) as v)`,
+  (e) => compose`select id from item where id = 1 and (select coalesce((${e})::text, '')) <> '-'`,
+  (e) => compose`insert into shop.entry values (${mark}, (${e})::text) returning note`,
+  (e) => compose`update item set amount = amount + 1 where id = 1 returning ${e} as v${ordered}`,
+];
+
+/** Ways to write a statement that do not change its meaning. */
+const SPELLINGS: readonly ((statement: Fragment) => Fragment)[] = [
+  (s) => compose`${s};`,
+  (s) => compose`/* select /* 'nested' */ ; */ ${s}`,
+  (s) => compose`-- insert\n\t${s} -- ; begin`,
+  (s) => ({ ...s, text: s.text.replace(/^\w+/, (verb) => verb.toUpperCase()) }),
+];
+
+const SCRIPTS: readonly ((first: Fragment, second: Fragment) => Fragment)[] = [
+  (a, b) => compose`${a};\n${b}`,
+  (a, b) => compose`begin; ${a};\n${b};\ncommit${control}`,
+  (a, b) => compose`begin; ${a};\ncommit; ${b}${control}`,
+];
+
+export function statementsOf(topics: readonly Topic[], setting: Setting): Statements {
+  const left = leftOut(setting);
+  /** Each topic is as likely as each other, however many blocks it has. */
+  const blocks = (part: "expressions" | "sources" | "statements", not: readonly Trait[] = []) =>
+    fc.oneof(...[TABLES_TOPIC, ...topics, ...topics].flatMap((topic) => {
+      const listed = (topic[part] ?? []).filter((block) => !has(block, ...left, ...not));
+      if (part === "expressions" && topic.generated !== undefined) return [topic.generated];
+      return listed.length === 0 ? [] : [fc.constantFrom(...listed)];
+    }));
+  const expression = blocks("expressions");
+  const single = fc.oneof(
+    { weight: 5, arbitrary: blocks("statements") },
+    {
+      weight: 4,
+      arbitrary: fc.tuple(fc.constantFrom(...PLACES), expression).map(([place, e]) => place(e)),
+    },
+    fc.tuple(expression, blocks("sources")).map(([e, from]) =>
+      compose`select ${e} as v, * from ${from}`
+    ),
+  );
+  const literal = single.filter(({ values }) => values.every(canBeLiteral));
+  const withoutParameters = fc.oneof(
+    fc.tuple(fc.constantFrom(...SCRIPTS), literal, literal).map(([script, a, b]) => script(a, b)),
+    expression.filter(({ values }) => values.every(canBeLiteral)).map((e) =>
+      compose`do $do$ begin perform ${e}; end $do$`
+    ),
+  ).map((text): Statement => ({ ...text, form: "literals" }));
+  const spelled = fc.tuple(single, fc.constantFrom(...SPELLINGS)).map(([s, spell]) => spell(s));
+  const forms = formsOf(topics, setting);
+  const inForm = (texts: fc.Arbitrary<Fragment>): fc.Arbitrary<Statement> =>
+    fc.tuple(texts, forms).map(([text, form]) => ({ ...text, form: possibleForm(text, form) }));
+  const outside = topics.flatMap((topic) => topic.outside ?? []);
+  return {
+    any: fc.oneof(
+      { withCrossShrink: true },
+      { weight: 8, arbitrary: inForm(single) },
+      inForm(spelled),
+      withoutParameters,
+      fc.tuple(withoutParameters, forms).map(([text, form]) =>
+        form === "extended" ? { ...text, form } : text
+      ),
+    ),
+    concurrent: inForm(
+      fc.tuple(blocks("expressions", NOT_CONCURRENT), blocks("sources", NOT_CONCURRENT))
+        .map(([e, from]) => compose`select ${e} as v, ${pause}, * from ${from}`),
+    ),
+    outside: fc.constantFrom(...outside.length > 0 ? outside : [fragment("select")]),
+  };
+}
+
+function leftOut({ topology }: Setting): readonly Trait[] {
+  // In transaction mode the state of a session goes to whoever gets the server connection next, with `pg` too.
+  if (topology === "pooler") return ["session", "hidden"];
+  return [];
+}
+
+function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<Statement["form"]> {
+  const forms: Statement["form"][] = ["parameters", "parameters", "parameters", "literals"];
+  if (setting.surface === "methods") return fc.constantFrom(...forms);
+  // A named query of `pg` fails behind a pooler. After a migration it fails or keeps its parameters' old types, for as
+  // long as its connection lives.
+  const migrates = topics.some(({ statements = [] }) => statements.some((s) => has(s, "ddl")));
+  if (setting.topology !== "pooler" && !migrates) forms.push("named");
+  return fc.constantFrom(...forms, "extended", "arrays");
+}
+
+function possibleForm(text: Fragment, form: Statement["form"]): Statement["form"] {
+  // COPY takes no parameters.
+  if (has(text, "copy")) return "literals";
+  if (form === "literals" && !text.values.every(canBeLiteral)) return "parameters";
+  // A named query keeps the meaning that it had when its connection first saw it, with `pg` too.
+  return form === "named" && has(text, "parsed") ? "parameters" : form;
+}

@@ -1,0 +1,87 @@
+/**
+ * The differences between what `pg` and holdfast gave at one point of a program.
+ *
+ * @module
+ */
+
+import { isDeepStrictEqual } from "node:util";
+import type { Program, Setting, Statement, Trait } from "../program.ts";
+import type { Answer } from "../run/subject.ts";
+import type { Outcome } from "./outcome.ts";
+
+/** What has happened in a run. */
+export type Event = Trait | "disconnect" | "hidden outside a client";
+
+/** A point of a program. */
+export interface Point {
+  readonly setting: Setting;
+  readonly program: Program;
+  /** The number of the step, and the way into it. */
+  readonly path: string;
+  readonly place: "call" | "client" | "transaction" | "batch" | "burst" | "between steps";
+  readonly statements: readonly Statement[];
+  readonly history: readonly Event[];
+  /** What has happened on this client since it was checked out, or in this transaction. */
+  readonly ownHistory: readonly Event[];
+  /** It is in a transaction that has had savepoints side by side. */
+  readonly overlaps: boolean;
+}
+
+export interface Difference {
+  readonly point: Point;
+  /** Such as `end`, `value`, `error.detail` or `locks`. */
+  readonly aspect: string;
+  readonly expected: unknown;
+  readonly actual: unknown;
+  /** For a `value`: the type of its column. */
+  readonly type?: unknown;
+  /** For a call: all that `pg` and holdfast gave. */
+  readonly outcomes?: readonly [Outcome, Outcome];
+}
+
+type Found = Omit<Difference, "point">;
+
+/** One difference for each property that is not equal. */
+export function compareProperties(expected: object, actual: object, prefix = ""): Found[] {
+  return [...new Set([...Object.keys(expected), ...Object.keys(actual)])].flatMap((name) =>
+    unequal(prefix + name, Reflect.get(expected, name), Reflect.get(actual, name))
+  );
+}
+
+export function compareOutcomes(expected: Outcome, actual: Outcome): Found[] {
+  const found = expected.end === actual.end
+    ? [
+      ...compareProperties(expected.report ?? {}, actual.report ?? {}, "error."),
+      ...unequal("results", expected.answers.length, actual.answers.length),
+      ...actual.answers.flatMap((answer, i, { length }) => {
+        const other = expected.answers.at(i - length);
+        return other === undefined ? [] : compareAnswers(other, answer);
+      }),
+    ]
+    : unequal("end", expected.end, actual.end);
+  return found.map((each) => ({ ...each, outcomes: [expected, actual] }));
+}
+
+function compareAnswers(expected: Answer, actual: Answer): Found[] {
+  const shape = ({ rows }: Answer): unknown => rows.map((row) => Object.keys(row));
+  const otherRows = isDeepStrictEqual(shape(expected), shape(actual))
+    ? []
+    : unequal("rows", expected.rows, actual.rows);
+  const values = expected.rows.flatMap((row, i) =>
+    compareProperties(row, actual.rows[i] ?? {}).map((found) => ({
+      ...found,
+      aspect: "value",
+      type: expected.fields.findLast(({ name }) => name === found.aspect)?.dataTypeID,
+    }))
+  );
+  return [
+    ...unequal("command", expected.command, actual.command),
+    ...unequal("rowCount", expected.rowCount, actual.rowCount),
+    ...unequal("fields", expected.fields, actual.fields),
+    ...otherRows.length > 0 ? otherRows : values,
+  ];
+}
+
+function unequal(aspect: string, expected: unknown, actual: unknown): Found[] {
+  return isDeepStrictEqual(expected, actual) ? [] : [{ aspect, expected, actual }];
+}

@@ -1,0 +1,90 @@
+/**
+ * How a call ended, in the same terms for `pg` and holdfast.
+ *
+ * @module
+ */
+
+import pg from "pg";
+import { type HoldfastError, isHoldfastError } from "../../../mod.ts";
+import { ROLLED_BACK, TIMED_OUT } from "../run/pool-subject.ts";
+import type { Answer } from "../run/subject.ts";
+
+export interface Outcome {
+  /** `ok`, a SQLSTATE, `lost`, `timeout`, `thrown`, `rolled back`, or the code or message of another error. */
+  readonly end: string;
+  readonly answers: readonly Answer[];
+  /** The fields of the server's error. */
+  readonly report?: Readonly<Record<string, unknown>>;
+  readonly error?: unknown;
+}
+
+/** The message of what a program's own function throws. */
+export const THROWN = "thrown";
+
+/** All fields of `pg.DatabaseError` but `length`, which counts the bytes of the protocol's message. */
+const REPORTED = [
+  "message",
+  "severity",
+  "detail",
+  "hint",
+  "position",
+  "internalPosition",
+  "internalQuery",
+  "where",
+  "schema",
+  "table",
+  "column",
+  "dataType",
+  "constraint",
+  "file",
+  "line",
+  "routine",
+] as const;
+
+/** Which of these `pg` reports depends on when it sees the socket close. */
+const LOST = /^Connection terminated|is not queryable$|ECONNRESET|EPIPE/;
+/** OIDs from this one on are of objects that are made anew between two runs. */
+const FIRST_USER_OID = 16_384;
+
+export function succeeded(answers: readonly Answer[]): Outcome {
+  const steady = (oid: unknown): unknown => Number(oid) >= FIRST_USER_OID ? "user-defined" : oid;
+  return {
+    end: "ok",
+    answers: answers.map((answer) => ({
+      ...answer,
+      fields: answer.fields.map((field) => ({
+        ...field,
+        tableID: steady(field.tableID),
+        dataTypeID: steady(field.dataTypeID),
+      })),
+    })),
+  };
+}
+
+export function failed(error: unknown): Outcome {
+  const code = error instanceof pg.DatabaseError
+    ? error.code
+    : isHoldfastError(error)
+    ? error.sqlState
+    : undefined;
+  if (code === undefined) return { end: clientEnd(error), answers: [], error };
+  const report = REPORTED.map((name) => {
+    const value: unknown = Reflect.get(error as object, name);
+    // The name of a session's temporary schema has the number of its server process.
+    return [name, typeof value === "string" ? value.replaceAll(/pg_temp_\d+/g, "pg_temp") : value];
+  });
+  return { end: code, answers: [], report: Object.fromEntries(report), error };
+}
+
+function clientEnd(error: unknown): string {
+  if (isHoldfastError(error)) return error.kind === "timeout" ? "timeout" : error.code;
+  const { message } = error as Error;
+  if (message === TIMED_OUT) return "timeout";
+  if (message === ROLLED_BACK) return "rolled back";
+  return LOST.test(message) ? "lost" : message;
+}
+
+/** holdfast's own error, which is the `cause` of an error of `holdfast/pg`. */
+export function ownError({ error }: Outcome): HoldfastError | undefined {
+  return [error, (error as Error | undefined)?.cause].find(isHoldfastError);
+}

@@ -1,0 +1,81 @@
+/**
+ * `npm run differential -- [--minutes n] [--seed s] [--surface pool|methods] [--topology direct|pooler|replica]
+ * [--keep-going] [--shrink-seconds n]`: runs generated programs over `pg` and over holdfast. Exits 1 after a difference
+ * that docs/differences.md does not allow, and prints the shrunk program.
+ *
+ * Without `--seed` the seeds are new. With it, that seed is replayed; with `--minutes` too, the seeds from it on.
+ * `--keep-going` goes on after a difference, prints one program for each kind, and counts the others.
+ */
+
+import { randomInt } from "node:crypto";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { SURFACES, TOPOLOGIES } from "./program.ts";
+import { type Servers, startServers } from "./run/servers.ts";
+import { kindOf, report, type Trial, tryProgram } from "./search.ts";
+
+const { values } = parseArgs({
+  options: {
+    "minutes": { type: "string" },
+    "seed": { type: "string" },
+    "surface": { type: "string" },
+    "topology": { type: "string" },
+    "keep-going": { type: "boolean", default: false },
+    "shrink-seconds": { type: "string", default: "20" },
+  },
+});
+
+function chosen<T extends string>(all: readonly T[], name: string | undefined): readonly T[] {
+  const some = all.filter((each) => name === undefined || each === name);
+  if (some.length === 0) throw new Error(`There is no ${name}; there are ${all.join(", ")}`);
+  return some;
+}
+
+function number(text: string): number {
+  if (!(Number(text) >= 0)) throw new Error(`${text} is no number`);
+  return Number(text);
+}
+
+const surfaces = chosen(SURFACES, values.surface);
+const first = values.seed === undefined ? randomInt(2 ** 30) : number(values.seed);
+const minutes = number(values.minutes ?? (values.seed === undefined ? "1" : "0"));
+const shrinkMs = number(values["shrink-seconds"]) * 1_000;
+
+await using stack = new AsyncDisposableStack();
+const started: Servers[] = [];
+for (const topology of chosen(TOPOLOGIES, values.topology)) {
+  started.push(stack.use(await startServers(topology)));
+}
+
+function* trials(): Generator<Trial> {
+  const deadline = performance.now() + minutes * 60_000;
+  for (let seed = first; seed === first || performance.now() < deadline; seed++) {
+    for (const servers of started) for (const surface of surfaces) yield { servers, surface, seed };
+  }
+}
+
+const kinds = new Map<string, string[]>();
+const allowances = new Map<string, number>();
+let count = 0;
+console.log(`Seeds from ${first} on`);
+for (const trial of trials()) {
+  const name = `${trial.seed} ${trial.servers.topology}`;
+  const { differences, allowed } = await tryProgram(trial).catch((cause: unknown) => {
+    throw new Error(`Seed ${name} ${trial.surface} could not be run`, { cause });
+  });
+  count++;
+  for (const each of allowed) allowances.set(each, (allowances.get(each) ?? 0) + 1);
+  for (const [kind, difference] of new Map(differences.map((each) => [kindOf(each), each]))) {
+    if (!kinds.has(kind)) console.log(`\n## ${kind}\n${await report(trial, difference, shrinkMs)}`);
+    kinds.set(kind, [...kinds.get(kind) ?? [], name]);
+  }
+  if (kinds.size > 0 && !values["keep-going"]) break;
+}
+
+console.log(`\n${count} programs, ${kinds.size} kinds of difference`);
+for (const [kind, seeds] of kinds) {
+  console.log(`${String(seeds.length).padStart(6)} × ${kind}: ${seeds.slice(0, 3).join(", ")}`);
+}
+console.log("Programs with allowed differences:");
+for (const [name, times] of allowances) console.log(`${String(times).padStart(6)} × ${name}`);
+process.exitCode = kinds.size === 0 ? 0 : 1;

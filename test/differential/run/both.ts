@@ -1,0 +1,98 @@
+/**
+ * Runs a program over `pg` and then over holdfast, each time on the same database in the same state.
+ *
+ * @module
+ */
+
+import pg from "pg";
+import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { Pool } from "../../../adapters/pg/mod.ts";
+import { createHoldfast, type Holdfast } from "../../../mod.ts";
+import type { Difference } from "../judge/compare.ts";
+import { Ledger } from "../judge/ledger.ts";
+import type { Program, Surface } from "../program.ts";
+import { methodsSubject } from "./methods-subject.ts";
+import { PoolSubject } from "./pool-subject.ts";
+import { Run, type Scene } from "./run.ts";
+import type { Servers } from "./servers.ts";
+import type { Subject } from "./subject.ts";
+import { Comparer, Recorder } from "./witness.ts";
+
+export interface Verdict {
+  /** Those that docs/differences.md does not allow. */
+  readonly differences: readonly Difference[];
+  readonly allowed: ReadonlySet<string>;
+}
+
+export async function runBoth(
+  servers: Servers,
+  surface: Surface,
+  program: Program,
+  patienceMs: number,
+): Promise<Verdict> {
+  const { operator, topology, url } = servers;
+  const scene = { setting: { surface, topology }, program, operator };
+
+  await operator.reset(program.limit);
+  const reference = new PoolSubject({
+    program,
+    makePool: (options) => new pg.Pool({ ...options, connectionString: url }),
+    resets: surface === "methods",
+  });
+  const record = new Recorder(servers, reference);
+  const ledger = new Ledger();
+  const [ownFault] = await play({ ...scene, subject: reference, witness: record, ledger });
+  if (ownFault !== undefined) {
+    throw new Error(`The test is wrong. Over pg, ${ownFault.point.path}: ${ownFault.actual}`);
+  }
+
+  await operator.reset(program.limit);
+  const subject = subjectOf(servers, surface, program);
+  const witness = new Comparer(record, servers, subject, patienceMs);
+  const faults = await play({ ...scene, subject, witness, ledger: new Ledger(ledger) });
+  return { differences: [...faults, ...witness.differences], allowed: witness.allowed };
+}
+
+/** Resolves to the writes that are not stored as the subject said. */
+async function play(scene: Scene): Promise<(Difference & { readonly actual: string })[]> {
+  const { subject, operator, witness, ledger } = scene;
+  const run = new Run(scene);
+  try {
+    await run.play();
+  } finally {
+    await subject.close();
+    await operator.disconnect();
+  }
+  const tables = await operator.contents();
+  witness.facts(run.point("the end"), tables);
+  return ledger.check(tables["shop.entry"] ?? []).map(({ write, fault }) => ({
+    point: run.point(write),
+    aspect: "write",
+    expected: "as reported",
+    actual: fault,
+  }));
+}
+
+function subjectOf(servers: Servers, surface: Surface, program: Program): Subject {
+  const db = holdfastOn(servers);
+  if (surface === "methods") return methodsSubject(db, program, servers.topology === "replica");
+  return new PoolSubject({
+    program,
+    makePool: (options) => new Pool(db, options),
+    resets: false,
+    onClose: () => db.close(),
+  });
+}
+
+function holdfastOn({ url, replicaUrl }: Servers): Holdfast {
+  if (replicaUrl === undefined) {
+    return createHoldfast({ endpoints: [{ id: "main", connector: postgres(url) }] });
+  }
+  return createHoldfast({
+    endpoints: [
+      { id: "main", role: "primary", connector: postgres(url) },
+      { id: "replica", role: "replica", connector: postgres(replicaUrl) },
+    ],
+    readPreference: "secondaryPreferred",
+  });
+}

@@ -1,0 +1,75 @@
+/**
+ * Ends a program's waits for locks: those for an obstacle, and those for the program's own idle clients.
+ *
+ * @module
+ */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Obstacle } from "../program.ts";
+import type { Operator, Wait } from "./operator.ts";
+
+/** A limit against a hang, not an expectation of speed. */
+const MAX_STEP_MS = 10_000;
+const POLL_MS = 4;
+
+export class LockWaits {
+  readonly #operator: Operator;
+  readonly #seen = new Set<string>();
+  /** What to do about the next waits. Further ones are cancelled. */
+  #actions: ((wait: Wait) => Promise<void>)[] = [];
+  #acting: Promise<void> | undefined;
+  /** A timeout ends the waits, and a cancel would race with it. */
+  timesOut = false;
+
+  constructor(operator: Operator) {
+    this.#operator = operator;
+  }
+
+  /** Watches while `step` runs. Resolves to whether it ended. */
+  async during(step: Promise<void>): Promise<boolean> {
+    const ended = step.then(() => true);
+    const deadline = performance.now() + MAX_STEP_MS;
+    while (!await Promise.race([ended, sleep(POLL_MS, false)])) {
+      if (performance.now() > deadline) return false;
+      await (this.#acting = this.#act());
+    }
+    return true;
+  }
+
+  /** Holds the obstacle's lock while `call` runs. Without `destroy`, that action is a cancel. */
+  async behind<T>(
+    { lock, action }: Obstacle,
+    call: () => Promise<T>,
+    destroy: (() => Promise<void>) | undefined,
+  ): Promise<T> {
+    const operator = this.#operator;
+    const unlock = (): Promise<void> => operator.unlock();
+    const first = (wait: Wait): Promise<void> => {
+      if (this.timesOut) return Promise.resolve();
+      if (action === "unlock") return unlock();
+      if (action === "destroy" && destroy !== undefined) return destroy();
+      return operator.signal(action === "terminate" ? action : "cancel", wait);
+    };
+    await operator.lock(lock);
+    // A statement that is sent again gets its lock, so that its effect shows.
+    this.#actions = [first, unlock];
+    try {
+      return await call();
+    } finally {
+      await this.#acting;
+      this.#actions = [];
+      await unlock();
+    }
+  }
+
+  async #act(): Promise<void> {
+    for (const wait of await this.#operator.waits()) {
+      const key = `${wait.pid} ${wait.since}`;
+      if (this.#seen.has(key)) continue;
+      this.#seen.add(key);
+      const action = this.#actions.shift();
+      if (action !== undefined) await action(wait);
+      else if (!this.timesOut) await this.#operator.signal("cancel", wait);
+    }
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * An application over a `pg.Pool`: that of `pg`, or that of `holdfast/pg`.
+ *
+ * @module
+ */
+
+import type pg from "pg";
+import { until } from "../../cluster/mod.ts";
+import type { Characteristics, Program } from "../program.ts";
+import type { Bound } from "./bind.ts";
+import { LIMITS } from "./operator.ts";
+import type { Answer, Client, Queryable, Subject, Transaction } from "./subject.ts";
+
+export interface PoolSubjectOptions {
+  readonly program: Program;
+  readonly makePool: (options: { max: number; query_timeout?: number }) => pg.Pool;
+  /** Every session is reset after its use, which is what holdfast's own methods promise. */
+  readonly resets: boolean;
+  readonly onClose?: () => Promise<void>;
+}
+
+export class PoolSubject implements Subject {
+  readonly heard: string[] = [];
+  readonly stateless: Queryable;
+  /** The clients of both pools that have not lost or closed their connection. */
+  readonly clients: Set<pg.PoolClient> = new Set();
+  readonly #options: PoolSubjectOptions;
+  readonly #pool: pg.Pool;
+  readonly #pools: readonly pg.Pool[];
+  readonly #checkedOut = new Set<pg.PoolClient>();
+
+  constructor(options: PoolSubjectOptions) {
+    const { program: { limit, onConnect }, makePool } = options;
+    const timeout = limit === "query_timeout" ? { query_timeout: LIMITS[limit] } : {};
+    const forBursts = makePool({ max: 5, ...timeout });
+    this.#options = options;
+    this.#pool = makePool({ max: 5, ...timeout });
+    this.#pools = [this.#pool, forBursts];
+    this.stateless = { query: async (bound) => answersOf(await forBursts.query({ ...bound })) };
+    for (const pool of this.#pools) {
+      pool.on("error", noop).on("connect", (client) => this.#follow(client));
+      pool.on("release", (error, client) => void (error && this.clients.delete(client)));
+    }
+    if (onConnect !== undefined) {
+      this.#pool.on("connect", (client) => void client.query(onConnect).catch(noop));
+    }
+  }
+
+  async query(bound: Bound): Promise<Answer[]> {
+    if (!this.#options.resets) return answersOf(await this.#pool.query({ ...bound }));
+    const client = await this.#checkOut(false);
+    try {
+      return await client.query(bound);
+    } finally {
+      await client.release(false);
+    }
+  }
+
+  connect(): Promise<Client> {
+    return this.#checkOut(true);
+  }
+
+  async transaction(
+    work: (tx: Transaction) => Promise<void>,
+    { isolation, readOnly }: Characteristics,
+  ): Promise<void> {
+    const client = await this.#checkOut(false);
+    const send = (text: string): Promise<Answer[]> => client.query({ text, values: [] });
+    let isBroken = false;
+    const tx: Transaction = {
+      query: (bound) => client.query(bound),
+      // One after the other: that is what savepoints side by side have to amount to.
+      async savepoints(works) {
+        for (const each of works) {
+          await each(async (inside) => {
+            await send("savepoint s");
+            try {
+              await inside(tx);
+              await send("release s");
+            } catch (error) {
+              await send("rollback to s; release s").catch(noop);
+              throw error;
+            }
+          });
+        }
+      },
+    };
+    try {
+      const level = isolation === undefined ? "" : ` isolation level ${isolation}`;
+      await send(`begin${level}${readOnly ? " read only" : ""}`);
+      await work(tx);
+      const [end] = await send("commit");
+      if (end?.command !== "COMMIT") throw new Error(ROLLED_BACK);
+    } catch (error) {
+      isBroken = await send("rollback").then(() => false, () => true);
+      throw error;
+    } finally {
+      await client.release(isBroken);
+    }
+  }
+
+  async batch(statements: readonly Bound[], options: Characteristics): Promise<Answer[]> {
+    const answers: Answer[] = [];
+    await this.transaction(async (tx) => {
+      for (const bound of statements) answers.push(...(await tx.query(bound)).slice(-1));
+    }, options);
+    return answers;
+  }
+
+  async close(): Promise<void> {
+    for (const client of this.#checkedOut) client.release(true);
+    await Promise.all(this.#pools.map((pool) => pool.end()));
+    await this.#options.onClose?.();
+  }
+
+  #follow(client: pg.PoolClient): void {
+    this.clients.add(client);
+    for (const event of ["error", "end"] as const) {
+      client.on(event as "end", () => this.clients.delete(client));
+    }
+    if (!this.#options.resets) this.#listen(client);
+  }
+
+  #listen(client: pg.PoolClient): void {
+    client.on("notification", ({ channel, payload }) => this.heard.push(`${channel}: ${payload}`));
+    if (!this.#options.program.hearsNotices) return;
+    client.on("notice", ({ code, message }) => this.heard.push(`notice ${code}: ${message}`));
+  }
+
+  /** `isReserved`: of holdfast's own methods, only a reserved connection has listeners. */
+  async #checkOut(isReserved: boolean): Promise<Client> {
+    const { resets } = this.#options;
+    const client = await this.#pool.connect();
+    this.#checkedOut.add(client);
+    if (resets && isReserved) this.#listen(client);
+    const giveBack = (destroys: boolean): void => {
+      if (this.#checkedOut.delete(client)) client.release(destroys);
+    };
+    return {
+      get processId() {
+        return Reflect.get(client, "processID");
+      },
+      query: async (bound) => {
+        if (!this.#checkedOut.has(client)) throw new Error("Connection terminated");
+        try {
+          return answersOf(await client.query({ ...bound }));
+        } catch (error) {
+          const { severity, message } = error as pg.DatabaseError;
+          // The statement of `pg` is still running, so the client is of no use.
+          if (message === TIMED_OUT) giveBack(true);
+          // The next error of `pg` depends on whether it has seen the socket close.
+          if (severity === "FATAL") {
+            await until(() => !this.clients.has(client), { what: "the client's end", everyMs: 1 });
+          }
+          throw error;
+        }
+      },
+      release: async (destroys) => {
+        if (resets && !destroys && this.#checkedOut.has(client)) {
+          await client.query("").catch(noop);
+          client.removeAllListeners("notice").removeAllListeners("notification");
+          if (client.getTransactionStatus() !== "I") await client.query("rollback").catch(noop);
+          await client.query("discard all").catch(noop);
+        }
+        giveBack(destroys);
+      },
+    };
+  }
+}
+
+export const TIMED_OUT = "Query read timeout";
+export const ROLLED_BACK = "The commit rolled back";
+
+function answersOf(result: pg.QueryResult | pg.QueryResult[]): Answer[] {
+  return [result].flat().map(({ command, rowCount, fields, rows }) => ({
+    command,
+    rowCount,
+    fields: fields.map((field) => ({ ...field })),
+    rows,
+  }));
+}
+
+function noop(): void {}

@@ -1,0 +1,97 @@
+/**
+ * Tries the program of a seed, and shrinks it if there is a difference.
+ *
+ * @module
+ */
+
+import fc from "fast-check";
+import { programs } from "./generate/programs.ts";
+import type { Difference } from "./judge/compare.ts";
+import { printDifference, printProgram } from "./print.ts";
+import type { Program, Surface } from "./program.ts";
+import { runBoth, type Verdict } from "./run/both.ts";
+import type { Servers } from "./run/servers.ts";
+
+/** How long locks and notifications may be late. While shrinking, every wrong state costs the whole wait. */
+const PATIENCE_MS = 3_000;
+const SHRINKING_PATIENCE_MS = 150;
+
+/** One seed in one setting. */
+export interface Trial {
+  readonly servers: Servers;
+  readonly surface: Surface;
+  readonly seed: number;
+}
+
+export function tryProgram(trial: Trial): Promise<Verdict> {
+  const [program] = fc.sample(arbitraryOf(trial), parametersOf(trial));
+  return runBoth(trial.servers, trial.surface, program as Program, PATIENCE_MS);
+}
+
+/** What stays the same while a program shrinks. */
+function symptomOf({ aspect, expected, actual }: Difference): string {
+  if (aspect === "end") return `${String(expected)} became ${String(actual)}`;
+  return aspect === "write" ? `a write is ${String(actual)}` : aspect;
+}
+
+/** Differences of one kind probably have one cause. */
+export function kindOf(difference: Difference): string {
+  const { aspect, point: { setting, statements, place } } = difference;
+  const symptom = `${setting.surface}: ${symptomOf(difference)}`;
+  if (aspect.startsWith("error.") || statements.length === 0) return symptom;
+  const traits = new Set(statements.flatMap((statement) => statement.traits));
+  for (const common of ["ordered", "writes", "blocksReads"] as const) traits.delete(common);
+  return `${symptom} (${[place, ...[...traits].toSorted()].join(", ")})`;
+}
+
+/** Shrinks the trial's program for `maxMs` at most, and describes it with its difference. */
+export async function report(trial: Trial, found: Difference, maxMs: number): Promise<string> {
+  const { servers, surface, seed } = trial;
+  const deadline = performance.now() + maxMs;
+  const tried = new Map<string, boolean>();
+  let smallest = found;
+  let repeats = false;
+  const differs = async (program: Program): Promise<boolean> => {
+    const text = printProgram(program, surface);
+    if (!tried.has(text) && performance.now() < deadline) {
+      const { differences } = await runBoth(servers, surface, program, SHRINKING_PATIENCE_MS);
+      const same = differences.find((each) => symptomOf(each) === symptomOf(found));
+      tried.set(text, same !== undefined);
+      smallest = same ?? smallest;
+      repeats ||= same !== undefined;
+    }
+    return tried.get(text) === true;
+  };
+
+  // fast-check would need far more runs to drop the steps that do not matter.
+  const whole = found.point.program;
+  const only = (program: Program, kept: readonly number[]): Program => ({
+    ...program,
+    steps: program.steps.filter((_, i) => kept.includes(i)),
+  });
+  let kept = whole.steps.map((_, i) => i);
+  for (const size of [8, 4, 2, 1, 1]) {
+    for (let end = kept.length; end > 0; end -= size) {
+      const fewer = kept.filter((_, i) => i < end - size || i >= end);
+      if (fewer.length > 0 && await differs(only(whole, fewer))) kept = fewer;
+    }
+  }
+  await fc.check(
+    fc.asyncProperty(arbitraryOf(trial), async (program) => !await differs(only(program, kept))),
+    { ...parametersOf(trial), interruptAfterTimeLimit: maxMs },
+  );
+  return [
+    `npm run differential -- --surface ${surface} --topology ${servers.topology} --seed ${seed}`,
+    ...repeats || maxMs === 0 ? [] : ["The difference did not occur again."],
+    printProgram(smallest.point.program, surface),
+    printDifference(smallest),
+  ].join("\n");
+}
+
+function arbitraryOf({ seed, surface, servers: { topology } }: Trial): fc.Arbitrary<Program> {
+  return programs(seed, { surface, topology });
+}
+
+function parametersOf({ seed }: Trial): { seed: number; numRuns: 1; unbiased: true } {
+  return { seed, numRuns: 1, unbiased: true };
+}
