@@ -25,19 +25,24 @@ export type Trait =
   | "hidden"
   /** It begins or ends a transaction or savepoint. */
   | "control"
+  /** It sets something for its transaction. */
+  | "local"
+  /** It holds several statements, or none. */
+  | "script"
   | "ddl"
   /** Its meaning is fixed when it is parsed. */
   | "parsed"
   | "copy"
   | "currval"
-  | "listen"
   /** It changes rows or notifies. */
   | "writes"
   /** It takes a lock that makes reads wait. */
   | "blocksReads"
+  /** Its result tells a replica from the primary. */
+  | "server"
   /** Its result or effect depends on the order of concurrent statements. */
   | "ordered"
-  /** A parameter is no value of the type that the statement asks for. */
+  /** Drivers differ in how they write one of its parameters. */
   | "converted";
 
 /** Stands for a parameter in a text. */
@@ -52,6 +57,8 @@ export interface Fragment {
   readonly text: string;
   readonly values: readonly unknown[];
   readonly traits: readonly Trait[];
+  /** The statements that it was made of, to which it may shrink. */
+  readonly simpler?: readonly Fragment[];
 }
 
 export interface Statement extends Fragment {
@@ -136,7 +143,6 @@ export interface Program {
   readonly steps: readonly Step[];
 }
 
-/** A fragment. The traits are separated from the values by their place. */
 export function fragment(
   text: string,
   traits: readonly Trait[] = [],

@@ -6,6 +6,7 @@
 
 import fc from "fast-check";
 import { programs } from "./generate/programs.ts";
+import { Shrinking } from "./generate/shrink.ts";
 import type { Difference } from "./judge/compare.ts";
 import { printDifference, printProgram } from "./print.ts";
 import type { Program, Surface } from "./program.ts";
@@ -37,10 +38,13 @@ function symptomOf({ aspect, expected, actual }: Difference): string {
 /** Differences of one kind probably have one cause. */
 export function kindOf(difference: Difference): string {
   const { aspect, point: { setting, statements, place } } = difference;
+  if (difference.point.overlaps && !aspect.startsWith("error.") && setting.surface === "methods") {
+    return "methods: savepoints side by side";
+  }
   const symptom = `${setting.surface}: ${symptomOf(difference)}`;
   if (aspect.startsWith("error.") || statements.length === 0) return symptom;
   const traits = new Set(statements.flatMap((statement) => statement.traits));
-  for (const common of ["ordered", "writes", "blocksReads"] as const) traits.delete(common);
+  for (const common of ["ordered", "writes"] as const) traits.delete(common);
   return `${symptom} (${[place, ...[...traits].toSorted()].join(", ")})`;
 }
 
@@ -48,48 +52,30 @@ export function kindOf(difference: Difference): string {
 export async function report(trial: Trial, found: Difference, maxMs: number): Promise<string> {
   const { servers, surface, seed } = trial;
   const deadline = performance.now() + maxMs;
-  const tried = new Map<string, boolean>();
+  const tried = new Set<string>();
   let smallest = found;
-  let repeats = false;
-  const differs = async (program: Program): Promise<boolean> => {
+  const isEqual = async (program: Program): Promise<boolean> => {
     const text = printProgram(program, surface);
-    if (!tried.has(text) && performance.now() < deadline) {
-      const { differences } = await runBoth(servers, surface, program, SHRINKING_PATIENCE_MS);
-      const same = differences.find((each) => symptomOf(each) === symptomOf(found));
-      tried.set(text, same !== undefined);
-      smallest = same ?? smallest;
-      repeats ||= same !== undefined;
-    }
-    return tried.get(text) === true;
+    // The first program is the one that has failed.
+    if (tried.size === 0) return !tried.add(text);
+    if (tried.has(text) || performance.now() > deadline) return true;
+    tried.add(text);
+    const { differences } = await runBoth(servers, surface, program, SHRINKING_PATIENCE_MS);
+    const same = differences.find((each) => symptomOf(each) === symptomOf(found));
+    smallest = same ?? smallest;
+    return same === undefined;
   };
-
-  // fast-check would need far more runs to drop the steps that do not matter.
-  const whole = found.point.program;
-  const only = (program: Program, kept: readonly number[]): Program => ({
-    ...program,
-    steps: program.steps.filter((_, i) => kept.includes(i)),
-  });
-  let kept = whole.steps.map((_, i) => i);
-  for (const size of [8, 4, 2, 1, 1]) {
-    for (let end = kept.length; end > 0; end -= size) {
-      const fewer = kept.filter((_, i) => i < end - size || i >= end);
-      if (fewer.length > 0 && await differs(only(whole, fewer))) kept = fewer;
-    }
-  }
-  await fc.check(
-    fc.asyncProperty(arbitraryOf(trial), async (program) => !await differs(only(program, kept))),
-    { ...parametersOf(trial), interruptAfterTimeLimit: maxMs },
-  );
+  await fc.check(fc.asyncProperty(arbitraryOf(trial), isEqual), parametersOf(trial));
   return [
     `npm run differential -- --surface ${surface} --topology ${servers.topology} --seed ${seed}`,
-    ...repeats || maxMs === 0 ? [] : ["The difference did not occur again."],
+    ...smallest === found ? ["// Not shrunk. The difference may depend on timing."] : [],
     printProgram(smallest.point.program, surface),
     printDifference(smallest),
   ].join("\n");
 }
 
-function arbitraryOf({ seed, surface, servers: { topology } }: Trial): fc.Arbitrary<Program> {
-  return programs(seed, { surface, topology });
+function arbitraryOf({ surface, servers: { topology } }: Trial): fc.Arbitrary<Program> {
+  return new Shrinking(programs({ surface, topology }));
 }
 
 function parametersOf({ seed }: Trial): { seed: number; numRuns: 1; unbiased: true } {

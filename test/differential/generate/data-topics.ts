@@ -53,11 +53,9 @@ const values: Topic = { generated: castValues };
 const shapes: Topic = {
   expressions: all([], `('{"a":1}'::jsonb ? 'a')`, "'?; $1'::text", "row(1, 'a')", "null::text"),
   statements: [
+    ...all(["script"], "", ";", "-- nothing"),
     ...all(
       [],
-      "",
-      ";",
-      "-- nothing",
       "select",
       "select from item",
       "select 1 as a, 2 as a",
@@ -93,7 +91,7 @@ const errors: Topic = {
 };
 
 const MIGRATIONS = all(
-  ["ddl", "blocksReads"],
+  ["ddl"],
   "alter table shop.item alter name type public.citext",
   "alter table shop.item alter code type text",
   "alter table shop.item alter amount type numeric",
@@ -120,7 +118,7 @@ const newViews: Topic = {
   sources: [fragment("shop.replaceable", ["ordered"])],
   statements: [
     ...all(
-      ["ddl", "blocksReads", "hidden"],
+      ["ddl", "hidden"],
       "create or replace view shop.replaceable as select shop.enter('replaced') as said",
       "create or replace function shop.label() returns text language sql return shop.enter('label')",
       "alter table shop.entry alter note set default shop.enter('default')",

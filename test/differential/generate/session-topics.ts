@@ -11,9 +11,9 @@ import { all, type Topic, withEach } from "./topic.ts";
 function setters(name: string, ...values: readonly string[]): Fragment[] {
   return values.flatMap((value) => [
     fragment(`set ${name} = '${value}'`, ["session"]),
-    fragment(`set local ${name} = '${value}'`),
+    fragment(`set local ${name} = '${value}'`, ["local"]),
     fragment(`select set_config('${name}', ¤, false)`, ["session"], value),
-    fragment(`select set_config('${name}', ¤, true)`, [], value),
+    fragment(`select set_config('${name}', ¤, true)`, ["local"], value),
     fragment("select shop.run(¤)", ["hidden"], `set ${name} = '${value}'`),
   ]).concat(fragment(`reset ${name}`, ["session"]));
 }
@@ -56,7 +56,8 @@ const rolesAndSchemas: Topic = {
   statements: [
     ...setters("search_path", "north", "south"),
     ...all(["session"], "set role north", "set role south", "reset role", "set schema 'north'"),
-    ...all([], "set local role south", "show search_path", "select body from shop.doc order by 1"),
+    fragment("set local role south", ["local"]),
+    ...all([], "show search_path", "select body from shop.doc order by 1"),
     ...withEach("select * from item where code = ¤", [], "7", "07", "8.0"),
     ...withEach("select name from item where code < ¤ order by id", [], "10", 10),
     ...withEach("update item set code = ¤ where id = 2", ["writes", "ordered"], "09", 1.5),
@@ -83,8 +84,9 @@ const time: Topic = {
       "extract(epoch from interval '-1 2:00:00')",
     ),
     ...all([], "to_timestamp(0)", "make_date(2026, 2, 1)", "make_interval(days => 1)"),
-    ...withEach("extract(epoch from ¤::timestamptz)", [], "2026-01-01 10:00", new Date(0)),
-    ...withEach("(¤::timestamptz = now())", [], "now"),
+    ...withEach("extract(epoch from ¤::timestamptz)", [], new Date(0)),
+    fragment("extract(epoch from ¤::timestamptz)", ["converted"], "2026-01-01 10:00"),
+    ...withEach("(¤::timestamptz = now())", ["converted"], "now"),
   ],
   statements: [
     ...setters("timezone", "Pacific/Kiritimati", "Pacific/Pago_Pago"),
@@ -105,7 +107,8 @@ const formats: Topic = {
     ...setters("application_name", "mine"),
     ...setters("default_transaction_read_only", "on"),
     ...setters("default_transaction_isolation", "repeatable read"),
-    ...all([], "show transaction_isolation", "show transaction_read_only"),
+    fragment("show transaction_isolation"),
+    fragment("show transaction_read_only", ["server"]),
   ],
 };
 
@@ -124,11 +127,11 @@ const advisoryLocks: Topic = {
 const notifications: Topic = {
   expressions: [
     ...withEach("pg_notify('news', ¤)::text", ["writes"], "", "é"),
-    fragment("shop.run('listen news')", ["hidden", "listen"]),
+    fragment("shop.run('listen news')", ["hidden"]),
     fragment("shop.shout(¤)", [], "hello"),
   ],
   statements: [
-    ...all(["session", "listen"], "listen news", 'listen "News"', "listen news"),
+    ...all(["session"], "listen news", 'listen "News"', "listen news"),
     ...all(["session"], "unlisten news", "unlisten *", "select pg_listening_channels() order by 1"),
     ...all(["writes"], "notify news", "notify \"News\", 'a'"),
   ],
@@ -156,12 +159,15 @@ const sessionObjects: Topic = {
     ),
     ...all(
       ["ordered"],
-      "create temp table scratch (n int) on commit drop",
       "insert into scratch values (1)",
       "select * from scratch",
-      "declare held cursor for select generate_series(1, 3)",
       "fetch 2 from held",
       "move 1 in held",
+    ),
+    ...all(
+      ["local"],
+      "create temp table scratch (n int) on commit drop",
+      "declare held cursor for select generate_series(1, 3)",
     ),
   ],
 };
@@ -194,7 +200,7 @@ const transactionControl: Topic = {
       "rollback to mine",
       "release mine",
     ),
-    ...all(["ordered"], "set constraints all immediate", "set transaction read only"),
+    ...all(["ordered", "local"], "set constraints all immediate", "set transaction read only"),
     fragment("insert into shop.ticket (item) values (99)", ["ordered", "writes"]),
     fragment("lock table shop.entry in exclusive mode", ["ordered"]),
     fragment("lock table shop.item", ["ordered", "blocksReads"]),

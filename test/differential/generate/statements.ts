@@ -32,6 +32,7 @@ const NOT_CONCURRENT: readonly Trait[] = ["session", "hidden", "ordered"];
 const mark = fragment("¤", [], MARK);
 const pause = fragment("pg_sleep(¤)", [], PAUSE);
 const ordered = fragment("", ["ordered", "writes"]);
+const several = fragment("", ["script"]);
 const control = fragment("", ["control"]);
 
 /** Each evaluates the expression exactly once. */
@@ -71,31 +72,37 @@ export function statementsOf(topics: readonly Topic[], setting: Setting): Statem
       return listed.length === 0 ? [] : [fc.constantFrom(...listed)];
     }));
   const expression = blocks("expressions");
+  const alone = (e: Fragment): Fragment => compose`select ${e} as v`;
   const single = fc.oneof(
     { weight: 5, arbitrary: blocks("statements") },
     {
       weight: 4,
-      arbitrary: fc.tuple(fc.constantFrom(...PLACES), expression).map(([place, e]) => place(e)),
+      arbitrary: fc.tuple(fc.constantFrom(...PLACES), expression).map(([place, e]) =>
+        madeOf(place(e), alone(e))
+      ),
     },
     fc.tuple(expression, blocks("sources")).map(([e, from]) =>
-      compose`select ${e} as v, * from ${from}`
+      madeOf(compose`select ${e} as v, * from ${from}`, alone(e), compose`select * from ${from}`)
     ),
   );
   const literal = single.filter(({ values }) => values.every(canBeLiteral));
   const withoutParameters = fc.oneof(
-    fc.tuple(fc.constantFrom(...SCRIPTS), literal, literal).map(([script, a, b]) => script(a, b)),
+    fc.tuple(fc.constantFrom(...SCRIPTS), literal, literal).map(([script, a, b]) =>
+      madeOf(compose`${script(a, b)}${several}`, a, b)
+    ),
     expression.filter(({ values }) => values.every(canBeLiteral)).map((e) =>
-      compose`do $do$ begin perform ${e}; end $do$`
+      madeOf(compose`do $do$ begin perform ${e}; end $do$`, alone(e))
     ),
   ).map((text): Statement => ({ ...text, form: "literals" }));
-  const spelled = fc.tuple(single, fc.constantFrom(...SPELLINGS)).map(([s, spell]) => spell(s));
+  const spelled = fc.tuple(single, fc.constantFrom(...SPELLINGS)).map(([s, spell]) =>
+    madeOf(spell(s), s)
+  );
   const forms = formsOf(topics, setting);
   const inForm = (texts: fc.Arbitrary<Fragment>): fc.Arbitrary<Statement> =>
     fc.tuple(texts, forms).map(([text, form]) => ({ ...text, form: possibleForm(text, form) }));
   const outside = topics.flatMap((topic) => topic.outside ?? []);
   return {
     any: fc.oneof(
-      { withCrossShrink: true },
       { weight: 8, arbitrary: inForm(single) },
       inForm(spelled),
       withoutParameters,
@@ -111,10 +118,13 @@ export function statementsOf(topics: readonly Topic[], setting: Setting): Statem
   };
 }
 
+function madeOf(whole: Fragment, ...simpler: readonly Fragment[]): Fragment {
+  return { ...whole, simpler };
+}
+
 function leftOut({ topology }: Setting): readonly Trait[] {
   // In transaction mode the state of a session goes to whoever gets the server connection next, with `pg` too.
-  if (topology === "pooler") return ["session", "hidden"];
-  return [];
+  return topology === "pooler" ? ["session", "hidden"] : [];
 }
 
 function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<Statement["form"]> {

@@ -72,9 +72,19 @@ const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
   "shop.mood[]": [["ok", "sad"]],
 };
 
+/** Whether holdfast's own methods write the value as postgres.js does, and not as `pg`. */
+function isConverted(type: string, value: unknown): boolean {
+  if (/^(?:date|timestamp)/.test(type)) return typeof [value].flat()[0] === "string";
+  return type.startsWith("json") && (typeof value === "string" || Array.isArray(value));
+}
+
 const TYPES: readonly string[] = Object.keys(SAMPLES);
 const FITTING: readonly Fragment[] = Object.entries(SAMPLES).flatMap(([type, values]) =>
-  [...values, null].map((value) => fragment(`¤::${type}`, [], value))
+  [...values, null].flatMap((value) => [
+    fragment(`¤::${type}`, isConverted(type, value) ? ["converted"] : [], value),
+    // The server reads it, so that only the result is up to the client.
+    ...typeof value === "string" ? [fragment(`¤::text::${type}`, [], value)] : [],
+  ])
 );
 
 const anyValue: fc.Arbitrary<unknown> = fc.oneof(

@@ -4,8 +4,9 @@
  * @module
  */
 
+import { isHoldfastError } from "../../../mod.ts";
 import { has, type Trait } from "../program.ts";
-import type { Difference } from "./compare.ts";
+import type { Difference, Event } from "./compare.ts";
 import { ownError } from "./outcome.ts";
 
 interface Recogniser {
@@ -14,74 +15,135 @@ interface Recogniser {
   goesOn?(difference: Difference): boolean;
 }
 
-const always = (): boolean => true;
-
 function isAbout({ point }: Difference, ...traits: readonly Trait[]): boolean {
   return point.statements.some((statement) => has(statement, ...traits));
 }
 
-function isRefused({ aspect, outcomes }: Difference): boolean {
-  const error = outcomes && ownError(outcomes[1]);
-  return aspect === "end" && error?.code === "USAGE";
+/** Whether the call ended in these ways, with `pg` and with holdfast. */
+function ends({ aspect, expected, actual }: Difference, withPg: RegExp, withOwn = /^/): boolean {
+  return aspect === "end" && withPg.test(String(expected)) && withOwn.test(String(actual));
 }
 
-/** By OID: point, circle, date, interval, and their arrays; numeric[]. */
-const OTHER_TYPES: ReadonlySet<unknown> = new Set([
-  600,
-  718,
-  1082,
-  1186,
-  1017,
-  719,
-  1182,
-  1187,
-  1231,
-]);
+/** Whether holdfast refused the call, and sent nothing of it. */
+function isRefused(difference: Difference): boolean {
+  const error = difference.outcomes && ownError(difference.outcomes[1]);
+  return ends(difference, /^/, /^USAGE$/) && error?.executed === "no";
+}
+
+/** Whether `pg` has changed nothing by a call that holdfast did not run. */
+function changesNothing(difference: Difference): boolean {
+  const { place } = difference.point;
+  return (place === "call" || place === "batch") && !isAbout(difference, "writes", "ddl");
+}
+
+/** Whether `actual` is `expected` with `$1` or `…` in place of some parts. */
+function isRedacted(expected: unknown, actual: unknown): boolean {
+  const kept = String(actual).split(/\$\d+|…/);
+  const pattern = kept.map((part) => part.replaceAll(/[^\w ]/g, "\\$&")).join(".*");
+  return kept.length > 1 && new RegExp(`^${pattern}$`, "s").test(String(expected));
+}
+
+const always = (): boolean => true;
+/** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
+const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
 const WRITING_COMMANDS = /^(?:INSERT|UPDATE|DELETE|MERGE|MOVE)$/;
+const LOST = /^(?:lost|57P01|08P01)$/;
+const NEED_A_SESSION: readonly Event[] = ["session", "hidden", "control"];
 
 export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Command tag": {
-    matches: ({ aspect, actual, point }) =>
-      aspect === "command" && actual === undefined && point.place !== "client",
+    matches: ({ aspect, expected, actual, point }) =>
+      aspect === "command" &&
+      (actual === undefined
+        ? point.place !== "client" || expected === null
+        : String(actual).startsWith(`${String(expected)} `)),
   },
   "Row count": {
     matches: ({ aspect, actual, expected, outcomes }) =>
       aspect === "rowCount" && actual === 0 &&
-      (expected === null ||
-        outcomes?.[0].answers.some(({ command, rowCount }) =>
-            rowCount === expected && !WRITING_COMMANDS.test(command ?? "")
-          ) === true),
+      outcomes?.[0].answers.some(({ command, rowCount }) =>
+          rowCount === expected && !WRITING_COMMANDS.test(command ?? "")
+        ) === true,
   },
-  "Several statements": { matches: ({ aspect, actual }) => aspect === "results" && actual === 1 },
+  "Several statements": {
+    matches: (difference) =>
+      difference.aspect === "results" && difference.actual === 1 ||
+      isRefused(difference) && difference.point.place === "batch" && isAbout(difference, "script"),
+    goesOn: changesNothing,
+  },
   "Types of results": {
-    matches: ({ aspect, type }) => aspect === "value" && OTHER_TYPES.has(type),
+    matches: ({ aspect, type }) => aspect === "value" && OTHER_TYPES.includes(type),
     goesOn: always,
   },
   "Types of parameters": { matches: (difference) => isAbout(difference, "converted") },
+  "Number of parameters": {
+    matches: (difference) => ends(difference, /^(?:42P02|25P02)$/, /^PARAMETER$/),
+    goesOn: changesNothing,
+  },
+  "Classes of errors": {
+    matches: (difference) => {
+      const { aspect, expected, actual, outcomes } = difference;
+      const error = outcomes?.[1].error;
+      const isPlain = isHoldfastError(error) && error.code === "QUERY";
+      if (aspect === "error.message") return !isPlain;
+      if (aspect.startsWith("error.")) return !isPlain && actual === undefined;
+      return ends(difference, LOST, /^(?:UNAVAILABLE|CLOSED|AMBIGUOUS_WRITE|57P01)$/) ||
+        expected === "rolled back" && isRefused(difference);
+    },
+    goesOn: always,
+  },
   "Fields of errors": {
     matches: ({ aspect, actual, expected }) =>
       /^error\.(?:internalPosition|internalQuery|dataType|file|line)$/.test(aspect) &&
         actual === undefined ||
-      aspect === "error.position" && actual === Number(expected),
+      aspect === "error.position" && actual === Number(expected) ||
+      aspect === "error.routine" && /^exec_\w+$/.test(`${String(expected)}${String(actual)}`),
   },
   "Values in errors": {
-    matches: ({ aspect, actual }) =>
-      /^error\.(?:message|detail|hint|where)$/.test(aspect) && /\$\d|…/.test(String(actual)),
+    matches: ({ aspect, expected, actual }) =>
+      /^error\.(?:message|detail|hint|where)$/.test(aspect) && isRedacted(expected, actual),
   },
   "Session statements": {
-    matches: (difference) => isRefused(difference) && isAbout(difference, "session"),
-    goesOn: (difference) => difference.point.place === "call" && !isAbout(difference, "writes"),
+    matches: (difference) =>
+      isRefused(difference) && isAbout(difference, "session", "local") &&
+      difference.point.place !== "client",
+    goesOn: changesNothing,
   },
   "Transaction statements": {
     matches: (difference) =>
       isRefused(difference) && isAbout(difference, "control") &&
       difference.point.place !== "client",
-    goesOn: (difference) => difference.point.place === "call" && !isAbout(difference, "writes"),
+    goesOn: changesNothing,
+  },
+  "Sequence values": {
+    matches: (difference) =>
+      isAbout(difference, "currval") &&
+      (difference.point.setting.surface === "methods"
+        ? ends(difference, /^55000$/)
+        : ends(difference, /^/, /^55000$/)),
+  },
+  "Retries": {
+    matches: (difference) =>
+      difference.point.place !== "transaction" && ends(difference, /^(?:55P03|57P01)$/),
+  },
+  "Idle clients": {
+    matches: (difference) =>
+      ends(difference, LOST) && difference.point.history.includes("disconnect") &&
+      !difference.point.ownHistory.some((event) => NEED_A_SESSION.includes(event)),
+  },
+  "Reads on replicas": {
+    matches: (difference) => {
+      const { setting, history } = difference.point;
+      const isLocked = history.includes("blocksReads") || history.includes("ddl");
+      return setting.topology === "replica" &&
+        (isAbout(difference, "server") ||
+          isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
+    },
+  },
+  "COPY": {
+    matches: (difference) => ends(difference, /^/) && isAbout(difference, "copy"),
   },
   "State set in a function": {
     matches: ({ point }) => point.history.includes("hidden outside a client"),
-  },
-  "COPY": {
-    matches: (difference) => difference.aspect === "end" && isAbout(difference, "copy"),
   },
 };
