@@ -43,9 +43,16 @@ function isRedacted(expected: unknown, actual: unknown): boolean {
   return kept.length > 1 && new RegExp(`^${pattern}$`, "s").test(String(expected));
 }
 
+function isOddTimestamp(type: unknown, value: unknown): boolean {
+  return TIMESTAMP_TYPES.includes(type) &&
+    !(value instanceof Date && value.getUTCFullYear() >= 100);
+}
+
 const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
+const TIMESTAMP_TYPES: readonly unknown[] = [1114, 1184];
+const JSON_TYPES: readonly unknown[] = [114, 3802];
 const WRITING_COMMANDS = /^(?:INSERT|UPDATE|DELETE|MERGE|MOVE)$/;
 const LOST = /^(?:lost|57P01|08P01)$/;
 const NEED_A_SESSION: readonly Event[] = ["session", "hidden", "control"];
@@ -54,9 +61,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Command tag": {
     matches: ({ aspect, expected, actual, point }) =>
       aspect === "command" &&
-      (actual === undefined
-        ? point.place !== "client" || expected === null
-        : String(actual).startsWith(`${String(expected)} `)),
+      (typeof actual === "string"
+        ? actual.startsWith(`${String(expected)} `)
+        : point.place !== "client" || expected === null),
   },
   "Row count": {
     matches: ({ aspect, actual, expected, outcomes }) =>
@@ -72,10 +79,20 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     goesOn: changesNothing,
   },
   "Types of results": {
-    matches: ({ aspect, type }) => aspect === "value" && OTHER_TYPES.includes(type),
+    matches: ({ aspect, type, expected, actual }) =>
+      aspect === "value" && (OTHER_TYPES.includes(type) || isOddTimestamp(type, expected) ||
+        JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
     goesOn: always,
   },
   "Types of parameters": { matches: (difference) => isAbout(difference, "converted") },
+  "Invalid Unicode": {
+    matches: (difference) => ends(difference, /^/, /^NOT_UNICODE$/),
+  },
+  "Abandoned statements": {
+    matches: ({ aspect, expected, actual }) =>
+      aspect === "runsOn" && expected === true && actual === false,
+    goesOn: always,
+  },
   "Number of parameters": {
     matches: (difference) => ends(difference, /^(?:42P02|25P02)$/, /^PARAMETER$/),
     goesOn: changesNothing,

@@ -30,7 +30,7 @@ export async function runBoth(
   program: Program,
   patienceMs: number,
 ): Promise<Verdict> {
-  const { operator, topology, url } = servers;
+  const { operator, topology, url, pooler } = servers;
   const scene = { setting: { surface, topology }, program, operator };
 
   await operator.reset(program.limit);
@@ -50,6 +50,9 @@ export async function runBoth(
   const subject = subjectOf(servers, surface, program);
   const witness = new Comparer(record, servers, subject, patienceMs);
   const faults = await play({ ...scene, subject, witness, ledger: new Ledger(ledger) });
+  if (pooler?.running === false) {
+    throw new Error(`PgBouncer has ended:\n${pooler.log().slice(-2_000)}`);
+  }
   return { differences: [...faults, ...witness.differences], allowed: witness.allowed };
 }
 

@@ -141,9 +141,8 @@ export class Run {
         const text = "select pg_backend_pid() as pid";
         const outcome = await outcomeOf(async () => {
           const before = client.processId;
-          const [{ pid }] = (await client.query({ text, values: [] }))[0]?.rows as [
-            { pid: number },
-          ];
+          const [answer] = await client.query({ text, values: [] });
+          const [pid] = Object.values(answer?.rows[0] ?? {});
           const processID = { before: before === pid, after: client.processId === pid };
           witness.facts(this.point(path, own), { processID });
         });

@@ -5,7 +5,7 @@
  */
 
 import { join } from "node:path";
-import { startCluster, startPooler, writeOwned } from "../../cluster/mod.ts";
+import { type Pooler, startCluster, startPooler, writeOwned } from "../../cluster/mod.ts";
 import type { Topology } from "../program.ts";
 import { ROLES } from "../schema.ts";
 import { Operator } from "./operator.ts";
@@ -15,6 +15,7 @@ export interface Servers extends AsyncDisposable {
   /** The primary's, or its pooler's, for the role `app`. */
   readonly url: string;
   readonly replicaUrl: string | undefined;
+  readonly pooler: Pooler | undefined;
   readonly operator: Operator;
 }
 
@@ -23,18 +24,19 @@ export async function startServers(topology: Topology): Promise<Servers> {
   const cluster = stack.use(await startCluster({ replicas: topology === "replica" ? 1 : 0 }));
   const { primary, replicas: [replica] } = cluster;
   await primary.query(ROLES);
-  let url = primary.url();
+  let pooler: Pooler | undefined;
   if (topology === "pooler") {
     const users = join(cluster.folder, "users");
     writeOwned(users, '"app" ""\n');
     const settings = { auth_file: users };
-    url = stack.use(await startPooler(cluster, { mode: "transaction", size: 20, settings })).url();
+    pooler = stack.use(await startPooler(cluster, { mode: "transaction", size: 20, settings }));
   }
   const operator = stack.use(await Operator.connect(primary.url(), replica?.url()));
   const started = stack.move();
   return {
     topology,
-    url: asApp(url),
+    url: asApp((pooler ?? primary).url()),
+    pooler,
     replicaUrl: replica && asApp(replica.url()),
     operator,
     [Symbol.asyncDispose]: () => started.disposeAsync(),

@@ -70,9 +70,10 @@ export class Recorder implements Witness {
     return held;
   }
 
-  /** `pg` lets the statement run on. holdfast cancels it, and is compared with a `pg` whose operator does. */
-  async abandoned(): Promise<void> {
+  /** `pg` lets the statement run on. The operator ends it, so that the rest of the program can be compared. */
+  async abandoned(point: Point): Promise<void> {
     const { operator } = this.#servers;
+    this.facts(point, { runsOn: (await operator.held()).waiters > 0 });
     await until(async () => {
       for (const wait of await operator.waits()) await operator.signal("terminate", wait);
       return (await operator.held()).waiters === 0;
@@ -118,6 +119,7 @@ export class Comparer implements Witness {
 
   async abandoned(point: Point): Promise<void> {
     await this.#await(point, ({ waiters }) => compareProperties({ waiters: 0 }, { waiters }));
+    this.facts(point, { runsOn: false });
   }
 
   async #await(point: Point, compare: (held: Held) => Omit<Difference, "point">[]): Promise<Held> {
