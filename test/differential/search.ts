@@ -31,6 +31,9 @@ export function tryProgram(trial: Trial): Promise<Verdict> {
 
 /** What stays the same while a program shrinks. */
 function symptomOf({ aspect, expected, actual }: Difference): string {
+  if (aspect.startsWith("error.")) {
+    return `${aspect} ${actual === undefined ? "is missing" : "differs"}`;
+  }
   if (aspect === "end") return `${String(expected)} became ${String(actual)}`;
   return aspect === "write" ? `a write is ${String(actual)}` : aspect;
 }

@@ -123,7 +123,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Session statements": {
     matches: (difference) =>
       isRefused(difference) && isAbout(difference, "session", "local") &&
-      difference.point.place !== "client",
+      (difference.point.place !== "client" || difference.point.setting.topology === "pooler"),
     goesOn: changesNothing,
   },
   "Transaction statements": {

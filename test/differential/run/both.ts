@@ -24,13 +24,29 @@ export interface Verdict {
   readonly allowed: ReadonlySet<string>;
 }
 
+/** How often a program is run at most if PgBouncer crashes under it. */
+const MAX_TRIES = 3;
+
 export async function runBoth(
   servers: Servers,
   surface: Surface,
   program: Program,
   patienceMs: number,
 ): Promise<Verdict> {
-  const { operator, topology, url, pooler } = servers;
+  for (let tries = 1;; tries++) {
+    const verdict = runEachOnce(servers, surface, program, patienceMs);
+    await Promise.allSettled([verdict]);
+    if (!await servers.revivePooler() || tries === MAX_TRIES) return await verdict;
+  }
+}
+
+async function runEachOnce(
+  servers: Servers,
+  surface: Surface,
+  program: Program,
+  patienceMs: number,
+): Promise<Verdict> {
+  const { operator, topology, url } = servers;
   const scene = { setting: { surface, topology }, program, operator };
 
   await operator.reset(program.limit);
@@ -50,9 +66,6 @@ export async function runBoth(
   const subject = subjectOf(servers, surface, program);
   const witness = new Comparer(record, servers, subject, patienceMs);
   const faults = await play({ ...scene, subject, witness, ledger: new Ledger(ledger) });
-  if (pooler?.running === false) {
-    throw new Error(`PgBouncer has ended:\n${pooler.log().slice(-2_000)}`);
-  }
   return { differences: [...faults, ...witness.differences], allowed: witness.allowed };
 }
 

@@ -5,7 +5,13 @@
  */
 
 import { join } from "node:path";
-import { type Pooler, startCluster, startPooler, writeOwned } from "../../cluster/mod.ts";
+import {
+  type Cluster,
+  type Pooler,
+  startCluster,
+  startPooler,
+  writeOwned,
+} from "../../cluster/mod.ts";
 import type { Topology } from "../program.ts";
 import { ROLES } from "../schema.ts";
 import { Operator } from "./operator.ts";
@@ -15,32 +21,45 @@ export interface Servers extends AsyncDisposable {
   /** The primary's, or its pooler's, for the role `app`. */
   readonly url: string;
   readonly replicaUrl: string | undefined;
-  readonly pooler: Pooler | undefined;
   readonly operator: Operator;
+  /** Starts the pooler again if it has crashed in the known way, and says whether it had. */
+  revivePooler(): Promise<boolean>;
 }
+
+/** PgBouncer 1.18 ends if a server process is terminated while a cancel request for it is under way. */
+const POOLER_CRASH = "server in bad state: 11";
 
 export async function startServers(topology: Topology): Promise<Servers> {
   await using stack = new AsyncDisposableStack();
   const cluster = stack.use(await startCluster({ replicas: topology === "replica" ? 1 : 0 }));
   const { primary, replicas: [replica] } = cluster;
   await primary.query(ROLES);
-  let pooler: Pooler | undefined;
-  if (topology === "pooler") {
-    const users = join(cluster.folder, "users");
-    writeOwned(users, '"app" ""\n');
-    const settings = { auth_file: users };
-    pooler = stack.use(await startPooler(cluster, { mode: "transaction", size: 20, settings }));
-  }
+  let pooler = topology === "pooler" ? await startPoolerForApp(cluster) : undefined;
+  stack.defer(() => pooler?.[Symbol.asyncDispose]());
   const operator = stack.use(await Operator.connect(primary.url(), replica?.url()));
   const started = stack.move();
   return {
     topology,
-    url: asApp((pooler ?? primary).url()),
-    pooler,
+    get url() {
+      return asApp((pooler ?? primary).url());
+    },
     replicaUrl: replica && asApp(replica.url()),
     operator,
+    async revivePooler() {
+      if (pooler?.running !== false) return false;
+      const log = pooler.log().slice(-2_000);
+      if (!log.includes(POOLER_CRASH)) throw new Error(`PgBouncer has ended:\n${log}`);
+      pooler = await startPoolerForApp(cluster);
+      return true;
+    },
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   };
+}
+
+function startPoolerForApp(cluster: Cluster): Promise<Pooler> {
+  const users = join(cluster.folder, "users");
+  writeOwned(users, '"app" ""\n');
+  return startPooler(cluster, { mode: "transaction", size: 20, settings: { auth_file: users } });
 }
 
 function asApp(url: string): string {
