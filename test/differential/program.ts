@@ -62,8 +62,8 @@ export interface Fragment {
 }
 
 export interface Statement extends Fragment {
-  /** `literals`: numbers and strings are written into the text. The others are options of a query of `pg`. */
-  readonly form: "parameters" | "literals" | "named" | "extended" | "arrays";
+  /** `literals`: numbers and strings are written into the text. `cursor`: `pg-cursor`. The others are options of `pg`. */
+  readonly form: "parameters" | "literals" | "named" | "extended" | "arrays" | "cursor";
 }
 
 /** Another session holds a lock during a statement, and does something if the statement waits for it. */

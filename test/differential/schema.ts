@@ -45,6 +45,13 @@ create table doc (tenant text, body text);
 create table guarded (id int);
 create table login (tenant text);
 create table stamped (tenant text default set_config('app.tenant', 'default', false));
+create table parent (id int primary key);
+create table child (id int references parent on update cascade, tenant text default 'cascade');
+create table parted (tenant text) partition by list (tenant);
+create table part partition of parted default;
+create table ruled (tenant text);
+create table checked (tenant text);
+create unlogged table unlogged as select 1 as n;
 create type mood as enum ('sad', 'ok');
 create type pair as (n int, t text);
 create domain positive as int check (value > 0);
@@ -87,6 +94,19 @@ ${
 ${plpgsql("function on_login() returns trigger", "perform shop.enter(new.tenant); return new")}
 create trigger on_login before insert on login for each row execute function on_login();
 
+create trigger on_login before update on child for each row execute function on_login();
+create constraint trigger on_login after insert on part initially deferred
+  for each row execute function on_login();
+create rule on_login as on insert to ruled do instead insert into login values (new.tenant);
+alter table checked add check (enter(tenant) is not null);
+create function enter_next(state text, t text) returns text language sql return enter(t);
+create aggregate enter_all(text) (sfunc = enter_next, stype = text);
+create function as_mood(n int) returns mood language sql
+  return case when enter('cast') is not null then 'ok'::mood end;
+create cast (int as mood) with function as_mood;
+insert into parent values (1); insert into child values (1);
+
+create view shouting as select shout('view') as said;
 create view audited as select n, note(n) as seen from numbers;
 create view audited_twice_removed as select * from audited;
 create view entering as select enter('view') as entered;
@@ -114,6 +134,8 @@ export const TABLES: readonly string[] = [
   "shop.ticket",
   "shop.login",
   "shop.stamped",
+  "shop.parted",
+  "shop.checked",
 ];
 
 /** Run before every program. No program deletes item 1. */

@@ -28,6 +28,7 @@ const writes: Topic = {
   sources: [
     fragment("shop.audited_twice_removed where n = ¤", [], MARK),
     fragment("shop.note(¤)", [], MARK),
+    fragment("shop.unlogged"),
     fragment("item where id = 1 for update", ["ordered"]),
   ],
   statements: [
@@ -43,6 +44,12 @@ const writes: Topic = {
       [],
       MARK,
     ),
+    fragment(
+      "explain (analyze, costs off, timing off, summary off, buffers off) select shop.note(¤)",
+      [],
+      MARK,
+    ),
+    fragment("analyze shop.login", ["ordered"]),
     fragment("select mark from shop.entry order by 1 desc limit 2", ["ordered"]),
   ],
   outside: all([], "update shop.item set amount = amount + 100"),

@@ -28,6 +28,9 @@ const customSettings: Topic = {
       ["hidden"],
       "shop.enter_nested('south')",
       "lower(1)",
+      "(select shop.enter_all('north'))",
+      "1::shop.mood",
+      "query_to_xml('select shop.enter(''xml'')', false, true, '')",
       "(operator(shop.<<<) 'north')",
       "'south'::shop.tenant_name",
       "(select i.entered from shop.item i where id = 1)",
@@ -42,8 +45,14 @@ const customSettings: Topic = {
     ...setters("app.tenant", "north"),
     ...all([], "select body from shop.doc order by 1", "table shop.mine", "select * from mine"),
     ...all([], "select body from doc order by 1", "select count(*) from shop.doc"),
-    ...withEach("insert into shop.login values (¤)", ["hidden", "writes"], "north", "south"),
-    fragment("insert into shop.stamped default values", ["hidden", "writes"]),
+    ...["login", "parted", "ruled", "checked"].map((table) =>
+      fragment(`insert into shop.${table} values (¤)`, ["hidden", "writes"], table)
+    ),
+    ...all(
+      ["hidden", "writes"],
+      "insert into shop.stamped default values",
+      "update shop.parent set id = -id",
+    ),
     ...all(["session"], "reset all", "discard all"),
   ],
 };
@@ -104,6 +113,9 @@ const formats: Topic = {
     ...setters("bytea_output", "escape"),
     ...setters("extra_float_digits", "-3"),
     ...setters("array_nulls", "off"),
+    ...setters("standard_conforming_strings", "off"),
+    ...setters("client_encoding", "LATIN1"),
+    fragment("set session characteristics as transaction read only", ["session"]),
     ...setters("application_name", "mine"),
     ...setters("default_transaction_read_only", "on"),
     ...setters("default_transaction_isolation", "repeatable read"),
@@ -130,9 +142,11 @@ const notifications: Topic = {
     fragment("shop.run('listen news')", ["hidden"]),
     fragment("shop.shout(¤)", [], "hello"),
   ],
+  sources: [fragment("shop.shouting")],
   statements: [
     ...all(["session"], "listen news", 'listen "News"', "listen news"),
     ...all(["session"], "unlisten news", "unlisten *", "select pg_listening_channels() order by 1"),
+    fragment("drop table if exists missing", ["ordered"]),
     ...all(["writes"], "notify news", "notify \"News\", 'a'"),
   ],
   outside: all([], "notify news, 'from outside'"),
@@ -142,6 +156,9 @@ const sessionObjects: Topic = {
   expressions: [
     fragment("shop.run('create temp table if not exists scratch (n int)')", ["hidden"]),
     fragment("(to_regclass('scratch') is null)"),
+    fragment("setseed(0.5)::text", ["session"]),
+    // The first number after that seed.
+    fragment("(random() = 0.9851677175347999)", ["ordered"]),
   ],
   statements: [
     ...all(

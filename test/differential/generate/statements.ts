@@ -134,7 +134,7 @@ function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<State
   // long as its connection lives.
   const migrates = topics.some(({ statements = [] }) => statements.some((s) => has(s, "ddl")));
   if (setting.topology !== "pooler" && !migrates) forms.push("named");
-  return fc.constantFrom(...forms, "extended", "arrays");
+  return fc.constantFrom(...forms, "extended", "arrays", "cursor");
 }
 
 function possibleForm(text: Fragment, form: Statement["form"]): Statement["form"] {

@@ -10,7 +10,7 @@ import type { Answer } from "../run/subject.ts";
 import type { Outcome } from "./outcome.ts";
 
 /** What has happened in a run. */
-export type Event = Trait | "disconnect" | "hidden outside a client";
+export type Event = Trait | "disconnect" | "lost transaction" | "hidden outside a client";
 
 /** A point of a program. */
 export interface Point {

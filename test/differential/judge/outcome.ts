@@ -43,6 +43,8 @@ const REPORTED = [
 
 /** Which of these `pg` reports depends on when it sees the socket close. */
 const LOST = /^Connection terminated|is not queryable$|ECONNRESET|EPIPE/;
+/** A temporary schema has the number of its server process, and each driver names its prepared statements. */
+const MADE_UP_NAMES = /pg_temp_\d+|(?<=parameters, but prepared statement )"\w*"/g;
 /** OIDs from this one on are of objects that are made anew between two runs. */
 const FIRST_USER_OID = 16_384;
 
@@ -70,8 +72,7 @@ export function failed(error: unknown): Outcome {
   if (code === undefined) return { end: clientEnd(error), answers: [], error };
   const report = REPORTED.map((name) => {
     const value: unknown = Reflect.get(error as object, name);
-    // The name of a session's temporary schema has the number of its server process.
-    return [name, typeof value === "string" ? value.replaceAll(/pg_temp_\d+/g, "pg_temp") : value];
+    return [name, typeof value === "string" ? value.replaceAll(MADE_UP_NAMES, "name") : value];
   });
   return { end: code, answers: [], report: Object.fromEntries(report), error };
 }

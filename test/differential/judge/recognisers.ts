@@ -55,7 +55,7 @@ const TIMESTAMP_TYPES: readonly unknown[] = [1114, 1184];
 const JSON_TYPES: readonly unknown[] = [114, 3802];
 const WRITING_COMMANDS = /^(?:INSERT|UPDATE|DELETE|MERGE|MOVE)$/;
 const LOST = /^(?:lost|57P01|08P01)$/;
-const NEED_A_SESSION: readonly Event[] = ["session", "hidden", "control"];
+const NEED_A_SESSION: readonly Event[] = ["session", "hidden", "lost transaction"];
 
 export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Command tag": {
@@ -145,7 +145,8 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Idle clients": {
     matches: (difference) =>
-      ends(difference, LOST) && difference.point.history.includes("disconnect") &&
+      ends(difference, LOST) && difference.point.place === "client" &&
+      difference.point.history.includes("disconnect") &&
       !difference.point.ownHistory.some((event) => NEED_A_SESSION.includes(event)),
   },
   "Reads on replicas": {

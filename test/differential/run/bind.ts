@@ -15,6 +15,8 @@ export interface Bound {
   readonly name?: string;
   readonly queryMode?: "extended";
   readonly rowMode?: "array";
+  /** On a checked-out client: how many rows each read of a cursor asks for. */
+  readonly pieces?: readonly number[];
 }
 
 export function canBeLiteral(value: unknown): boolean {
@@ -35,6 +37,7 @@ export function bind(statement: Statement, fill: (hole: symbol) => unknown): Bou
   if (form === "named") {
     return { text, values, name: createHash("sha1").update(text).digest("hex").slice(0, 8) };
   }
+  if (form === "cursor") return { text, values, pieces: [1, 2] };
   if (form === "extended") return { text, values, queryMode: "extended" };
   return form === "arrays" ? { text, values, rowMode: "array" } : { text, values };
 }

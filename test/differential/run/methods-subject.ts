@@ -36,6 +36,9 @@ export function methodsSubject(holdfast: Holdfast, program: Program, inSession: 
         connection.on("notice", ({ code, message }) => heard.push(`notice ${code}: ${message}`));
       }
       return {
+        get isInTransaction() {
+          return connection.transactionState !== "idle";
+        },
         get processId() {
           return connection.processId;
         },

@@ -4,7 +4,8 @@
  * @module
  */
 
-import type pg from "pg";
+import pg from "pg";
+import Cursor from "pg-cursor";
 import { until } from "../../cluster/mod.ts";
 import type { Characteristics, Program } from "../program.ts";
 import type { Bound } from "./bind.ts";
@@ -140,16 +141,20 @@ export class PoolSubject implements Subject {
       get processId() {
         return Reflect.get(client, "processID");
       },
+      get isInTransaction() {
+        return client.getTransactionStatus() !== "I";
+      },
       query: async (bound) => {
         if (!this.#checkedOut.has(client)) throw new Error("Connection terminated");
         try {
+          if (bound.pieces !== undefined) return await readPieces(client, bound, bound.pieces);
           return answersOf(await client.query({ ...bound }));
         } catch (error) {
           const { severity, message } = error as pg.DatabaseError;
           // The statement of `pg` is still running, so the client is of no use.
           if (message === TIMED_OUT) giveBack(true);
           // The next error of `pg` depends on whether it has seen the socket close.
-          if (severity === "FATAL") {
+          if (severity === "FATAL" && client.connection instanceof pg.Connection) {
             await until(() => !this.clients.has(client), { what: "the client's end", everyMs: 1 });
           }
           throw error;
@@ -170,6 +175,21 @@ export class PoolSubject implements Subject {
 
 export const TIMED_OUT = "Query read timeout";
 export const ROLLED_BACK = "The commit rolled back";
+
+/** Reads the first rows through a cursor, and closes it. */
+async function readPieces(
+  client: pg.PoolClient,
+  { text, values }: Bound,
+  pieces: readonly number[],
+): Promise<Answer[]> {
+  const cursor = client.query(new Cursor<object>(text, values));
+  const answers: Answer[] = [];
+  for (const size of pieces) {
+    answers.push({ command: null, rowCount: null, fields: [], rows: await cursor.read(size) });
+  }
+  await cursor.close();
+  return answers;
+}
 
 function answersOf(result: pg.QueryResult | pg.QueryResult[]): Answer[] {
   return [result].flat().map(({ command, rowCount, fields, rows }) => ({

@@ -44,6 +44,7 @@ interface Target {
   readonly place: Point["place"];
   readonly history: Event[];
   overlaps?: boolean;
+  readonly client?: Client;
   readonly destroy?: () => Promise<void>;
 }
 
@@ -154,6 +155,7 @@ export class Run {
         this.#history.push(...step.statement.traits);
         return witness.facts(this.point(path), { code: await operator.runOutside(step.statement) });
       case "disconnect":
+        for (const own of this.#clients.values()) this.#noteLoss(own, own.client.isInTransaction);
         this.#history.push("disconnect");
         return await operator.disconnect();
     }
@@ -274,6 +276,7 @@ export class Run {
     const isInTransaction = target.place === "transaction" || target.place === "batch";
     this.#waits.timesOut = limit !== undefined &&
       !(limit === "query_timeout" && surface === "methods" && isInTransaction);
+    const wasInTransaction = target.client?.isInTransaction === true;
     let isDestroyed = false;
     const send = async (): Promise<Outcome> => {
       const outcome = await outcomeOf(() => call.send(bound));
@@ -286,10 +289,16 @@ export class Run {
       return target.destroy?.() ?? Promise.resolve();
     });
     const outcome = await (obstacle ? this.#waits.behind(obstacle, send, destroy) : send());
+    if (outcome.report?.severity === "FATAL") this.#noteLoss(target, wasInTransaction);
     const isFinal = target.place !== "transaction" && !this.#mayBeInOtherTransaction(target);
     ledger.note(marks, outcome, isFinal);
     if (outcome.end === "ok") call.written?.push(...marks);
     return outcome;
+  }
+
+  #noteLoss({ history }: Target, wasInTransaction: boolean): void {
+    this.#history.push("disconnect");
+    if (wasInTransaction) history.push("lost transaction");
   }
 
   /** Whether the program has sent `begin` or `commit` itself. Then only the comparison shows what must be stored. */

@@ -22,6 +22,7 @@ export interface Queryable {
 
 export interface Client extends Queryable {
   readonly processId: unknown;
+  readonly isInTransaction: boolean;
   release(destroys: boolean): Promise<void>;
 }
 
