@@ -43,8 +43,12 @@ const REPORTED = [
 
 /** Which of these `pg` reports depends on when it sees the socket close. */
 const LOST = /^Connection terminated|is not queryable$|ECONNRESET|EPIPE/;
-/** A temporary schema has the number of its server process, and each driver names its prepared statements. */
-const MADE_UP_NAMES = /pg_temp_\d+|(?<=parameters, but prepared statement )"\w*"/g;
+/**
+ * A temporary schema has the number of its server process, a catalog's row lies elsewhere in each run, and each driver
+ * names its prepared statements.
+ */
+const MADE_UP_NAMES =
+  /pg_temp_\d+|(?<=tuple )\(\d+,\d+\)(?= in relation "pg_)|(?<=parameters, but prepared statement )"\w*"/g;
 /** OIDs from this one on are of objects that are made anew between two runs. */
 const FIRST_USER_OID = 16_384;
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
@@ -11,6 +12,7 @@ import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import type { Difference } from "../judge/compare.ts";
 import { Ledger } from "../judge/ledger.ts";
 import type { Program, Surface } from "../program.ts";
+import { MAX_STEP_MS } from "./lock-waits.ts";
 import { methodsSubject } from "./methods-subject.ts";
 import { PoolSubject } from "./pool-subject.ts";
 import { Run, type Scene } from "./run.ts";
@@ -76,7 +78,8 @@ async function play(scene: Scene): Promise<(Difference & { readonly actual: stri
   try {
     await run.play();
   } finally {
-    await subject.close();
+    // A pool with a client that never answers does not end. The run has reported that step.
+    await Promise.race([subject.close(), sleep(MAX_STEP_MS, undefined, { ref: false })]);
     await operator.disconnect();
   }
   const tables = await operator.contents();

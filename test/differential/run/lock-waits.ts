@@ -9,7 +9,7 @@ import type { Obstacle } from "../program.ts";
 import type { Operator, Wait } from "./operator.ts";
 
 /** A limit against a hang, not an expectation of speed. */
-const MAX_STEP_MS = 10_000;
+export const MAX_STEP_MS = 10_000;
 const POLL_MS = 4;
 
 export class LockWaits {
