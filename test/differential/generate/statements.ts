@@ -141,6 +141,8 @@ function possibleForm(text: Fragment, form: Statement["form"]): Statement["form"
   // COPY takes no parameters.
   if (has(text, "copy")) return "literals";
   if (form === "literals" && !text.values.every(canBeLiteral)) return "parameters";
+  // pg-cursor never answers a text without a statement.
+  if (form === "cursor" && has(text, "script")) return "parameters";
   // A named query keeps the meaning that it had when its connection first saw it, with `pg` too.
   return form === "named" && has(text, "parsed") ? "parameters" : form;
 }

@@ -24,6 +24,8 @@ export interface Verdict {
   /** Those that docs/differences.md does not allow. */
   readonly differences: readonly Difference[];
   readonly allowed: ReadonlySet<string>;
+  /** `false`: a step did not end over `pg` itself, so there was nothing to compare with. */
+  readonly isCompared: boolean;
 }
 
 /** How often a program is run at most if PgBouncer crashes under it. */
@@ -60,6 +62,7 @@ async function runEachOnce(
   const record = new Recorder(servers, reference);
   const ledger = new Ledger();
   const [ownFault] = await play({ ...scene, subject: reference, witness: record, ledger });
+  if (!record.hasEnded) return { differences: [], allowed: new Set(), isCompared: false };
   if (ownFault !== undefined) {
     throw new Error(`The test is wrong. Over pg, ${ownFault.point.path}: ${ownFault.actual}`);
   }
@@ -68,7 +71,11 @@ async function runEachOnce(
   const subject = subjectOf(servers, surface, program);
   const witness = new Comparer(record, servers, subject, patienceMs);
   const faults = await play({ ...scene, subject, witness, ledger: new Ledger(ledger) });
-  return { differences: [...faults, ...witness.differences], allowed: witness.allowed };
+  return {
+    differences: [...faults, ...witness.differences],
+    allowed: witness.allowed,
+    isCompared: true,
+  };
 }
 
 /** Resolves to the writes that are not stored as the subject said. */
@@ -81,6 +88,7 @@ async function play(scene: Scene): Promise<(Difference & { readonly actual: stri
     // A pool with a client that never answers does not end. The run has reported that step.
     await Promise.race([subject.close(), sleep(MAX_STEP_MS, undefined, { ref: false })]);
     await operator.disconnect();
+    await operator.unlock();
   }
   const tables = await operator.contents();
   witness.facts(run.point("the end"), tables);

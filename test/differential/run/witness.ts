@@ -55,6 +55,11 @@ export class Recorder implements Witness {
     this.states.set(path, facts);
   }
 
+  /** Whether every step has ended. */
+  get hasEnded(): boolean {
+    return [...this.states.values()].every((facts) => Reflect.get(facts, "hasEnded") !== false);
+  }
+
   async settle(point: Point): Promise<Held> {
     const { operator, topology } = this.#servers;
     const { clients } = this.#subject;
