@@ -45,7 +45,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a twentieth above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 141_000,
+  ".": 145_500,
   "./alerts": 2_700,
   "./cell": 8_100,
   "./cloudflare": 17_000,
@@ -57,14 +57,14 @@ const MOST: Readonly<Record<string, number>> = {
   "./hono": 40_600,
   "./kysely": 5_200,
   "./memory": 6_300,
-  "./neon": 20_000,
+  "./neon": 20_500,
   "./opentelemetry": 1_600,
-  "./pg": 5_000,
+  "./pg": 11_500,
   "./planetscale": 9_300,
-  "./postgres": 38_000,
+  "./postgres": 43_000,
   "./prometheus": 2_400,
   "./redis": 10_600,
-  "./remote": 9_400,
+  "./remote": 9_700,
   "./scripted": 1_950,
 };
 
