@@ -45,10 +45,10 @@ const REPORTED = [
 const LOST = /^Connection terminated|is not queryable$|ECONNRESET|EPIPE/;
 /**
  * A temporary schema has the number of its server process, a catalog's row lies elsewhere in each run, and each driver
- * names its prepared statements.
+ * names its prepared statements and portals.
  */
 const MADE_UP_NAMES =
-  /pg_temp_\d+|(?<=tuple )\(\d+,\d+\)(?= in relation "pg_)|(?<=parameters, but prepared statement )"\w*"/g;
+  /pg_temp_\d+|portal "C_\d+"|unnamed portal|(?<=tuple )\(\d+,\d+\)(?= in relation "pg_)|(?<=parameters, but prepared statement )"\w*"/g;
 /** OIDs from this one on are of objects that are made anew between two runs. */
 const FIRST_USER_OID = 16_384;
 
