@@ -121,16 +121,25 @@ export class NativeSession {
   }
 
   /** The rows of a query about the system catalog; none where the answer would be of no use, or there is no catalog. */
-  async askCatalog<R>(text: string, params: readonly string[], timeoutMs: number): Promise<R[]> {
-    const isScripted = this.#endpoints.some(({ connector }) => connector.name === "scripted");
-    if (isScripted || !this.hasSessions) return [];
-    const { rows } = await this.query(text, params, {
-      native: { protocol: "unnamed" },
+  async askCatalog<R>(query: string, timeoutMs: number): Promise<R[]> {
+    const connectors = this.#endpoints.map(({ connector }) => connector);
+    if (connectors.some(({ name }) => name === "scripted") || !this.hasSessions) return [];
+    // The planner's estimate for a recursive query is so high that the server would spend seconds on compiling it. Over
+    // HTTP a script would need a session.
+    const takesScript = connectors.every(({ transport }) => transport === "socket");
+    const { rows } = await this.#parts.run<R>(() => ({
+      text: takesScript ? `set local jit = off; ${query}` : query,
+      params: [],
+      raw: true,
+      intent: "read",
+      idempotent: true,
+      hedge: false,
+      native: { protocol: "simple" },
       timeoutMs,
       signal: this.signal,
-      readPreference: "primaryPreferred",
-    });
-    return rows as R[]; // the caller knows its query
+      ...this.#parts.reads.where("primaryPreferred"),
+    }));
+    return rows;
   }
 
   /** Reserves a connection, for as long as the caller likes. */

@@ -52,6 +52,14 @@ export interface Clock {
 /** A source of random numbers from [0, 1). */
 export type Random = () => number;
 
+/** @internal A value that follows a function's asynchronous calls, as `AsyncLocalStorage` does. */
+export interface AsyncLocal<T> {
+  run<R>(value: T, work: () => R): R;
+  getStore(): T | undefined;
+  /** Ends its cost for the process's promises, until the next `run`. */
+  disable(): void;
+}
+
 /** The runtime: what the platform provides and allows. */
 export interface Runtime {
   readonly clock: Clock;
@@ -62,6 +70,8 @@ export interface Runtime {
   readonly dateOf?: (epochMs: number) => unknown;
   /** Makes a `Buffer`, as Node's drivers return for bytes, from stored bytes. Absent: they stay a `Uint8Array`. */
   readonly bufferOf?: (bytes: Uint8Array) => Uint8Array;
+  /** @internal Absent, or `undefined`: the platform has none. */
+  readonly asyncLocal?: <T>() => AsyncLocal<T> | undefined;
   /** Whether a connection opened for one request may serve another (Node, Bun, Deno: yes; Workers: no). */
   readonly persistentIO: boolean;
   /** Whether code may run between requests. */

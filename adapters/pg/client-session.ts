@@ -63,7 +63,8 @@ export class ClientSession implements IdleHolder, StatementListener {
   #isSpare = false;
   /** What runs without a connection of the client's own: whether to keep the one that it gets, and which that is. */
   #shared: { keeps: boolean; forGood: boolean; processId: number | undefined } | undefined;
-  #failure: Failure | undefined;
+  /** What the server has reported for the statement, in all its attempts. */
+  #failures: Failure[] = [];
   #isRunning = false;
   #isReleased = false;
   /** Why the client's session is gone, or could not be had. */
@@ -153,7 +154,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     if (this.#own !== undefined) idleHolders.delete(this);
     this.#isSpare = false;
     this.#isRunning = true;
-    this.#failure = undefined;
+    if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     const outcome = updated?.then(() => this.#send(plan, bound)) ?? this.#send(plan, bound);
     return outcome.then(this.#answered, this.#refused);
   }
@@ -211,7 +212,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   }
 
   failed(failure: Failure): void {
-    this.#failure = failure;
+    this.#failures.push(failure);
   }
 
   sent(processId: number | undefined): void {
@@ -321,7 +322,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     this.#shared = undefined;
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) throw toQueryTimeout(error);
-    throw toPgError(error, this.#failure, redactErrors === true);
+    throw toPgError(error, this.#failures, redactErrors === true);
   };
 
   #take(reservation: Reservation): OwnConnection {

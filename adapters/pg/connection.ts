@@ -67,6 +67,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     });
   }
 
+  /** After its end the client has failed all its queries itself, as one whose socket was closed. */
+  override emit(event: string, ...args: unknown[]): boolean {
+    return !(this.#isEnded && event === "errorMessage") && super.emit(event, ...args);
+  }
+
   connect(): void {
     this._connecting = true;
     // The pool's timeout has ended it before the client listened.

@@ -12,14 +12,18 @@ import type { Failure, ServerReport } from "../../src/model/failure.ts";
 /**
  * The error of `pg` for one of holdfast's, which becomes its `cause`. Others pass as they are.
  *
- * @param failure what the server reported, with the values that holdfast's error is without
+ * @param failures what the server reported, with the values that holdfast's error is without
  */
-export function toPgError(error: unknown, failure?: Failure, redacts = false): Error {
+export function toPgError(
+  error: unknown,
+  failures: readonly Failure[] = [],
+  redacts = false,
+): Error {
   if (!isHoldfastError(error)) return error instanceof Error ? error : new Error(String(error));
   if (error.sqlState === undefined) {
     return error.networkCode === undefined ? error : systemError(error, error.networkCode);
   }
-  const reported = failure?.code === error.sqlState ? failure : undefined;
+  const reported = failures.findLast(({ code }) => code === error.sqlState);
   const isWhole = reported !== undefined && !redacts;
   const report = isWhole ? reported.report : { ...reported?.report, ...redactedReport(error) };
   const message = isWhole ? reported.message : (answerIn(error) ?? error).message;

@@ -3,14 +3,15 @@
  * the other. Where they overlap all the same, a rollback that undoes other code's writes fails that code's savepoint, or
  * the transaction.
  *
- * A call through an outer handle belongs to a savepoint if it directly follows the start of that savepoint's function, or
- * the answer to one of its statements. For other calls see `rules/savepoint-scope.ts`.
+ * A call through an outer handle belongs to the savepoint in whose asynchronous context it is made. Where the platform has
+ * none: if it directly follows the start of that savepoint's function, or the answer to one of its statements. For other
+ * calls see `rules/savepoint-scope.ts`.
  *
  * @module
  */
 
 import { UsageError } from "../errors.ts";
-import type { Clock, Timer } from "../ports.ts";
+import type { AsyncLocal, Clock, Timer } from "../ports.ts";
 import { type Caller, callerOf, ownerOf, type Scope } from "./rules/savepoint-scope.ts";
 import { SavepointStack } from "./savepoint-stack.ts";
 
@@ -27,6 +28,7 @@ const MAX_IDLE_MS = 1_000;
 /** What savepoints need of their transaction. */
 export interface SavepointHost {
   readonly clock: Clock;
+  readonly context: AsyncLocal<Scope> | undefined;
   /** Runs `task` after all that was asked for before, and before all that is asked for later. */
   inTurn<T>(task: () => Promise<T>): Promise<T>;
   /** The end of the last task; never rejects. */
@@ -132,12 +134,14 @@ export class Savepoints {
     this.#running.push(scope);
     this.#resume({ handle: scope, scope, isGuess: false });
     try {
-      return await work(scope);
+      const { context } = this.#host;
+      return await (context === undefined ? work(scope) : context.run(scope, () => work(scope)));
     } finally {
       for (let inner = this.#endOfInner(scope); inner; inner = this.#endOfInner(scope)) await inner;
       scope.state = "kept";
       this.#running.splice(this.#running.indexOf(scope), 1);
       this.#detachInner(scope);
+      if (this.#running.length === 0) this.#host.context?.disable();
     }
   }
 
@@ -190,7 +194,9 @@ export class Savepoints {
 
   #callerOf(handle: Scope = this.#root): Caller {
     handle.isHandleUsed = true;
-    return callerOf(handle, this.#resumed, this.#running);
+    const { context } = this.#host;
+    const known = context && { handle, scope: context.getStore() ?? this.#root, isGuess: false };
+    return callerOf(handle, known ?? this.#resumed, this.#running);
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {

@@ -118,6 +118,7 @@ export class OpenTransaction {
   savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
     this.#savepoints ??= new Savepoints({
       clock: this.client.runtime.clock,
+      context: this.client.runtime.asyncLocal?.(),
       inTurn: (task) => this.#inTurn(task),
       last: () => this.#lastStatement,
       send: (text) => this.#runNow({ text, params: [] }),

@@ -132,6 +132,35 @@ describe.skipIf(missing)(`savepoints ${missing ?? ""}`, () => {
     expect(await stored()).toEqual([]);
   });
 
+  test("fail the transaction if one that has run nothing undoes a write of other code", async () => {
+    const [begun, written] = [gate(), gate()];
+    const all = holdfast().transaction((tx) =>
+      Promise.allSettled([
+        tx.savepoint(async () => {
+          begun.open();
+          await written.passed;
+          fail();
+        }),
+        begun.passed.then(() => add(tx, 1)).then(written.open),
+      ])
+    );
+    await expect(all).rejects.toMatchObject({ code: "USAGE" });
+    expect(await stored()).toEqual([]);
+  });
+
+  test("may use both their own tx and the outer one, also after other I/O", async () => {
+    await holdfast().transaction(async (tx) => {
+      await tx.savepoint(async (own) => {
+        await add(own, 1);
+        await nextTurn();
+        await add(tx, 2);
+        fail();
+      }).catch(ignore);
+      await add(tx, 3);
+    });
+    expect(await stored()).toEqual([3]);
+  });
+
   test("a read beside a rollback does no harm", async () => {
     await besideRollback((tx) => tx.query("select * from item"));
     expect(await stored()).toEqual([3]);

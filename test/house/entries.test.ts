@@ -59,7 +59,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./memory": 6_300,
   "./neon": 20_500,
   "./opentelemetry": 1_600,
-  "./pg": 11_500,
+  "./pg": 11_800,
   "./planetscale": 9_300,
   "./postgres": 43_000,
   "./prometheus": 2_400,
@@ -140,8 +140,8 @@ describe("an entry's weight", () => {
     };
     console.log("alone, in bytes:", bytes);
     expect(bytes.sql).toBeLessThan(1_000);
-    expect(bytes.classify).toBeLessThan(14_000);
+    expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(96_000);
+    expect(bytes.core).toBeLessThan(98_000);
   });
 });

@@ -38,12 +38,14 @@ const VERSIONS = [
   "pg_class where relhasrules or relhastriggers or relrowsecurity",
 ].map((rows) => `(select sum(xmin::text::int8) from ${rows})`);
 
-export const CATALOG_QUERY: string = `with recursive
+/** The query. `version`: that of the last answer. */
+export const catalogQuery = (version: string): string =>
+  `with recursive
 version as (select concat_ws(' ', ${VERSIONS.join(", ")}) as version),
 routine as (
   select p.oid, proname, provolatile = 'v' as is_volatile, lanname in ('c', 'internal') as is_compiled,
     lanname in ('sql', 'plpgsql') as is_readable,
-    lower(prosrc || ';' || regexp_replace(prosrc, $5, ' ', 'g')) as source,
+    lower(prosrc || ';' || regexp_replace(prosrc, ${pattern(COMMENT)}, ' ', 'g')) as source,
     case when prosrc = '' then to_jsonb(p) ->> 'prosqlbody' end as tree
   from pg_proc p join pg_language l on l.oid = prolang where p.${OWN}),
 part (class, id, owner, on_read, tree) as (
@@ -65,8 +67,10 @@ name (id, name) as (
   select oid, proname from routine union all select oid, relname from pg_class where ${OWN}),
 stateful (id, on_read, state) as (
   select oid, true, 'sets' from routine
-    where not is_compiled and (source ~ $2 or is_volatile and (source ~ $4 or not is_readable))
-  union select oid, true, 'holds' from routine where not is_compiled and source ~ $3
+    where not is_compiled and (source ~ ${pattern(SETS)} or is_volatile and (source ~ ${
+    pattern(DYNAMIC)
+  } or not is_readable))
+  union select oid, true, 'holds' from routine where not is_compiled and source ~ ${pattern(HOLDS)}
   union select owner, on_read, case when proname like 'set%' then 'sets' else 'holds' end
     from part join pg_proc f on strpos(tree, ':funcid ' || f.oid || ' ') > 0
     where proname in ('set_config', 'setseed', 'pg_advisory_lock', 'pg_advisory_lock_shared',
@@ -78,7 +82,7 @@ stateful (id, on_read, state) as (
     union all select r.oid, true from name n, routine r
       where n.id = s.id and not is_compiled and (s.on_read or is_volatile)
         and case when strpos(source, lower(n.name)) > 0
-          then source ~ ('(?<!\\w)' || regexp_replace(lower(n.name), '\\W', '.', 'g') || '(?!\\w)') end
+          then source ~ (E'(?<!\\\\w)' || regexp_replace(lower(n.name), E'\\\\W', '.', 'g') || E'(?!\\\\w)') end
   ) next (id, on_read))
 select 'version', version, null from version
 union all select * from (
@@ -90,10 +94,13 @@ union all select * from (
   union select 'operator', oprname, state from stateful join pg_operator on id = oid
   union select 'read', proname, state from stateful join pg_proc p on id = p.oid
     join pg_type t on t.oid = proargtypes[0] where typtype in ('c', 'p')
-) objects where (select version from version) <> $1`;
+) objects where (select version from version) <> ${literal(version)}`;
 
-/** The parameters of the query. `version`: that of the last answer. */
-export function catalogParameters(version: string): readonly string[] {
-  // PostgreSQL writes a word boundary as \y.
-  return [version, ...[SETS, HOLDS, DYNAMIC, COMMENT].map((one) => one.replaceAll("\\b", "\\y"))];
+/** PostgreSQL writes a word boundary as \y. */
+function pattern(source: string): string {
+  return literal(source.replaceAll("\\b", "\\y"));
+}
+
+function literal(text: string): string {
+  return `E'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
 }

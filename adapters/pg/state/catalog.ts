@@ -5,20 +5,24 @@
  * @module
  */
 
+import { isHoldfastError } from "../../../src/errors.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import type { NativeSession } from "../../../src/native-session.ts";
-import { CATALOG_QUERY, catalogParameters, type CatalogRow } from "./catalog-query.ts";
+import { catalogQuery, type CatalogRow } from "./catalog-query.ts";
 import { KnownObjects } from "./known-objects.ts";
 import { type Needs, needsOf } from "./needs.ts";
 
 /** How long a migration of another process may go unnoticed (our choice). */
 const MAX_AGE_MS = 30_000;
-/** Statements wait for the answer this long at most. Without one, every function of the database's own counts as new. */
+/** Statements wait for the answer this long at most. Without any answer no read is plain, and every function counts as new. */
 const TIMEOUT_MS = 2_000;
+
+/** The time between two tries for the first answer (our choice). */
+const RETRY_MS = 5_000;
 
 /** The last answer. */
 export class CatalogCache {
-  objects: KnownObjects = new KnownObjects([]);
+  objects: KnownObjects = new KnownObjects(undefined);
   /** By plan, because the same few texts come again and again. */
   needs: WeakMap<Plan, Needs> = new WeakMap();
   askedAt: number = -Infinity;
@@ -27,6 +31,11 @@ export class CatalogCache {
   covered = 0;
   /** Texts with a new function that the catalog was asked for. */
   readonly lookedUp: WeakSet<Plan> = new WeakSet();
+
+  replace(objects: KnownObjects): void {
+    this.objects = objects;
+    this.needs = new WeakMap();
+  }
 }
 
 /** One pool's way to the cache: in Workers no request may wait for the query of another. */
@@ -63,7 +72,8 @@ export class Catalog {
       if (this.needsOf(plan).callsNew) cache.changes++;
     }
     if (cache.covered < cache.changes) return this.#cover(cache.changes, plan);
-    if (Date.now() - cache.askedAt >= MAX_AGE_MS) void this.#ask();
+    const maxAgeMs = cache.objects.isAnswer ? MAX_AGE_MS : RETRY_MS;
+    if (Date.now() - cache.askedAt >= maxAgeMs) void this.#ask();
     return undefined;
   }
 
@@ -81,12 +91,14 @@ export class Catalog {
     const { changes, objects: { version } } = cache;
     cache.askedAt = Date.now();
     try {
-      const params = catalogParameters(version);
-      const rows = await this.#session.askCatalog<CatalogRow>(CATALOG_QUERY, params, TIMEOUT_MS);
+      const rows = await this.#session.askCatalog<CatalogRow>(catalogQuery(version), TIMEOUT_MS);
       const objects = new KnownObjects(rows);
-      if (objects.version !== version) Object.assign(cache, { objects, needs: new WeakMap() });
-    } catch {
-      // The last answer stays. Not every database that speaks the protocol has this catalog.
+      if (objects.version !== version || !cache.objects.isAnswer) cache.replace(objects);
+    } catch (error) {
+      // An earlier answer stays. Not every database that speaks the protocol has this catalog.
+      if (isHoldfastError(error) && error.kind === "statement" && !cache.objects.isAnswer) {
+        cache.replace(new KnownObjects([]));
+      }
     }
     cache.covered = Math.max(cache.covered, changes);
   }

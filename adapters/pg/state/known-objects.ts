@@ -18,12 +18,16 @@ interface Names {
 
 /** Schemas are not compared: the search path is not known. */
 export class KnownObjects {
+  readonly isAnswer: boolean;
   readonly version: string;
   readonly #functions: readonly string[];
   readonly #sets: Names;
   readonly #holds: Names;
 
-  constructor(rows: readonly CatalogRow[]) {
+  /** `undefined`: the catalog has not answered yet. */
+  constructor(answer: readonly CatalogRow[] | undefined) {
+    const rows = answer ?? [];
+    this.isAnswer = answer !== undefined;
     this.version = rows.find(([kind]) => kind === "version")?.[1] ?? "";
     this.#functions = rows.filter(([kind]) => kind === "function").map(([, name]) => name);
     this.#sets = namesOf(rows.filter(maySet));

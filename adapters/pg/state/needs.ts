@@ -50,7 +50,8 @@ export function needsOf(plan: Plan, objects: KnownObjects): Needs {
     session === undefined && queryType !== "procedure";
   return {
     connection: !isAlone,
-    isPlainRead: isAlone && intent === "read" && !callsUnknown && !leavesAny(leaves),
+    isPlainRead: isAlone && intent === "read" && !callsUnknown && !leavesAny(leaves) &&
+      objects.isAnswer,
     leaves,
     mayLetGo: hidden.holds || LETS_GO.test(text),
     changesSchema: intent === "ddl" || isUnread && !CURSOR.test(text),

@@ -49,6 +49,16 @@ const LOST = /^Connection terminated|is not queryable$|ECONNRESET|EPIPE/;
  */
 const MADE_UP_NAMES =
   /pg_temp_\d+|portal "C_\d+"|unnamed portal|(?<=tuple )\(\d+,\d+\)(?= in relation "pg_)|(?<=parameters, but prepared statement )"\w*"/g;
+/**
+ * Fields that depend on what a connection has run before, with `pg` as well: a function waits for a lock when its plan is
+ * made or when it is used, and a named query is refused at its Parse or at its Bind.
+ */
+const UNSTEADY: Readonly<Record<string, readonly string[]>> = {
+  "57P01": ["where", "internalQuery", "internalPosition", "position"],
+  "57014": ["where", "internalQuery", "internalPosition", "position"],
+  "55P03": ["where", "internalQuery", "internalPosition", "position"],
+  "25P02": ["routine", "line"],
+};
 /** OIDs from this one on are of objects that are made anew between two runs. */
 const FIRST_USER_OID = 16_384;
 
@@ -74,7 +84,7 @@ export function failed(error: unknown): Outcome {
     ? error.sqlState
     : undefined;
   if (code === undefined) return { end: clientEnd(error), answers: [], error };
-  const report = REPORTED.map((name) => {
+  const report = REPORTED.filter((name) => UNSTEADY[code]?.includes(name) !== true).map((name) => {
     const value: unknown = Reflect.get(error as object, name);
     return [name, typeof value === "string" ? value.replaceAll(MADE_UP_NAMES, "name") : value];
   });

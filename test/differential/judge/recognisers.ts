@@ -122,8 +122,11 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Session statements": {
     matches: (difference) =>
+      // No reset of a session ends the seed of `random()`, so the `pg.Pool` for `db` keeps it.
+      difference.aspect === "value" && difference.point.setting.surface === "methods" &&
+        difference.point.statements.some(({ text }) => text.includes("random()")) ||
       isRefused(difference) && isAbout(difference, "session", "local") &&
-      (difference.point.place !== "client" || difference.point.setting.topology === "pooler"),
+        (difference.point.place !== "client" || difference.point.setting.topology === "pooler"),
     goesOn: changesNothing,
   },
   "Transaction statements": {
@@ -162,6 +165,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     matches: (difference) => ends(difference, /^/) && isAbout(difference, "copy"),
   },
   "State set in a function": {
-    matches: ({ point }) => point.history.includes("hidden outside a client"),
+    matches: ({ point, aspect }) =>
+      point.history.includes("hidden outside a client") ||
+      // The release of a reserved connection does not know of a lock that a view or trigger took.
+      point.setting.surface === "methods" && aspect === "locks" && point.history.includes("hidden"),
   },
 };
