@@ -89,6 +89,10 @@ export class ClientGroup {
     return this.shared.clients > this.session.maxConnections;
   }
 
+  get usesAllConnections(): boolean {
+    return this.shared.clients >= this.session.maxConnections;
+  }
+
   /** Whether a new client gets a connection before its first statement, so that it has a `processID`. */
   get connectsAtOnce(): boolean {
     return (this.#readsFromPrimary || this.shared.readsProcessIds) && !this.lacksConnections;

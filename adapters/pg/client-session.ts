@@ -17,7 +17,7 @@ import type { IdleHolder } from "./idle-holders.ts";
 import type { Answered } from "./messages.ts";
 import type { NativeOptions, Reservation, StatementListener } from "../../src/native-session.ts";
 import { OwnConnection } from "./own-connection.ts";
-import { type Needs, readsSequence } from "./state/needs.ts";
+import type { Needs } from "./state/needs.ts";
 import { leavesAny } from "./state/words.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 
@@ -139,20 +139,15 @@ export class ClientSession implements IdleHolder, StatementListener {
       this.#reportLoss();
       return Promise.resolve([ROLLED_BACK]);
     }
-    const { session, catalog, idleHolders } = this.#group;
+    const { session, catalog } = this.#group;
     const plan = session.planOf(bound.text);
     if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#giveBack();
-    const hasSession = this.#own !== undefined && (!this.#isSpare || readsSequence(plan));
-    // A client with a connection does not wait for the catalog, whose query may be waiting for that connection.
-    const updated = hasSession ? undefined : catalog.update(plan);
-    if (!hasSession && this.#own !== undefined) {
-      // One that was used goes back to the pool first, or a busy client would keep it for ever.
-      const isOfUse = updated === undefined && !this.#own.left.hasSequences &&
-        this.#needsOwn(catalog.needsOf(plan));
-      if (!isOfUse) this.#giveBack();
-    }
-    if (this.#own !== undefined) idleHolders.delete(this);
-    this.#isSpare = false;
+    if (catalog.needsOf(plan).readsSequence) this.#isSpare = false;
+    // One that was used goes back to the pool first, or a busy client would keep it for ever.
+    if (this.#isSpare && this.#own?.left.hasSequences === true) this.#giveBack();
+    // A client with a session does not wait for the catalog, whose query may be waiting for that connection.
+    const updated = this.#own === undefined || this.#isSpare ? catalog.update(plan) : undefined;
+    if (updated !== undefined && this.#group.usesAllConnections) this.#giveBack();
     this.#isRunning = true;
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     const outcome = updated?.then(() => this.#send(plan, bound)) ?? this.#send(plan, bound);
@@ -234,6 +229,9 @@ export class ClientSession implements IdleHolder, StatementListener {
     const group = this.#group;
     const { session } = group;
     const needs = group.catalog.needsOf(plan);
+    if (this.#isSpare && !this.#needsOwn(needs)) this.#giveBack();
+    if (this.#own !== undefined) group.idleHolders.delete(this);
+    this.#isSpare = false;
     if (needs.cancels) group.repeatCancel(bound.text, bound.values);
     if (this.#own !== undefined || this.#loss !== undefined || this.#needsOwn(needs)) {
       return this.#runOnOwn(plan, bound, needs);
@@ -250,10 +248,11 @@ export class ClientSession implements IdleHolder, StatementListener {
   }
 
   /** Whether the connection has to be reserved before the statement is sent. */
-  #needsOwn({ connection, isPlainRead, leaves }: Needs): boolean {
+  #needsOwn({ connection, isPlainRead, leaves, readsSequence }: Needs): boolean {
     if (connection || isPlainRead) return connection;
     // Notices arrive only on a reserved connection. Plain reads do without them, or no replica would be read.
-    return (leavesAny(leaves) || this.#listener.wantsNotices()) && this.#group.session.hasSessions;
+    return (leavesAny(leaves) || readsSequence || this.#listener.wantsNotices()) &&
+      this.#group.session.hasSessions;
   }
 
   /** Runs a text on the client's own connection, which it gets now if it has none. */

@@ -10,7 +10,7 @@ import type { ClientGroup } from "./client-group.ts";
 import type { Answered } from "./messages.ts";
 import type { NativeOptions, Reservation } from "../../src/native-session.ts";
 import { LeftState, STILL_HOLDS } from "./state/left-state.ts";
-import { type Needs, readsSequence } from "./state/needs.ts";
+import type { Needs } from "./state/needs.ts";
 
 /** One client's, from its reservation until it is given back. */
 export class OwnConnection {
@@ -50,7 +50,7 @@ export class OwnConnection {
     const { text, classification: { intent, statements } } = plan;
     const { running } = this.#group.shared;
     const { processId, replacements } = reservation;
-    const isSequenceRead = readsSequence(plan);
+    const isSequenceRead = needs.readsSequence;
     // The client's insert ran on another connection: `currval()` has to fail, not return another client's id.
     const isForeign = isSequenceRead && !left.hasSequences;
     const mayMove = !this.isNeeded && !isSequenceRead;

@@ -18,19 +18,19 @@ export function createRoutes(): Routes {
 /** What a call needs of an endpoint, with the bookmark that it has to have replayed. */
 export interface RoutingRequest extends Need {
   readonly bookmark?: Bookmark | undefined;
-  readonly behind?: readonly string[];
+  readonly laggingReplicas?: readonly string[];
 }
 
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
-  const { bookmark, behind = [], work } = need;
+  const { bookmark, laggingReplicas = [], work } = need;
   const tiers = usualTiers(client, need);
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, ({ endpoint: { id } }) => {
     const endpoint = client.endpoints.get(id);
     if (endpoint !== undefined && mayHaveReplayed(endpoint, bookmark)) return "has";
-    if (endpoint === undefined || behind.includes(id)) return "lacks";
+    if (endpoint === undefined || laggingReplicas.includes(id)) return "lacks";
     return missedRecently(endpoint, bookmark, now) ? "late" : "may";
   });
 }

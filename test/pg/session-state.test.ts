@@ -172,6 +172,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     }));
     const id = await valueOf(pool, "insert into plain default values returning id");
     expect(await valueOf(pool, "select lastval()::int")).toBe(id);
+    expect(await valueOf(pool, "update plain set n = 1 returning lastval()::int")).toBe(id);
   });
 
   test("currval() in a script is not another client's either", async () => {

@@ -16,6 +16,7 @@ export interface Needs {
   readonly isPlainRead: boolean;
   /** What it may leave beyond the values of sequences. */
   readonly leaves: Leaves;
+  readonly readsSequence: boolean;
   /** It may end what the session holds, or fail to get it. */
   readonly mayLetGo: boolean;
   readonly changesSchema: boolean;
@@ -29,6 +30,7 @@ export interface Needs {
 
 const SETS: Leaves = { sets: true, holds: false };
 const PROCESS = /pg_backend_pid/i;
+const SEQUENCE = /\b(?:currval|lastval)"?\s*\(/i;
 const CANCELS = /pg_cancel_backend/i;
 const LETS_GO = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
 const CURSOR = /^\s*declare\b/i;
@@ -53,6 +55,7 @@ export function needsOf(plan: Plan, objects: KnownObjects): Needs {
     isPlainRead: isAlone && intent === "read" && !callsUnknown && !leavesAny(leaves) &&
       objects.isAnswer,
     leaves,
+    readsSequence: readsSequence(plan),
     mayLetGo: hidden.holds || LETS_GO.test(text),
     changesSchema: intent === "ddl" || isUnread && !CURSOR.test(text),
     definesState: intent === "ddl" && leavesAny(leavesByWords(text)),
@@ -62,8 +65,8 @@ export function needsOf(plan: Plan, objects: KnownObjects): Needs {
 }
 
 /** Whether the text calls `currval()` or `lastval()`. */
-export function readsSequence({ session }: Plan): boolean {
-  return session?.some(({ reads }) => reads === "sequence") === true;
+function readsSequence({ text }: Plan): boolean {
+  return SEQUENCE.test(text);
 }
 
 /** `isUnread`: the classification has not read all of the text, and only fears that it leaves state. */

@@ -84,7 +84,12 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
         JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
     goesOn: always,
   },
-  "Types of parameters": { matches: (difference) => isAbout(difference, "converted") },
+  "Types of parameters": {
+    matches: (difference) =>
+      isAbout(difference, "converted") ||
+      // A boolean, a bigint, a date and bytes declare their type.
+      difference.point.setting.surface === "methods" && ends(difference, /^/, /^42846$/),
+  },
   "Invalid Unicode": {
     matches: (difference) => ends(difference, /^/, /^NOT_UNICODE$/),
   },
@@ -125,6 +130,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       // No reset of a session ends the seed of `random()`, so the `pg.Pool` for `db` keeps it.
       difference.aspect === "value" && difference.point.setting.surface === "methods" &&
         difference.point.statements.some(({ text }) => text.includes("random()")) ||
+      // A transaction that only listens is refused at its commit.
+      isRefused(difference) && difference.point.setting.surface === "methods" &&
+        String(difference.outcomes?.[1].error).includes("LISTEN listens") ||
       isRefused(difference) && isAbout(difference, "session", "local") &&
         (difference.point.place !== "client" || difference.point.setting.topology === "pooler"),
     goesOn: changesNothing,
@@ -160,6 +168,12 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
         (isAbout(difference, "server") ||
           isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
     },
+  },
+  "Named queries": {
+    matches: (difference) => ends(difference, /^26000$/),
+  },
+  "Cursors": {
+    matches: (difference) => ends(difference, /^55006$/) && isAbout(difference, "ddl"),
   },
   "COPY": {
     matches: (difference) => ends(difference, /^/) && isAbout(difference, "copy"),
