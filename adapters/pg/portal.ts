@@ -15,8 +15,8 @@ export interface Piece extends Answered {
   readonly isLast: boolean;
 }
 
-/** `DECLARE` takes no statement that writes; a text that only names such a word is read as a whole, too. */
-const WRITES = /\b(?:insert|update|delete|merge|into)\b/i;
+/** `DECLARE` takes no `EXPLAIN`, and no statement that writes; a text that only names such a word is read as a whole, too. */
+const WRITES = /\b(?:insert|update|delete|merge|into|explain)\b/i;
 
 let count = 0;
 

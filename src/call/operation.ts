@@ -169,7 +169,7 @@ export function runOn<R>(connection: Connection, operation: Operation): Promise<
   if (pinnedConnection?.isOpening === true) return OPENED as Promise<Answer<R>>;
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   if (isScript) return runScriptOn<R>(connection, operation);
-  const text = pinnedConnection?.blanks === undefined
+  const text = pinnedConnection?.blanks === undefined || operation.native?.protocol !== undefined
     ? statement.text
     : statement.text + pinnedConnection.blanks;
   return batch === undefined

@@ -91,10 +91,15 @@ export async function findToken(
     });
   const touched = await ask(tokens.touch);
   if (touched.rowsAffected === 0) return "absent";
-  const { rows, servedBy } = touched.rows.length > 0 ? touched : await ask(tokens.find);
+  const { rows, fields, servedBy } = touched.rows.length > 0 ? touched : await ask(tokens.find);
   const [row] = rows;
   if (row === undefined) return "absent";
-  const [print, outcome] = Object.values(row);
+  const values = Object.values(row);
+  // By position where a transform has changed the names.
+  const [print, outcome] = ["print", "outcome"].map((column, position) => {
+    const at = fields.findIndex(({ name }) => name === column);
+    return values[at < 0 ? position : at];
+  });
   return { print: print ?? undefined, outcome: outcome ?? undefined, endpoint: servedBy };
 }
 

@@ -93,6 +93,20 @@ describe.skipIf(whyNoCluster() !== undefined)("statements", () => {
     }
   });
 
+  test("a text is sent as it is after deallocate all, and explain can be read in pieces", async () => {
+    const [expected, outcome] = await at.both(async (pool) => {
+      const client = await pool.connect();
+      await client.query("deallocate all");
+      const error = await errorOf(client.query("select 'open"));
+      const { rows } = await client.query(
+        { text: "explain (costs off) select 1", rows: 5 } as pg.QueryConfig,
+      );
+      client.release();
+      return [error, rows];
+    });
+    expect(outcome).toEqual(expected);
+  });
+
   test("a notice has the fields of pg's", async () => {
     const [expected, outcome] = await at.both(async (pool) => {
       const client = await pool.connect();

@@ -166,6 +166,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       const isLocked = history.includes("blocksReads") || history.includes("ddl");
       return setting.topology === "replica" &&
         (isAbout(difference, "server") ||
+          ends(difference, /^(?:57014|55P03|57P01|timeout)$/, /^25006$/) ||
           isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
     },
   },
