@@ -65,6 +65,8 @@ export class ClientGroup {
   readonly timeoutMs: number;
   /** Where a read goes that calls an unknown function: to the primary, where the client can stay. */
   readonly doubtfulReads: QueryOptions["readPreference"];
+  /** Set by the pool: whether the application has code for each new client, which mostly needs a session. */
+  setsClientsUp: () => boolean = () => false;
   readonly #readsFromPrimary: boolean;
   #reached: Promise<void> | undefined;
 
@@ -95,7 +97,8 @@ export class ClientGroup {
 
   /** Whether a new client gets a connection before its first statement, so that it has a `processID`. */
   get connectsAtOnce(): boolean {
-    return (this.#readsFromPrimary || this.shared.readsProcessIds) && !this.lacksConnections;
+    const isOfUse = this.#readsFromPrimary || this.shared.readsProcessIds || this.setsClientsUp();
+    return isOfUse && !this.lacksConnections;
   }
 
   /** As with `pg` each client can have a connection, and one is left for the holdfast's other calls. */

@@ -84,6 +84,8 @@ export class Pool extends pg.Pool {
       // Its last statement ended after its release, when the pool had it among the idle ones.
       if (connection !== undefined) connection.leavePool = () => remove(this, client);
     });
+    group.setsClientsUp = () =>
+      this.listenerCount("connect") > 1 || options.onConnect !== undefined;
     this.on("acquire", (client) => connectionOf(client)?.acquire());
     this.on("release", (error, client) => {
       const fate = error ? "leaves" : connectionOf(client)?.release() ?? "stays";

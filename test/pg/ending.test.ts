@@ -83,7 +83,7 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
   });
 
   test("processID is known while the query of a connect listener runs", async () => {
-    const pool = at.pool().on("connect", (one) => void one.query("set app.a = 1"));
+    const pool = at.pool({}, FROM_REPLICA).on("connect", (one) => void one.query("set app.a = 1"));
     const client = await pool.connect();
     expect(Reflect.get(client, "processID")).toBe(await valueOf(client, "select pg_backend_pid()"));
   });

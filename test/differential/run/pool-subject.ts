@@ -182,7 +182,10 @@ async function readPieces(
   { text, values }: Bound,
   pieces: readonly number[],
 ): Promise<Answer[]> {
-  const cursor = client.query(new Cursor<object>(text, values));
+  // pg-cursor 2.22 throws out of the event loop if it gets a second error before it was submitted, also over `pg`.
+  const { connection } = client;
+  const cursor = Object.assign(new Cursor<object>(text, values), { connection });
+  client.query(cursor);
   const answers: Answer[] = [];
   for (const size of pieces) {
     answers.push({ command: null, rowCount: null, fields: [], rows: await cursor.read(size) });
