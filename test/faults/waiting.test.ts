@@ -49,6 +49,8 @@ test.skipIf(missing)(
       await db.query("select pg_sleep(0.05)");
       await cluster.primary.kill();
       const killedAt = performance.now();
+      // A write on a connection whose end has not been read yet would be ambiguous.
+      await until(() => db.stats().endpoints[0]?.pool.idle === 0, { what: "no idle connection" });
       const writes = Array.from({ length: CALLERS }, async (_, id) => {
         if (id % 2 === 0) return (await db.query(insert, [id, 0])).servedBy;
         return await db.transaction(async (tx) => (await tx.query(insert, [id, 0])).servedBy);

@@ -25,8 +25,7 @@ test.skipIf(isWithoutServers).each(POOLS)("pg-boss over %s", async (_name, open)
   await boss.stop();
   expect(errors).toEqual([]);
 
-  await readByReplica(
-    "from pgboss.version",
-    () => pool.query("select version from pgboss.version"),
-  );
+  // Its functions run dynamic SQL, so the clients that called them stay on the primary.
+  const read = () => pool.query("select version from pgboss.version");
+  await readByReplica("from pgboss.version", () => Promise.all(Array.from({ length: 10 }, read)));
 });

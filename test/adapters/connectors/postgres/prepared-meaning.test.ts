@@ -236,14 +236,17 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
       await expect(visitTenants(cluster.primary.url())).resolves.toBeUndefined();
     });
 
-    test.skipIf(!poolerFollows())("does so behind a pooler that tracks statements", async () => {
-      await using pooler = await startPooler(cluster, {
-        mode: "transaction",
-        size: 1,
-        prepared: 50,
-      });
-      await expect(visitTenants(pooler.url())).resolves.toBeUndefined();
-    });
+    test.for(poolerFollows() ? ["PgBouncer"] : [])(
+      "does so behind a %s that tracks statements",
+      async () => {
+        await using pooler = await startPooler(cluster, {
+          mode: "transaction",
+          size: 1,
+          prepared: 50,
+        });
+        await expect(visitTenants(pooler.url())).resolves.toBeUndefined();
+      },
+    );
   });
 
   describe("after a migration", () => {
@@ -307,25 +310,27 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
       expect(await lookUp(connection)).toBe(0);
     });
 
-    test.for([false, true])("loses its generic plan within the limit (pooler: %s)", async (
-      isPooled,
-      { skip },
-    ) => {
-      skip(isPooled && !poolerFollows());
-      await using pooler = isPooled
-        ? await startPooler(cluster, { mode: "transaction", size: 1, prepared: 50 })
-        : undefined;
-      const connection = await warm(pooler?.url());
-      for (let run = 0; run < 10; run++) await lookUp(connection);
-      vi.setSystemTime(Date.now() + MAX_AGE_MS);
-      for (let run = 0; run < 2; run++) await lookUp(connection);
-      const { rows } = await connection.run(
-        `select (generic_plans + custom_plans)::int as runs from pg_prepared_statements
+    test.for(poolerFollows() ? [false, true] : [false])(
+      "loses its generic plan within the limit (pooler: %s)",
+      async (
+        isPooled,
+        { skip },
+      ) => {
+        await using pooler = isPooled
+          ? await startPooler(cluster, { mode: "transaction", size: 1, prepared: 50 })
+          : undefined;
+        const connection = await warm(pooler?.url());
+        for (let run = 0; run < 10; run++) await lookUp(connection);
+        vi.setSystemTime(Date.now() + MAX_AGE_MS);
+        for (let run = 0; run < 2; run++) await lookUp(connection);
+        const { rows } = await connection.run(
+          `select (generic_plans + custom_plans)::int as runs from pg_prepared_statements
           where statement like '%from person%' order by prepare_time desc limit 1`,
-        [],
-        { prepare: false },
-      );
-      expect(rows).toEqual([{ runs: 1 }]);
-    });
+          [],
+          { prepare: false },
+        );
+        expect(rows).toEqual([{ runs: 1 }]);
+      },
+    );
   });
 });
