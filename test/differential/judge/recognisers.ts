@@ -170,6 +170,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
           isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
     },
   },
+  "Process id": {
+    matches: ({ aspect, point }) => aspect === "processID" && point.setting.topology === "replica",
+  },
   "Named queries": {
     matches: (difference) => ends(difference, /^26000$/),
   },
