@@ -167,6 +167,8 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       return setting.topology === "replica" &&
         (isAbout(difference, "server") ||
           ends(difference, /^(?:57014|55P03|57P01|timeout)$/, /^25006$/) ||
+          difference.point.place === "transaction" &&
+            String(difference.outcomes?.[1].error).includes("during recovery") ||
           isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
     },
   },
