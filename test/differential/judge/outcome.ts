@@ -59,6 +59,8 @@ const UNSTEADY: Readonly<Record<string, readonly string[]>> = {
   "55P03": ["where", "internalQuery", "internalPosition", "position"],
   "25P02": ["routine", "line"],
 };
+/** A server process names a function by the search path under which it first compiled it. */
+const FUNCTION_SCHEMA = /(?<=PL\/pgSQL function )\w+\./g;
 /** OIDs from this one on are of objects that are made anew between two runs. */
 const FIRST_USER_OID = 16_384;
 
@@ -86,7 +88,8 @@ export function failed(error: unknown): Outcome {
   if (code === undefined) return { end: clientEnd(error), answers: [], error };
   const report = REPORTED.filter((name) => UNSTEADY[code]?.includes(name) !== true).map((name) => {
     const value: unknown = Reflect.get(error as object, name);
-    return [name, typeof value === "string" ? value.replaceAll(MADE_UP_NAMES, "name") : value];
+    if (typeof value !== "string") return [name, value];
+    return [name, value.replaceAll(MADE_UP_NAMES, "name").replaceAll(FUNCTION_SCHEMA, "")];
   });
   return { end: code, answers: [], report: Object.fromEntries(report), error };
 }
