@@ -20,6 +20,11 @@ create procedure enter_procedure(t text) language sql as $$ select enter(t) $$;
 create function "Enter it"(t text) returns text language sql as $$ select enter(t) $$;
 create operator <<< (rightarg = text, function = enter);
 create function entered(plain) returns text language sql as $$ select enter('a') $$;
+create type mood as enum ('ok');
+create function to_mood(int) returns mood language sql as $$ select enter('a'); select 'ok'::mood $$;
+create cast (int as mood) with function to_mood;
+create domain checked as int check (enter('a') = 'a');
+create table of_checked (n checked);
 create view entering as select set_config('app.tenant', 'a', false) as tenant;
 create view over_entering as select * from entering;
 create view by_function as select outer_enter('a');
@@ -63,6 +68,9 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     "do $$ begin set app.tenant = 'a'; end $$",
     "begin; select enter('a'); commit",
     "select <<< 'a'",
+    "select 1::mood",
+    "select 1::checked",
+    "insert into of_checked values (1)",
     "begin; declare c cursor for select set_config('app.tenant', 'a', false); fetch c; commit",
     "select p.entered from plain p",
     "select * from entering",

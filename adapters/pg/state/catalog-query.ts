@@ -1,6 +1,6 @@
 /**
  * Asks the system catalog which functions, views and tables may leave session state: by their own code, or through the
- * functions, triggers, rules, policies and defaults that they use.
+ * functions, triggers, rules, policies, defaults and casts that they use.
  *
  * It takes no lock on a table, so a migration does not hold it up: `pg_get_viewdef()` would, and so the stored expression
  * trees are searched instead. `pg_depend` cannot replace them, because it omits built-in functions.
@@ -17,7 +17,7 @@ import { COMMENT, DYNAMIC, HOLDS, SETS } from "./words.ts";
  * - `function`: one of the database's own. `compiled`: it is volatile and written in C.
  * - `operator`: one whose function leaves state.
  * - `read`, `write`: a relation that leaves state with any statement, or only with one that writes. A function of one row
- *   counts as `read` too, because it can be called as if it were a column.
+ *   counts as `read` too, because it can be called as if it were a column. So does a type with such a cast or constraint.
  */
 export type CatalogRow = readonly [
   kind: "version" | "function" | "operator" | "read" | "write",
@@ -32,6 +32,8 @@ const VERSIONS = [
   `pg_proc where ${OWN}`,
   `pg_rewrite where ${OWN}`,
   `pg_operator where ${OWN}`,
+  `pg_cast where ${OWN}`,
+  "pg_constraint where contypid <> 0",
   "pg_trigger",
   "pg_policy",
   "pg_attrdef",
@@ -56,15 +58,19 @@ part (class, id, owner, on_read, tree) as (
   union all select 'pg_policy', oid, polrelid, true, concat(polqual, polwithcheck) from pg_policy
   union all select 'pg_trigger', oid, tgrelid, false, '' from pg_trigger where not tgisinternal
   union all select 'pg_attrdef', oid, adrelid, false, adbin::text from pg_attrdef
-  union all select 'pg_constraint', oid, conrelid, false, conbin::text from pg_constraint
-    where contype = 'c'),
+  union all select 'pg_constraint', oid, greatest(conrelid, contypid), contypid <> 0, conbin::text
+    from pg_constraint where contype = 'c'
+  union all select 'pg_cast', oid, greatest(castsource, casttarget), true, '' from pg_cast where ${OWN}),
 uses (owner, used, on_read) as (
   select owner, refobjid, on_read from part join pg_depend on classid = class and objid = id
   union all select confrelid, conrelid, false from pg_constraint
     where confdeltype in ('c', 'n', 'd') or confupdtype in ('c', 'n', 'd')
+  union all select objid, refobjid, true from pg_depend
+    where classid = 'pg_class'::regclass and refclassid = 'pg_type'::regclass and deptype = 'n'
   union all select inhparent, inhrelid, false from pg_inherits),
 name (id, name) as (
-  select oid, proname from routine union all select oid, relname from pg_class where ${OWN}),
+  select oid, proname from routine union all select oid, relname from pg_class where ${OWN}
+  union all select oid, typname from pg_type where ${OWN} and typrelid = 0),
 stateful (id, on_read, state) as (
   select oid, true, 'sets' from routine
     where not is_compiled and (source ~ ${pattern(SETS)} or is_volatile and (source ~ ${
@@ -91,6 +97,7 @@ union all select * from (
   from routine left join stateful on id = oid
   union select case when on_read then 'read' else 'write' end, relname, state
   from stateful join pg_class on id = oid
+  union select 'read', typname, state from stateful join pg_type on id = oid
   union select 'operator', oprname, state from stateful join pg_operator on id = oid
   union select 'read', proname, state from stateful join pg_proc p on id = p.oid
     join pg_type t on t.oid = proargtypes[0] where typtype in ('c', 'p')

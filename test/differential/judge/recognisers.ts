@@ -99,7 +99,10 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     goesOn: always,
   },
   "Number of parameters": {
-    matches: (difference) => ends(difference, /^(?:42P02|25P02)$/, /^PARAMETER$/),
+    matches: (difference) =>
+      ends(difference, /^(?:42P02|25P02)$/, /^PARAMETER$/) ||
+      // With `pg` an earlier statement of the script has failed first.
+      ends(difference, /^(?!ok$)/, /^PARAMETER$/) && isAbout(difference, "script"),
     goesOn: changesNothing,
   },
   "Classes of errors": {

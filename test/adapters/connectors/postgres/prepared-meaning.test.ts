@@ -314,7 +314,6 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
       "loses its generic plan within the limit (pooler: %s)",
       async (
         isPooled,
-        { skip },
       ) => {
         await using pooler = isPooled
           ? await startPooler(cluster, { mode: "transaction", size: 1, prepared: 50 })
