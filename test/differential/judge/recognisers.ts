@@ -48,6 +48,11 @@ function isOddTimestamp(type: unknown, value: unknown): boolean {
     !(value instanceof Date && value.getUTCFullYear() >= 100);
 }
 
+/** What was heard, without the notices that the schema's view raises. */
+function withoutViews(heard: unknown): string {
+  return [heard].flat().filter((one) => one !== "notice 00000: heard view").join();
+}
+
 const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
@@ -177,6 +182,10 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Process id": {
     matches: ({ aspect, point }) => aspect === "processID" && point.setting.topology === "replica",
+  },
+  "Notices of reads": {
+    matches: ({ aspect, expected, actual }) =>
+      aspect === "heard" && withoutViews(expected) === withoutViews(actual),
   },
   "Named queries": {
     matches: (difference) => ends(difference, /^26000$/),
