@@ -181,7 +181,8 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     },
   },
   "Process id": {
-    matches: ({ aspect, point }) => aspect === "processID" && point.setting.topology === "replica",
+    matches: ({ aspect, point: { setting, history } }) =>
+      aspect === "processID" && (setting.topology === "replica" || history.includes("disconnect")),
   },
   "Notices of reads": {
     matches: ({ aspect, expected, actual }) =>
