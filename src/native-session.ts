@@ -123,7 +123,7 @@ export class NativeSession {
   /** The rows of a query about the system catalog; none where the answer would be of no use, or there is no catalog. */
   async askCatalog<R>(query: string, timeoutMs: number): Promise<R[]> {
     const connectors = this.#endpoints.map(({ connector }) => connector);
-    if (connectors.some(({ name }) => name === "scripted") || !this.hasSessions) return [];
+    if (connectors.some(({ hasCatalog }) => hasCatalog === false) || !this.hasSessions) return [];
     // The planner's estimate for a recursive query is so high that the server would spend seconds on compiling it. Over
     // HTTP a script would need a session.
     const takesScript = connectors.every(({ transport }) => transport === "socket");
@@ -149,9 +149,17 @@ export class NativeSession {
     return await reserve(this.#parts.scope, terms());
   }
 
+  /** How a connection to the primary can be had: there is an `idle` one, one can be opened, or a caller has to `queue`. */
+  get primaryConnection(): "idle" | "new" | "queue" {
+    const primary = this.#primary;
+    if (primary === undefined) return "queue";
+    const { hasIdle, permits } = this.#parts.scope.poolOf(primary);
+    return permits.inUse >= permits.allowed ? "queue" : hasIdle ? "idle" : "new";
+  }
+
   /** Reserves a connection to the primary at once; `undefined`: none is idle. */
   reserveIdle(): Reservation | undefined {
-    const primary = this.#endpoints.find(({ member }) => member.role === "primary");
+    const primary = this.#primary;
     const { scope } = this.#parts;
     if (primary === undefined || scope.over || !this.hasSessions) return undefined;
     const pool = scope.poolOf(primary);
@@ -193,6 +201,13 @@ export class NativeSession {
 
   get #endpoints(): readonly EndpointState[] {
     return [...this.client.endpoints.values()];
+  }
+
+  get #primary(): EndpointState | undefined {
+    for (const endpoint of this.client.endpoints.values()) {
+      if (endpoint.member.role === "primary") return endpoint;
+    }
+    return undefined;
   }
 
   #termsOf(options: ReserveOptions): ReserveTerms {

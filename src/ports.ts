@@ -359,6 +359,8 @@ export interface Connector {
   readonly batches?: boolean;
   /** @internal Whether its connections have `runReadOnly`. */
   readonly runsReadOnly?: boolean;
+  /** @internal `false`: it only stands in for a database, and has no system catalog to be asked. */
+  readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */
   readonly places?: boolean;
   /** The most parameters that it can send with one statement. @default as many as the database accepts */

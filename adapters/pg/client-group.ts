@@ -95,10 +95,10 @@ export class ClientGroup {
     return this.shared.clients >= this.session.maxConnections;
   }
 
-  /** Whether a new client gets a connection before its first statement, so that it has a `processID`. */
+  /** Whether a client gets a connection before its first statement, so that it has a `processID`. */
   get connectsAtOnce(): boolean {
     const isOfUse = this.#readsFromPrimary || this.shared.readsProcessIds || this.setsClientsUp();
-    return isOfUse && !this.lacksConnections;
+    return isOfUse && !this.lacksConnections && this.session.hasSessions;
   }
 
   /** As with `pg` each client can have a connection, and one is left for the holdfast's other calls. */

@@ -7,7 +7,7 @@
 
 import { setImmediate } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type HoldfastError, isHoldfastError } from "../../src/errors.ts";
+import { isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
 import type { Notice, Notification, TransactionState } from "../../src/ports.ts";
@@ -15,10 +15,12 @@ import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { IdleHolder } from "./idle-holders.ts";
 import type { Answered } from "./messages.ts";
-import type { NativeOptions, Reservation, StatementListener } from "../../src/native-session.ts";
+import type { Reservation, StatementListener } from "../../src/native-session.ts";
 import { OwnConnection } from "./own-connection.ts";
+import { SessionLoss } from "./session-loss.ts";
 import type { Needs } from "./state/needs.ts";
 import { leavesAny } from "./state/words.ts";
+import { type Bound, StatementOptions } from "./statement-options.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 
 /** What a client hears beside its answers. */
@@ -31,23 +33,13 @@ export interface SessionListener {
   lost(): void;
 }
 
-/** A statement with its values, and how `pg` has sent it. */
-export interface Bound {
-  readonly text: string;
-  readonly values: readonly unknown[];
-  readonly protocol: "simple" | "unnamed" | "named";
-}
-
 /** The result of a statement, or the answer of each statement of a script. */
 export type Outcome = Result<RawRow> | readonly Answered[];
 
 /** What the pool does with a released client. `leaves`: a new one takes its place. */
 export type Fate = "stays" | "leaves" | "lost";
 
-const ROLLBACK = /^\s*rollback(?:\s+(?:work|transaction))?\s*;?\s*$/i;
-const TO_SAVEPOINT = /^\s*rollback\s+(?:(?:work|transaction)\s+)?to\b/i;
-const ROLLED_BACK: Answered = { rows: [], fields: [], rowsAffected: 0, command: "ROLLBACK" };
-/** How long `connect()` waits for a connection that only `processID` may need (our choice). */
+/** How long a checkout waits for a connection that only `processID` may need (our choice). */
 const CONNECT_MS = 1_000;
 
 /** One client's. */
@@ -57,7 +49,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   /** Fires when the client is destroyed: its statement is cancelled, or never sent. */
   readonly #destroyed = new AbortController();
   readonly #signal: AbortSignal;
-  readonly #options: { [Protocol in Bound["protocol"]]?: NativeOptions } = {};
+  readonly #options: StatementOptions;
   #own: OwnConnection | undefined;
   /** That connection is only there for a `processID` or a `currval()` that may come next. */
   #isSpare = false;
@@ -68,11 +60,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   #isRunning = false;
   #isReleased = false;
   /** Why the client's session is gone, or could not be had. */
-  #loss: Error | undefined;
-  /** The timeout for which its connection was closed. That is no `error` of the pool, on which applications may exit. */
-  #timeout: HoldfastError | undefined;
-  /** That ended a transaction. Tools send `rollback` next, and would throw its error instead of the timeout. */
-  #awaitsRollback = false;
+  #loss: SessionLoss | undefined;
   #lastProcessId: number | undefined;
 
   constructor(group: ClientGroup, listener: SessionListener) {
@@ -81,6 +69,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     const { signal } = this.#destroyed;
     const ofSession = group.session.signal;
     this.#signal = ofSession === undefined ? signal : AbortSignal.any([signal, ofSession]);
+    this.#options = new StatementOptions(group, this, this.#signal);
   }
 
   get transactionState(): TransactionState {
@@ -95,9 +84,22 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** Rejects if there is no database. */
   async connect(): Promise<void> {
-    const { session, options: { connectionTimeoutMillis } } = this.#group;
     await this.#group.reach();
-    if (!this.#group.connectsAtOnce || !session.hasSessions) return;
+    if (this.#group.connectsAtOnce) await this.#takeSpare();
+  }
+
+  /** What a checkout has to wait for, so that `processID` finds a connection. Never rejects. */
+  prepare(): Promise<void> | undefined {
+    if (this.#own !== undefined || this.#isRunning || this.#loss !== undefined) return undefined;
+    const { session, shared } = this.#group;
+    const way = session.primaryConnection;
+    // An idle one is enough until the application has shown that it reads the property: other clients may take it.
+    if (way === "queue" || way === "idle" && !shared.readsProcessIds) return undefined;
+    return this.#group.connectsAtOnce ? this.#takeSpare() : undefined;
+  }
+
+  async #takeSpare(): Promise<void> {
+    const { session, options: { connectionTimeoutMillis } } = this.#group;
     const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
     // First, so that the first statement need not give up this connection for it.
     const loaded = this.#group.catalog.load();
@@ -107,7 +109,8 @@ export class ClientSession implements IdleHolder, StatementListener {
     const reservation = session.reserveIdle() ??
       await session.reserve({ timeoutMs }).catch(() => undefined);
     if (reservation === undefined) return;
-    if (this.#signal.aborted || this.#own !== undefined) return void reservation.release(false);
+    const isLate = this.#signal.aborted || this.#own !== undefined || this.#isRunning;
+    if (isLate) return void reservation.release(false);
     this.#take(reservation);
     this.#isSpare = true;
     this.#rest();
@@ -134,11 +137,8 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** Runs a statement. Rejects with the error that `pg` would have. */
   run(bound: Bound): Promise<Outcome> {
-    if (this.#awaitsRollback && ROLLBACK.test(bound.text)) {
-      this.#awaitsRollback = false;
-      this.#reportLoss();
-      return Promise.resolve([ROLLED_BACK]);
-    }
+    const answer = this.#loss?.answerTo(bound.text);
+    if (answer !== undefined) return Promise.resolve([answer]);
     const { session, catalog } = this.#group;
     const plan = session.planOf(bound.text);
     if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#giveBack();
@@ -163,7 +163,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   /** The client was released. While `isBusy`, its statements go on, and `idle` says what becomes of it. */
   release(isBusy: boolean): Fate {
     this.#isReleased = true;
-    return isBusy && this.#timeout === undefined ? "stays" : this.idle();
+    return isBusy && this.#loss?.isTimeout !== true ? "stays" : this.idle();
   }
 
   /**
@@ -176,8 +176,7 @@ export class ClientSession implements IdleHolder, StatementListener {
       this.#rest();
       return "stays";
     }
-    if (this.#timeout !== undefined) return "leaves";
-    if (this.#loss !== undefined) return "lost";
+    if (this.#loss !== undefined) return this.#loss.isTimeout ? "leaves" : "lost";
     if (own === undefined) return "stays";
     const { left, isInTransaction } = own;
     if (own.mayHaveLetGo) void own.checkHolds().then(() => this.#giveBackIfUnused(own));
@@ -238,9 +237,9 @@ export class ClientSession implements IdleHolder, StatementListener {
     }
     this.#shared = { keeps: !needs.isPlainRead, forGood: false, processId: undefined };
     if (needs.isPlainRead || plan.classification.intent !== "read") {
-      return session.query(bound.text, bound.values, this.#optionsFor(bound, plan));
+      return session.query(bound.text, bound.values, this.#options.of(bound, plan));
     }
-    const options = { ...this.#optionsFor(bound, plan), readPreference: group.doubtfulReads };
+    const options = { ...this.#options.of(bound, plan), readPreference: group.doubtfulReads };
     return session.query(bound.text, bound.values, options).then((result) => {
       if (this.#own !== undefined) session.noteWrite();
       return result;
@@ -257,27 +256,25 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** Runs a text on the client's own connection, which it gets now if it has none. */
   async #runOnOwn(plan: Plan, bound: Bound, needs: Needs): Promise<Outcome> {
-    const timeout = this.#awaitsRollback ? this.#timeout : undefined;
-    if (timeout !== undefined && TO_SAVEPOINT.test(bound.text)) throw timeout;
-    if (this.#own === undefined && this.#loss !== undefined) throw this.#loss;
+    const loss = this.#loss;
+    if (loss !== undefined && (this.#own === undefined || loss.repeatsFor(bound.text))) {
+      throw loss.error;
+    }
     const movesBoundary = plan.control?.movesBoundary === true;
     // Without its `begin` or `set`, the statements that were queued behind this one must not run.
     const isRelied = movesBoundary || leavesAny(needs.leaves);
     let own = this.#own;
     try {
       own ??= await this.#reserve(plan);
-      const outcome = await own.run(plan, bound.values, needs, this.#optionsFor(bound, plan));
+      const outcome = await own.run(plan, bound.values, needs, this.#options.of(bound, plan));
       if (own.mayHaveLetGo && this.#group.lacksConnections) await own.checkHolds();
       return outcome;
     } catch (error) {
       const isLost = own?.reservation.isLost ?? !(isHoldfastError(error) && error.code === "USAGE");
       if (isLost && this.#loss === undefined) {
-        if (isRelied || own?.isNeeded === true) this.#lose(error as Error);
+        const endsTransaction = movesBoundary || own?.isInTransaction === true;
+        if (isRelied || own?.isNeeded === true) this.#lose(error as Error, endsTransaction);
         else this.#giveBack();
-      }
-      if (isTimeout(error) && this.#loss === error) {
-        this.#timeout = error;
-        this.#awaitsRollback = movesBoundary || own?.isInTransaction === true;
       }
       throw error;
     }
@@ -295,19 +292,6 @@ export class ClientSession implements IdleHolder, StatementListener {
     this.#signal.throwIfAborted();
     // `processID` was read meanwhile.
     return this.#own as OwnConnection;
-  }
-
-  #optionsFor({ protocol }: Bound, { classification }: Plan): NativeOptions {
-    const { options: { readPreference, prepare }, timeoutMs, session } = this.#group;
-    const isPrepared = (protocol === "named" || prepare === true) &&
-      classification.statements === 1;
-    const how = isPrepared ? "named" : protocol === "simple" ? protocol : "unnamed";
-    return this.#options[how] ??= {
-      native: session.statement(how === "named" ? undefined : how, this),
-      timeoutMs,
-      signal: this.#signal,
-      readPreference,
-    };
   }
 
   readonly #answered = (outcome: Outcome): Outcome => {
@@ -331,7 +315,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     void reservation.closed.then((error) => {
       // A running statement reports the loss itself.
       if (error === undefined || this.#own !== own || this.#isRunning) return;
-      if (own.isNeeded) this.#lose(error);
+      if (own.isNeeded) this.#lose(error, false);
       else this.#giveBack();
     });
     return own;
@@ -371,15 +355,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     return own;
   }
 
-  #lose(error: Error): void {
-    this.#loss = error;
-    this.#reportLoss();
-  }
-
-  /** As with `pg`: first the statement ends that was running. */
-  #reportLoss(): void {
-    setImmediate(() => {
-      if (!this.#awaitsRollback) this.#listener.lost();
-    });
+  #lose(error: Error, endsTransaction: boolean): void {
+    this.#loss = new SessionLoss(error, endsTransaction, () => this.#listener.lost());
   }
 }

@@ -11,18 +11,13 @@ import { setImmediate } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports.ts";
 import type { ClientGroup } from "./client-group.ts";
-import {
-  type Bound,
-  ClientSession,
-  type Fate,
-  type Outcome,
-  type SessionListener,
-} from "./client-session.ts";
+import { ClientSession, type Fate, type Outcome, type SessionListener } from "./client-session.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { type Answered, tellResult, tellSafely } from "./messages.ts";
 import { parametersOf, wellFormed } from "./parameters.ts";
 import { PieceReader } from "./piece-reader.ts";
 import { Portal } from "./portal.ts";
+import type { Bound } from "./statement-options.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
 
 const NONE: readonly unknown[] = [];
@@ -162,6 +157,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** The pool hands its client out. */
   acquire(): void {
     this.#session.acquire();
+  }
+
+  /** What the application's checkout has to wait for. Never rejects. */
+  prepare(): Promise<void> | undefined {
+    return this.#session.prepare();
   }
 
   /** The pool has its client back. */

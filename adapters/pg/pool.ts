@@ -4,6 +4,7 @@
  * @module
  */
 
+import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import pg, { type PoolClient, type PoolConfig } from "pg";
 import type { Holdfast } from "../../src/holdfast.ts";
@@ -94,9 +95,33 @@ export class Pool extends pg.Pool {
       if (fate === "lost") setImmediate(() => this.emit("error", terminated(client), client));
     });
   }
+
+  /** Checks a client out, as that of `pg.Pool` does. */
+  override connect(): Promise<PoolClient>;
+  /** The same with a callback. */
+  override connect(
+    callback: (
+      error: Error | undefined,
+      client: PoolClient | undefined,
+      done: (release?: Error | boolean) => void,
+    ) => void,
+  ): void;
+  override connect(callback?: Parameters<Pool["connect"]>[0]): Promise<PoolClient> | void {
+    if (callback === undefined) return super.connect().then(whenPrepared);
+    super.connect((error, client, done) => {
+      const prepared = client && connectionOf(client)?.prepare();
+      if (prepared === undefined) callback(error, client, done);
+      else void prepared.then(() => nextTick(callback, error, client, done));
+    });
+  }
+}
+
+function whenPrepared(client: PoolClient): PoolClient | Promise<PoolClient> {
+  return connectionOf(client)?.prepare()?.then(() => client) ?? client;
 }
 
 function noop(): void {}
+
 /** In the words of `pg`, which tools look for. */
 function terminated(client: PoolClient): Error {
   return Object.assign(new Error("Connection terminated unexpectedly"), { client });

@@ -6,7 +6,8 @@
  */
 
 import type { RawRow } from "../../src/model/result.ts";
-import type { Bound, ClientSession } from "./client-session.ts";
+import type { ClientSession } from "./client-session.ts";
+import type { Bound } from "./statement-options.ts";
 import type { Answered } from "./messages.ts";
 
 /** One piece. */

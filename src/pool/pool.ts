@@ -133,6 +133,10 @@ export class Pool {
     this.#serveWaiting();
   }
 
+  get hasIdle(): boolean {
+    return this.#idle.newest?.connection.usable === true;
+  }
+
   /** Takes an idle connection if there is one; it is in use until it is returned. */
   takeIdle(): Lease | undefined {
     const lease = this.#idle.take();

@@ -60,11 +60,13 @@ let count = 0;
 console.log(`Seeds from ${first} on`);
 for (const trial of trials()) {
   const name = `${trial.seed} ${trial.servers.topology}`;
-  const { differences, allowed, isCompared } = await tryProgram(trial).catch((cause: unknown) => {
+  const { differences, allowed, unfinished } = await tryProgram(trial).catch((cause: unknown) => {
     throw new Error(`Seed ${name} ${trial.surface} could not be run`, { cause });
   });
-  if (isCompared) count++;
-  else console.log(`Seed ${name} ${trial.surface} is left out: it does not end over pg`);
+  if (unfinished === undefined) count++;
+  else {console.log(
+      `Seed ${name} ${trial.surface} is left out: step ${unfinished} does not end over pg`,
+    );}
   for (const each of allowed) allowances.set(each, (allowances.get(each) ?? 0) + 1);
   for (const [kind, difference] of new Map(differences.map((each) => [kindOf(each), each]))) {
     if (!kinds.has(kind)) console.log(`\n## ${kind}\n${await report(trial, difference, shrinkMs)}`);

@@ -21,6 +21,8 @@ export interface Setting {
 export type Trait =
   /** Its text shows that it leaves or needs state of the session. */
   | "session"
+  /** With `session`: it only reads that state. */
+  | "observes"
   /** It leaves state in the session through a function, view, trigger or policy. */
   | "hidden"
   /** It begins or ends a transaction or savepoint. */
@@ -34,6 +36,7 @@ export type Trait =
   | "parsed"
   | "copy"
   | "currval"
+  | "nextval"
   /** It changes rows or notifies. */
   | "writes"
   /** It takes a lock that makes reads wait. */

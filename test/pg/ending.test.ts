@@ -1,5 +1,6 @@
 /** Clients of `holdfast/pg` that are cancelled, destroyed, or released before their statements have ended. */
 
+import type pg from "pg";
 import { describe, expect, test } from "vitest";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { until, whyNoCluster } from "../cluster/mod.ts";
@@ -81,6 +82,26 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
     const asked = await Promise.all(clients.map((one) => valueOf(one, "select pg_backend_pid()")));
     expect(ids).toEqual(asked);
   });
+
+  test.each(["promise", "callback"])(
+    "processID is known at a checkout by %s, after the client's connection was closed in the pool",
+    async (form) => {
+      const db = at.holdfast();
+      const pool = new Pool(db);
+      await pool.query("select 1");
+      await at.other.query(
+        `select pg_terminate_backend(pid, 5000) from pg_stat_activity
+          where usename = current_user and pid <> pg_backend_pid()`,
+      );
+      await until(() => db.stats().endpoints[0]?.pool.idle === 0, { what: "the close" });
+      const client = form === "promise"
+        ? await pool.connect()
+        : await new Promise<pg.PoolClient>((resolve) => pool.connect((_, one) => resolve(one!)));
+      const id = Reflect.get(client, "processID");
+      expect(id).toBe(await valueOf(client, "select pg_backend_pid()"));
+      client.release(true);
+    },
+  );
 
   test("processID is known while the query of a connect listener runs", async () => {
     const pool = at.pool({}, FROM_REPLICA).on("connect", (one) => void one.query("set app.a = 1"));

@@ -104,7 +104,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
       descriptions,
       asyncMessages: this.#asyncMessages,
     });
-    this.#noMemory = withoutMemory(this.#runner.reading);
+    this.#noMemory = withoutMemory(this.#runner);
     this.#handshake = new Handshake(this.#runner.parts, (chunk) => this.#framer.push(chunk));
     socket.on("error", (error) => this.die(socketFailure(error, this.#phase)));
     socket.on("end", () => this.die(lineFailure("CONNECTION_CLOSED", this.#phase)));

@@ -62,6 +62,8 @@ export class ScriptedConnector implements Connector {
   readonly dialect: Dialect;
   readonly transport = "socket";
   readonly transactions = true;
+  /** @internal */
+  readonly hasCatalog = false;
   readonly scalesToZero: boolean;
   readonly clock: Clock;
   condition: Condition = "up";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Fragment, fragment, MARK } from "../program.ts";
+import { type Fragment, fragment, MARK, type Trait } from "../program.ts";
 import { all, type Topic, withEach } from "./topic.ts";
 
 /** Every way to change a setting. */
@@ -67,9 +67,15 @@ const rolesAndSchemas: Topic = {
     ...all(["session"], "set role north", "set role south", "reset role", "set schema 'north'"),
     fragment("set local role south", ["local"]),
     ...all([], "show search_path", "select body from shop.doc order by 1"),
-    ...withEach("select * from item where code = ¤", [], "7", "07", "8.0"),
-    ...withEach("select name from item where code < ¤ order by id", [], "10", 10),
-    ...withEach("update item set code = ¤ where id = 2", ["writes", "ordered"], "09", 1.5),
+    // `code` has another type in each schema, and so has the parameter.
+    ...withEach("select * from item where code = ¤", ["parsed"], "7", "07", "8.0"),
+    ...withEach("select name from item where code < ¤ order by id", ["parsed"], "10", 10),
+    ...withEach(
+      "update item set code = ¤ where id = 2",
+      ["parsed", "writes", "ordered"],
+      "09",
+      1.5,
+    ),
   ],
 };
 
@@ -145,7 +151,8 @@ const notifications: Topic = {
   sources: [fragment("shop.shouting")],
   statements: [
     ...all(["session"], "listen news", 'listen "News"', "listen news"),
-    ...all(["session"], "unlisten news", "unlisten *", "select pg_listening_channels() order by 1"),
+    ...all(["session"], "unlisten news", "unlisten *"),
+    fragment("select pg_listening_channels() order by 1", ["session", "observes"]),
     fragment("drop table if exists missing", ["ordered"]),
     ...all(["writes"], "notify news", "notify \"News\", 'a'"),
   ],
@@ -189,14 +196,16 @@ const sessionObjects: Topic = {
   ],
 };
 
+const ADVANCES: readonly Trait[] = ["ordered", "writes", "nextval"];
+
 const sequences: Topic = {
   expressions: [
-    fragment("nextval('shop.ticket_id_seq')", ["ordered", "writes"]),
-    ...all(["session", "currval"], "currval('shop.ticket_id_seq')", "lastval()"),
+    fragment("nextval('shop.ticket_id_seq')", ADVANCES),
+    ...all(["session", "observes", "currval"], "currval('shop.ticket_id_seq')", "lastval()"),
   ],
   statements: [
-    ...withEach("insert into shop.ticket (item) values (¤)", ["ordered", "writes"], 1, 99),
-    fragment("insert into shop.ticket (item) values (1) returning id", ["ordered", "writes"]),
+    ...withEach("insert into shop.ticket (item) values (¤)", ADVANCES, 1, 99),
+    fragment("insert into shop.ticket (item) values (1) returning id", ADVANCES),
   ],
 };
 
@@ -218,7 +227,7 @@ const transactionControl: Topic = {
       "release mine",
     ),
     ...all(["ordered", "local"], "set constraints all immediate", "set transaction read only"),
-    fragment("insert into shop.ticket (item) values (99)", ["ordered", "writes"]),
+    fragment("insert into shop.ticket (item) values (99)", ADVANCES),
     fragment("lock table shop.entry in exclusive mode", ["ordered"]),
     fragment("lock table shop.item", ["ordered", "blocksReads"]),
     ...[1, 0].map((divisor) => fragment("call shop.commit_then(¤, ¤)", ["ordered"], MARK, divisor)),

@@ -10,7 +10,12 @@ import type { Answer } from "../run/subject.ts";
 import type { Outcome } from "./outcome.ts";
 
 /** What has happened in a run. */
-export type Event = Trait | "disconnect" | "lost transaction" | "hidden outside a client";
+export type Event =
+  | Trait
+  | "disconnect"
+  | "lost transaction"
+  | "hidden outside a client"
+  | "advanced a sequence";
 
 /** A point of a program. */
 export interface Point {

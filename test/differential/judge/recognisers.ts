@@ -24,6 +24,16 @@ function ends({ aspect, expected, actual }: Difference, withPg: RegExp, withOwn 
   return aspect === "end" && withPg.test(String(expected)) && withOwn.test(String(actual));
 }
 
+/** Whether the call failed over `pg` before this could be seen. */
+function isNotReached({ aspect, expected }: Difference): boolean {
+  return (aspect === "runsOn" || aspect === "processID") && expected === undefined;
+}
+
+/** Whether the call may be outside a transaction: the program's own `commit` ends one too. */
+function isSingle({ point: { place, ownHistory } }: Difference): boolean {
+  return place !== "transaction" || ownHistory.includes("control");
+}
+
 /** Whether holdfast refused the call, and sent nothing of it. */
 function isRefused(difference: Difference): boolean {
   const error = difference.outcomes && ownError(difference.outcomes[1]);
@@ -86,6 +96,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Types of results": {
     matches: ({ aspect, type, expected, actual }) =>
       aspect === "value" && (OTHER_TYPES.includes(type) || isOddTimestamp(type, expected) ||
+        type === "user-defined" && Array.isArray(actual) && `{${actual.join()}}` === expected ||
         JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
     goesOn: always,
   },
@@ -106,8 +117,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Number of parameters": {
     matches: (difference) =>
       ends(difference, /^(?:42P02|25P02)$/, /^PARAMETER$/) ||
-      // With `pg` an earlier statement of the script has failed first.
-      ends(difference, /^(?!ok$)/, /^PARAMETER$/) && isAbout(difference, "script"),
+      // With `pg` an earlier statement has failed first.
+      ends(difference, /^(?!ok$)/, /^PARAMETER$/) &&
+        (isAbout(difference, "script") || difference.point.place === "batch"),
     goesOn: changesNothing,
   },
   "Classes of errors": {
@@ -154,17 +166,16 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Sequence values": {
     matches: (difference) =>
       isAbout(difference, "currval") &&
-      (difference.point.setting.surface === "methods"
-        ? ends(difference, /^55000$/)
-        : ends(difference, /^/, /^55000$/)),
+      !difference.point.ownHistory.includes("advanced a sequence") &&
+      (ends(difference, /^55000$/) || ends(difference, /^/, /^55000$/) ||
+        difference.aspect === "value"),
   },
   "Retries": {
-    matches: (difference) =>
-      difference.point.place !== "transaction" && ends(difference, /^(?:55P03|57P01)$/),
+    matches: (difference) => isSingle(difference) && ends(difference, /^(?:55P03|57P01)$/),
   },
   "Idle clients": {
     matches: (difference) =>
-      ends(difference, LOST) && difference.point.place === "client" &&
+      (ends(difference, LOST) || isNotReached(difference)) && difference.point.place === "client" &&
       difference.point.history.includes("disconnect") &&
       !difference.point.ownHistory.some((event) => NEED_A_SESSION.includes(event)),
   },
@@ -189,7 +200,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       aspect === "heard" && withoutViews(expected) === withoutViews(actual),
   },
   "Named queries": {
-    matches: (difference) => ends(difference, /^26000$/),
+    matches: (difference) =>
+      ends(difference, /^(?:26000|0A000)$/) &&
+      difference.point.statements.some(({ form }) => form === "named"),
   },
   "Cursors": {
     matches: (difference) => ends(difference, /^55006$/) && isAbout(difference, "ddl"),

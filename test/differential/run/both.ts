@@ -24,8 +24,8 @@ export interface Verdict {
   /** Those that docs/differences.md does not allow. */
   readonly differences: readonly Difference[];
   readonly allowed: ReadonlySet<string>;
-  /** `false`: a step did not end over `pg` itself, so there was nothing to compare with. */
-  readonly isCompared: boolean;
+  /** The step that did not end over `pg` itself, so that there was nothing to compare with. */
+  readonly unfinished?: string;
 }
 
 /** How often a program is run at most if PgBouncer crashes under it. */
@@ -62,7 +62,8 @@ async function runEachOnce(
   const record = new Recorder(servers, reference);
   const ledger = new Ledger();
   const [ownFault] = await play({ ...scene, subject: reference, witness: record, ledger });
-  if (!record.hasEnded) return { differences: [], allowed: new Set(), isCompared: false };
+  const { unfinished } = record;
+  if (unfinished !== undefined) return { differences: [], allowed: new Set(), unfinished };
   if (ownFault !== undefined) {
     throw new Error(`The test is wrong. Over pg, ${ownFault.point.path}: ${ownFault.actual}`);
   }
@@ -71,11 +72,7 @@ async function runEachOnce(
   const subject = subjectOf(servers, surface, program);
   const witness = new Comparer(record, servers, subject, patienceMs);
   const faults = await play({ ...scene, subject, witness, ledger: new Ledger(ledger) });
-  return {
-    differences: [...faults, ...witness.differences],
-    allowed: witness.allowed,
-    isCompared: true,
-  };
+  return { differences: [...faults, ...witness.differences], allowed: witness.allowed };
 }
 
 /** Resolves to the writes that are not stored as the subject said. */

@@ -11,10 +11,13 @@ import type { Operator, Wait } from "./operator.ts";
 /** A limit against a hang, not an expectation of speed. */
 export const MAX_STEP_MS = 10_000;
 const POLL_MS = 4;
+/** `statement_timeout` does not end the wait of a deferred constraint at a commit. */
+const MAX_TIMED_WAIT_MS = 1_500;
 
 export class LockWaits {
   readonly #operator: Operator;
-  readonly #seen = new Set<string>();
+  /** When each wait was first seen. */
+  readonly #seen = new Map<string, number>();
   /** What to do about the next waits. Further ones are cancelled. */
   #actions: ((wait: Wait) => Promise<void>)[] = [];
   #acting: Promise<void> | undefined;
@@ -65,8 +68,13 @@ export class LockWaits {
   async #act(): Promise<void> {
     for (const wait of await this.#operator.waits()) {
       const key = `${wait.pid} ${wait.since}`;
-      if (this.#seen.has(key)) continue;
-      this.#seen.add(key);
+      const seenAt = this.#seen.get(key);
+      if (seenAt !== undefined) {
+        const isOverdue = this.timesOut && performance.now() - seenAt > MAX_TIMED_WAIT_MS;
+        if (isOverdue) await this.#operator.signal("cancel", wait);
+        continue;
+      }
+      this.#seen.set(key, performance.now());
       const action = this.#actions.shift();
       if (action !== undefined) await action(wait);
       else if (!this.timesOut) await this.#operator.signal("cancel", wait);

@@ -136,10 +136,15 @@ export class Operator implements AsyncDisposable {
     if (replica === undefined) return;
     const { rows } = await this.#primary.query("select pg_current_wal_flush_lsn() as lsn");
     const waitFor = (condition: string, ...values: unknown[]): Promise<boolean> =>
-      until(async () => (await replica.query(`select where ${condition}`, values)).rowCount === 1, {
-        what: condition,
-        everyMs: 1,
-      });
+      until(
+        () =>
+          replica.query(`select where ${condition}`, values).then(
+            ({ rowCount }) => rowCount === 1,
+            // The replay cancels a query that conflicts with it.
+            (error: pg.DatabaseError) => error.code === "40001" ? false : Promise.reject(error),
+          ),
+        { what: condition, everyMs: 1 },
+      );
     await replica.query("select pg_wal_replay_resume()");
     await waitFor("pg_last_wal_replay_lsn() >= $1", rows[0].lsn);
     await replica.query("select pg_wal_replay_pause()");

@@ -185,13 +185,23 @@ async function readPieces(
   // pg-cursor 2.22 throws out of the event loop if it gets a second error before it was submitted, also over `pg`.
   const { connection } = client;
   const cursor = Object.assign(new Cursor<object>(text, values), { connection });
+  // It also ignores an error that follows its last row, such as that of a deferred constraint, and never answers.
+  let refuse: (error: unknown) => void = noop;
+  const refusal = new Promise<never>((_, reject) =>
+    connection.once("errorMessage", refuse = reject)
+  );
   client.query(cursor);
   const answers: Answer[] = [];
-  for (const size of pieces) {
-    answers.push({ command: null, rowCount: null, fields: [], rows: await cursor.read(size) });
+  try {
+    for (const size of pieces) {
+      const rows = await Promise.race([cursor.read(size), refusal]);
+      answers.push({ command: null, rowCount: null, fields: [], rows });
+    }
+    await Promise.race([cursor.close(), refusal]);
+    return answers;
+  } finally {
+    connection.off("errorMessage", refuse);
   }
-  await cursor.close();
-  return answers;
 }
 
 function answersOf(result: pg.QueryResult | pg.QueryResult[]): Answer[] {

@@ -265,7 +265,9 @@ export class Run {
         return marks.at(-1);
       })
     );
-    const traits: Event[] = statements.flatMap((statement) => statement.traits);
+    const traits: Event[] = statements.flatMap((one) =>
+      one.traits.filter((trait) => trait !== "session" || !has(one, "observes"))
+    );
     if (traits.includes("hidden") && target.place !== "client") {
       traits.push("hidden outside a client");
     }
@@ -293,6 +295,9 @@ export class Run {
     const isFinal = target.place !== "transaction" && !this.#mayBeInOtherTransaction(target);
     ledger.note(marks, outcome, isFinal);
     if (outcome.end === "ok") call.written?.push(...marks);
+    if (outcome.end === "ok" && traits.includes("nextval")) {
+      target.history.push("advanced a sequence");
+    }
     return outcome;
   }
 

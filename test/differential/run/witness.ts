@@ -55,9 +55,10 @@ export class Recorder implements Witness {
     this.states.set(path, facts);
   }
 
-  /** Whether every step has ended. */
-  get hasEnded(): boolean {
-    return [...this.states.values()].every((facts) => Reflect.get(facts, "hasEnded") !== false);
+  /** The step that has not ended, if there is one. */
+  get unfinished(): string | undefined {
+    const found = [...this.states].find(([, facts]) => Reflect.get(facts, "hasEnded") === false);
+    return found?.[0].split(" ")[0];
   }
 
   async settle(point: Point): Promise<Held> {

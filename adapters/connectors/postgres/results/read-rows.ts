@@ -55,12 +55,17 @@ export const NO_COLUMNS: Shape = { columns: [], fields: [], readRow: undefined }
 
 /** The columns in the RowDescription at `at`. */
 export function readShape(bytes: Buffer, at: number, reading: Reading): Shape {
+  return withOwnTypes(readColumnShape(bytes, at, reading), reading);
+}
+
+/** What of `readShape` depends on the message alone. */
+export function readColumnShape(bytes: Buffer, at: number, reading: Reading): Shape {
   const told = readColumns(bytes, at, reading.parsers);
   const rename = reading.transforms?.column?.from;
   const columns = rename === undefined
     ? told
     : told.map((column) => ({ ...column, name: rename(column.name) }));
-  return withOwnTypes({ columns, fields: fieldsOf(columns), readRow: undefined }, reading);
+  return { columns, fields: fieldsOf(columns), readRow: undefined };
 }
 
 /** The same with what is known by now of the types that the database made itself. */

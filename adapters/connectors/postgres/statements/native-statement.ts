@@ -7,7 +7,7 @@
 
 import type { Buffer } from "node:buffer";
 import { BYTEA } from "../../pg-server/values/type-oids.ts";
-import { NO_COLUMNS, type Reading } from "../results/read-rows.ts";
+import { NO_COLUMNS } from "../results/read-rows.ts";
 import { MessageBuffer } from "../write-buffer.ts";
 import type { Doubt, SentStatement, StatementMemory } from "./prepared-run.ts";
 import {
@@ -52,8 +52,8 @@ export class NativeStatement implements SentStatement {
 }
 
 /** The memory of statements that leave none: no refusal is a reason to send one again. */
-export function withoutMemory(reading: Reading): StatementMemory {
-  return { reading, learn: noop, doubt: (): Doubt => "none", again: noop };
+export function withoutMemory({ reading, shapes }: StatementMemory): StatementMemory {
+  return { reading, shapes, learn: noop, doubt: (): Doubt => "none", again: noop };
 }
 
 function isBytes(value: unknown): boolean {

@@ -19,8 +19,9 @@ import type { Exchange, Line, Settle } from "./exchange.ts";
 import { FRAME, IDLE, readTag } from "../frames.ts";
 import { readWithUnknownTypes } from "../results/unknown-types.ts";
 import type { PreparedStatement } from "./prepared-statement.ts";
-import { NO_COLUMNS, type Reading, readShape, takeRow, unreadable } from "../results/read-rows.ts";
+import { NO_COLUMNS, type Reading, takeRow, unreadable } from "../results/read-rows.ts";
 import { type Result, toAnswer } from "../results/results.ts";
+import type { ShapeCache } from "../results/shape-cache.ts";
 
 /** The statement as it was sent. */
 export interface SentStatement {
@@ -60,6 +61,7 @@ export type Doubt = "outdated" | "perhaps" | "none";
 /** What a connection remembers of statements, as far as a run has to do with it. */
 export interface StatementMemory {
   readonly reading: Reading;
+  readonly shapes: ShapeCache;
   learn(text: string, plan: PreparedStatement): void;
   /** For a statement that was refused before it ran. Forgets what is in doubt. */
   doubt(sent: SentStatement, error: ServerFields): Doubt;
@@ -124,7 +126,7 @@ export class PreparedRun implements Exchange {
       case FRAME.rowDescription:
         this.#described = true;
         // They may be others than they were on another connection.
-        this.#plan = { ...this.#plan, ...readShape(bytes, at, this.#memory.reading) };
+        this.#plan = { ...this.#plan, ...this.#memory.shapes.read(bytes, at, end) };
         return;
       case FRAME.emptyQuery:
         this.#tag = "";
@@ -191,6 +193,7 @@ export class PreparedRun implements Exchange {
 
 /** The types in the ParameterDescription at `at`. */
 export function readTypes(bytes: Buffer, at: number): number[] {
-  const count = bytes.readUInt16BE(at + 5);
-  return Array.from({ length: count }, (_, i) => bytes.readUInt32BE(at + 7 + 4 * i));
+  const types = new Array<number>(bytes.readUInt16BE(at + 5));
+  for (let i = 0; i < types.length; i++) types[i] = bytes.readUInt32BE(at + 7 + 4 * i);
+  return types;
 }

@@ -45,6 +45,8 @@ import { NO_COLUMNS, type Reading } from "../results/read-rows.ts";
 import { whatIsOutdated } from "./outdated-statement.ts";
 import { encodeScript, ScriptRun, type ScriptSettle } from "./script-run.ts";
 import { INTEGER_TYPES, rowReaderFor } from "../results/row-reader.ts";
+import { ShapeCache } from "../results/shape-cache.ts";
+import { withoutMemory } from "./native-statement.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { isFixedByParse } from "./text-facts.ts";
 import type { WriteBuffer } from "../write-buffer.ts";
@@ -84,6 +86,7 @@ const NO_WRITING: Writing = { serializers: {}, sendsBytes: false, integerTypes: 
 /** One connection's. */
 export class StatementRunner implements StatementMemory {
   readonly reading: Reading;
+  readonly shapes: ShapeCache;
   readonly #owner: StatementOwner;
   readonly parts: RunnerParts;
   readonly #cache: StatementCache;
@@ -109,6 +112,7 @@ export class StatementRunner implements StatementMemory {
         answered: (hasFailed) => this.#session.answered(hasFailed),
       },
     };
+    this.shapes = new ShapeCache(this.reading);
   }
 
   /**
@@ -233,16 +237,9 @@ export class StatementRunner implements StatementMemory {
   queryOwnStatementName(settle: Settle): string {
     const plan = this.#cache.named(PLAIN.plan);
     const sent: SentStatement = { text: OWN_NAME, params: [], raw: true, plan, isParsed: true };
-    // Nothing of it is to be remembered.
-    const memory: StatementMemory = {
-      reading: this.reading,
-      learn: () => {},
-      doubt: () => "none",
-      again: () => {},
-    };
     const bytes = encode(plan, [], NO_WRITING);
     const sync = bytes.length - SYNC_LENGTH;
-    this.#owner.take(new PreparedRun(this.#owner, memory, sent, settle));
+    this.#owner.take(new PreparedRun(this.#owner, withoutMemory(this), sent, settle));
     this.parts.socket.write(Buffer.concat([
       encodeParse(plan.name, OWN_NAME, []),
       bytes.subarray(0, sync),

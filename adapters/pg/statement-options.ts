@@ -1,0 +1,43 @@
+/**
+ * How the statements of one client are sent: protocol, timeout, signal and read preference.
+ *
+ * @module
+ */
+
+import type { NativeOptions, StatementListener } from "../../src/native-session.ts";
+import type { Plan } from "../../src/statement/statement-cache.ts";
+import type { ClientGroup } from "./client-group.ts";
+
+/** A statement with its values, and how `pg` has sent it. */
+export interface Bound {
+  readonly text: string;
+  readonly values: readonly unknown[];
+  readonly protocol: "simple" | "unnamed" | "named";
+}
+
+/** Made once for each protocol. */
+export class StatementOptions {
+  readonly #group: ClientGroup;
+  readonly #listener: StatementListener;
+  readonly #signal: AbortSignal;
+  readonly #made: { [Protocol in Bound["protocol"]]?: NativeOptions } = {};
+
+  constructor(group: ClientGroup, listener: StatementListener, signal: AbortSignal) {
+    this.#group = group;
+    this.#listener = listener;
+    this.#signal = signal;
+  }
+
+  of({ protocol }: Bound, { classification }: Plan): NativeOptions {
+    const { options: { readPreference, prepare }, timeoutMs, session } = this.#group;
+    const isPrepared = (protocol === "named" || prepare === true) &&
+      classification.statements === 1;
+    const how = isPrepared ? "named" : protocol === "simple" ? protocol : "unnamed";
+    return this.#made[how] ??= {
+      native: session.statement(how === "named" ? undefined : how, this.#listener),
+      timeoutMs,
+      signal: this.#signal,
+      readPreference,
+    };
+  }
+}
