@@ -30,11 +30,6 @@ export interface PinnedConnection {
   isOpening?: boolean;
   /** The statement may commit by itself: no transaction is open, or the text ends it. */
   commits?: boolean;
-  /**
-   * Spaces to append to each text, one more after each `DISCARD` or `DEALLOCATE`. Drivers remember by its text what they
-   * have prepared; with another space the text is a new one, and is prepared again.
-   */
-  blanks?: string;
 }
 
 /** A batch: statements that are sent in one message and run in one transaction. */
@@ -169,11 +164,8 @@ export function runOn<R>(connection: Connection, operation: Operation): Promise<
   if (pinnedConnection?.isOpening === true) return OPENED as Promise<Answer<R>>;
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   if (isScript) return runScriptOn<R>(connection, operation);
-  const text = pinnedConnection?.blanks === undefined || operation.native?.protocol !== undefined
-    ? statement.text
-    : statement.text + pinnedConnection.blanks;
   return batch === undefined
-    ? connection.run<R>(text, statement.params, runOptionsFor(operation))
+    ? connection.run<R>(statement.text, statement.params, runOptionsFor(operation))
     : runBatchOn<R>(connection, batch, runOptionsFor(operation));
 }
 

@@ -77,8 +77,6 @@ export class ReservedRun {
         because: "it belongs to a reserved connection",
       });
       this.#note(plan, result.command);
-      // The connector's own prepared statements may be gone as well.
-      if (DROPS.test(call.text)) pinnedConnection.blanks = `${pinnedConnection.blanks ?? ""} `;
       return result;
     } catch (error) {
       if (!isHoldfastError(error)) throw error;
@@ -117,5 +115,4 @@ function commits(
 }
 
 const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
-const DROPS = /\b(?:discard|deallocate)\b/i;
 const COMMITS = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:commit|end|prepare|xa)\b/i;

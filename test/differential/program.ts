@@ -21,8 +21,8 @@ export interface Setting {
 export type Trait =
   /** Its text shows that it leaves or needs state of the session. */
   | "session"
-  /** With `session`: it only reads that state. */
-  | "observes"
+  /** With `session`: it only reads or ends such state. */
+  | "leavesNothing"
   /** It leaves state in the session through a function, view, trigger or policy. */
   | "hidden"
   /** It begins or ends a transaction or savepoint. */

@@ -40,7 +40,15 @@ import {
   socketFailure,
 } from "../pg-server/failure.ts";
 import { isEnding, readFields, type ServerFields } from "../pg-server/error-fields.ts";
-import { FRAME, Framer, type FrameSink, readNotification, stateIn, TERMINATE } from "./frames.ts";
+import {
+  FRAME,
+  Framer,
+  type FrameSink,
+  hasDeallocated,
+  readNotification,
+  stateIn,
+  TERMINATE,
+} from "./frames.ts";
 import { isOfUnknownEnd, uncacheable } from "./hyperdrive/binding.ts";
 import { identifyServer, sessionFeatures, UNTOLD } from "./connecting/login.ts";
 import type { ConnectionParts } from "./parts.ts";
@@ -280,6 +288,9 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
         // An answer nobody asked for: taken for the next statement's, it would be a wrong one.
         if (this.#exchange === undefined) return this.die(lineFailure("PROTOCOL", "connecting"));
         if (bytes[at] === FRAME.readyForQuery) this.transactionState = stateIn(bytes, at);
+        else if (bytes[at] === FRAME.commandComplete && hasDeallocated(bytes, at, end)) {
+          this.#runner.deallocated();
+        }
         this.#exchange.frame(bytes, at, end);
     }
   }

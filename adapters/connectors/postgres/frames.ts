@@ -72,6 +72,12 @@ export function readTag(bytes: Buffer, at: number, end: number): string {
   return isSame ? lastTag : lastTag = bytes.toString("latin1", from, end - 1);
 }
 
+/** Whether the `commandComplete` is of a statement that has dropped all prepared statements of the session. */
+export function hasDeallocated(bytes: Buffer, at: number, end: number): boolean {
+  const tag = readTag(bytes, at, end);
+  return tag === "DEALLOCATE ALL" || tag === "DISCARD ALL";
+}
+
 /** Hears the frames. */
 export interface FrameSink {
   /** One whole frame: `bytes[at]` is its type, its body is `bytes[at + 5 .. end]`. */

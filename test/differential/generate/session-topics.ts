@@ -7,6 +7,8 @@
 import { type Fragment, fragment, MARK, type Trait } from "../program.ts";
 import { all, type Topic, withEach } from "./topic.ts";
 
+const LEAVES_NOTHING: readonly Trait[] = ["session", "leavesNothing"];
+
 /** Every way to change a setting. */
 function setters(name: string, ...values: readonly string[]): Fragment[] {
   return values.flatMap((value) => [
@@ -15,7 +17,7 @@ function setters(name: string, ...values: readonly string[]): Fragment[] {
     fragment(`select set_config('${name}', ¤, false)`, ["session"], value),
     fragment(`select set_config('${name}', ¤, true)`, ["local"], value),
     fragment("select shop.run(¤)", ["hidden"], `set ${name} = '${value}'`),
-  ]).concat(fragment(`reset ${name}`, ["session"]));
+  ]).concat(fragment(`reset ${name}`, LEAVES_NOTHING));
 }
 
 // An unset custom setting is NULL or '', depending on the history of the connection. `tenant()` makes both NULL.
@@ -53,7 +55,7 @@ const customSettings: Topic = {
       "insert into shop.stamped default values",
       "update shop.parent set id = -id",
     ),
-    ...all(["session"], "reset all", "discard all"),
+    ...all(LEAVES_NOTHING, "reset all", "discard all"),
   ],
 };
 
@@ -64,7 +66,8 @@ const rolesAndSchemas: Topic = {
   ],
   statements: [
     ...setters("search_path", "north", "south"),
-    ...all(["session"], "set role north", "set role south", "reset role", "set schema 'north'"),
+    ...all(["session"], "set role north", "set role south", "set schema 'north'"),
+    fragment("reset role", LEAVES_NOTHING),
     fragment("set local role south", ["local"]),
     ...all([], "show search_path", "select body from shop.doc order by 1"),
     // `code` has another type in each schema, and so has the parameter.
@@ -133,13 +136,13 @@ const formats: Topic = {
 const advisoryLocks: Topic = {
   expressions: [
     ...withEach("pg_try_advisory_lock(¤)", ["session"], 1, 2),
-    ...withEach("pg_advisory_unlock(¤)", ["session"], 1, 2),
+    ...withEach("pg_advisory_unlock(¤)", LEAVES_NOTHING, 1, 2),
     ...all(["session"], "pg_advisory_lock(1)::text", "pg_try_advisory_lock_shared(1)"),
     ...all(["ordered"], "pg_try_advisory_xact_lock(1)", "pg_advisory_xact_lock(2)::text"),
     ...withEach("shop.claim(¤)", ["hidden"], 1, 2),
   ],
   sources: [fragment("shop.claiming", ["hidden"])],
-  statements: all(["session"], "select pg_advisory_unlock_all()", "discard all"),
+  statements: all(LEAVES_NOTHING, "select pg_advisory_unlock_all()", "discard all"),
 };
 
 const notifications: Topic = {
@@ -151,8 +154,12 @@ const notifications: Topic = {
   sources: [fragment("shop.shouting")],
   statements: [
     ...all(["session"], "listen news", 'listen "News"', "listen news"),
-    ...all(["session"], "unlisten news", "unlisten *"),
-    fragment("select pg_listening_channels() order by 1", ["session", "observes"]),
+    ...all(
+      LEAVES_NOTHING,
+      "unlisten news",
+      "unlisten *",
+      "select pg_listening_channels() order by 1",
+    ),
     fragment("drop table if exists missing", ["ordered"]),
     ...all(["writes"], "notify news", "notify \"News\", 'a'"),
   ],
@@ -174,13 +181,10 @@ const sessionObjects: Topic = {
       "select 1 as n into temp scratch",
       "create table pg_temp.scratch (n int)",
       "create temp table item as select 1 as id, 'temporary' as name, 1 as code, 1 as amount",
-      "discard temp",
       "prepare mine as select 1 as one",
-      "execute mine",
-      "deallocate all",
       "declare held cursor with hold for select generate_series(1, 3)",
-      "close all",
     ),
+    ...all(LEAVES_NOTHING, "discard temp", "execute mine", "deallocate all", "close all"),
     ...all(
       ["ordered"],
       "insert into scratch values (1)",
@@ -201,7 +205,7 @@ const ADVANCES: readonly Trait[] = ["ordered", "writes", "nextval"];
 const sequences: Topic = {
   expressions: [
     fragment("nextval('shop.ticket_id_seq')", ADVANCES),
-    ...all(["session", "observes", "currval"], "currval('shop.ticket_id_seq')", "lastval()"),
+    ...all(["session", "leavesNothing", "currval"], "currval('shop.ticket_id_seq')", "lastval()"),
   ],
   statements: [
     ...withEach("insert into shop.ticket (item) values (¤)", ADVANCES, 1, 99),

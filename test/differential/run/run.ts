@@ -266,7 +266,7 @@ export class Run {
       })
     );
     const traits: Event[] = statements.flatMap((one) =>
-      one.traits.filter((trait) => trait !== "session" || !has(one, "observes"))
+      one.traits.filter((trait) => trait !== "session" || !has(one, "leavesNothing"))
     );
     if (traits.includes("hidden") && target.place !== "client") {
       traits.push("hidden outside a client");

@@ -255,6 +255,11 @@ export class StatementRunner implements StatementMemory {
     this.#cache.learn(text, { ...plan, readRow: rowReaderFor(plan.columns, this.#integerTypes) });
   }
 
+  /** The server has dropped the session's prepared statements. */
+  deallocated(): void {
+    this.#cache.outdate();
+  }
+
   doubt(sent: SentStatement, error: ServerFields): Doubt {
     const doubt = whatIsOutdated(sent, error);
     if (doubt !== "none") this.#cache.forget(sent.text);

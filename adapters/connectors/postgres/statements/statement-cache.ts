@@ -31,7 +31,7 @@ export class StatementCache {
   #count = 0;
   #byText = new Map<string, Entry>();
   #length = 0;
-  #era: number;
+  #era: number | undefined;
   /** Names that the server may forget. */
   #closing: string[] = [];
   /** The settings and the moment of the last statement that was sent. */
@@ -110,6 +110,11 @@ export class StatementCache {
     this.#close(entry.plans);
     this.#byText.delete(text);
     this.#length -= text.length;
+  }
+
+  /** All is forgotten before the next statement, also what is learned until then. */
+  outdate(): void {
+    this.#era = undefined;
   }
 
   /** What to close with the next message; asked for once. */

@@ -58,6 +58,16 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
     return createHoldfast({ endpoints: [{ id: "a", connector: postgres(url) }], pool: { max: 1 } });
   }
 
+  test("runs again after deallocate all, also in a transaction", async () => {
+    const connection = await connect();
+    const ask = async () => (await connection.run("select $1::int as n", [7], PREPARE)).rows;
+    await connection.run("begin", [], { prepare: false });
+    for (let round = 0; round < 3; round++) {
+      for (let run = 0; run < 3; run++) expect(await ask()).toEqual([{ n: 7 }]);
+      await connection.run("deallocate all", [], PREPARE);
+    }
+  });
+
   describe("with a time literal", () => {
     test.each([
       "'now'",
