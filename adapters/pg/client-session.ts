@@ -21,7 +21,7 @@ import { SessionLoss } from "./session-loss.ts";
 import type { Needs } from "./state/needs.ts";
 import { leavesAny } from "./state/words.ts";
 import { type Bound, StatementOptions } from "./statement-options.ts";
-import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
+import { isTimeout, toFatalError, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 
 /** What a client hears beside its answers. */
 export interface SessionListener {
@@ -29,8 +29,8 @@ export interface SessionListener {
   noticed(notice: Notice): void;
   /** Whether the application listens for notices. */
   wantsNotices(): boolean;
-  /** Its connection is gone, with all that belonged to it. */
-  lost(): void;
+  /** Its connection is gone, with all that belonged to it. `fatal`: the server's error, which no statement has got. */
+  lost(fatal: Error | undefined): void;
 }
 
 /** The result of a statement, or the answer of each statement of a script. */
@@ -315,7 +315,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     void reservation.closed.then((error) => {
       // A running statement reports the loss itself.
       if (error === undefined || this.#own !== own || this.#isRunning) return;
-      if (own.isNeeded) this.#lose(error, false);
+      if (own.isNeeded) this.#lose(error, false, toFatalError(reservation.idleFailure, error));
       else this.#giveBack();
     });
     return own;
@@ -355,7 +355,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     return own;
   }
 
-  #lose(error: Error, endsTransaction: boolean): void {
-    this.#loss = new SessionLoss(error, endsTransaction, () => this.#listener.lost());
+  #lose(error: Error, endsTransaction: boolean, fatal?: Error): void {
+    this.#loss = new SessionLoss(error, endsTransaction, () => this.#listener.lost(fatal));
   }
 }

@@ -193,7 +193,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 
   /** The client makes an error of it. */
-  lost(): void {
+  lost(fatal: Error | undefined): void {
+    if (fatal !== undefined && !this.#isBusy) this.emit("errorMessage", fatal);
     // A cursor that failed gets its ReadyForQuery first (`piece-reader.ts`).
     if (this.#pieces === undefined) this.end();
     else setImmediate(() => this.end());

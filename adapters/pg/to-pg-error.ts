@@ -27,10 +27,23 @@ export function toPgError(
   const isWhole = reported !== undefined && !redacts;
   const report = isWhole ? reported.report : { ...reported?.report, ...redactedReport(error) };
   const message = isWhole ? reported.message : (answerIn(error) ?? error).message;
+  return databaseError(message, error.sqlState, report, error);
+}
+
+/** The error with which the server has ended an idle session; `undefined`: it sent none. */
+export function toFatalError(failure: Failure | undefined, cause: Error): Error | undefined {
+  if (failure?.origin !== "server") return undefined;
+  return databaseError(failure.message, failure.code, failure.report, cause);
+}
+
+function databaseError(
+  message: string,
+  code: string | undefined,
+  report: Report | undefined,
+  cause: Error,
+): Error {
   const made = new pg.DatabaseError(message, message.length, "error");
-  return Object.assign(made, fieldsOf({ severity: "ERROR", ...report }, error.sqlState), {
-    cause: error,
-  });
+  return Object.assign(made, fieldsOf({ severity: "ERROR", ...report }, code), { cause });
 }
 
 /** The error of a statement that has reached its `query_timeout`, in the words of `pg`. */

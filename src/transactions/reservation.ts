@@ -10,6 +10,7 @@
 import { countReserved } from "../pool/rules/permits.ts";
 import { ClosedError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import type { CloseReason } from "../model/connection-event.ts";
+import type { Failure } from "../model/failure.ts";
 import type { Executed } from "../model/outcome.ts";
 import type { Row } from "../model/result.ts";
 import type { Notice, Notification, TransactionState } from "../ports.ts";
@@ -74,6 +75,8 @@ export class Reservation {
   readonly noticeListeners: Set<(notice: Notice) => void> = new Set();
   /** How often another connection has taken the place of its own. */
   replacements = 0;
+  /** Why its connection was lost while nothing ran on it, as the connector reported it. */
+  idleFailure: Failure | undefined;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
   readonly #pinned: PinnedConnection = { endpoint: undefined, lease: undefined, tainted: false };
@@ -258,6 +261,12 @@ export class Reservation {
       }
     }
     this.#changes.note(plan);
+    // A view or trigger may leave state. Callers with `native` ask the catalog; a lone transaction is as `db.transaction`.
+    const isOutside = this.transactionState === "idle" &&
+      plan.classification.intent !== "transaction";
+    if (isOutside && call.native === undefined && client.dialect === "postgres") {
+      this.noteHiddenState();
+    }
     const tell = () => statementOf(client, call.text);
     try {
       if (this.#isUnused) await this.#statements.openSession(endpoint, call);
@@ -311,7 +320,10 @@ export class Reservation {
   }
 
   #setIdle(endpoint: HealthEndpoint, { connection }: Lease): void {
-    connection.onLost = () => this.#lose(diedIdle(endpoint), "broken");
+    connection.onLost = (failure) => {
+      this.idleFailure = failure;
+      this.#lose(diedIdle(endpoint), "broken");
+    };
     const { listens, locks } = this.#changes;
     const isDispensable = this.#isDispensable || listens && !locks;
     this.#limits.setIdle(listens || locks, isDispensable && this.transactionState === "idle");

@@ -175,6 +175,16 @@ describe.skipIf(missing)(`a reserved connection to a real PostgreSQL ${missing ?
     });
   });
 
+  test("releases a lock that a view took", async () => {
+    const db = holdfast();
+    await db.query("create view claiming as select 1 as n where pg_try_advisory_lock(77)");
+    await db.reserve((connection) => connection.query("select * from claiming"));
+    const { rows } = await db.query(
+      "select from pg_locks where locktype = 'advisory' and objid = 77",
+    );
+    expect(rows).toEqual([]);
+  });
+
   test.each(["discard all", "deallocate all"])("goes on after: %s", async (text) => {
     await using connection = await holdfast().reserve();
     const ask = async () => (await connection.query("select $1::int as n", [7])).rows;

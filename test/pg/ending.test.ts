@@ -1,5 +1,6 @@
 /** Clients of `holdfast/pg` that are cancelled, destroyed, or released before their statements have ended. */
 
+import type { EventEmitter } from "node:events";
 import type pg from "pg";
 import { describe, expect, test } from "vitest";
 import { Pool } from "../../adapters/pg/mod.ts";
@@ -100,6 +101,29 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
       const id = Reflect.get(client, "processID");
       expect(id).toBe(await valueOf(client, "select pg_backend_pid()"));
       client.release(true);
+    },
+  );
+
+  test.each(["client", "pool"])(
+    "the %s hears why the server ended an idle session",
+    async (who) => {
+      const [expected, outcome] = await at.both(async (pool) => {
+        const client = await pool.connect();
+        await client.query("listen news");
+        const id = await valueOf(client, "select pg_backend_pid()");
+        if (who === "pool") client.release();
+        const heard: unknown[] = [];
+        const ended = new Promise((resolve) => client.once("end", () => resolve(undefined)));
+        (who === "pool" ? pool : client as EventEmitter).on("error", (error) => {
+          heard.push([error.code, error.severity, error.message]);
+        });
+        await at.other.query("select pg_terminate_backend($1)", [id]);
+        await ended;
+        if (who === "client") client.release();
+        return heard;
+      });
+      expect(outcome).toEqual(expected);
+      expect(JSON.stringify(outcome)).toContain("57P01");
     },
   );
 

@@ -197,7 +197,7 @@ describe.skipIf(missing)(`a pool over a primary and a replica ${missing ?? ""}`,
     await client.query("begin");
     const { rows: [{ id }] } = await client.query("select pg_backend_pid() as id");
     await cluster.primary.query("select pg_terminate_backend($1)", [id]);
-    expect(await told).toMatchObject({ message: "Connection terminated unexpectedly" });
+    expect(await told).toMatchObject({ code: "57P01" });
     await expect(client.query("select 1")).rejects.toThrow("not queryable");
     client.release();
     expect((await pool.query("select 1 as one")).rows).toEqual([{ one: 1 }]);

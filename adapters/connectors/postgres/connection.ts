@@ -65,7 +65,7 @@ import { WriteBuffer } from "./write-buffer.ts";
 
 /** A line to one PostgreSQL server. */
 export class PostgresConnection implements Connection, FrameSink, StatementOwner {
-  onLost: (() => void) | undefined;
+  onLost: ((failure?: Failure) => void) | undefined;
   readonly #parts: ConnectionParts;
   readonly #framer: Framer;
   readonly #runner: StatementRunner;
@@ -348,7 +348,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
           : lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message),
       );
     }
-    if (wasIdle) this.onLost?.();
+    if (wasIdle) this.onLost?.(failure);
   }
 
   get #takesPipelined(): boolean {

@@ -211,9 +211,10 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     matches: (difference) => ends(difference, /^/) && isAbout(difference, "copy"),
   },
   "State set in a function": {
-    matches: ({ point, aspect }) =>
+    matches: ({ point }) =>
       point.history.includes("hidden outside a client") ||
-      // The release of a reserved connection does not know of a lock that a view or trigger took.
-      point.setting.surface === "methods" && aspect === "locks" && point.history.includes("hidden"),
+      // A reserved connection that ran nothing but transactions is not cleared.
+      point.setting.surface === "methods" && point.history.includes("hidden") &&
+        point.history.includes("control"),
   },
 };
