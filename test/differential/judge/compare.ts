@@ -17,6 +17,11 @@ export type Event =
   | "hidden outside a client"
   | "advanced a sequence";
 
+/** Whether a client with this history needs its session. */
+export function needsSession(history: readonly Event[]): boolean {
+  return history.some((event) => ["session", "hidden", "lost transaction"].includes(event));
+}
+
 /** A point of a program. */
 export interface Point {
   readonly setting: Setting;

@@ -6,7 +6,7 @@
 
 import { isHoldfastError } from "../../../mod.ts";
 import { has, type Trait } from "../program.ts";
-import type { Difference, Event } from "./compare.ts";
+import { type Difference, needsSession } from "./compare.ts";
 import { ownError } from "./outcome.ts";
 
 interface Recogniser {
@@ -70,7 +70,6 @@ const TIMESTAMP_TYPES: readonly unknown[] = [1114, 1184];
 const JSON_TYPES: readonly unknown[] = [114, 3802];
 const WRITING_COMMANDS = /^(?:INSERT|UPDATE|DELETE|MERGE|MOVE)$/;
 const LOST = /^(?:lost|57P01|08P01)$/;
-const NEED_A_SESSION: readonly Event[] = ["session", "hidden", "lost transaction"];
 
 export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Command tag": {
@@ -177,7 +176,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     matches: (difference) =>
       (ends(difference, LOST) || isNotReached(difference)) && difference.point.place === "client" &&
       difference.point.history.includes("disconnect") &&
-      !difference.point.ownHistory.some((event) => NEED_A_SESSION.includes(event)),
+      !needsSession(difference.point.ownHistory),
   },
   "Reads on replicas": {
     matches: (difference) => {

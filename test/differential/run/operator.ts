@@ -98,8 +98,7 @@ export class Operator implements AsyncDisposable {
     for (const server of [this.#primary, this.#replica]) {
       if (server === undefined) continue;
       await until(
-        async () =>
-          (await server.query(`select pg_terminate_backend(pid) ${OF_APP}`)).rowCount === 0,
+        async () => await countRows(server, `select pg_terminate_backend(pid) ${OF_APP}`) === 0,
         { what: "the application's sessions to end", everyMs: 1 },
       );
     }
@@ -119,7 +118,9 @@ export class Operator implements AsyncDisposable {
 
   /** Takes a lock, unless the application has one that conflicts. */
   async lock(text: string): Promise<void> {
-    await this.#locker.query(`begin; ${text} nowait`).catch(() => this.unlock());
+    // The NOWAIT of a select holds for rows only.
+    const first = "lock table shop.item in row share mode nowait";
+    await this.#locker.query(`begin; ${first}; ${text} nowait`).catch(() => this.unlock());
   }
 
   async unlock(): Promise<void> {
@@ -136,22 +137,32 @@ export class Operator implements AsyncDisposable {
     if (replica === undefined) return;
     const { rows } = await this.#primary.query("select pg_current_wal_flush_lsn() as lsn");
     const waitFor = (condition: string, ...values: unknown[]): Promise<boolean> =>
-      until(
-        () =>
-          replica.query(`select where ${condition}`, values).then(
-            ({ rowCount }) => rowCount === 1,
-            // The replay cancels a query that conflicts with it.
-            (error: pg.DatabaseError) => error.code === "40001" ? false : Promise.reject(error),
-          ),
-        { what: condition, everyMs: 1 },
-      );
-    await replica.query("select pg_wal_replay_resume()");
+      until(async () => await countRows(replica, `select where ${condition}`, values) === 1, {
+        what: condition,
+        everyMs: 1,
+      });
+    await countRows(replica, "select pg_wal_replay_resume()");
     await waitFor("pg_last_wal_replay_lsn() >= $1", rows[0].lsn);
-    await replica.query("select pg_wal_replay_pause()");
+    await countRows(replica, "select pg_wal_replay_pause()");
     await waitFor("pg_get_wal_replay_pause_state() = 'paused'");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const client of [this.#primary, this.#locker, this.#replica]) await client?.end();
+  }
+}
+
+/** Runs a query again if a replica's replay has cancelled it. */
+async function countRows(
+  server: pg.Client,
+  text: string,
+  values: unknown[] = [],
+): Promise<unknown> {
+  for (;;) {
+    try {
+      return (await server.query(text, values)).rowCount;
+    } catch (error) {
+      if ((error as pg.DatabaseError).code !== "40001") throw error;
+    }
   }
 }

@@ -187,9 +187,11 @@ async function readPieces(
   const cursor = Object.assign(new Cursor<object>(text, values), { connection });
   // It also ignores an error that follows its last row, such as that of a deferred constraint, and never answers.
   let refuse: (error: unknown) => void = noop;
-  const refusal = new Promise<never>((_, reject) =>
-    connection.once("errorMessage", refuse = reject)
-  );
+  const refusal = new Promise<never>((_, reject) => {
+    refuse = (error) => Reflect.get(cursor, "state") === "done" && reject(error);
+  });
+  connection.on("errorMessage", refuse);
+  cursor.once("end", () => connection.off("errorMessage", refuse));
   client.query(cursor);
   const answers: Answer[] = [];
   try {

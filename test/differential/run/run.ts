@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Event, Point } from "../judge/compare.ts";
+import { type Event, needsSession, type Point } from "../judge/compare.ts";
 import type { Ledger } from "../judge/ledger.ts";
 import { failed, type Outcome, succeeded, THROWN } from "../judge/outcome.ts";
 import {
@@ -182,7 +182,10 @@ export class Run {
     const calls = step.unawaited.map((statement, i) =>
       this.#call(own, { path: `${path}.${i}`, statements: [statement], send: sender(own.client) })
     );
-    await Promise.all([...calls, own.client.release(step.destroys)]);
+    // The pool of `pg` drops an idle client that was disconnected. holdfast's works on, and would be handed out next.
+    const isCut = calls.length === 0 && own.history.includes("disconnect") &&
+      !needsSession(own.history);
+    await Promise.all([...calls, own.client.release(step.destroys || isCut)]);
   }
 
   async #burst(step: Extract<Step, { kind: "burst" }>, path: string): Promise<void> {
@@ -303,6 +306,7 @@ export class Run {
 
   #noteLoss({ history }: Target, wasInTransaction: boolean): void {
     this.#history.push("disconnect");
+    history.push("disconnect");
     if (wasInTransaction) history.push("lost transaction");
   }
 
