@@ -303,8 +303,10 @@ export interface Connection {
   destroy(): void;
   /** Closes the connection properly. Never rejects, and takes no longer than the connector's own limit. */
   close(): Promise<void>;
-  /** Set by the pool, and called once if the connection is lost while it is idle; with the reason, if that is known. */
-  onLost: ((failure?: Failure) => void) | undefined;
+  /** Set by the pool, and called once if the connection is lost while it is idle. */
+  onLost: (() => void) | undefined;
+  /** @internal Why the connection has ended. */
+  readonly endedBy?: Failure | undefined;
   /**
    * Whether the open connection keeps the process alive, as a socket's `ref()` and `unref()`. Absent: it never
    * does.

@@ -320,8 +320,8 @@ export class Reservation {
   }
 
   #setIdle(endpoint: HealthEndpoint, { connection }: Lease): void {
-    connection.onLost = (failure) => {
-      this.idleFailure = failure;
+    connection.onLost = () => {
+      this.idleFailure = connection.endedBy;
       this.#lose(diedIdle(endpoint), "broken");
     };
     const { listens, locks } = this.#changes;

@@ -114,7 +114,8 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
         if (who === "pool") client.release();
         const heard: unknown[] = [];
         const ended = new Promise((resolve) => client.once("end", () => resolve(undefined)));
-        (who === "pool" ? pool : client as EventEmitter).on("error", (error) => {
+        const hearer: EventEmitter = who === "pool" ? pool : client;
+        hearer.on("error", (error: pg.DatabaseError) => {
           heard.push([error.code, error.severity, error.message]);
         });
         await at.other.query("select pg_terminate_backend($1)", [id]);

@@ -65,7 +65,7 @@ import { WriteBuffer } from "./write-buffer.ts";
 
 /** A line to one PostgreSQL server. */
 export class PostgresConnection implements Connection, FrameSink, StatementOwner {
-  onLost: ((failure?: Failure) => void) | undefined;
+  onLost: (() => void) | undefined;
   readonly #parts: ConnectionParts;
   readonly #framer: Framer;
   readonly #runner: StatementRunner;
@@ -78,7 +78,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
   readonly #followers: Exchange[] = [];
   readonly #writes: WriteBuffer;
   /** Why it died; whoever still wants to run something is told. */
-  #death: Failure | undefined;
+  endedBy: Failure | undefined;
   readonly #asyncMessages: AsyncMessages;
   readonly #handshake: Handshake;
   /** As the server said when it was last ready. */
@@ -152,7 +152,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
   /** Logs in. Rejects with a `Failure` in phase `connecting`. */
   async login(pipelining?: Pipelining): Promise<void> {
     if (this.#isAlive) await identifyServer(this.#runner, this.#handshake, pipelining);
-    if (!this.#isAlive) throw afterwards(this.#death);
+    if (!this.#isAlive) throw afterwards(this.endedBy);
     Object.assign(this, sessionFeatures(this.#asyncMessages, this.#healthChecks.ask, this.#framer));
     this.#state = "open";
     this.#handshake.release();
@@ -337,7 +337,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
     const isOurs = this.#state === "closing" || failure.code === "CONNECTION_DESTROYED";
     if (!isOurs) this.#parts.ownTypes.forget();
     this.#state = "dead";
-    this.#death = failure;
+    this.endedBy = failure;
     this.#handshake.fail(failure);
     if (this.#abandoned === undefined) this.#parts.socket.destroy();
     exchange?.reject(failure);
@@ -348,7 +348,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
           : lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message),
       );
     }
-    if (wasIdle) this.onLost?.(failure);
+    if (wasIdle) this.onLost?.();
   }
 
   get #takesPipelined(): boolean {
@@ -393,7 +393,7 @@ export class PostgresConnection implements Connection, FrameSink, StatementOwner
   /** Why it cannot be sent now, or never. */
   #refusal(text: string, params: readonly unknown[]): Failure | undefined {
     // During the login only `ConnectOptions.sendEarly` has the connection.
-    if (this.#state !== "open" && this.#state !== "login") return afterwards(this.#death);
+    if (this.#state !== "open" && this.#state !== "login") return afterwards(this.endedBy);
     if (this.#exchange !== undefined) {
       const message = "A connection runs one statement at a time";
       return clientFailure(message, "BUSY", "connecting", "usable");

@@ -15,6 +15,7 @@ export type Event =
   | "disconnect"
   | "lost transaction"
   | "hidden outside a client"
+  | "retried"
   | "advanced a sequence";
 
 /** Whether a client with this history needs its session. */

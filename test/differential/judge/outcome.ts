@@ -48,7 +48,7 @@ const LOST = /^Connection terminated|is not queryable$|ECONNRESET|EPIPE/;
  * names its prepared statements and portals.
  */
 const MADE_UP_NAMES =
-  /pg_temp_\d+|portal "C_\d+"|unnamed portal|(?<=tuple )\(\d+,\d+\)(?= in relation "pg_)|(?<=parameters, but prepared statement )"\w*"/g;
+  /pg_temp_\d+|portal "C_\d+"|unnamed portal|(?<=tuple )\(\d+,\d+\)(?= in relation "pg_)|(?<=parameters, but prepared statement )"[\w-]*"/g;
 /**
  * Fields that depend on what a connection has run before, with `pg` as well: a function waits for a lock when its plan is
  * made or when it is used, and a named query is refused at its Parse or at its Bind.

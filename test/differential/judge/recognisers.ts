@@ -5,7 +5,7 @@
  */
 
 import { isHoldfastError } from "../../../mod.ts";
-import { has, type Trait } from "../program.ts";
+import { has, type Statement, type Trait } from "../program.ts";
 import { type Difference, needsSession } from "./compare.ts";
 import { ownError } from "./outcome.ts";
 
@@ -17,6 +17,10 @@ interface Recogniser {
 
 function isAbout({ point }: Difference, ...traits: readonly Trait[]): boolean {
   return point.statements.some((statement) => has(statement, ...traits));
+}
+
+function hasForm({ point }: Difference, wanted: Statement["form"]): boolean {
+  return point.statements.some(({ form }) => form === wanted);
 }
 
 /** Whether the call ended in these ways, with `pg` and with holdfast. */
@@ -32,6 +36,14 @@ function isNotReached({ aspect, expected }: Difference): boolean {
 /** Whether the call may be outside a transaction: the program's own `commit` ends one too. */
 function isSingle({ point: { place, ownHistory } }: Difference): boolean {
   return place !== "transaction" || ownHistory.includes("control");
+}
+
+/** Whether what differs may be a number from the schema's sequence, which was used. */
+function showsSequence(difference: Difference): boolean {
+  const { aspect, point: { history } } = difference;
+  return history.includes("nextval") &&
+    (aspect === "shop.ticket" || aspect === "shop.entry" ||
+      isAbout(difference, "nextval", "currval"));
 }
 
 /** Whether holdfast refused the call, and sent nothing of it. */
@@ -109,9 +121,12 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     matches: (difference) => ends(difference, /^/, /^NOT_UNICODE$/),
   },
   "Abandoned statements": {
-    matches: ({ aspect, expected, actual }) =>
-      aspect === "runsOn" && expected === true && actual === false,
-    goesOn: always,
+    matches: (difference) =>
+      difference.aspect === "runsOn" && difference.expected === true &&
+        difference.actual === false ||
+      // pg-cursor misses a timeout after its last row, and waits until the operator cancels the commit.
+      ends(difference, /^57014$/, /^timeout$/) && hasForm(difference, "cursor"),
+    goesOn: ({ aspect }) => aspect === "runsOn",
   },
   "Number of parameters": {
     matches: (difference) =>
@@ -170,7 +185,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
         difference.aspect === "value"),
   },
   "Retries": {
-    matches: (difference) => isSingle(difference) && ends(difference, /^(?:55P03|57P01)$/),
+    matches: (difference) =>
+      isSingle(difference) && ends(difference, /^(?:55P03|57P01)$/) ||
+      difference.point.history.includes("retried") && showsSequence(difference),
   },
   "Idle clients": {
     matches: (difference) =>
@@ -201,7 +218,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Named queries": {
     matches: (difference) =>
       ends(difference, /^(?:26000|0A000)$/) &&
-      difference.point.statements.some(({ form }) => form === "named"),
+      hasForm(difference, "named"),
   },
   "Cursors": {
     matches: (difference) => ends(difference, /^55006$/) && isAbout(difference, "ddl"),

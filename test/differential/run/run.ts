@@ -6,7 +6,7 @@
 
 import { type Event, needsSession, type Point } from "../judge/compare.ts";
 import type { Ledger } from "../judge/ledger.ts";
-import { failed, type Outcome, succeeded, THROWN } from "../judge/outcome.ts";
+import { failed, type Outcome, ownError, succeeded, THROWN } from "../judge/outcome.ts";
 import {
   has,
   MARK,
@@ -234,6 +234,7 @@ export class Run {
   /** A transaction or a savepoint has ended. */
   #ended(path: string, target: Target, outcome: Outcome, marks: number[], isOuter: boolean): void {
     this.#scene.witness.outcome(this.point(path, target), outcome);
+    this.#noteRetry(outcome);
     if (!this.#mayBeInOtherTransaction(target)) this.#scene.ledger.note(marks, outcome, isOuter);
   }
 
@@ -294,6 +295,7 @@ export class Run {
       return target.destroy?.() ?? Promise.resolve();
     });
     const outcome = await (obstacle ? this.#waits.behind(obstacle, send, destroy) : send());
+    this.#noteRetry(outcome);
     if (outcome.report?.severity === "FATAL") this.#noteLoss(target, wasInTransaction);
     const isFinal = target.place !== "transaction" && !this.#mayBeInOtherTransaction(target);
     ledger.note(marks, outcome, isFinal);
@@ -302,6 +304,10 @@ export class Run {
       target.history.push("advanced a sequence");
     }
     return outcome;
+  }
+
+  #noteRetry(outcome: Outcome): void {
+    if ((ownError(outcome)?.attempts ?? 0) > 1) this.#history.push("retried");
   }
 
   #noteLoss({ history }: Target, wasInTransaction: boolean): void {
