@@ -157,6 +157,12 @@ export class NativeSession {
     return permits.inUse >= permits.allowed ? "queue" : hasIdle ? "idle" : "new";
   }
 
+  /** Opens one more connection to the primary if there are fewer than `size`. Never rejects. */
+  growTowards(size: number): Promise<void> | undefined {
+    const primary = this.#primary;
+    return primary && this.#parts.scope.poolOf(primary).growTowards(size);
+  }
+
   /** Reserves a connection to the primary at once; `undefined`: none is idle. */
   reserveIdle(): Reservation | undefined {
     const primary = this.#primary;

@@ -57,6 +57,8 @@ export class ClientSession implements IdleHolder, StatementListener {
   #shared: { keeps: boolean; forGood: boolean; processId: number | undefined } | undefined;
   /** What the server has reported for the statement, in all its attempts. */
   #failures: Failure[] = [];
+  /** It has not been checked out yet. */
+  #isNew = true;
   #isRunning = false;
   #isReleased = false;
   /** Why the client's session is gone, or could not be had. */
@@ -85,12 +87,18 @@ export class ClientSession implements IdleHolder, StatementListener {
   /** Rejects if there is no database. */
   async connect(): Promise<void> {
     await this.#group.reach();
-    if (this.#group.connectsAtOnce) await this.#takeSpare();
+    if (!this.#group.connectsAtOnce) return;
+    // As with `pg` there is a connection for each client, so that one finds an idle connection whenever it asks.
+    await this.#takeSpare(this.#group.session.growTowards(this.#group.shared.clients));
   }
 
   /** What a checkout has to wait for, so that `processID` finds a connection. Never rejects. */
   prepare(): Promise<void> | undefined {
-    if (this.#own !== undefined || this.#isRunning || this.#loss !== undefined) return undefined;
+    const isNew = this.#isNew;
+    this.#isNew = false;
+    if (isNew || this.#own !== undefined || this.#isRunning || this.#loss !== undefined) {
+      return undefined;
+    }
     const { session, shared } = this.#group;
     const way = session.primaryConnection;
     // An idle one is enough until the application has shown that it reads the property: other clients may take it.
@@ -98,13 +106,16 @@ export class ClientSession implements IdleHolder, StatementListener {
     return this.#group.connectsAtOnce ? this.#takeSpare() : undefined;
   }
 
-  async #takeSpare(): Promise<void> {
+  async #takeSpare(opened?: Promise<void>): Promise<void> {
     const { session, options: { connectionTimeoutMillis } } = this.#group;
     const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
     // First, so that the first statement need not give up this connection for it.
     const loaded = this.#group.catalog.load();
-    if (loaded !== undefined) {
-      await Promise.race([loaded, sleep(timeoutMs, undefined, { ref: false })]);
+    if (loaded !== undefined || opened !== undefined) {
+      await Promise.race([
+        Promise.all([loaded, opened]),
+        sleep(timeoutMs, undefined, { ref: false }),
+      ]);
     }
     const reservation = session.reserveIdle() ??
       await session.reserve({ timeoutMs }).catch(() => undefined);

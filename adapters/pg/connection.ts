@@ -73,7 +73,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (this.#isEnded) return nextTick(() => this.emit("end"));
     this.#keepAlive = new KeepAlive(this.#group.session);
     this.#group.count("clients", 1);
-    this.#session.connect().then(() => this.#ready(), (error: unknown) => {
+    this.#session.connect().then(() => tellSafely(() => this.#ready()), (error: unknown) => {
       if (this.#isEnded) return;
       this.emit("error", toPgError(error));
       this.end();
@@ -166,7 +166,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** The pool has its client back. */
   release(): Fate {
-    return this.#session.release(this.#isBusy);
+    const fate = this.#session.release(this.#isBusy);
+    // The client has reported its loss itself.
+    return this.#isEnded ? "leaves" : fate;
   }
 
   claimProcess(): number | undefined {

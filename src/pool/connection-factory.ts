@@ -121,6 +121,16 @@ export class ConnectionFactory {
     if (!this.#host.isClosed && mayGrow(this.#host.permits, this.#limits)) this.#growNow();
   }
 
+  /** Opens one more beside those that are open, although no caller waits. `undefined`: it may not. Never rejects. */
+  openOne(): Promise<void> | undefined {
+    const { isClosed, keeps, leases, permits, clock } = this.#host;
+    if (isClosed || !keeps || leases.size === 0 || clock.now() < this.#pausedUntil) {
+      return undefined;
+    }
+    const hasRoom = mayGrow(permits, this.#limits) && this.#host.room?.() !== 0;
+    return hasRoom ? this.#connect("minimum") : undefined;
+  }
+
   #growNow(): void {
     const { permits, leases } = this.#host;
     const now = this.#host.clock.now();

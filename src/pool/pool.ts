@@ -133,6 +133,11 @@ export class Pool {
     this.#serveWaiting();
   }
 
+  /** Opens one more connection if it has fewer than `size`, and may. Never rejects. */
+  growTowards(size: number): Promise<void> | undefined {
+    return this.size < size ? this.#factory.openOne() : undefined;
+  }
+
   get hasIdle(): boolean {
     return this.#idle.newest?.connection.usable === true;
   }

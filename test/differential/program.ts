@@ -34,6 +34,8 @@ export type Trait =
   | "ddl"
   /** Its meaning is fixed when it is parsed. */
   | "parsed"
+  /** It changes how the server writes bytes or timestamps. */
+  | "format"
   | "copy"
   | "currval"
   | "nextval"

@@ -120,13 +120,30 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
         });
         await at.other.query("select pg_terminate_backend($1)", [id]);
         await ended;
-        if (who === "client") client.release();
+        if (who === "client") {
+          pool.on("error", () => heard.push("the pool's error"));
+          client.release();
+          await pool.query("select 1");
+        }
         return heard;
       });
       expect(outcome).toEqual(expected);
       expect(JSON.stringify(outcome)).toContain("57P01");
     },
   );
+
+  test("each client has a processID, although their reads shared connections", async () => {
+    const pool = at.pool();
+    const clients: pg.PoolClient[] = [];
+    for (let count = 0; count < 4; count++) {
+      clients.push(await pool.connect());
+      await clients.at(-1)?.query("select 1");
+    }
+    const ids = clients.map((client) => Reflect.get(client, "processID"));
+    const asked = await Promise.all(clients.map((one) => valueOf(one, "select pg_backend_pid()")));
+    for (const client of clients) client.release(true);
+    expect(ids).toEqual(asked);
+  });
 
   test("processID is known while the query of a connect listener runs", async () => {
     const pool = at.pool({}, FROM_REPLICA).on("connect", (one) => void one.query("set app.a = 1"));

@@ -16,6 +16,7 @@ export type Event =
   | "lost transaction"
   | "hidden outside a client"
   | "retried"
+  | "checked out earlier"
   | "advanced a sequence";
 
 /** Whether a client with this history needs its session. */

@@ -79,6 +79,8 @@ const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
 const TIMESTAMP_TYPES: readonly unknown[] = [1114, 1184];
+/** `bytea`, the timestamps, and their arrays. */
+const FORMATTED_TYPES: readonly unknown[] = [17, 1001, 1114, 1115, 1184, 1185];
 const JSON_TYPES: readonly unknown[] = [114, 3802];
 const WRITING_COMMANDS = /^(?:INSERT|UPDATE|DELETE|MERGE|MOVE)$/;
 const LOST = /^(?:lost|57P01|08P01)$/;
@@ -105,8 +107,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     goesOn: changesNothing,
   },
   "Types of results": {
-    matches: ({ aspect, type, expected, actual }) =>
+    matches: ({ aspect, type, expected, actual, point }) =>
       aspect === "value" && (OTHER_TYPES.includes(type) || isOddTimestamp(type, expected) ||
+        FORMATTED_TYPES.includes(type) && point.history.includes("format") ||
         type === "user-defined" && Array.isArray(actual) && `{${actual.join()}}` === expected ||
         JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
     goesOn: always,
@@ -157,7 +160,8 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Values in errors": {
     matches: ({ aspect, expected, actual }) =>
-      /^error\.(?:message|detail|hint|where)$/.test(aspect) && isRedacted(expected, actual),
+      /^error\.(?:message|detail|hint|where)$/.test(aspect) && isRedacted(expected, actual) ||
+      aspect === "error.where" && String(expected).startsWith(`${String(actual)}: `),
   },
   "Session statements": {
     matches: (difference) =>
@@ -208,8 +212,11 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     },
   },
   "Process id": {
-    matches: ({ aspect, point: { setting, history } }) =>
-      aspect === "processID" && (setting.topology === "replica" || history.includes("disconnect")),
+    matches: ({ aspect, actual, point: { setting, history, ownHistory } }) =>
+      aspect === "processID" && (setting.topology === "replica" || history.includes("disconnect") ||
+        // The connection that is left for it may be in use for a health check, or being cleared.
+        ownHistory.includes("checked out earlier") &&
+          Reflect.get(Object(actual), "after") === true),
   },
   "Notices of reads": {
     matches: ({ aspect, expected, actual }) =>

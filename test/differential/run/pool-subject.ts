@@ -190,8 +190,10 @@ async function readPieces(
   const refusal = new Promise<never>((_, reject) => {
     refuse = (error) => Reflect.get(cursor, "state") === "done" && reject(error);
   });
-  connection.on("errorMessage", refuse);
-  cursor.once("end", () => connection.off("errorMessage", refuse));
+  const close = (): void => refuse(new Error("Connection terminated"));
+  const stop = (): unknown => connection.off("errorMessage", refuse).off("end", close);
+  connection.on("errorMessage", refuse).on("end", close);
+  cursor.once("end", stop);
   client.query(cursor);
   const answers: Answer[] = [];
   try {
@@ -202,7 +204,7 @@ async function readPieces(
     await Promise.race([cursor.close(), refusal]);
     return answers;
   } finally {
-    connection.off("errorMessage", refuse);
+    stop();
   }
 }
 

@@ -6,7 +6,7 @@
 
 import { type Event, needsSession, type Point } from "../judge/compare.ts";
 import type { Ledger } from "../judge/ledger.ts";
-import { failed, type Outcome, ownError, succeeded, THROWN } from "../judge/outcome.ts";
+import { failed, type Outcome, succeeded, THROWN } from "../judge/outcome.ts";
 import {
   has,
   MARK,
@@ -29,6 +29,9 @@ import type { Witness } from "./witness.ts";
 export const WARM_UP = 20;
 /** Long enough for holdfast to send the reads behind it again. */
 export const SLOW_SECONDS = 0.04;
+
+/** The errors that holdfast reports after several attempts. */
+const RETRIED = /^(?:40001|40P01|55P03|25006)$/;
 
 export interface Scene {
   readonly setting: Setting;
@@ -137,6 +140,7 @@ export class Run {
       case "burst":
         return await this.#burst(step, path);
       case "process": {
+        this.#clients.get(step.client)?.history.push("checked out earlier");
         const own = await this.#client(step.client);
         const { client } = own;
         const text = "select pg_backend_pid() as pid";
@@ -307,7 +311,7 @@ export class Run {
   }
 
   #noteRetry(outcome: Outcome): void {
-    if ((ownError(outcome)?.attempts ?? 0) > 1) this.#history.push("retried");
+    if (RETRIED.test(outcome.end)) this.#history.push("retried");
   }
 
   #noteLoss({ history }: Target, wasInTransaction: boolean): void {
