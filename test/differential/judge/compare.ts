@@ -16,6 +16,7 @@ export type Event =
   | "lost transaction"
   | "hidden outside a client"
   | "retried"
+  | "migrated outside"
   | "checked out earlier"
   | "advanced a sequence";
 

@@ -75,6 +75,11 @@ function withoutViews(heard: unknown): string {
   return [heard].flat().filter((one) => one !== "notice 00000: heard view").join();
 }
 
+/** Not one of the numbers that the test fills in. */
+function isGiven(value: unknown): boolean {
+  return typeof value !== "symbol";
+}
+
 const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
@@ -227,6 +232,15 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       ends(difference, /^(?:26000|0A000)$/) &&
       hasForm(difference, "named"),
   },
+  "Prepared statements": {
+    matches: (difference) => {
+      const { history, statements } = difference.point;
+      return /^(?:rows|value|end)$/.test(difference.aspect) &&
+        statements.some(({ values, form }) => form !== "literals" && values.some(isGiven)) &&
+        (history.includes("migrated outside") ||
+          history.includes("hidden") && isAbout(difference, "parsed"));
+    },
+  },
   "Cursors": {
     matches: (difference) => ends(difference, /^55006$/) && isAbout(difference, "ddl"),
   },
@@ -238,6 +252,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       point.history.includes("hidden outside a client") ||
       // A reserved connection that ran nothing but transactions is not cleared.
       point.setting.surface === "methods" && point.history.includes("hidden") &&
-        point.history.includes("control"),
+        // DDL has made a function or view leave state.
+        (point.history.includes("control") || point.history.includes("ddl")),
   },
 };

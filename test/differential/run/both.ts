@@ -7,6 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { schemaChanged } from "../../../adapters/connectors/postgres/statements/description-age.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import type { Difference } from "../judge/compare.ts";
@@ -98,6 +99,8 @@ async function play(scene: Scene): Promise<(Difference & { readonly actual: stri
 }
 
 function subjectOf(servers: Servers, surface: Surface, program: Program): Subject {
+  // The process remembers statements of earlier programs, whose schema was made anew since.
+  schemaChanged();
   const db = holdfastOn(servers);
   if (surface === "methods") return methodsSubject(db, program, servers.topology === "replica");
   return new PoolSubject({

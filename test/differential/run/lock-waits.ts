@@ -75,7 +75,7 @@ export class LockWaits {
         continue;
       }
       this.#seen.set(key, performance.now());
-      const action = this.#actions.shift();
+      const action = wait.isObstacle ? this.#actions.shift() : undefined;
       if (action !== undefined) await action(wait);
       else if (!this.timesOut) await this.#operator.signal("cancel", wait);
     }

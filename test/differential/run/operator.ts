@@ -24,6 +24,8 @@ export interface Held {
 export interface Wait {
   readonly pid: number;
   readonly since: string;
+  /** It waits for the operator, and not only for the application's own sessions. */
+  readonly isObstacle: boolean;
 }
 
 const OF_APP = "from pg_stat_get_activity(null) where usesysid = 'app'::regrole";
@@ -33,7 +35,9 @@ const HELD = `select count(*)::int as sessions,
     array(select objid || ' ' || mode from pg_locks where locktype = 'advisory' order by 1) as locks
   ${OF_APP}`;
 /** Waits for sessions that run nothing. They would never end, because the program waits too. */
-const WAITS = `select pid, waitstart::text as since from pg_locks l
+const WAITS = `select pid, waitstart::text as since,
+    not pg_blocking_pids(pid) <@ array(select pid ${OF_APP}) as "isObstacle"
+  from pg_locks l
   where not granted and waitstart is not null and pid in (select pid ${OF_APP})
     and exists (select from pg_stat_get_activity(null) a
       where a.pid = any(pg_blocking_pids(l.pid)) and state like 'idle%')`;

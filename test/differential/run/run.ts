@@ -157,6 +157,7 @@ export class Run {
         // A migration would wait for an open transaction.
         if (this.#openTransactions > 0) return;
         this.#history.push(...step.statement.traits);
+        if (has(step.statement, "ddl")) this.#history.push("migrated outside");
         return witness.facts(this.point(path), { code: await operator.runOutside(step.statement) });
       case "disconnect":
         for (const own of this.#clients.values()) this.#noteLoss(own, own.client.isInTransaction);
