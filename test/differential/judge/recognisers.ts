@@ -122,6 +122,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Types of parameters": {
     matches: (difference) =>
       isAbout(difference, "converted") ||
+      // A transaction or savepoint ends with the error of its statement.
+      difference.aspect.startsWith("error.") && difference.point.statements.length === 0 &&
+        difference.point.ownHistory.includes("converted") ||
       // A boolean, a bigint, a date and bytes declare their type.
       difference.point.setting.surface === "methods" && ends(difference, /^/, /^42846$/),
   },
