@@ -126,6 +126,8 @@ describe.skipIf(missing)(`pooled() where something fails ${missing ?? ""}`, () =
   test("a server that is killed and started again", async () => {
     expect(await order(ONE)).toMatchObject(DONE);
     await cluster.primary.kill();
+    // The first read may be sent on a connection whose end the object has not seen yet: its outcome is unknown.
+    expect((await order({ ...ONE, timeoutMs: 1_500 })).error).toBeDefined();
     expect(await order({ ...ONE, timeoutMs: 1_500 })).toMatchObject({ error: { executed: "no" } });
     await cluster.primary.start();
     await until(async () => (await order(ONE)).error === undefined, {
