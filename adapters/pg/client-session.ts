@@ -93,7 +93,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   }
 
   /** What a checkout has to wait for, so that `processID` finds a connection. Never rejects. */
-  prepare(): Promise<void> | undefined {
+  ensureConnection(): Promise<void> | undefined {
     const isNew = this.#isNew;
     this.#isNew = false;
     if (isNew || this.#own !== undefined || this.#isRunning || this.#loss !== undefined) {

@@ -160,8 +160,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 
   /** What the application's checkout has to wait for. Never rejects. */
-  prepare(): Promise<void> | undefined {
-    return this.#session.prepare();
+  ensureConnection(): Promise<void> | undefined {
+    return this.#session.ensureConnection();
   }
 
   /** The pool has its client back. */

@@ -6,13 +6,12 @@
 
 import type { BindConfig } from "pg";
 
-/** Without the flag `u`, V8 sees at once that a Latin-1 string has none. */
-const SURROGATE = /[\ud800-\udfff]/;
+const LONE_SURROGATE = /\p{Surrogate}/u;
 const LONE_SURROGATES = /\p{Surrogate}/gu;
 
 /** UTF-8 has no bytes for half of a letter: `pg` sends U+FFFD in its place. */
 export function wellFormed(text: string): string {
-  return SURROGATE.test(text) ? text.replace(LONE_SURROGATES, "\uFFFD") : text;
+  return LONE_SURROGATE.test(text) ? text.replace(LONE_SURROGATES, "\uFFFD") : text;
 }
 
 /** Texts, bytes and nulls. Bytes are copied, because the caller may change them before they are sent. */

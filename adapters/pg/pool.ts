@@ -107,17 +107,17 @@ export class Pool extends pg.Pool {
     ) => void,
   ): void;
   override connect(callback?: Parameters<Pool["connect"]>[0]): Promise<PoolClient> | void {
-    if (callback === undefined) return super.connect().then(whenPrepared);
+    if (callback === undefined) return super.connect().then(whenConnected);
     super.connect((error, client, done) => {
-      const prepared = client && connectionOf(client)?.prepare();
-      if (prepared === undefined) callback(error, client, done);
-      else void prepared.then(() => nextTick(callback, error, client, done));
+      const connecting = client && connectionOf(client)?.ensureConnection();
+      if (connecting === undefined) callback(error, client, done);
+      else void connecting.then(() => nextTick(callback, error, client, done));
     });
   }
 }
 
-function whenPrepared(client: PoolClient): PoolClient | Promise<PoolClient> {
-  return connectionOf(client)?.prepare()?.then(() => client) ?? client;
+function whenConnected(client: PoolClient): PoolClient | Promise<PoolClient> {
+  return connectionOf(client)?.ensureConnection()?.then(() => client) ?? client;
 }
 
 function noop(): void {}
