@@ -6,7 +6,7 @@
 
 import type { MySqlQueryResultHKT } from "drizzle-orm/mysql-core";
 import type { Field, RawRow, Result, Row } from "../../mod.ts";
-import { setColumn } from "../connectors/pg-server/values/set-column.ts";
+import { setColumn } from "../postgres/types/set-column.ts";
 import { readerOf } from "../connectors/remote/mysql-values.ts";
 
 /** The first part of a write's result, as `mysql2` gives it. */

@@ -6,7 +6,7 @@
 
 import type { PgQueryResultHKT } from "drizzle-orm/pg-core";
 import type { RawRow, Result } from "../../mod.ts";
-import { PG_PARSERS, type PgTypes } from "../connectors/pg-server/values/pg-values.ts";
+import { PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
 import { readersOf, rowsOf, valuesOf } from "../query-builders/pg-rows.ts";
 
 /**

@@ -13,7 +13,7 @@ import {
   type Session,
   UsageError,
 } from "../../mod.ts";
-import type { PgTypes } from "../connectors/pg-server/values/pg-values.ts";
+import type { PgTypes } from "../postgres/types/pg-values.ts";
 import { parametersOf, type Reader, readersOf, rowsOf } from "../query-builders/pg-rows.ts";
 import { MAX_TIMEOUT_MS } from "../query-builders/session.ts";
 import { type Answered, mysqlResult, pgResult } from "./results.ts";

@@ -19,7 +19,7 @@ import {
   type QueryCompiler,
 } from "kysely";
 import type { Holdfast, Session } from "../../mod.ts";
-import type { PgTypes } from "../connectors/pg-server/values/pg-values.ts";
+import type { PgTypes } from "../postgres/types/pg-values.ts";
 import { HoldfastDriver } from "./driver.ts";
 import { refuseOthers } from "../query-builders/session.ts";
 

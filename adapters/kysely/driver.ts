@@ -12,7 +12,7 @@ import {
   type TransactionSettings,
 } from "kysely";
 import type { Holdfast, Session } from "../../mod.ts";
-import type { PgTypes } from "../connectors/pg-server/values/pg-values.ts";
+import type { PgTypes } from "../postgres/types/pg-values.ts";
 import { sessionOf } from "../query-builders/session.ts";
 import { HoldfastConnection } from "./connection.ts";
 

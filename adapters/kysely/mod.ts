@@ -5,4 +5,4 @@
  */
 
 export { HoldfastDialect, type HoldfastDialectOptions } from "./dialect.ts";
-export type { PgTypes } from "../connectors/pg-server/values/pg-values.ts";
+export type { PgTypes } from "../postgres/types/pg-values.ts";

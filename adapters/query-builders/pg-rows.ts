@@ -5,9 +5,9 @@
  */
 
 import type { Field, RawRow, Row } from "../../mod.ts";
-import { readArray } from "../connectors/pg-server/values/arrays.ts";
-import { encode, PG_PARSERS, type PgTypes } from "../connectors/pg-server/values/pg-values.ts";
-import { setColumn } from "../connectors/pg-server/values/set-column.ts";
+import { readArray } from "../postgres/types/arrays.ts";
+import { encode, PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
+import { setColumn } from "../postgres/types/set-column.ts";
 
 /** Text → value; `undefined`: it stays text. */
 export type Reader = ((text: string) => unknown) | undefined;

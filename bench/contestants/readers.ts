@@ -6,7 +6,7 @@
 
 import pg from "pg";
 import postgresJs from "postgres";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../mod.ts";
 import type { Reading } from "../arrivals.ts";
 import { type AccountRow, anyKey, checkBalance, TEXT } from "../accounts.ts";

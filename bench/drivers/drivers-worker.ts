@@ -3,7 +3,7 @@
 import pg from "pg";
 import postgresJs from "postgres";
 import { type OnCloudflare, onCloudflare } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { type AccountRow, anyKey, checkBalance, TEXT } from "../accounts.ts";
 
 interface Env {

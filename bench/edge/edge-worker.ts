@@ -14,7 +14,7 @@ import {
 } from "../../adapters/cloudflare/mod.ts";
 import type { PoolStub } from "../../adapters/cloudflare/pool/namespace.ts";
 import { neon, type NeonOptions } from "../../adapters/connectors/neon/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Connector } from "../../src/ports.ts";
 import { type AccountRow, anyKey, checkBalance, TEXT } from "../accounts.ts";
 import { BARE_DRIVERS, UPDATE } from "./bare-drivers.ts";

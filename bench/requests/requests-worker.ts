@@ -2,7 +2,7 @@
 
 import postgresJs, { type Sql } from "postgres";
 import { type OnCloudflare, onCloudflare } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { bareApp, edgeApp } from "./apps.ts";
 
 interface Env {

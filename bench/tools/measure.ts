@@ -9,7 +9,7 @@ import { drizzle } from "drizzle-orm/node-postgres";
 import { integer, pgTable } from "drizzle-orm/pg-core";
 import { Kysely, PostgresDialect } from "kysely";
 import pg from "pg";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { startCluster } from "../../test/cluster/mod.ts";

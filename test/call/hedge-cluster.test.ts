@@ -1,7 +1,7 @@
 /** What only real servers can show: the loser's backend stops working. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Connector, createHoldfast, type HoldfastEvent } from "../../mod.ts";
 import {
   type Cluster,

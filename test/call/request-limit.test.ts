@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
-import { socketFailure } from "../../adapters/connectors/pg-server/failure.ts";
+import { socketFailure } from "../../adapters/postgres/protocol/failure.ts";
 import { createHoldfastOn } from "../../src/create-holdfast.ts";
 import { virtualRuntime } from "../virtual.ts";
 import { errorOf, soloStage } from "../stage/mod.ts";

@@ -1,5 +1,5 @@
 import { describe } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { contractInVitest } from "./connector/in-vitest.ts";
 

@@ -66,7 +66,7 @@ test("the documents' programs for Deno are right, by Deno's own types", async ()
     const program = text
       .replace('"holdfast"', `"${root}mod.ts"`)
       .replace(/import .* from "holdfast\/deno";\n/, "")
-      .replace('"holdfast/postgres"', `"${root}adapters/connectors/postgres/mod.ts"`);
+      .replace('"holdfast/postgres"', `"${root}adapters/postgres/mod.ts"`);
     expect(await check(program)).toMatchObject({ code: 0 });
   }
 });

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../src/create-holdfast.ts";
 import { startCluster, startProxy, until, whyNoCluster } from "../cluster/mod.ts";
 

@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import { durableObject, onCloudflare } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { HoldfastEvent } from "../../mod.ts";
 import { FakeBase, FakeStorage, stateOf } from "../adapters/cloudflare/fake-object.ts";
 import { startCluster, until, whyNoCluster } from "../cluster/mod.ts";

@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import {
   type Cluster,
   type ClusterNode,

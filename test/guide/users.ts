@@ -4,7 +4,7 @@
  * @module
  */
 
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { databaseEndpoint, type EndpointOptions, type RoleWord } from "../../mod.ts";
 import type { Cluster, ClusterNode } from "../cluster/mod.ts";
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { type AuditRecord, hashToken, newToken } from "../../adapters/http/mod.ts";
 import type { HoldfastEvent } from "../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";

@@ -4,7 +4,7 @@
 
 import { env } from "cloudflare:workers";
 import { Hono } from "hono";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import {
   type EdgeOptions,
   holdfastApp,

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { hashToken, holdfastApp, newToken } from "../../adapters/http/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 

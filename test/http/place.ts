@@ -6,7 +6,7 @@
 
 import type { Hono } from "hono";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import {
   type EdgeOptions,
   hashToken,

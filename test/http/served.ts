@@ -7,7 +7,7 @@
 import { serve } from "@hono/node-server";
 import process from "node:process";
 import { createHoldfast } from "../../mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { type EdgeOptions, holdfastApp } from "../../adapters/http/mod.ts";
 
 /** What it is told, as JSON in its first argument. */

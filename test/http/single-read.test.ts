@@ -1,7 +1,7 @@
 /** A single query of a token that reads: its round trips, and that it ends as it does with a cursor. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Connector } from "../../src/ports.ts";
 import {
   type Cluster,

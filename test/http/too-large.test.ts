@@ -1,7 +1,7 @@
 /** `POST /transaction` whose results are too large together, over a real PostgreSQL. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { holdfastApp } from "../../adapters/http/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";

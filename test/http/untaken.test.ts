@@ -1,7 +1,7 @@
 /** Callers who do not take their answers, over a real PostgreSQL: what they hold counts, and others get on. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { holdfastApp } from "../../adapters/http/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";

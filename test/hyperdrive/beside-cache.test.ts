@@ -1,7 +1,7 @@
 /** One Hyperdrive with a cache, one without, and one database: what must be fresh is, whatever the cache keeps. */
 
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type Double, startDouble } from "./double.ts";

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 
 test("who does not say whether Hyperdrive has a cache is told once what that means", () => {
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});

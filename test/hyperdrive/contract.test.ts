@@ -1,5 +1,5 @@
 import { describe } from "vitest";
-import { postgres, type PostgresConnector } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres, type PostgresConnector } from "../../adapters/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { contractInVitest } from "../contract/connector/in-vitest.ts";
 import { type Double, startDouble } from "./double.ts";

@@ -1,7 +1,7 @@
 /** A script that runs a statement over a pool and leaves the holdfast open, unless its plan says otherwise. */
 
 import process from "node:process";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../adapters/pg/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 

@@ -2,7 +2,7 @@
 
 import pg from "pg";
 import { afterAll, afterEach, beforeAll } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
 import { type Cluster, type ClusterNode, startCluster } from "../cluster/mod.ts";

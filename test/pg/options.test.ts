@@ -2,7 +2,7 @@
 
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../adapters/pg/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";

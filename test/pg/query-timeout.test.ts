@@ -2,7 +2,7 @@
 
 import Cursor from "pg-cursor";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";

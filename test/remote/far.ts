@@ -5,7 +5,7 @@ import { getRequestListener } from "@hono/node-server";
 import { type Connector, createHoldfast, type EndpointOptions, type Holdfast } from "../../mod.ts";
 import { hashToken, holdfastApp, type Scope } from "../../adapters/http/mod.ts";
 import type { RemoteOptions } from "../../adapters/connectors/remote/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Cluster } from "../cluster/mod.ts";
 import { freePort } from "../cluster/place.ts";
 

@@ -8,7 +8,7 @@ import process from "node:process";
 import pg from "pg";
 import { inject } from "vitest";
 import { Pool } from "../../adapters/pg/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { ask } from "../cluster/admin.ts";
 import { until } from "../cluster/mod.ts";

@@ -4,7 +4,7 @@ import { Client } from "@neondatabase/serverless";
 import postgresjs from "postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Answer } from "../../src/model/result.ts";
 import type { Connection } from "../../src/ports.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";

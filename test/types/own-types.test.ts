@@ -2,7 +2,7 @@
 
 import postgresjs from "postgres";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { postgres, type PostgresConnector } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres, type PostgresConnector } from "../../adapters/postgres/mod.ts";
 import type { Connection } from "../../src/ports.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { countRoundTrips, type RoundTrips } from "../workerd/round-trips.ts";

@@ -8,7 +8,7 @@ import postgresjs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Connection } from "../../src/ports.ts";
 import { ROOT } from "../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";

@@ -2,7 +2,7 @@
 
 import postgresjs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { COLUMNS, DIFFERENCES, type Outcome, VALUES } from "./parameters.ts";

@@ -2,7 +2,7 @@
 
 import postgresjs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type Row } from "../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { complaintsAbout, EVERY_TYPE, expressionsOf, type TypeRow } from "./catalog.ts";

@@ -10,7 +10,7 @@ import {
   type OnCloudflare,
   onCloudflare,
 } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { HoldfastEvent, Session } from "../../mod.ts";
 import type { Answer, FailoverShape, Order } from "./failover-orders.ts";
 

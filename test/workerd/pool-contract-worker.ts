@@ -9,7 +9,7 @@ import {
   type PooledConnector,
   type PoolNamespace,
 } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Connection } from "../../src/ports.ts";
 import type { ConnectorGround } from "../contract/connector/mod.ts";
 import { answer } from "./contract-in-place.ts";

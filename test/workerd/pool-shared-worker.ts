@@ -11,7 +11,7 @@ import {
   pooled,
   type PoolNamespace,
 } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 
 interface Env {
   readonly FIRST: string;

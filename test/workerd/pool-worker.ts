@@ -10,7 +10,7 @@ import {
   pooled,
   type PooledConnector,
 } from "../../adapters/cloudflare/mod.ts";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import type { Connection } from "../../src/ports.ts";
 import type { PoolDeed } from "./pool-orders.ts";
 

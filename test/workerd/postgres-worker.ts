@@ -4,7 +4,7 @@
  */
 
 import { DurableObject } from "cloudflare:workers";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { durableObjectRuntime, workersRuntime } from "../../adapters/runtimes/workers.ts";
 import { createHoldfastOn } from "../../src/create-holdfast.ts";
 import type { Holdfast } from "../../src/holdfast.ts";

@@ -1,7 +1,7 @@
 /** A Worker that runs one statement in each request, on a connection of the request's own. */
 
 import { env } from "cloudflare:workers";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { workersRuntime } from "../../adapters/runtimes/workers.ts";
 import { createHoldfastOn } from "../../src/create-holdfast.ts";
 

@@ -3,7 +3,7 @@
  */
 
 import { env } from "cloudflare:workers";
-import { postgres } from "../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { workersRuntime } from "../../adapters/runtimes/workers.ts";
 import { createHoldfastOn } from "../../src/create-holdfast.ts";
 import type { Session } from "../../src/session.ts";

@@ -11,7 +11,7 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const WORKER = `
 import { DurableObject } from "cloudflare:workers";
 import { durableObject, type OnCloudflare, onCloudflare, pooled, workersKv } from "./holdfast/adapters/cloudflare/mod.js";
-import { postgres } from "./holdfast/adapters/connectors/postgres/mod.js";
+import { postgres } from "./holdfast/adapters/postgres/mod.js";
 
 const holdfast: OnCloudflare<Env> = onCloudflare((env) => ({
   endpoints: [
@@ -106,7 +106,7 @@ describe("holdfast/cloudflare by wrangler's types", () => {
       const program = example.text
         .replace('"holdfast/cloudflare"', '"./holdfast/adapters/cloudflare/mod.js"')
         .replace('"holdfast/hono"', '"./holdfast/adapters/http/mod.js"')
-        .replace('"holdfast/postgres"', '"./holdfast/adapters/connectors/postgres/mod.js"');
+        .replace('"holdfast/postgres"', '"./holdfast/adapters/postgres/mod.js"');
       writeFileSync(join(folder, "worker.ts"), program);
       const { code, stdout } = await run("tsc", ["-p", folder]);
       expect([code, stdout]).toEqual([0, ""]);

@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import type { postgres } from "../../connectors/postgres/mod.ts";
+import type { postgres } from "../../postgres/mod.ts";
 import { CommandError, EXIT, type ExitCode } from "../exit-code.ts";
 import { manifest } from "../manifest.ts";
 
@@ -20,7 +20,7 @@ export type ConnectorOf = typeof postgres;
 /** holdfast's connector; `undefined`: its driver is not installed. */
 export async function connector(): Promise<ConnectorOf | undefined> {
   try {
-    return (await import("../../connectors/postgres/mod.ts")).postgres;
+    return (await import("../../postgres/mod.ts")).postgres;
   } catch (error) {
     const { code } = error as { readonly code?: unknown };
     if (code === "ERR_MODULE_NOT_FOUND") return undefined;

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { clientFailure } from "../pg-server/failure.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { literalOf } from "./literal.ts";
 
 /**

@@ -9,7 +9,7 @@
  */
 
 import { ExactNumber } from "../../wire/exact-json.ts";
-import { clientFailure } from "../pg-server/failure.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
 
 /** What is not left to quotes: the backslash, and what some layer on the way may take for an end of text. */
 // oxlint-disable-next-line no-control-regex -- these are what is looked for

@@ -6,7 +6,7 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
-import { lineFailure } from "../pg-server/failure.ts";
+import { lineFailure } from "../../postgres/protocol/failure.ts";
 import { frameworkSignal } from "./framework-signal.ts";
 import { requestLimit } from "./request-limit.ts";
 

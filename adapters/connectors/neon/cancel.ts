@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type BackendKey, CANCEL_LIMIT_MS, cancelRequest } from "../pg-server/cancel-request.ts";
+import { type BackendKey, CANCEL_LIMIT_MS, cancelRequest } from "../../postgres/protocol/cancel-request.ts";
 import type { WebSocketClass } from "./options.ts";
 import { DriverWebSocket } from "./websocket.ts";
 

@@ -20,13 +20,13 @@ import type {
   RunOptions,
   Vitals,
 } from "../../../src/ports.ts";
-import { HealthChecks } from "../pg-server/health/health-checks.ts";
-import type { Cancels } from "../pg-server/cancel-request.ts";
-import { afterwards, clientFailure, lineFailure } from "../pg-server/failure.ts";
-import type { Lags } from "../pg-server/health/replication-lag.ts";
-import { ConnectDeadline } from "../pg-server/connect-deadline.ts";
-import { encode } from "../pg-server/values/pg-values.ts";
-import { parameterProblem, textProblem } from "../pg-server/values/unicode.ts";
+import { HealthChecks } from "../../postgres/admin/health-checks.ts";
+import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
+import { afterwards, clientFailure, lineFailure } from "../../postgres/protocol/failure.ts";
+import type { Lags } from "../../postgres/admin/replication-lag.ts";
+import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { encode } from "../../postgres/types/pg-values.ts";
+import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
 import { sendCancel } from "./cancel.ts";
 import { openWebSocketSession, webSocketOf, type WebSocketSession } from "./websocket-session.ts";
 import type { Target } from "./options.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { clientFailure } from "../pg-server/failure.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
 
 /** What a client is made with. All that it would look up in the environment is given. */
 export interface ClientSettings {

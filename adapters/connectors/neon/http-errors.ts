@@ -12,8 +12,8 @@
 
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { Outcome } from "../../../src/model/outcome.ts";
-import { serverFailure } from "../pg-server/failure.ts";
-import type { ServerFields } from "../pg-server/error-fields.ts";
+import { serverFailure } from "../../postgres/protocol/failure.ts";
+import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
 import { fieldsOf } from "./reported.ts";
 
 /** An answer other than 200. */

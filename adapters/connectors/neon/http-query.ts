@@ -8,15 +8,15 @@
 
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";
-import { answerOf } from "../pg-server/answer.ts";
-import { clientFailure } from "../pg-server/failure.ts";
+import { answerOf } from "../../postgres/protocol/answer.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { uncached, unseen } from "../../wire/uncached.ts";
 import { sendOnce } from "../http-shared/send-once.ts";
 import type { Target } from "./options.ts";
 import type { Secrets } from "./secrets.ts";
 import { httpFailure } from "./http-errors.ts";
 import { broken, noResponse } from "../http-shared/no-response.ts";
-import { textsOf } from "../pg-server/values/text-values.ts";
+import { textsOf } from "../../postgres/types/text-values.ts";
 
 /** A statement on its way. */
 export interface Posted {

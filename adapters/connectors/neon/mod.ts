@@ -30,10 +30,10 @@ import type {
   Connector,
   ConnectorProblem,
 } from "../../../src/ports.ts";
-import { Cancels } from "../pg-server/cancel-request.ts";
-import { lineFailure } from "../pg-server/failure.ts";
-import { refuseToConnect } from "../pg-server/options/raw-options.ts";
-import { Lags } from "../pg-server/health/replication-lag.ts";
+import { Cancels } from "../../postgres/protocol/cancel-request.ts";
+import { lineFailure } from "../../postgres/protocol/failure.ts";
+import { refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
 import { type NeonOptions, readOptions, type Target } from "./options.ts";
 import { askSecrets, fixedSecrets } from "./secrets.ts";

@@ -5,10 +5,10 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import { type OptionTypes, readRawOptions } from "../pg-server/options/raw-options.ts";
+import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
 import { isLoopback } from "../../wire/loopback.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
-import type { PgTypes } from "../pg-server/values/pg-values.ts";
+import type { PgTypes } from "../../postgres/types/pg-values.ts";
 import { readUrl, type UrlParts } from "./url.ts";
 
 /** A password, or how to get one: called again for every statement or transaction, under the connect's deadline. */

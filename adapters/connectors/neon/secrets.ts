@@ -5,8 +5,8 @@
  */
 
 import type { ConnectOptions } from "../../../src/ports.ts";
-import { ConnectDeadline } from "../pg-server/connect-deadline.ts";
-import { credentialsFailure } from "../pg-server/credentials-failure.ts";
+import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { credentialsFailure } from "../../postgres/protocol/credentials-failure.ts";
 import type { Password, Target } from "./options.ts";
 
 /** Who asks. */

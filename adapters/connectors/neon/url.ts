@@ -6,8 +6,8 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import { readConnectionString } from "../pg-server/options/connection-string.ts";
-import { meaningOf } from "../pg-server/options/url-parameters.ts";
+import { readConnectionString } from "../../postgres/config/connection-string.ts";
+import { meaningOf } from "../../postgres/config/url-parameters.ts";
 
 /** What a URL may say. */
 export interface UrlParts {

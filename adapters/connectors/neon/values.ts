@@ -5,10 +5,10 @@
  */
 
 import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
-import { answerOf } from "../pg-server/answer.ts";
-import { clientFailure } from "../pg-server/failure.ts";
-import { PG_PARSERS, type PgTypes } from "../pg-server/values/pg-values.ts";
-import { setColumn } from "../pg-server/values/set-column.ts";
+import { answerOf } from "../../postgres/protocol/answer.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { PG_PARSERS, type PgTypes } from "../../postgres/types/pg-values.ts";
+import { setColumn } from "../../postgres/types/set-column.ts";
 
 /** An answer with rows of texts → the same with rows of values. Throws a `Failure` where a text is not of its type. */
 export function withValues(answer: Answer, types: PgTypes | undefined): Answer {

@@ -6,11 +6,11 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, ServerWarning } from "../../../src/model/result.ts";
-import type { BackendKey } from "../pg-server/cancel-request.ts";
-import { clientFailure, lineFailure, serverFailure } from "../pg-server/failure.ts";
-import { isEnding } from "../pg-server/error-fields.ts";
-import type { ConnectDeadline } from "../pg-server/connect-deadline.ts";
-import { syncWaitWarning } from "../pg-server/sync-wait.ts";
+import type { BackendKey } from "../../postgres/protocol/cancel-request.ts";
+import { clientFailure, lineFailure, serverFailure } from "../../postgres/protocol/failure.ts";
+import { isEnding } from "../../postgres/protocol/error-fields.ts";
+import type { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { syncWaitWarning } from "../../postgres/protocol/sync-wait.ts";
 import { requestLimit } from "../http-shared/request-limit.ts";
 import { type DriverClass, type DriverClient, type DriverResult, loadDriver } from "./driver.ts";
 import type { Target, WebSocketClass } from "./options.ts";

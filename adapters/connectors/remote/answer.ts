@@ -6,9 +6,9 @@
 
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Dialect } from "../../../src/model/statement.ts";
-import { answerOf } from "../pg-server/answer.ts";
-import { clientFailure } from "../pg-server/failure.ts";
-import { decode, textsOf } from "../pg-server/values/text-values.ts";
+import { answerOf } from "../../postgres/protocol/answer.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { decode, textsOf } from "../../postgres/types/text-values.ts";
 import { broken } from "../http-shared/no-response.ts";
 import { decodeMysql } from "./mysql-values.ts";
 

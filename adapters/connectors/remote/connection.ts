@@ -13,8 +13,8 @@ import {
 } from "../../../src/model/transaction.ts";
 import type { Connection, RoleReport, RunOptions } from "../../../src/ports.ts";
 import type { QueryBody, StatementBody, TransactionBody } from "../../wire/statement.ts";
-import { afterwards, clientFailure, lineFailure } from "../pg-server/failure.ts";
-import { textProblem } from "../pg-server/values/unicode.ts";
+import { afterwards, clientFailure, lineFailure } from "../../postgres/protocol/failure.ts";
+import { textProblem } from "../../postgres/protocol/unsendable.ts";
 import { broken, noResponse } from "../http-shared/no-response.ts";
 import { answerFrom } from "./answer.ts";
 import { type Request, sendRequest } from "./http-request.ts";

@@ -35,8 +35,8 @@ import type {
   Connector,
   ConnectorProblem,
 } from "../../../src/ports.ts";
-import { lineFailure } from "../pg-server/failure.ts";
-import { refuseToConnect } from "../pg-server/options/raw-options.ts";
+import { lineFailure } from "../../postgres/protocol/failure.ts";
+import { refuseToConnect } from "../../postgres/config/raw-options.ts";
 import { RemoteConnection } from "./connection.ts";
 import { readOptions, type RemoteOptions, type Target } from "./options.ts";
 import { RemoteRole } from "./remote-role.ts";

@@ -6,8 +6,8 @@
 
 import type { Field, Row } from "../../../src/model/result.ts";
 import { parseDocument } from "../../wire/exact-json.ts";
-import { setColumn } from "../pg-server/values/set-column.ts";
-import { textsOf } from "../pg-server/values/text-values.ts";
+import { setColumn } from "../../postgres/types/set-column.ts";
+import { textsOf } from "../../postgres/types/text-values.ts";
 
 /** MySQL's numbers (`field_types.h`) of what fits into a double: TINY, SHORT, LONG, FLOAT, DOUBLE, INT24, YEAR. */
 const NUMBERS: ReadonlySet<number> = new Set([1, 2, 3, 4, 5, 9, 13]);

@@ -6,7 +6,7 @@
 
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import { type OptionTypes, readRawOptions } from "../pg-server/options/raw-options.ts";
+import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
 import { isLoopback } from "../../wire/loopback.ts";
 
 /** How to send one request: the global `fetch`, or one of the caller's, such as that of a service binding. */

@@ -7,8 +7,8 @@
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import type { StatementBody } from "../../wire/statement.ts";
-import { parameterProblem } from "../pg-server/values/unicode.ts";
-import { encode } from "../pg-server/values/text-values.ts";
+import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
+import { encode } from "../../postgres/types/text-values.ts";
 import { interpolate } from "../http-shared/interpolate.ts";
 
 /** Throws a `TypeError`, a `RangeError` or a `Failure` for what cannot be sent. */

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { onCloudflare, pooled, type PoolNamespace } from "../../../adapters/cloudflare/mod.ts";
 import { callFailure } from "../../../adapters/cloudflare/pool/failure.ts";
 import { isCloneable, toCloneable } from "../../../adapters/cloudflare/pool/cloneable.ts";
-import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
 import { OptionError } from "../../../mod.ts";
 import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 

@@ -6,7 +6,7 @@ import {
   openGate,
   passTo,
   refuseLogin,
-} from "../../adapters/connectors/postgres/gate.ts";
+} from "../../adapters/postgres/gate.ts";
 import {
   type Cluster,
   startCluster,

@@ -7,7 +7,7 @@
 import { diagnose, type Diagnosis } from "../../../adapters/command/doctor/doctor.ts";
 import type { Application } from "../../../adapters/command/doctor/facts.ts";
 import type { FindingCode } from "../../../adapters/command/doctor/findings.ts";
-import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { ClusterNode } from "../../cluster/mod.ts";
 
 /** What came of it, in short. */

@@ -6,8 +6,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
-import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
-import { schemaChanged } from "../../../adapters/connectors/postgres/statements/description-age.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
+import { schemaChanged } from "../../../adapters/postgres/connection/statements/description-age.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import type { Difference } from "../judge/compare.ts";

@@ -2,7 +2,7 @@
 
 import type { EdgeOptions } from "../../../adapters/http/mod.ts";
 import type { HoldfastOptions } from "../../../mod.ts";
-import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { Cluster } from "../../cluster/mod.ts";
 
 /** As JSON. */

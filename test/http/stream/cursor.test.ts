@@ -1,7 +1,7 @@
 /** How much of a result is read at once, over a real PostgreSQL. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
 import { readPieces } from "../../../adapters/http/stream/cursor.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../cluster/mod.ts";

@@ -3,7 +3,7 @@
 import { serve } from "@hono/node-server";
 import process from "node:process";
 import { createHoldfast } from "../../../mod.ts";
-import { postgres } from "../../../adapters/connectors/postgres/mod.ts";
+import { postgres } from "../../../adapters/postgres/mod.ts";
 import { holdfastApp } from "../../../adapters/http/mod.ts";
 import type { SqlTerms } from "../sql/terms.ts";
 

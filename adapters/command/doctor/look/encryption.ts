@@ -5,9 +5,9 @@
  */
 
 import { TLSSocket } from "node:tls";
-import { ConnectDeadline } from "../../../connectors/pg-server/connect-deadline.ts";
-import { type Address, openSocket } from "../../../connectors/postgres/connecting/socket.ts";
-import { planTls, type TlsPlan } from "../../../connectors/postgres/connecting/tls.ts";
+import { ConnectDeadline } from "../../../postgres/connection/connect-deadline.ts";
+import { type Address, openSocket } from "../../../postgres/connection/socket.ts";
+import { planTls, type TlsPlan } from "../../../postgres/config/tls.ts";
 import type { Encryption } from "../facts.ts";
 
 /** Looks at the certificate over lines of its own, on which nobody logs in. Never rejects. */

@@ -5,7 +5,7 @@
  */
 
 import type { Settings } from "../facts.ts";
-import { FUNCTIONS, PARAMETERS } from "../../../connectors/pg-server/failover/privileges.ts";
+import { FUNCTIONS, PARAMETERS } from "../../../postgres/admin/privileges.ts";
 
 /** Asks one question; resolves to the one value of its one row. */
 export type AskOne = (text: string) => Promise<unknown>;

@@ -5,9 +5,9 @@
  */
 
 import type { ConnectorProblem } from "../../../../mod.ts";
-import { readOptions } from "../../../connectors/postgres/options.ts";
-import { isLoopback } from "../../../connectors/postgres/connecting/tls.ts";
-import { writePlace } from "../../../connectors/pg-server/failover/primary-conninfo.ts";
+import { readOptions } from "../../../postgres/config/options.ts";
+import { isLoopback } from "../../../postgres/config/tls.ts";
+import { writePlace } from "../../../postgres/config/primary-conninfo.ts";
 import type { ConnectorOf } from "../driver.ts";
 import type { Place } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";

@@ -1,0 +1,243 @@
+/**
+ * A server's account of its part in replication, in one round trip.
+ *
+ * @module
+ */
+
+import { Failure } from "../../../src/model/failure.ts";
+import { FENCED, type ServerView } from "../../../src/model/server-view.ts";
+import { type Ask, firstRow } from "./ask.ts";
+import type { Conninfo } from "../config/conninfo.ts";
+import { readPrimaryConninfo } from "./privileges.ts";
+import { foldName, readQuorum } from "./standby-names.ts";
+import { followerName, upstreamOf } from "../config/primary-conninfo.ts";
+
+/**
+ * What everybody may ask. As JSON's text, which no types of the caller's read otherwise; LSNs as text in it, as JSON's
+ * numbers end at 2^53.
+ *
+ * Of functions, not of the views over them: nobody can write while a failover asks this over a new connection, and
+ * reading views for the first time takes as long again (15 ms and 8; 1.5 and 1.1 from then on).
+ *
+ * - A primary's position is where the next record goes, not what is on disk: a commit without `synchronous_commit`
+ *   is acknowledged before it is on disk, and a switchover must not leave it behind.
+ * - The receiver's row is there once its connection is (`ready_to_display`, `walreceiver.c`). A receiver that
+ *   was started before its standby was fenced may be connecting yet; `receivers` has it already.
+ * - A transaction has a number (`backend_xid`) only once it has written. One that is older than the settings may write
+ *   yet, whatever they say now; sessions hear of new ones a moment after each other.
+ * - Who may not read all statistics sees other sessions without their transactions.
+ */
+const ACCOUNT = `select json_build_object(
+    'standby', standby,
+    'position', case when standby
+      then greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+      else pg_current_wal_insert_lsn()
+    end - '0/0'::pg_lsn || '',
+    'replayed', pg_last_wal_replay_lsn() - '0/0'::pg_lsn || '',
+    'block', current_setting('wal_block_size') || '',
+    'segment', pg_size_bytes(current_setting('wal_segment_size')) || '',
+    'writes', case when not standby
+      then ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int
+    end,
+    'receives', (select json_build_array(received_tli)
+      from pg_stat_get_wal_receiver() where pid is not null),
+    'conninfo', case when pg_has_role('pg_read_all_settings', 'usage')
+      then current_setting('primary_conninfo')
+    end,
+    'slot', current_setting('primary_slot_name'),
+    'cluster', current_setting('cluster_name'),
+    'quorum', current_setting('synchronous_standby_names'),
+    'readOnly', (select json_build_array(setting, source)
+      from pg_show_all_settings() where name = 'default_transaction_read_only'),
+    'tells', pg_has_role('pg_read_all_stats', 'usage'),
+    'sessions', (
+      select json_build_object(
+        'standbys', json_agg(application_name) filter (
+          where pid in (select pid from pg_stat_get_wal_senders() where state = 'streaming')),
+        'writers', count(*) filter (where backend_type = 'client backend' and pid <> pg_backend_pid()
+          and (backend_xid is not null or xact_start < pg_conf_load_time() + interval '50 ms')),
+        'receivers', count(*) filter (where backend_type = 'walreceiver'))
+      from pg_stat_get_activity(null)
+    )
+  )::text from (select pg_is_in_recovery() as standby offset 0) as here`;
+
+/** {@link ACCOUNT}'s answer. */
+interface Account {
+  readonly standby: boolean;
+  readonly position: string | null;
+  readonly replayed: string | null;
+  readonly block: string;
+  readonly segment: string;
+  /** The timeline that a primary writes. */
+  readonly writes: number | null;
+  /** The timeline that a standby gets, which not everybody may know; `null`: nobody sends it anything. */
+  readonly receives: readonly [timeline: number | null] | null;
+  readonly conninfo: string | null;
+  readonly slot: string;
+  readonly cluster: string;
+  readonly quorum: string;
+  /** `default_transaction_read_only`, and where it is set. */
+  readonly readOnly: readonly [value: string, source: string];
+  /** Whether `writers` and `receivers` are all there are. */
+  readonly tells: boolean;
+  readonly sessions: {
+    readonly standbys: readonly string[] | null;
+    readonly writers: number;
+    readonly receivers: number;
+  };
+}
+
+/**
+ * What not everybody may ask, and some servers have not. The newest timeline that a standby has changes of: right
+ * after a switch only the name of the file that they are written to tells it, when nobody sends any.
+ */
+const EXTRAS = {
+  system: "select system_identifier::text from pg_control_system()",
+  checkpoint: "select timeline_id from pg_control_checkpoint()",
+  newest: `select max(('x' || substr(name, 1, 8))::bit(32)::int)
+    from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`,
+} as const;
+
+type Extra = keyof typeof EXTRAS;
+type Told = Readonly<Record<Extra, unknown>>;
+
+/** What a session's own setting hides. Absent: whoever may not read the files. */
+const IN_FILES = `select (select setting from pg_file_settings
+  where name = 'default_transaction_read_only' and error is null order by seqno desc limit 1)`;
+
+/** No permission, no such function. */
+const UNTOLD: ReadonlySet<string> = new Set(["42501", "42883"]);
+/** Where a setting comes from that holds for all sessions (`GucSource_Names`, `guc_tables.c`). */
+const FOR_ALL: ReadonlySet<string> = new Set([
+  "default",
+  "configuration file",
+  "command line",
+  "environment variable",
+]);
+
+/** By what a standby follows. */
+export interface Following {
+  readonly conninfo: Conninfo;
+  readonly slot: string;
+}
+
+/** Asks one server, and remembers what it does not tell. */
+export class ServerViewQuery {
+  /** As it was told last; taken by whoever is to change it. */
+  following: Following | undefined;
+  readonly #ask: Ask;
+  #extras: readonly Extra[] = ["system", "checkpoint", "newest"];
+
+  constructor(ask: Ask) {
+    this.#ask = ask;
+  }
+
+  async view(): Promise<ServerView> {
+    const [account, told] = await this.#take();
+    this.following = { conninfo: readPrimaryConninfo(account.conninfo), slot: account.slot };
+    return viewOf(account, told, await this.#refusesWrites(account));
+  }
+
+  async #take(): Promise<readonly [account: Account, told: Told]> {
+    try {
+      return await this.#takeWith(this.#extras);
+    } catch (error) {
+      if (this.#extras.length === 0 || !isUntold(error)) throw error;
+    }
+    // A refusal does not say of which part: each is asked for alone, once.
+    const able: Extra[] = [];
+    for (const extra of this.#extras) {
+      try {
+        await this.#ask(EXTRAS[extra], false);
+        able.push(extra);
+      } catch (error) {
+        if (!isUntold(error)) throw error;
+      }
+    }
+    this.#extras = able;
+    return await this.#takeWith(able);
+  }
+
+  async #takeWith(
+    extras: readonly Extra[],
+  ): Promise<readonly [account: Account, told: Told]> {
+    const columns = extras.map((extra) => `, (${EXTRAS[extra]})::text as ${extra}`).join("");
+    // What calls `random()` no cache on the way answers (Hyperdrive keeps reads for a minute).
+    const text = `select (${ACCOUNT}) as account${columns}, random() as uncached`;
+    const [json, ...values] = firstRow(await this.#ask(text, true));
+    const told: Record<Extra, unknown> = { system: null, checkpoint: null, newest: null };
+    extras.forEach((extra, i) => told[extra] = values[i]);
+    return [JSON.parse(String(json)) as Account, told];
+  }
+
+  async #refusesWrites({ readOnly: [value, source] }: Account): Promise<boolean> {
+    if (FOR_ALL.has(source)) return value === "on";
+    try {
+      return firstRow(await this.#ask(IN_FILES, false))[0] === "on";
+    } catch (error) {
+      if (!isUntold(error)) throw error;
+      return false;
+    }
+  }
+}
+
+function viewOf(account: Account, told: Told, refusesWrites: boolean): ServerView {
+  const { standby, sessions, receives, tells } = account;
+  const conninfo = readPrimaryConninfo(account.conninfo);
+  const { count, names } = readQuorum(account.quorum);
+  const common = {
+    system: typeof told.system === "string" ? told.system : undefined,
+    name: foldName(followerName(conninfo, account.cluster)),
+    standbys: (sessions.standbys ?? []).map(foldName),
+    synchronous: count,
+    synchronousNames: names,
+    refusesWrites,
+    writers: tells ? sessions.writers : undefined,
+  };
+  if (!standby) {
+    const position = withoutHeader(
+      big(account.position),
+      big(account.block),
+      big(account.segment),
+    );
+    const own = { timeline: numeric(account.writes), position, replayed: position };
+    return { role: "primary", ...common, ...own, receiving: false, upstream: "" };
+  }
+  const upstream = upstreamOf(conninfo);
+  return {
+    role: "replica",
+    ...common,
+    timeline: newest([receives?.[0], told.checkpoint, told.newest]),
+    position: big(account.position),
+    replayed: big(account.replayed),
+    receiving: receives !== null || (upstream === FENCED && tells && sessions.receivers > 0),
+    upstream,
+  };
+}
+
+/**
+ * At a page's end the next record goes behind the next page's header, 24 bytes and 40 in a file's first page, and no
+ * standby gets there before something is written (`XLogBytePosToRecPtr`, `xlog.c`).
+ */
+function withoutHeader(position: bigint, block: bigint, segment: bigint): bigint {
+  if (position % segment === 40n) return position - 40n;
+  return position % block === 24n ? position - 24n : position;
+}
+
+function newest(timelines: readonly unknown[]): number | undefined {
+  const known = timelines.map(numeric).filter((timeline) => timeline !== undefined);
+  return known.length === 0 ? undefined : Math.max(...known);
+}
+
+function numeric(value: unknown): number | undefined {
+  const number = value === null || value === undefined ? Number.NaN : Number(value);
+  return Number.isInteger(number) ? number : undefined;
+}
+
+function big(text: string | null): bigint {
+  return text === null ? 0n : BigInt(text);
+}
+
+function isUntold(error: unknown): boolean {
+  return error instanceof Failure && error.connection === "usable" && UNTOLD.has(error.code ?? "");
+}

@@ -1,0 +1,197 @@
+/**
+ * What a text does to the way in which later statements are parsed: it sets `search_path` or the role, undoes that, or
+ * changes the schema. What a function does inside is not seen.
+ *
+ * @module
+ */
+
+import { type Token, tokenize } from "./tokens.ts";
+
+/** An argument of `set_config`: a literal, the index of a parameter, or `undefined` for an expression. */
+export type Argument = string | number | undefined;
+
+/** One thing that a statement does. */
+export type Change =
+  /** `value` is `null` for the session's default; otherwise equal parts mean an equal value. */
+  | {
+    readonly kind: "set";
+    readonly name: Argument;
+    readonly value: readonly Argument[] | null;
+    readonly isLocal: Argument;
+  }
+  | { readonly kind: "savepoint" | "rollback to" | "end" | "ddl" };
+
+/** The settings that RESET ALL resets, of those by which a text is parsed. */
+const RESETTABLE: readonly string[] = [
+  "search_path",
+  "intervalstyle",
+  "lc_monetary",
+  "array_nulls",
+  "transform_null_equals",
+  "standard_conforming_strings",
+];
+/** All of them. `temp` stands for the session's temporary tables, which come first in its search path. */
+export const PARSE_SETTINGS: readonly string[] = [
+  ...RESETTABLE,
+  "session_authorization",
+  "role",
+  "temp",
+];
+
+/** Most texts fail this test, and are not read further. */
+const MAY_CHANGE =
+  /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
+
+const UNKNOWN: Change = { kind: "set", name: undefined, value: [undefined], isLocal: "false" };
+
+/** The changes of a text, in their order. */
+export function changesOf(text: string): readonly Change[] {
+  if (!MAY_CHANGE.test(text)) return [];
+  const statements: Token[][] = [[]];
+  // The END of a function's body ends no transaction.
+  const hasBody = /\bbegin\s+atomic\b/i.test(text);
+  for (const token of tokenize(text)) {
+    if (hasBody && wordOf(token) === "end") continue;
+    if (wordOf(token) === ";") statements.push([]);
+    else statements.at(-1)?.push(token);
+  }
+  const changes = statements.flatMap(ofStatement).filter((change) =>
+    change.kind !== "set" || typeof change.name !== "string" || PARSE_SETTINGS.includes(change.name)
+  );
+  // The server reports the end of a transaction, unless the same text begins another one.
+  const isOnlyEnd = changes.every(({ kind }) => kind === "end") &&
+    !/\b(?:chain|begin|start)\b/i.test(text);
+  return isOnlyEnd ? [] : changes;
+}
+
+function ofStatement(tokens: readonly Token[]): readonly Change[] {
+  const words = tokens.map(wordOf).join(" ");
+  switch (wordOf(tokens[0])) {
+    case "set":
+    case "reset":
+      return ofSet(tokens);
+    case "discard":
+      if (words === "discard all") return PARSE_SETTINGS.map(reset);
+      return words.startsWith("discard temp") ? [reset("temp")] : [];
+    case "savepoint":
+      return [{ kind: "savepoint" }];
+    case "rollback":
+      return [{ kind: / to /.test(words) ? "rollback to" : "end" }];
+    case "abort":
+    case "commit":
+    case "end":
+      return [{ kind: "end" }];
+    case "prepare":
+      return words.startsWith("prepare transaction") ? [{ kind: "end" }] : [];
+    case "create":
+    case "alter":
+    case "drop":
+      return ofDdl(words);
+    case "do":
+      return ofBlock(tokens.map(({ text }) => text).join(" "));
+    default:
+      return /^update (?:pg_catalog \. )?pg_settings\b/.test(words) ? [UNKNOWN] : ofCalls(tokens);
+  }
+}
+
+/** SET and RESET, with their spellings for the schema and the user. */
+function ofSet([verb, ...tokens]: readonly Token[]): readonly Change[] {
+  const isLocal = wordOf(tokens[0]) === "local";
+  const isUser = (at: number): boolean => wordOf(tokens[at + 1]) === "authorization";
+  const from = isLocal || (wordOf(tokens[0]) === "session" && !isUser(0)) ? 1 : 0;
+  const word = isUser(from) ? "session_authorization" : tokens[from]?.text.toLowerCase();
+  const name = word === "schema" ? "search_path" : word;
+  const rest = tokens.slice(from + (isUser(from) ? 2 : 1));
+  // `set role.name = …` sets a variable of the application.
+  if (name === undefined || wordOf(rest[0]) === ".") return [];
+  if (verb?.text === "reset") return (name === "all" ? RESETTABLE : [name]).map(reset);
+  const words = rest.map(wordOf).join(" ");
+  const value = /^(?:to |= )?default$/.test(words)
+    ? null
+    : words === "from current"
+    ? [undefined]
+    : [verb?.text, ...rest.map(spelling)];
+  return [{ kind: "set", name, value, isLocal: String(isLocal) }];
+}
+
+function reset(name: string): Change {
+  return { kind: "set", name, value: null, isLocal: "false" };
+}
+
+function ofDdl(words: string): readonly Change[] {
+  // An index changes no type, and the server makes new plans by itself.
+  if (/^\w+ (?:unique )?index\b/.test(words)) return [];
+  if (!/^create (?:or replace )?(?:local |global )?temp(?:orary)? /.test(words)) {
+    return [{ kind: "ddl" }];
+  }
+  const isLocal = String(words.includes(" on commit drop"));
+  return [{ kind: "set", name: "temp", value: [undefined], isLocal }];
+}
+
+/** The code of a DO block is only searched for words. */
+function ofBlock(code: string): readonly Change[] {
+  const maySet = /search_path|set_config|set\s+(?:\w+\s+){0,2}(?:role|schema|authorization|all)\b/i;
+  return [
+    ...(maySet.test(code) ? [UNKNOWN] : []),
+    ...(/\b(?:create|alter|drop)\b/i.test(code) ? [{ kind: "ddl" } as const] : []),
+  ];
+}
+
+/** Words with which a call may run never, or many times. */
+const CONDITIONAL = /^(?:from|where|having|case|coalesce|and|or|limit|offset|fetch|with)$/;
+
+/** The calls of `set_config`. */
+function ofCalls(tokens: readonly Token[]): readonly Change[] {
+  const isCertain = wordOf(tokens[0]) === "select" &&
+    !tokens.some((token) => CONDITIONAL.test(wordOf(token)));
+  return tokens.flatMap(({ text }, at): Change[] => {
+    if (text !== "set_config" || wordOf(tokens[at + 1]) !== "(") return [];
+    const [first = [], value = [], third = []] = argumentsAt(tokens, at + 2);
+    const name = toArgument(first);
+    return [{
+      kind: "set",
+      name: typeof name === "string" ? name.toLowerCase() : name,
+      value: isCertain ? value.map(toPart) : [undefined],
+      isLocal: toArgument(third),
+    }];
+  });
+}
+
+function argumentsAt(tokens: readonly Token[], from: number): readonly (readonly Token[])[] {
+  const all: Token[][] = [[]];
+  for (let at = from, depth = 0; at < tokens.length; at++) {
+    const word = wordOf(tokens[at]);
+    if (word === "(" || word === "[") depth++;
+    else if ((word === ")" || word === "]") && --depth < 0) break;
+    if (word === "," && depth === 0) all.push([]);
+    else all.at(-1)?.push(tokens[at] as Token); // within the length
+  }
+  return all;
+}
+
+function toArgument([first, ...rest]: readonly Token[]): Argument {
+  if (rest.length > 0 && !/^: : (?:text|varchar|bool|boolean)$/.test(rest.map(wordOf).join(" "))) {
+    return undefined;
+  }
+  if (first?.kind === "string") return first.text;
+  const word = wordOf(first);
+  if (/^\$\d+$/.test(word)) return Number(word.slice(1)) - 1;
+  return word === "true" || word === "false" ? word : undefined;
+}
+
+/** What an expression may consist of whose value follows from its literals and parameters alone. */
+const OF_A_CONSTANT = /^(?:[|(),:]|text|varchar|concat|format|quote_ident)$/;
+
+function toPart(token: Token): Argument {
+  const isConstant = token.kind === "string" || OF_A_CONSTANT.test(wordOf(token));
+  return isConstant ? spelling(token) : toArgument([token]);
+}
+
+function spelling({ kind, text }: Token): string {
+  return `${kind} ${text}`;
+}
+
+/** A keyword, a parameter or a mark; `?` for what stands in quotes. */
+function wordOf(token: Token | undefined): string {
+  return token?.kind === "plain" ? token.text : "?";
+}

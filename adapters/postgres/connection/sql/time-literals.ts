@@ -1,0 +1,53 @@
+/**
+ * Literals whose value is fixed when their statement is parsed, by the clock, `TimeZone` or `DateStyle` of that moment
+ * (PostgreSQL manual, "Date/Time Input"). A prepared statement would keep that value.
+ *
+ * The type of a literal is not known here, so every string counts that could be read as a date or a time. A string that
+ * counts in vain costs a Parse for each run.
+ *
+ * @module
+ */
+
+import { type Token, tokenize } from "./tokens.ts";
+
+/** What means the same in every session: an ISO 8601 time with its offset, and a UUID. */
+const CONSTANT =
+  /\b(?:\d{4}-\d\d-\d\d[ t]\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)? ?(?:z|utc|[-+]\d\d(?::?\d\d)?)|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})\b/gi;
+
+const FORMS: readonly RegExp[] = [
+  /(?<![a-z])(?:now|today|tomorrow|yesterday)(?![a-z])/i,
+  // A year, 19990108, 040506, J2451187.
+  /(?<![a-z\d])[jty]?\d{4}/i,
+  // 04:05, 1/8/99.
+  /\d:\d|\d[-/., ]{1,3}\d{1,2}[-/., ]{1,3}\d/,
+  // 8 Jan 99.
+  /(?<![a-z])(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}[-/., ]*\d|\d[-/., ]*(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)/i,
+];
+
+/** An escape that may stand for any character. UESCAPE lets any other mark begin one. */
+const CHARACTER_CODE = /\\[\dxu+]/i;
+
+/** Whether a string in the text may be such a literal, alone or inside an array, a range or a row. */
+export function hasTimeLiteral(text: string): boolean {
+  return /['$]/.test(text) &&
+    tokenize(text).some((token, at, tokens) =>
+      token.text === "uescape" || (mayBeTime(token) && !isWithoutZone(tokens, at))
+    );
+}
+
+/** Whether it is in ISO 8601 and has a type that knows no time zone: `date '2026-01-02'`, `'2026-01-02'::timestamp`. */
+function isWithoutZone(tokens: readonly Token[], at: number): boolean {
+  const [before, literal = "", ...after] = [-1, 0, 1, 2, 3, 4].map((i) => tokens[at + i]?.text);
+  return /^\d{4}-\d\d-\d\d(?:[ T][\d:.]+)?$/.test(literal) &&
+    (before === "date" || before === "timestamp" ||
+      /^: : (?:date |timestamp (?!with$|\())/.test(after.join(" ")));
+}
+
+function mayBeTime({ kind, text }: Token): boolean {
+  if (kind !== "string" && kind !== "escaped") return false;
+  if (kind === "escaped" && CHARACTER_CODE.test(text)) return true;
+  const spaced = kind === "escaped" ? text.replaceAll(/\\[bfnrt]/g, " ") : text;
+  // Arrays, ranges and rows have quotes and escapes of their own.
+  const rest = spaced.replaceAll(/["\\]/g, "").replaceAll(/\s+/g, " ").replaceAll(CONSTANT, "");
+  return FORMS.some((form) => form.test(rest));
+}

@@ -1,0 +1,102 @@
+/**
+ * The settings by which a session parses a text, such as `search_path` and the role, as far as the statements that were
+ * sent show them. Values are only compared: equal values mean equal settings. Where a value is in doubt, it is one that
+ * equals no other.
+ *
+ * @module
+ */
+
+import { type Argument, type Change, PARSE_SETTINGS } from "../sql/session-changes.ts";
+
+/** By the setting's name. One that is absent has the session's default. */
+type Values = Readonly<Record<string, string | undefined>>;
+
+/** One session's. */
+export interface ParseSettings {
+  readonly current: Values;
+  /** What holds after the open transaction, however that ends. */
+  readonly afterwards: Values;
+  /** `intact`: the transaction has savepoints, and nothing was set since the first. */
+  readonly savepoints: "none" | "intact" | "changed";
+}
+
+export const DEFAULTS: ParseSettings = { current: {}, afterwards: {}, savepoints: "none" };
+
+/** A text that has run. */
+export interface Run {
+  readonly changes: readonly Change[];
+  readonly params: readonly unknown[];
+  readonly hasFailed: boolean;
+  /** A transaction was open before it or after it. */
+  readonly isInTransaction: boolean;
+  /** A value that equals no other. */
+  readonly unique: string;
+}
+
+/** The settings after a text. */
+export function afterRun(before: ParseSettings, run: Run): ParseSettings {
+  const mayBeUndone = run.isInTransaction || run.changes.some(({ kind }) => kind === "end");
+  return run.changes.reduce((settings, change): ParseSettings => {
+    const { current, afterwards, savepoints } = settings;
+    switch (change.kind) {
+      case "set": {
+        const values = valuesOf(change, run);
+        const isLocal = read(change.isLocal, run);
+        const isKept = isLocal === "false" && !mayBeUndone;
+        const kept = isLocal === "true" ? {} : isKept ? values : inDoubt(Object.keys(values), run);
+        return {
+          current: { ...current, ...values },
+          afterwards: { ...afterwards, ...kept },
+          savepoints: savepoints === "none" ? "none" : "changed",
+        };
+      }
+      case "savepoint":
+        return savepoints === "none" ? { ...settings, savepoints: "intact" } : settings;
+      case "rollback to":
+        return savepoints === "intact"
+          ? settings
+          : { ...settings, current: inDoubt(PARSE_SETTINGS, run) };
+      case "end":
+        return afterTransaction(settings);
+      case "ddl":
+        return settings;
+    }
+  }, before);
+}
+
+/** The settings once no transaction is open. */
+export function afterTransaction({ afterwards }: ParseSettings): ParseSettings {
+  return { current: afterwards, afterwards, savepoints: "none" };
+}
+
+/** Equal for equal settings, and empty for the session's defaults. */
+export function keyOf({ current }: ParseSettings): string {
+  const values = PARSE_SETTINGS.map((name) => current[name]);
+  return values.every((value) => value === undefined) ? "" : JSON.stringify(values);
+}
+
+function valuesOf({ name, value }: Change & { kind: "set" }, run: Run): Values {
+  const setting = read(name, run)?.toLowerCase();
+  if (setting === undefined) return inDoubt(PARSE_SETTINGS, run);
+  if (!PARSE_SETTINGS.includes(setting)) return {};
+  const parts = value?.map((part) => read(part, run) ?? run.unique);
+  const given = parts?.join("\0");
+  // A change of the user also ends SET ROLE.
+  const names = setting === "session_authorization" ? [setting, "role"] : [setting];
+  return run.hasFailed ? inDoubt(names, run) : all(names, given);
+}
+
+function inDoubt(names: readonly string[], { unique }: Run): Values {
+  return all(names, unique);
+}
+
+function all(names: readonly string[], value: string | undefined): Values {
+  return Object.fromEntries(names.map((name) => [name, value]));
+}
+
+function read(argument: Argument, { params }: Run): string | undefined {
+  const value = typeof argument === "number" ? params[argument] : argument;
+  const isPlain = typeof value === "string" || typeof value === "boolean" ||
+    typeof value === "number";
+  return isPlain ? String(value) : undefined;
+}

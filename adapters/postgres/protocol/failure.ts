@@ -1,0 +1,231 @@
+/**
+ * Translates what goes wrong on a line into a {@link Failure}. Messages carry no address: hosts and
+ * ports are part of the URL, and that never leaves.
+ *
+ * @module
+ */
+
+import {
+  Failure,
+  type FailurePhase,
+  NOT_RUN,
+  type ServerReport,
+} from "../../../src/model/failure.ts";
+import type { Notice } from "../../../src/ports.ts";
+import { requestLimit } from "../../connectors/http-shared/request-limit.ts";
+import { isEnding, type ServerFields } from "./error-fields.ts";
+
+/** Words for the codes a system, postgres.js or we give a broken line. */
+const MESSAGES: Readonly<Record<string, string>> = {
+  CONNECTION_CLOSED: "The server closed the connection",
+  CONNECTION_DESTROYED: "The client aborted the connection",
+  CONNECTION_ENDED: "The client closed the connection",
+  CONNECT_TIMEOUT: "The connection was not ready in time",
+  ABORT_ERR: "The caller's signal fired while connecting",
+  ECONNREFUSED: "The server refused the connection",
+  ECONNRESET: "The connection was reset",
+  EPIPE: "The connection was closed while writing to it",
+  ETIMEDOUT: "The connection timed out",
+  EHOSTUNREACH: "No route leads to the server",
+  ENETUNREACH: "The server's network cannot be reached",
+  ENOTFOUND: "The server's name is not known",
+  EAI_AGAIN: "The name service did not answer",
+  TLS_HANDSHAKE:
+    "The TLS handshake failed. Workers trust public certificate authorities and this host's name only",
+  ERR_OPTION_NOT_IMPLEMENTED:
+    "This runtime lacks one of the TLS options. Workers always check the certificate: leave the options out",
+  PROTOCOL: "What the server sent is not PostgreSQL's protocol",
+};
+
+/** A failure of the line itself; such a connection is never usable again. */
+export function lineFailure(code: string, phase: FailurePhase, message?: string): Failure {
+  return new Failure({
+    origin: code === "ABORT_ERR" ? "client" : "network",
+    phase,
+    code,
+    message: message ?? MESSAGES[code] ?? `The connection failed (${code})`,
+    connection: "broken",
+  });
+}
+
+/** For a statement that came after the line's death: it was never sent, whatever the line died of. */
+export function afterwards(death: Failure | undefined): Failure {
+  if (death === undefined) return lineFailure("CONNECTION_ENDED", "connecting");
+  return new Failure({
+    origin: death.origin,
+    phase: "connecting",
+    ...(death.code === undefined ? {} : { code: death.code }),
+    message: death.message,
+    connection: "broken",
+    ...(death.report === undefined ? {} : { report: death.report }),
+  });
+}
+
+/** Nobody that this place trusts vouches for the certificate: so it is with what Supabase, Heroku and Railway hand out. */
+const UNKNOWN_AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/;
+const TRUST =
+  "Give its authority's certificate (sslrootcert=… in the URL, or tls: { ca }), or encrypt without " +
+  "checking the certificate: sslmode=require";
+
+/** An error of a socket, of a name lookup or of TLS. */
+export function socketFailure(error: unknown, phase: FailurePhase): Failure {
+  if (error instanceof Failure) return error;
+  const code = codeOf(error);
+  if (code === undefined) {
+    const limit = requestLimit(error);
+    if (limit !== undefined) return limit;
+    // Deno and workerd give some errors no code; the text is all there is.
+    const message = error instanceof Error && error.message !== "" ? error.message : String(error);
+    return new Failure({ origin: "network", phase, message, connection: "broken" });
+  }
+  const isTls = /CERT|TLS|SSL|SELF_SIGNED|ISSUER|EPROTO/.test(code);
+  const said = isTls && error instanceof Error ? `: ${error.message}` : "";
+  const detail = UNKNOWN_AUTHORITY.test(code) ? `${said}. ${TRUST}` : said;
+  return lineFailure(
+    code,
+    phase,
+    MESSAGES[code] ?? `The connection failed (${code})${detail}`,
+  );
+}
+
+/** Happy eyeballs fails with one error per address; the first one's code speaks for all. */
+function codeOf(error: unknown): string | undefined {
+  if (typeof error !== "object" || error === null) return undefined;
+  if ("code" in error && typeof error.code === "string" && error.code !== "") return error.code;
+  return error instanceof AggregateError ? codeOf(error.errors[0]) : undefined;
+}
+
+/** The server's own word. An ERROR leaves the connection as it was; FATAL and PANIC end it. */
+export function serverFailure(fields: ServerFields, phase: FailurePhase): Failure {
+  return new Failure({
+    origin: "server",
+    phase,
+    ...(fields.code === undefined ? {} : { code: fields.code }),
+    message: explained(fields.message ?? "The server gave no message"),
+    connection: phase === "connecting" || isEnding(fields) ? "broken" : "usable",
+    report: reportOf(fields),
+  });
+}
+
+/** What PgBouncer says so briefly that only its own manual helps, with the way out. */
+function explained(message: string): string {
+  if (/^unsupported startup parameter(?: in options)?: \w/.test(message)) {
+    // A list of endpoints shows 200 characters of it.
+    return `${message}. Set it for the role (alter role … set), or name it in PgBouncer's ignore_startup_parameters, ` +
+      "where it has no effect";
+  }
+  if (message.startsWith("transaction blocks not allowed in statement pooling mode")) {
+    return `${message}: PgBouncer's pool_mode = transaction allows them`;
+  }
+  return message;
+}
+
+/**
+ * What a statement is refused with because the table, or a type, is another one than when it was prepared. It did not
+ * run, and nothing is wrong with it: a transaction that it has undone can run again.
+ */
+export function outdatedFailure(fields: ServerFields): Failure {
+  return new Failure({
+    origin: "server",
+    phase: "answering",
+    ...(fields.code === undefined ? {} : { code: fields.code }),
+    message: fields.message ?? "The statement is outdated",
+    connection: "usable",
+    report: reportOf(fields),
+    judged: { kind: "conflict", scope: "statement", executed: "no" },
+  });
+}
+
+/** A failure of our own side, for example a parameter that cannot be encoded. */
+export function clientFailure(
+  message: string,
+  code: string | undefined,
+  phase: FailurePhase,
+  connection: "usable" | "broken",
+): Failure {
+  return new Failure({
+    origin: "client",
+    phase,
+    ...(code === undefined ? {} : { code }),
+    message,
+    connection,
+  });
+}
+
+/** For a pipelined statement that certainly did not run, through no fault of its own. */
+export function notRun(connection: "usable" | "broken"): Failure {
+  return clientFailure("The statement did not run", NOT_RUN, "connecting", connection);
+}
+
+/**
+ * Whether PostgreSQL itself ended the session. Only its errors name a routine; a proxy that has lost its server sends a
+ * FATAL too, without knowing how far the server had come.
+ */
+export function isSessionEnd({ origin, report }: Failure): boolean {
+  return origin === "server" && report?.routine !== undefined;
+}
+
+/**
+ * A copy from the client waits for its data, and is undone with the connection. A copy to the client needs nothing more:
+ * once it is sent, the server may run it to its end, with the rest of its script, and commit.
+ */
+export function copyRefused(copy: "unsent" | "from" | "to"): Failure {
+  const message = "COPY from or to the client is not possible in a query";
+  if (copy === "unsent") return clientFailure(message, "COPY_UNSUPPORTED", "connecting", "usable");
+  return clientFailure(
+    message,
+    "COPY_UNSUPPORTED",
+    copy === "from" ? "sent" : "answering",
+    "broken",
+  );
+}
+
+/**
+ * What postgres.js rejected a statement with: a server's error (it carries the severity) or one of
+ * its own making, such as `UNDEFINED_VALUE` or a serializer that threw.
+ */
+export function driverFailure(error: unknown, answering: boolean): Failure {
+  if (error instanceof Failure) return error;
+  if (isServerError(error)) return serverFailure(error, answering ? "answering" : "sent");
+  const message = error instanceof Error ? error.message : String(error);
+  // Once rows had come, it is the decoding that failed: the statement ran, and the rest of its
+  // answer is of no use, so the line goes. Before, nothing was executed.
+  return answering
+    ? clientFailure(message, codeOf(error), "answering", "broken")
+    : clientFailure(message, codeOf(error), "sent", "usable");
+}
+
+function isServerError(error: unknown): error is ServerFields {
+  return typeof error === "object" && error !== null &&
+    ("severity" in error || "severity_local" in error);
+}
+
+/** What the server says beside an answer. */
+export function noticeOf(fields: ServerFields): Notice {
+  const { code, message = "" } = fields;
+  return { ...(code === undefined ? {} : { code }), message, ...reportOf(fields) };
+}
+
+function reportOf(fields: ServerFields): ServerReport {
+  const severity = fields.severity ?? fields.severity_local;
+  const position = fields.position === undefined ? Number.NaN : Number(fields.position);
+  const report: { -readonly [Name in keyof ServerReport]: ServerReport[Name] } = {};
+  if (severity !== undefined) report.severity = severity;
+  if (fields.detail !== undefined) report.detail = fields.detail;
+  if (fields.hint !== undefined) report.hint = fields.hint;
+  if (Number.isInteger(position)) report.position = position;
+  if (fields.schema_name !== undefined) report.schema = fields.schema_name;
+  if (fields.table_name !== undefined) report.table = fields.table_name;
+  if (fields.column_name !== undefined) report.column = fields.column_name;
+  if (fields.constraint_name !== undefined) report.constraint = fields.constraint_name;
+  if (fields.routine !== undefined) report.routine = fields.routine;
+  if (fields.where !== undefined) report.where = fields.where;
+  if (fields["data type_name"] !== undefined) report.dataType = fields["data type_name"];
+  if (fields.internal_query !== undefined) {
+    report.internalQuery = fields.internal_query;
+    report.internalPosition = Number(fields.internal_position);
+  }
+  if (fields.file !== undefined) report.file = fields.file;
+  if (fields.line !== undefined) report.line = Number(fields.line);
+  return report;
+}

@@ -1,0 +1,79 @@
+/**
+ * The client's side of SCRAM-SHA-256 (RFC 5802, RFC 7677).
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { createHash, createHmac, pbkdf2Sync, randomBytes } from "node:crypto";
+import { lineFailure } from "./failure.ts";
+
+/** Hashing blocks the event loop. PostgreSQL's default is 4096; a million take about a second. */
+const MAX_ITERATIONS = 1_000_000;
+/** Most salted passwords that are cached; the oldest goes. */
+const MAX_CACHED = 64;
+const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})$/;
+
+/** One exchange. Its methods throw a `Failure`. */
+export class Scram {
+  readonly #nonce = randomBytes(18).toString("base64");
+  readonly #header: string;
+  readonly #binding: Buffer;
+  #expected: string | undefined;
+
+  /** `binding`: the hash of the server's certificate, for channel binding. */
+  constructor(binding: Buffer | undefined) {
+    this.#header = binding === undefined ? "n,," : "p=tls-server-end-point,,";
+    this.#binding = binding ?? Buffer.alloc(0);
+  }
+
+  clientFirst(): string {
+    return this.#header + this.#bare;
+  }
+
+  clientFinal(serverFirst: string, password: string): string {
+    const [, nonce = "", salt = "", iterations] = SERVER_FIRST.exec(serverFirst) ?? [];
+    if (!nonce.startsWith(this.#nonce) || Number(iterations) > MAX_ITERATIONS) {
+      throw lineFailure("PROTOCOL", "connecting");
+    }
+    const salted = saltedPassword(password, Buffer.from(salt, "base64"), Number(iterations));
+    const channel = Buffer.concat([Buffer.from(this.#header), this.#binding]);
+    const withoutProof = `c=${channel.toString("base64")},r=${nonce}`;
+    const transcript = `${this.#bare},${serverFirst},${withoutProof}`;
+    this.#expected = `v=${hmac(hmac(salted, "Server Key"), transcript).toString("base64")}`;
+    const key = hmac(salted, "Client Key");
+    const signature = hmac(createHash("sha256").update(key).digest(), transcript);
+    const proof = Buffer.from(key.map((byte, i) => byte ^ (signature[i] ?? 0)));
+    return `${withoutProof},p=${proof.toString("base64")}`;
+  }
+
+  /** Checks that the server knows the password too. */
+  verify(serverFinal: string): void {
+    if (!serverFinal.startsWith("v=")) throw lineFailure("PROTOCOL", "connecting");
+    if (serverFinal.split("\0")[0] === this.#expected) return;
+    throw lineFailure("SASL_SIGNATURE_MISMATCH", "connecting");
+  }
+
+  /** PostgreSQL takes the user's name from the startup message. */
+  get #bare(): string {
+    return `n=*,r=${this.#nonce}`;
+  }
+}
+
+const cache = new Map<string, Buffer>();
+
+/** Cached, as RFC 5802 allows: the salt lasts as long as the password, and a Worker logs in for each request. */
+function saltedPassword(password: string, salt: Buffer, iterations: number): Buffer {
+  const key = `${iterations} ${hmac(salt, password).toString("base64")}`;
+  const known = cache.get(key);
+  if (known !== undefined) return known;
+  const salted = pbkdf2Sync(password, salt, iterations, 32, "sha256");
+  const [oldest] = cache.keys();
+  if (cache.size === MAX_CACHED && oldest !== undefined) cache.delete(oldest);
+  cache.set(key, salted);
+  return salted;
+}
+
+function hmac(key: Buffer, text: string): Buffer {
+  return createHmac("sha256", key).update(text).digest();
+}

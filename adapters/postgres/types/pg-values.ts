@@ -1,0 +1,90 @@
+/**
+ * Values as `pg` reads and writes them, and `@neondatabase/serverless` with it: whoever moves over keeps his. Two arrays
+ * are better here: of `numeric`, whose digits the drivers round, and of `name`, which they leave as text.
+ *
+ * @module
+ */
+
+import { parseDocument } from "../../wire/exact-json.ts";
+import { arrayTypes, type Parsers } from "./array-types.ts";
+import { writeArray } from "./arrays.ts";
+import { readDate, writeDate } from "./dates.ts";
+import { readCircle, readInterval, readPoint } from "./interval.ts";
+import { parameterText } from "./parameter-text.ts";
+
+/** How values are read, in the shape that `pg` and Neon's driver use for their option `types`. */
+export interface PgTypes {
+  /** By PostgreSQL's number of a type (`pg_type.oid`). */
+  getTypeParser(type: number, format?: "text"): (text: string) => unknown;
+}
+
+/** By PostgreSQL's type numbers (`pg_type.dat`). The rest, numeric and int8 among them, stays text. */
+const SCALARS: Parsers = {
+  16: (text) => text === "t",
+  17: readBytes,
+  20: undefined,
+  21: Number,
+  23: Number,
+  26: Number,
+  114: parseDocument,
+  600: readPoint,
+  700: Number,
+  701: Number,
+  718: readCircle,
+  1082: readDate,
+  1114: readDate,
+  1184: readDate,
+  1186: readInterval,
+  3802: parseDocument,
+};
+
+/** The elements whose arrays are read. All other arrays the drivers give as text. */
+const ELEMENTS: ReadonlySet<number> = new Set(
+  ("16 17 18 19 20 21 23 24 25 26 114 600 650 700 701 790 829 869 1042 1043 " +
+    "1082 1083 1114 1184 1186 1266 1700 2950 3802 3906").split(" ").map(Number),
+);
+
+/** How to read a column, by its type number; without an entry it stays text. */
+export const PG_PARSERS: Parsers = {
+  ...SCALARS,
+  ...Object.fromEntries(
+    Object.values(arrayTypes(SCALARS, {}, ELEMENTS)).flatMap(({ from, parse }) =>
+      from.map((type) => [type, parse])
+    ),
+  ),
+};
+
+/**
+ * A parameter as text. The server decides of what type it is, so an array is written as PostgreSQL's, never as JSON's, and
+ * a text for a `json` column is taken for JSON. Throws a `TypeError` for what has no text.
+ */
+export function encode(value: unknown): string | null {
+  if (value === null) return null;
+  if (value === undefined) throw new TypeError("Undefined values are not allowed");
+  return textOf(value);
+}
+
+function textOf(value: unknown): string {
+  if (Array.isArray(value)) return writeArray(value, textOf);
+  if (value instanceof Date) return writeDate(value);
+  return isOwnWriter(value) ? textOf(value.toPostgres(encode)) : parameterText(value);
+}
+
+/** An object that says itself how PostgreSQL reads it, by the convention of `pg`. */
+function isOwnWriter(value: unknown): value is { toPostgres(write: typeof encode): unknown } {
+  return typeof value === "object" && value !== null && "toPostgres" in value &&
+    typeof value.toPostgres === "function";
+}
+
+type Place = { readonly Buffer?: { from(text: string, encoding: "hex"): Uint8Array } };
+
+/** `\x00ff`; a `Buffer` where there is one. */
+function readBytes(text: string): Uint8Array {
+  const { Buffer } = globalThis as Place;
+  if (Buffer !== undefined) return Buffer.from(text.slice(2), "hex");
+  const bytes = new Uint8Array((text.length - 2) / 2);
+  for (let i = 0; i < bytes.length; i++) {
+    bytes[i] = Number.parseInt(text.slice(2 + 2 * i, 4 + 2 * i), 16);
+  }
+  return bytes;
+}
