@@ -203,6 +203,22 @@ export interface PipelineReceiver<A = Answer> {
   readonly reject: (failure: Failure) => void;
 }
 
+/** @internal One of several statements that are sent together. */
+export interface Step extends BoundText {
+  readonly options: RunOptions;
+}
+
+/** @internal What became of statements that were sent together. */
+export interface StepsOutcome {
+  /** The answers of the first steps, in their order; of all, if there is no failure. */
+  readonly answers: readonly Answer[];
+  /**
+   * The failure of the next step. The steps after it did not run if the connection is still usable, or if the failure is
+   * an error that the database reported. Otherwise any of them may have run.
+   */
+  readonly failure?: Failure | undefined;
+}
+
 /** One open connection to one database. One caller, or one pipeline, uses it at a time. Every rejection is a `Failure`. */
 export interface Connection {
   /** Whether the connection can still be used: false once it is closed or broken. */
@@ -262,6 +278,13 @@ export interface Connection {
    * each, in their order; rejects with the first error. Absent: the connector cannot do this.
    */
   runScript?(text: string, options?: Pick<RunOptions, "raw">): Promise<readonly Answer[]>;
+  /**
+   * @internal Runs statements of one transaction in as few round trips as it can, which is one on a warm connection. The
+   * transaction is open, or the first step begins it; only the last step may end it. It stops at the first failure, and
+   * never rejects. Steps that begin their transaction may be rolled back and sent again before the outcome is reported;
+   * if they commit it, only if the commit's `safety` is `read`, or it has not run.
+   */
+  runSteps?(steps: readonly Step[]): Promise<StepsOutcome>;
   /**
    * @internal Runs one query in a read-only transaction, rolls that back and releases the session's advisory locks, also
    * after an error.
@@ -359,8 +382,8 @@ export interface Connector {
   readonly transactions: boolean;
   /** Whether its connections have `runBatch`. @default {false} */
   readonly batches?: boolean;
-  /** @internal Whether its connections have `runReadOnly`. */
-  readonly runsReadOnly?: boolean;
+  /** @internal Whether its connections have `runSteps` and `runReadOnly`. */
+  readonly runsSteps?: boolean;
   /** @internal `false`: it only stands in for a database, and has no system catalog to be asked. */
   readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */

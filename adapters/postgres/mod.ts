@@ -93,7 +93,7 @@ function connectorTo(
     transactions: true,
     places: true,
     // It is not known how Hyperdrive pools and caches a whole transaction that comes in one write.
-    runsReadOnly: target.hyperdrive === undefined,
+    runsSteps: target.hyperdrive === undefined,
     maxParams: MAX_PARAMS,
     problems,
     scalesToZero: target.scalesToZero,

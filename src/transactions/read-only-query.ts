@@ -29,7 +29,7 @@ export async function queryReadOnly(
 ): Promise<LimitedAnswer<Result> | undefined> {
   const { client } = scope;
   for (const { connector } of client.endpoints.values()) {
-    if (connector.runsReadOnly !== true) return undefined;
+    if (connector.runsSteps !== true) return undefined;
   }
   const statement = withIndex(0, () => checkStatement(client, given));
   const { pace, cost, session, classification } = planFor(client.plans, given.text, client.dialect);

@@ -132,7 +132,7 @@ describe.skipIf(missing)(`a single query of a token that reads ${missing ?? ""}`
     await using single = await edgeOver(postgres(cluster.primary.url()));
     await using cursor = await edgeOver({
       ...postgres(cluster.primary.url()),
-      runsReadOnly: false,
+      runsSteps: false,
     });
     const cases: [string, unknown[]?, object?][] = [
       ["select ?::int as a, ?::text as b, ?::bool as c, ?::int as d", [1, "ü", true, null]],
