@@ -1,6 +1,5 @@
 /**
- * `holdfast/postgres`: PostgreSQL over postgres.js, without what postgres.js does when servers die.
- * There is no connector over `pg`: it is not faster, and this one handles lost connections itself.
+ * `holdfast/postgres`: holdfast's own driver for PostgreSQL. It needs no other package.
  *
  * ```ts
  * import { createHoldfast } from "holdfast";
@@ -17,36 +16,24 @@
  * @module
  */
 
-import type {
-  Connection,
-  ConnectOptions,
-  Connector,
-  ConnectorProblem,
-} from "../../src/ports.ts";
-import { arrayTypes, type TypeEntry } from "./types/array-types.ts";
-import { parseDocument } from "../wire/exact-json.ts";
-import { connectByTwoBindings } from "./connector/two-bindings.ts";
-import { Canceller } from "./connection/cancel.ts";
-import { PostgresConnection } from "./connector/postgres-connection.ts";
-import { LoginSource } from "./config/credentials.ts";
-import { Descriptions } from "./connection/statements/parameter-descriptions.ts";
-import { typeTables } from "./connection/driver.ts";
-import { socketFailure } from "./protocol/failure.ts";
-import { refuseToConnect } from "./config/raw-options.ts";
-import { Lags } from "./admin/replication-lag.ts";
-import { UserDefinedTypes } from "./types/user-defined-types.ts";
-import { knownText, parameterText } from "./types/parameter-text.ts";
-import { atBinding } from "./config/hyperdrive.ts";
-import { ConnectDeadline } from "./connection/connect-deadline.ts";
+import type { Connection, ConnectOptions, Connector, ConnectorProblem } from "../../src/ports.ts";
 import { directOptions, type PostgresOptions, readOptions, type Target } from "./config/options.ts";
+import { refuseToConnect } from "./config/raw-options.ts";
+import { forgetServers } from "./connector/known-servers.ts";
+import { opener } from "./connector/open.ts";
 import { toFirstOf } from "./connector/several-hosts.ts";
-import type { Open } from "./connector/pipelined-login.ts";
-import { forgetServers, knownServer } from "./connector/known-servers.ts";
-import { openSocket } from "./connection/socket.ts";
+import { connectByTwoBindings } from "./connector/two-bindings.ts";
 
 export type { HyperdriveBinding } from "./config/hyperdrive.ts";
 export type { Credentials, CredentialsSource, Password, User } from "./config/credentials.ts";
 export type { PostgresNotice, PostgresOptions } from "./config/options.ts";
+export type {
+  TransformColumn,
+  TransformFunctions,
+  TransformOption,
+  TransformPart,
+} from "./types/transform.ts";
+export type { CustomType } from "./types/type-map.ts";
 export type { TlsMode } from "./config/tls.ts";
 
 /** A connector to one PostgreSQL server. */
@@ -77,7 +64,7 @@ export function postgres(options: string | PostgresOptions): PostgresConnector {
   return connectorTo(target, all, direct);
 }
 
-/** postgres.js refuses more, and the protocol takes two more than that. */
+/** The limit of postgres.js; the protocol takes two more. */
 const MAX_PARAMS = 65_533;
 
 function connectorTo(
@@ -123,79 +110,4 @@ function connectTo(target: Target): Connect {
   if (others.length === 0) return opener(target);
   const hosts = [target.address, ...others].map((address) => opener({ ...target, address }));
   return toFirstOf(hosts, sessionType);
-}
-
-function opener(target: Target): Connect {
-  const canceller = new Canceller(target.address);
-  const lags = new Lags();
-  const ownTypes = new UserDefinedTypes();
-  const logins = new LoginSource();
-  const known = knownServer(target);
-  // How a type of the caller's is written nobody knows.
-  const isPlain = Object.keys(target.types).length === 0;
-  const descriptions = isPlain ? new Descriptions(known.statements) : undefined;
-  let complete: Target | undefined;
-  return async (options) => {
-    complete ??= withTypes(target);
-    const deadline = new ConnectDeadline(options);
-    let hasTime = true;
-    deadline.whenUp(() => hasTime = false);
-    // Of several hosts, this one may turn out not to be the one that is wanted.
-    const sendEarly = target.others.length === 0 ? options.sendEarly : undefined;
-    try {
-      const there = atBinding(complete);
-      const { user, password } = await logins.next(there, deadline);
-      const open: Open = async (began) => {
-        const socket = await openSocket(there.address, deadline);
-        const opened = new PostgresConnection({
-          target: { ...there, user },
-          socket,
-          password,
-          cancel: (abandoned) => canceller.cancel(abandoned, options.waitUntil),
-          lags,
-          descriptions,
-          ownTypes,
-        });
-        deadline.whenUp((failure) => opened.die(failure));
-        try {
-          await opened.login(began && { began, sendRead: () => sendEarly?.(opened) === true });
-          return opened;
-        } catch (error) {
-          opened.die(socketFailure(error, "connecting"));
-          throw error;
-        }
-      };
-      return await known.logins.connect(open, options.sendEarly !== undefined, () => hasTime);
-    } catch (error) {
-      throw socketFailure(error, "connecting");
-    } finally {
-      deadline.stop();
-    }
-  };
-}
-
-/** postgres.js would write an object as "[object Object]". */
-const TEXT: TypeEntry = { to: 25, from: [], serialize: knownText, parse: String };
-
-/** postgres.js writes whatever is not `true` as false, also "true" and 1; the server knows what they mean. */
-const BOOL: TypeEntry = {
-  to: 16,
-  from: [16],
-  serialize: (value) => value === true ? "t" : value === false ? "f" : parameterText(value),
-  parse: (text) => text === "t",
-};
-
-/** As postgres.js has it, but that an edge endpoint can write a document with all of its digits. */
-const JSON_DOCUMENT: TypeEntry = {
-  to: 114,
-  from: [114, 3802],
-  serialize: (value) => JSON.stringify(value),
-  parse: parseDocument,
-};
-
-function withTypes(target: Target): Target {
-  // Entries of the caller come last: they may know a type better.
-  const types = { bool16: BOOL, text25: TEXT, json: JSON_DOCUMENT, ...target.types };
-  const { parsers = {}, serializers = {} } = typeTables(types);
-  return { ...target, types: { ...arrayTypes(parsers, serializers), ...types } };
 }

@@ -20,8 +20,10 @@ const PARSERS: Readonly<Record<number, Reader>> = {
 
 /** How each column is read. */
 export function readersOf(fields: readonly Field[], types?: PgTypes): readonly Reader[] {
-  return fields.map(({ type }) => {
-    return types === undefined ? PARSERS[type] : types.getTypeParser(type, "text");
+  return fields.map(({ type, isoText }) => {
+    const read = types === undefined ? PARSERS[type] : types.getTypeParser(type, "text");
+    // The parsers of the query builders know the DateStyle ISO only.
+    return read === undefined || isoText === undefined ? read : (text) => read(isoText(text));
   });
 }
 

@@ -25,6 +25,8 @@ export interface Field {
   readonly bytes?: true;
   /** Absent: the database does not report it. It is no part of the field's JSON. */
   readonly origin?: ColumnOrigin;
+  /** @internal For a column of dates: rewrites a raw text in the `DateStyle` ISO. */
+  readonly isoText?: (text: string) => string;
 }
 
 /** A row: column name → value. */

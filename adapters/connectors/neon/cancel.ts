@@ -4,7 +4,11 @@
  * @module
  */
 
-import { type BackendKey, CANCEL_LIMIT_MS, cancelRequest } from "../../postgres/protocol/cancel-request.ts";
+import {
+  type BackendKey,
+  CANCEL_LIMIT_MS,
+  cancelRequest,
+} from "../../postgres/protocol/cancel-request.ts";
 import type { WebSocketClass } from "./options.ts";
 import { DriverWebSocket } from "./websocket.ts";
 

@@ -6,7 +6,7 @@
 
 import type { ConnectOptions } from "../../../src/ports.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { credentialsFailure } from "../../postgres/protocol/credentials-failure.ts";
+import { credentialsFailure } from "../../postgres/protocol/failure.ts";
 import type { Password, Target } from "./options.ts";
 
 /** Who asks. */

@@ -5,7 +5,7 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import { credentialsFailure } from "../protocol/credentials-failure.ts";
+import { credentialsFailure } from "../protocol/failure.ts";
 import type { ConnectDeadline } from "../connection/connect-deadline.ts";
 import { isWorkerd } from "../connection/workerd.ts";
 
@@ -88,7 +88,7 @@ async function ask({ user, password, credentials }: Identity): Promise<Login> {
   return { user: name, password: typeof password === "function" ? await password() : password };
 }
 
-/** Without one postgres.js would log in as the system's user. */
+/** Without one the system's user would log in. */
 function nameOf(value: unknown): string {
   if (typeof value === "string" && value !== "") return value;
   throw new TypeError("the function gave no user");

@@ -5,15 +5,12 @@
  */
 
 import type { ConnectionOptions } from "node:tls";
-import type postgresjs from "postgres";
 import type { ConnectorProblem } from "../../../src/ports.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
+import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
+import type { CustomType } from "../types/type-map.ts";
 import { type OptionTypes, readRawOptions } from "./raw-options.ts";
-import {
-  bindingProblems,
-  type HyperdriveBinding,
-  type HyperdriveTarget,
-} from "./hyperdrive.ts";
+import { bindingProblems, type HyperdriveBinding, type HyperdriveTarget } from "./hyperdrive.ts";
 import { readPlace, writePlace } from "./primary-conninfo.ts";
 import type { Address } from "../connection/socket.ts";
 import { addressesOf } from "./addresses.ts";
@@ -107,10 +104,10 @@ export interface PostgresOptions {
   readonly applicationName?: string;
   /** Idle time before the first TCP keep-alive probe, in milliseconds; 0: none. @default {60000} (postgres.js) */
   readonly keepAliveMs?: number;
-  /** postgres.js's custom types, for example `{ bigint: postgres.BigInt }`. */
-  readonly types?: Readonly<Record<string, postgresjs.PostgresType>>;
-  /** postgres.js's transforms, for example `postgres.camel`. Costs the fast way for prepared statements. */
-  readonly transform?: NonNullable<postgresjs.Options<Record<string, never>>["transform"]>;
+  /** Other ways to read and write types, in the shape of postgres.js, for example `{ bigint: postgres.BigInt }`. */
+  readonly types?: Readonly<Record<string, CustomType>>;
+  /** Changes the names of columns, values or rows: `"camel"`, or functions in the shape of postgres.js. */
+  readonly transform?: TransformOption;
   /** Run-time settings sent at login, for example `{ search_path: "app" }`. */
   readonly connection?: Readonly<Record<string, string | number | boolean>>;
   /** Receives the server's notices, which are dropped otherwise. Its exceptions are ignored. */
@@ -135,7 +132,7 @@ export interface Target extends Identity {
   /** Everything sent at login but user and database. */
   readonly startup: Readonly<Record<string, string | number | boolean>>;
   readonly types: NonNullable<PostgresOptions["types"]>;
-  readonly transform: PostgresOptions["transform"];
+  readonly transform: Transform | undefined;
   readonly onNotice: PostgresOptions["onNotice"];
 }
 
@@ -161,7 +158,7 @@ const KINDS: OptionTypes<PostgresOptions> = {
   applicationName: "string",
   keepAliveMs: "number",
   types: "object",
-  transform: "object",
+  transform: ["string", "object"],
   connection: "object",
   onNotice: "function",
 };
@@ -258,7 +255,7 @@ function targetOf(
       ...options.connection,
     },
     types: options.types ?? {},
-    transform: options.transform,
+    transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
   };
 }

@@ -7,8 +7,7 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import type { ConnectOptions, Timer } from "../../../src/ports.ts";
 import { afterAwake } from "../../../src/time/awake.ts";
-import { lineFailure } from "../protocol/failure.ts";
-import { silentFailure } from "../protocol/silent.ts";
+import { lineFailure, silentFailure } from "../protocol/failure.ts";
 
 const clock = {
   now: () => performance.now(),

@@ -8,6 +8,7 @@ import { Buffer } from "node:buffer";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { lineFailure, socketFailure } from "../protocol/failure.ts";
+import { MessageWriter } from "../protocol/frontend.ts";
 import type { ConnectDeadline } from "./connect-deadline.ts";
 import type { TlsPlan } from "../config/tls.ts";
 import { isWorkerd } from "./workerd.ts";
@@ -22,8 +23,6 @@ export interface Address {
   readonly keepAliveMs: number;
 }
 
-/** The length 8 and the magic number 80877103 (PostgreSQL manual, "SSLRequest"). */
-const SSL_REQUEST = Buffer.from([0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f]);
 const YES = 83; // S
 const NO = 78; // N
 const LANDING_SIZE = 65_536;
@@ -94,7 +93,7 @@ async function secure(
   if (tls.direct && !isWorkerd) {
     return await established(wrap(socket, tls, ["postgresql"]), deadline);
   }
-  socket.write(SSL_REQUEST);
+  socket.write(new MessageWriter().sslRequest().take());
   // Wrapped in the very event: workerd reads on right after it, and hands over no line that is read.
   return await next(
     socket,

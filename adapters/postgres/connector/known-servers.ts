@@ -7,7 +7,7 @@
 
 import { LoginHistory } from "./pipelined-login.ts";
 import type { Target } from "../config/options.ts";
-import type { PreparedStatement } from "../connection/statements/prepared-statement.ts";
+import type { Description } from "../connection/statements/descriptions.ts";
 
 /** Most servers that are remembered; the oldest goes, and stays known to its connectors. */
 const MAX_SERVERS = 16;
@@ -16,7 +16,7 @@ const MAX_SERVERS = 16;
 export interface KnownServer {
   readonly logins: LoginHistory;
   /** The descriptions of statements, by their text. */
-  readonly statements: Map<string, PreparedStatement>;
+  readonly statements: Map<string, Description>;
 }
 
 const servers = new Map<string, KnownServer>();

@@ -17,7 +17,7 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports.ts";
-import { clientFailure, lineFailure } from "../protocol/failure.ts";
+import { busy, lineFailure } from "../protocol/failure.ts";
 
 type Connect = (options: ConnectOptions) => Promise<Connection>;
 
@@ -112,10 +112,7 @@ class BesideCache implements Connection {
   async #lineBy(way: Which): Promise<Connection> {
     if (this.#isOver) throw lineFailure("CONNECTION_ENDED", "connecting");
     const before = this.#line;
-    if (this.#isOpening) {
-      const message = "A connection runs one statement at a time";
-      throw clientFailure(message, "BUSY", "connecting", "usable");
-    }
+    if (this.#isOpening) throw busy();
     if (before !== undefined && (this.#way === way || before.inTransaction === true)) return before;
     this.#isOpening = true;
     this.#line = undefined;

@@ -8,26 +8,17 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { lineFailure } from "./failure.ts";
-import type { Target } from "../config/options.ts";
+import type { MessageWriter } from "./frontend.ts";
 import { Scram } from "./scram.ts";
 
 const [OK, CLEAR_TEXT, MD5, SASL, SASL_CONTINUE, SASL_FINAL] = [0, 3, 5, 10, 11, 12];
 const UNSUPPORTED: Readonly<Record<number, string>> = { 2: "Kerberos", 7: "GSSAPI", 9: "SSPI" };
-const PROTOCOL_3_0 = 0x30000;
 
 /** Who logs in to which database, with the defaults filled in. */
 export interface Account {
   readonly user: string;
   readonly password: string;
   readonly database: string;
-}
-
-/** The first message. As in postgres.js, a setting that is empty, 0 or false is left out. */
-export function encodeStartup({ user, database }: Account, settings: Target["startup"]): Buffer {
-  const pairs = Object.entries({ user, database, client_encoding: "UTF8", ...settings })
-    .filter(([, value]) => Boolean(value));
-  const body = Buffer.from(`${pairs.flat().join("\0")}\0\0`);
-  return Buffer.concat([int32(8 + body.length), int32(PROTOCOL_3_0), body]);
 }
 
 /** The authentication of one connection. */
@@ -44,55 +35,61 @@ export class Authentication {
     this.#binding = binding;
   }
 
-  /** The reply to the body of an authentication message, if it needs one. Throws a `Failure`. */
-  reply(body: Buffer): Buffer | undefined {
+  /** Writes the startup message. A setting that is empty, 0 or false is left out. */
+  start(settings: Readonly<Record<string, string | number | boolean>>, out: MessageWriter): void {
+    const { user, database } = this.#account;
+    const pairs = Object.entries({ user, database, client_encoding: "UTF8", ...settings })
+      .filter(([, value]) => Boolean(value));
+    out.startup(Object.fromEntries(pairs.map(([name, value]) => [name, String(value)])));
+  }
+
+  /** Writes the reply to the body of an Authentication message, if it needs one. Throws a `Failure`. */
+  reply(body: Buffer, out: MessageWriter): void {
     if (body.length < 4 || this.step === "accepted") throw lineFailure("PROTOCOL", "connecting");
     const type = body.readUInt32BE(0);
     const data = body.subarray(4);
-    if (this.#scram !== undefined) return this.#continueScram(this.#scram, type, data.toString());
     const { user, password } = this.#account;
+    if (this.#scram !== undefined) {
+      return this.#continueScram(this.#scram, type, data.toString(), out);
+    }
     switch (type) {
       case OK:
         this.step = "accepted";
-        return undefined;
+        return;
       case CLEAR_TEXT:
-        return this.#last(`${password}\0`);
+        out.password(password);
+        break;
       case MD5:
-        return this.#last(`md5${md5(Buffer.concat([Buffer.from(md5(password + user)), data]))}\0`);
+        out.password(`md5${md5(Buffer.concat([Buffer.from(md5(password + user)), data]))}`);
+        break;
       case SASL:
-        return this.#beginScram(data.toString().split("\0"));
+        return this.#beginScram(data.toString().split("\0"), out);
       case SASL_CONTINUE:
       case SASL_FINAL:
         throw lineFailure("PROTOCOL", "connecting");
       default:
         throw unsupported(UNSUPPORTED[type] ?? `method ${type}`);
     }
+    this.step = "replied";
   }
 
-  #beginScram(offered: readonly string[]): Buffer {
+  #beginScram(offered: readonly string[], out: MessageWriter): void {
     const binding = offered.includes("SCRAM-SHA-256-PLUS") ? this.#binding : undefined;
     const mechanism = binding === undefined ? "SCRAM-SHA-256" : "SCRAM-SHA-256-PLUS";
     if (!offered.includes(mechanism)) throw unsupported("another SASL mechanism");
     this.#scram = new Scram(binding);
-    const first = Buffer.from(this.#scram.clientFirst());
-    return encodeReply(Buffer.concat([Buffer.from(`${mechanism}\0`), int32(first.length), first]));
+    out.saslInitialResponse(mechanism, this.#scram.clientFirst());
   }
 
-  #continueScram(scram: Scram, type: number, text: string): Buffer | undefined {
+  #continueScram(scram: Scram, type: number, text: string, out: MessageWriter): void {
     if (type === SASL_CONTINUE && this.step === "begun") {
-      return this.#last(scram.clientFinal(text, this.#account.password));
-    }
-    if (type === SASL_FINAL && this.step === "replied") {
+      out.saslResponse(scram.clientFinal(text, this.#account.password));
+      this.step = "replied";
+    } else if (type === SASL_FINAL && this.step === "replied") {
       scram.verify(text);
       this.step = "verified";
     } else if (type === OK && this.step === "verified") this.step = "accepted";
     else throw lineFailure(type === OK ? "SASL_SIGNATURE_MISMATCH" : "PROTOCOL", "connecting");
-    return undefined;
-  }
-
-  #last(text: string): Buffer {
-    this.step = "replied";
-    return encodeReply(Buffer.from(text));
   }
 }
 
@@ -102,16 +99,6 @@ function unsupported(method: string): Error {
     "connecting",
     `The server asks for a login by ${method}. Supported in pg_hba.conf: scram-sha-256, md5, password, cert`,
   );
-}
-
-function encodeReply(body: Buffer): Buffer {
-  return Buffer.concat([Buffer.from("p"), int32(4 + body.length), body]);
-}
-
-function int32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(value);
-  return bytes;
 }
 
 function md5(data: string | Buffer): string {

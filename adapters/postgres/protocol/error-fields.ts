@@ -1,11 +1,11 @@
 /**
- * The fields of the server's errors and notices, in the names postgres.js gives them, so that the
- * same translation serves errors it saw and errors it never saw (see `line.ts`).
+ * The fields of the server's errors and notices. `onNotice` gets them under the names that postgres.js gives them.
  *
  * @module
  */
 
 import type { Buffer } from "node:buffer";
+import type { ServerWarning } from "../../../src/model/result.ts";
 
 /** What an ErrorResponse or NoticeResponse holds. */
 export interface ServerFields {
@@ -66,4 +66,25 @@ export function readFields(bytes: Buffer, from: number, to: number): ServerField
 export function isEnding(fields: ServerFields): boolean {
   const severity = fields.severity ?? fields.severity_local;
   return severity === "FATAL" || severity === "PANIC";
+}
+
+/** Whether the code is what a server says to a question that it does not understand, or that the user may not ask. */
+export function isUnanswerable(code = ""): boolean {
+  return /^(?:42883|42501|42601|42P01|0A000)$/.test(code);
+}
+
+/**
+ * A commit whose wait for a synchronous replica was given up is acknowledged with nothing but a
+ * notice: `WARNING 01000 canceling wait for synchronous replication due to user request`, raised by
+ * `SyncRepWaitForLSN` (PostgreSQL 18, `src/backend/replication/syncrep.c`; reproduced). The
+ * routine's name does not follow `lc_messages`; where a proxy has stripped it, the English message is
+ * all there is.
+ */
+export function syncWaitWarning(notice: ServerFields): ServerWarning | undefined {
+  const { code = "", message = "", routine } = notice;
+  const given = routine === undefined
+    ? code === "01000" && /wait for synchronous replication/i.test(message)
+    : routine === "SyncRepWaitForLSN";
+  if (!given) return undefined;
+  return { code, message, ...(routine === undefined ? {} : { routine }) };
 }

@@ -6,6 +6,7 @@
  */
 
 import {
+  CREDENTIALS_FAILED,
   Failure,
   type FailurePhase,
   NOT_RUN,
@@ -15,7 +16,7 @@ import type { Notice } from "../../../src/ports.ts";
 import { requestLimit } from "../../connectors/http-shared/request-limit.ts";
 import { isEnding, type ServerFields } from "./error-fields.ts";
 
-/** Words for the codes a system, postgres.js or we give a broken line. */
+/** Words for the codes that the system or the driver gives a broken connection. */
 const MESSAGES: Readonly<Record<string, string>> = {
   CONNECTION_CLOSED: "The server closed the connection",
   CONNECTION_DESTROYED: "The client aborted the connection",
@@ -75,8 +76,12 @@ export function socketFailure(error: unknown, phase: FailurePhase): Failure {
     const limit = requestLimit(error);
     if (limit !== undefined) return limit;
     // Deno and workerd give some errors no code; the text is all there is.
-    const message = error instanceof Error && error.message !== "" ? error.message : String(error);
-    return new Failure({ origin: "network", phase, message, connection: "broken" });
+    return new Failure({
+      origin: "network",
+      phase,
+      message: messageOf(error),
+      connection: "broken",
+    });
   }
   const isTls = /CERT|TLS|SSL|SELF_SIGNED|ISSUER|EPROTO/.test(code);
   const said = isTls && error instanceof Error ? `: ${error.message}` : "";
@@ -180,24 +185,45 @@ export function copyRefused(copy: "unsent" | "from" | "to"): Failure {
   );
 }
 
-/**
- * What postgres.js rejected a statement with: a server's error (it carries the severity) or one of
- * its own making, such as `UNDEFINED_VALUE` or a serializer that threw.
- */
-export function driverFailure(error: unknown, answering: boolean): Failure {
-  if (error instanceof Failure) return error;
-  if (isServerError(error)) return serverFailure(error, answering ? "answering" : "sent");
-  const message = error instanceof Error ? error.message : String(error);
-  // Once rows had come, it is the decoding that failed: the statement ran, and the rest of its
-  // answer is of no use, so the line goes. Before, nothing was executed.
-  return answering
-    ? clientFailure(message, codeOf(error), "answering", "broken")
-    : clientFailure(message, codeOf(error), "sent", "usable");
+/** For a statement that comes while another one runs. */
+export function busy(): Failure {
+  return clientFailure("A connection runs one statement at a time", "BUSY", "connecting", "usable");
 }
 
-function isServerError(error: unknown): error is ServerFields {
-  return typeof error === "object" && error !== null &&
-    ("severity" in error || "severity_local" in error);
+/** For what encoding a parameter has thrown: nothing was sent. */
+export function unencodable(error: unknown): Failure {
+  return clientFailure(messageOf(error), codeOf(error), "sent", "usable");
+}
+
+/** For what decoding a row has thrown: the statement has run. */
+export function unreadable(error: unknown, connection: Failure["connection"]): Failure {
+  if (error instanceof Failure) return error;
+  return clientFailure(messageOf(error), undefined, "answering", connection);
+}
+
+/** Of a connect that was accepted and then got no answer: the server is frozen, or wakes up. */
+export function silentFailure(): Failure {
+  return new Failure({
+    origin: "network",
+    phase: "connecting",
+    code: "CONNECT_TIMEOUT",
+    message: "The server took the connection, but was not ready in time",
+    connection: "broken",
+    judged: { kind: "unavailable", scope: "endpoint", executed: "no", isThere: true },
+  });
+}
+
+/** For what the caller's function for credentials has thrown, or for the end of the connect's time. */
+export function credentialsFailure(thrown: unknown): Failure {
+  if (thrown instanceof Failure && thrown.code !== "CONNECT_TIMEOUT") return thrown;
+  const isLate = thrown instanceof Failure;
+  const reason = isLate ? "the function for them did not answer in time" : messageOf(thrown);
+  const message = `There are no credentials for a new connection: ${reason}`;
+  return lineFailure(CREDENTIALS_FAILED, "connecting", message);
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error && error.message !== "" ? error.message : String(error);
 }
 
 /** What the server says beside an answer. */

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { valueText } from "./value-text.ts";
+/** PostgreSQL allows six dimensions (`MAXDIM`). */
+const MAX_DIMENSIONS = 6;
 
 /** Reads an array literal (PostgreSQL manual, "Array Input and Output Syntax"). */
 export function readArray(
@@ -15,9 +16,10 @@ export function readArray(
   // Bounds other than 1 are written in front: `[0:1]={a,b}`.
   let at = text.indexOf("{");
   if (at < 0) throw new TypeError("The array's text begins without a brace");
-  return level();
+  return level(1);
 
-  function level(): unknown[] {
+  function level(dimension: number): unknown[] {
+    if (dimension > MAX_DIMENSIONS) throw new TypeError("The array's text has too many dimensions");
     const items: unknown[] = [];
     at++;
     while (at < text.length) {
@@ -27,7 +29,7 @@ export function readArray(
         return items;
       }
       if (char === delimiter) at++;
-      else if (char === "{") items.push(level());
+      else if (char === "{") items.push(level(dimension + 1));
       else if (char === '"') items.push(valueOf(quoted()));
       else items.push(bare());
     }
@@ -64,7 +66,7 @@ export function readArray(
 /** Writes an array literal; every element is quoted, so that no text can be mistaken for syntax. */
 export function writeArray(
   items: readonly unknown[],
-  serialize: (value: unknown) => unknown = valueText,
+  serialize: (value: unknown) => unknown,
   delimiter = ",",
 ): string {
   const parts = items.map((item) => {

@@ -1,26 +1,36 @@
 /**
- * Dates as `@neondatabase/serverless` gives and takes them: what has no zone is local time here, in both directions, and
- * infinity is a number.
+ * Dates and times in the `DateStyle` ISO. A timestamp without a zone is local time.
  *
  * @module
  */
 
-/** `2026-07-01 10:00:00.123456+02`, `0044-03-15 BC`: what PostgreSQL writes with DateStyle ISO. */
+import { offsetMs } from "./date-styles.ts";
+
+/** `2026-07-01 10:00:00.123456+02`, `0044-03-15 BC` */
 const ISO =
   /^(\d{4,})-(\d\d)-(\d\d)(?: (\d\d):(\d\d):(\d\d)(?:\.(\d+))?([+-]\d\d(?::\d\d){0,2})?)?( BC)?$/;
+/** What `new Date()` reads right, and faster: no year before 100 or after 9999, no offset with seconds. */
+const USUAL = /^[1-9]\d{3}-\d\d-\d\d(?: [\d:.]+(?:[+-]\d\d(?::\d\d)?)?)?$/;
 
-/** Reads a `date`, a `timestamp` or a `timestamptz`. */
+/** Reads as postgres.js does: a `date` is midnight in UTC, and infinity is an invalid `Date`. */
+export function readInstant(text: string): Date {
+  return USUAL.test(text) ? new Date(text) : dateOf(text, "+00");
+}
+
+/** Reads as `pg` does: a `date` is local midnight, and infinity is a number. */
 export function readDate(text: string): Date | number {
   if (text === "infinity") return Infinity;
-  if (text === "-infinity") return -Infinity;
-  const parts = ISO.exec(text);
-  // Of another DateStyle nobody knows the order.
-  if (parts === null) return new Date(text);
-  const [, year, month, day, hour, minute, second, fraction = "", zone, era] = parts;
+  return text === "-infinity" ? -Infinity : dateOf(text, undefined);
+}
+
+function dateOf(text: string, zoneOfDay: string | undefined): Date {
+  const [, year, month, day, hour, minute, second, fraction = "", offset, era] = ISO.exec(text) ??
+    [];
   const fullYear = era === undefined ? Number(year) : 1 - Number(year);
   const date = new Date(0);
   const ms = Number(fraction.padEnd(3, "0").slice(0, 3));
   const time = [Number(hour ?? 0), Number(minute ?? 0), Number(second ?? 0), ms] as const;
+  const zone = hour === undefined ? zoneOfDay : offset;
   if (zone === undefined) {
     // The hour first: at midnight of 1970 here another day may have begun.
     date.setHours(...time);
@@ -33,10 +43,13 @@ export function readDate(text: string): Date | number {
   return new Date(date.getTime() - offsetMs(zone));
 }
 
-/** `+05:30`, `-04:56:02` */
-function offsetMs(zone: string): number {
-  const [hours = 0, minutes = 0, seconds = 0] = zone.slice(1).split(":").map(Number);
-  return (zone.startsWith("-") ? -1000 : 1000) * (hours * 3600 + minutes * 60 + seconds);
+/** Writes one in UTC. PostgreSQL knows no year 0 and no sign before a year. Throws for an invalid one. */
+export function writeInstant(date: Date): string {
+  const text = date.toISOString();
+  const year = date.getUTCFullYear();
+  if (year > 0 && year < 10_000) return text;
+  const written = String(year > 0 ? year : 1 - year).padStart(4, "0") + text.slice(-20);
+  return year > 0 ? written : `${written} BC`;
 }
 
 /**

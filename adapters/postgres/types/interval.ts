@@ -47,24 +47,46 @@ function secondsOf({ seconds = 0, milliseconds = 0 }: PostgresInterval): string 
   return (seconds + milliseconds / 1000).toFixed(6).replace(/\.?0+$/, "").replace(/^-0$/, "0");
 }
 
-/** What PostgreSQL writes with IntervalStyle postgres: `1 year 2 mons -3 days +04:05:06.789`. */
-const PARTS =
-  /^(?:([+-]?\d+) years?)? ?(?:([+-]?\d+) mons?)? ?(?:([+-]?\d+) days?)? ?(?:([+-]?)(\d+):(\d\d):(\d\d)(?:\.(\d+))?)?$/;
+const CLOCK = String.raw`(?<sign>[+-]?)(?<hours>\d+):(?<minutes>\d\d):(?<seconds>\d\d(?:\.\d+)?)`;
+const count = (name: string, unit: string): string =>
+  String.raw`(?:(?<${name}>[+-]?\d+(?:\.\d+)?)${unit})?`;
+const DAYS = count("years", " years? ?") + count("months", " mons? ?") + count("days", " days? ?");
 
-/** Reads an `interval`; one of another IntervalStyle stays text. */
+/** The four values of `IntervalStyle` (PostgreSQL manual, "Interval Output"). No text means two different intervals. */
+const STYLES: readonly RegExp[] = [
+  // postgres: `1 year 2 mons -3 days +04:05:06.789`
+  `${DAYS}(?:${CLOCK})?`,
+  // postgres_verbose: `@ 1 year 2 mons 4 hours 6.789 secs ago`
+  `@ 0?${DAYS}${count("hours", " hours? ?")}${count("minutes", " mins? ?")}${
+    count("seconds", " secs? ?")
+  }(?<ago>ago)?`,
+  // iso_8601: `P1Y2M-3DT4H5M6.789S`
+  `P${count("years", "Y")}${count("months", "M")}${count("days", "D")}(?:T${count("hours", "H")}${
+    count("minutes", "M")
+  }${count("seconds", "S")})?`,
+  // sql_standard with a sign for each part: `+1-2 -3 +4:05:06.789`
+  String.raw`(?<yearSign>[+-])(?<years>\d+)-(?<months>\d+) (?<days>[+-]\d+) ${CLOCK}`,
+  // … and with one for all: `-1-2`, `-3 4:05:06.789`, `0`
+  String.raw`0|(?<ago>-)?(?:(?<years>\d+)-(?<months>\d+)|(?<days>\d+) ${CLOCK})`,
+].map((style) => new RegExp(`^(?:${style})$`));
+
+/** Reads an `interval`. Infinity stays a text. */
 export function readInterval(text: string): PostgresInterval | string {
-  const parts = PARTS.exec(text);
-  if (parts === null) return text;
-  const [, years, months, days, sign, hours, minutes, seconds, fraction = ""] = parts;
-  const turn = sign === "-" ? -1 : 1;
+  let parts: Partial<Record<string, string>> | undefined;
+  for (const style of STYLES) parts ??= style.exec(text)?.groups;
+  if (parts === undefined) return text;
+  const { ago, sign, yearSign, seconds = "0" } = parts;
+  const read = (digits = "0", own?: string): number =>
+    Number(digits) * (own === "-" ? -1 : 1) * (ago === undefined ? 1 : -1);
+  const [whole = "", fraction = ""] = seconds.split(".");
   const told = {
-    years: Number(years ?? 0),
-    months: Number(months ?? 0),
-    days: Number(days ?? 0),
-    hours: turn * Number(hours ?? 0),
-    minutes: turn * Number(minutes ?? 0),
-    seconds: turn * Number(seconds ?? 0),
-    milliseconds: turn * Number(fraction.padEnd(6, "0")) / 1000,
+    years: read(parts["years"], yearSign),
+    months: read(parts["months"], yearSign),
+    days: read(parts["days"]),
+    hours: read(parts["hours"], sign),
+    minutes: read(parts["minutes"], sign),
+    seconds: read(whole, sign),
+    milliseconds: read(fraction.padEnd(6, "0"), whole.startsWith("-") ? "-" : sign) / 1000,
   };
   return new PostgresInterval(
     Object.fromEntries(Object.entries(told).filter(([, value]) => value !== 0)),

@@ -5,38 +5,19 @@
  * @module
  */
 
-import { parseDocument } from "../../wire/exact-json.ts";
-import { arrayTypes, type Parsers } from "./array-types.ts";
 import { writeArray } from "./arrays.ts";
+import { type BufferClass, type Decoders, decodersWith, readBytea } from "./codecs.ts";
+import { isoText } from "./date-styles.ts";
 import { readDate, writeDate } from "./dates.ts";
 import { readCircle, readInterval, readPoint } from "./interval.ts";
-import { parameterText } from "./parameter-text.ts";
+import { BYTEA, DATE, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
+import { parameterText } from "./value-text.ts";
 
 /** How values are read, in the shape that `pg` and Neon's driver use for their option `types`. */
 export interface PgTypes {
   /** By PostgreSQL's number of a type (`pg_type.oid`). */
   getTypeParser(type: number, format?: "text"): (text: string) => unknown;
 }
-
-/** By PostgreSQL's type numbers (`pg_type.dat`). The rest, numeric and int8 among them, stays text. */
-const SCALARS: Parsers = {
-  16: (text) => text === "t",
-  17: readBytes,
-  20: undefined,
-  21: Number,
-  23: Number,
-  26: Number,
-  114: parseDocument,
-  600: readPoint,
-  700: Number,
-  701: Number,
-  718: readCircle,
-  1082: readDate,
-  1114: readDate,
-  1184: readDate,
-  1186: readInterval,
-  3802: parseDocument,
-};
 
 /** The elements whose arrays are read. All other arrays the drivers give as text. */
 const ELEMENTS: ReadonlySet<number> = new Set(
@@ -45,14 +26,19 @@ const ELEMENTS: ReadonlySet<number> = new Set(
 );
 
 /** How to read a column, by its type number; without an entry it stays text. */
-export const PG_PARSERS: Parsers = {
-  ...SCALARS,
-  ...Object.fromEntries(
-    Object.values(arrayTypes(SCALARS, {}, ELEMENTS)).flatMap(({ from, parse }) =>
-      from.map((type) => [type, parse])
-    ),
-  ),
-};
+export const PG_PARSERS: Decoders = decodersWith({
+  [BYTEA]: (text) => readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer),
+  [DATE]: readAnyStyle,
+  [TIMESTAMP]: readAnyStyle,
+  [TIMESTAMPTZ]: readAnyStyle,
+  600: readPoint,
+  718: readCircle,
+  1186: readInterval,
+}, (element) => ELEMENTS.has(element));
+
+function readAnyStyle(text: string): Date | number {
+  return readDate(isoText(text, undefined));
+}
 
 /**
  * A parameter as text. The server decides of what type it is, so an array is written as PostgreSQL's, never as JSON's, and
@@ -74,17 +60,4 @@ function textOf(value: unknown): string {
 function isOwnWriter(value: unknown): value is { toPostgres(write: typeof encode): unknown } {
   return typeof value === "object" && value !== null && "toPostgres" in value &&
     typeof value.toPostgres === "function";
-}
-
-type Place = { readonly Buffer?: { from(text: string, encoding: "hex"): Uint8Array } };
-
-/** `\x00ff`; a `Buffer` where there is one. */
-function readBytes(text: string): Uint8Array {
-  const { Buffer } = globalThis as Place;
-  if (Buffer !== undefined) return Buffer.from(text.slice(2), "hex");
-  const bytes = new Uint8Array((text.length - 2) / 2);
-  for (let i = 0; i < bytes.length; i++) {
-    bytes[i] = Number.parseInt(text.slice(2 + 2 * i, 4 + 2 * i), 16);
-  }
-  return bytes;
 }

@@ -6,36 +6,11 @@
  */
 
 import type { Field, Row } from "../../../src/model/result.ts";
-import { parseDocument } from "../../wire/exact-json.ts";
-import { arrayTypes, type Parsers } from "./array-types.ts";
-import { parameterText } from "./parameter-text.ts";
+import { decodersWith } from "./codecs.ts";
 import { setColumn } from "./set-column.ts";
+import { parameterText } from "./value-text.ts";
 
-/** PostgreSQL's type numbers (`pg_type.dat`). The rest, numeric and int8 among them, stays text. */
-const SCALARS: Parsers = {
-  16: (text) => text === "t",
-  17: bytesOf,
-  20: undefined,
-  21: Number,
-  23: Number,
-  26: Number,
-  114: parseDocument,
-  700: Number,
-  701: Number,
-  1082: (text) => new Date(text),
-  1114: (text) => new Date(text),
-  1184: (text) => new Date(text),
-  3802: parseDocument,
-};
-
-const PARSERS: Readonly<Record<number, ((text: string) => unknown) | undefined>> = {
-  ...SCALARS,
-  ...Object.fromEntries(
-    Object.values(arrayTypes(SCALARS, {})).flatMap(({ from, parse }) =>
-      from.map((type) => [type, parse])
-    ),
-  ),
-};
+const PARSERS = decodersWith({});
 
 /** Rows of texts as they are. Throws where they are none. */
 export function textsOf(fields: readonly Field[], rows: readonly (readonly unknown[])[]): Row[] {
@@ -76,12 +51,4 @@ export function encode(value: unknown): string | null {
   if (value === null) return null;
   if (value === undefined) throw new TypeError("Undefined values are not allowed");
   return parameterText(value);
-}
-
-function bytesOf(text: string): Uint8Array {
-  const bytes = new Uint8Array((text.length - 2) / 2);
-  for (let i = 0; i < bytes.length; i++) {
-    bytes[i] = Number.parseInt(text.slice(2 + 2 * i, 4 + 2 * i), 16);
-  }
-  return bytes;
 }

@@ -1,13 +1,27 @@
 /**
- * PostgreSQL's own types by number. postgres.js learns their arrays by a query at every login (`fetch_types`); these
- * numbers never change, so nothing needs to be asked.
+ * PostgreSQL's own types by OID (`pg_type.dat`). These numbers never change, so no server is asked for them.
  *
  * @module
  */
 
+export const BOOL = 16;
 export const BYTEA = 17;
-/** int4, int8 and int2. */
-export const SIGNED_INTEGERS: readonly number[] = [23, 20, 21];
+export const INT8 = 20;
+export const JSON_TYPE = 114;
+export const JSONB = 3802;
+export const DATE = 1082;
+export const TIMESTAMP = 1114;
+export const TIMESTAMPTZ = 1184;
+export const DATE_TYPES: readonly number[] = [DATE, TIMESTAMP, TIMESTAMPTZ];
+
+/** Whether it is int4, int8 or int2. */
+export function isInteger(type: number): boolean {
+  return type === 23 || type === INT8 || type === 21;
+}
+
+export function isJson(type: number): boolean {
+  return type === JSON_TYPE || type === JSONB;
+}
 
 /**
  * Array type → element type (`pg_type.dat`; PostgreSQL 15 and 18 agree). Left out are the pseudo-types record and

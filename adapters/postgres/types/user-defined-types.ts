@@ -1,14 +1,14 @@
 /**
  * Types made in a database: enums, domains, composites, those of extensions. Whether one is an array, and of what, only
- * the server knows, since each database numbers them in its own way. postgres.js asks for all of them at every login;
- * here a server is asked when a result holds one that is new to the connector.
+ * the server knows, since each database numbers them in its own way. It is asked when a result holds one that is new
+ * to the connector.
  *
  * @module
  */
 
 import type { RawRow } from "../../../src/model/result.ts";
-import type { Parsers } from "./array-types.ts";
 import { readArray } from "./arrays.ts";
+import type { TypeMap } from "./type-map.ts";
 import { FIRST_OWN_TYPE, isOwnType } from "./type-oids.ts";
 
 /** Most types that one question brings, beside those it is about. */
@@ -31,11 +31,11 @@ export class UserDefinedTypes {
   }
 
   /** How to read it; `undefined`: it stays text. */
-  parserOf(type: number, parsers: Parsers): ((text: string) => unknown) | undefined {
+  parserOf(type: number, types: TypeMap): ((text: string) => unknown) | undefined {
     const found = this.#known.get(type);
     if (found === undefined) return undefined;
-    const { element, delimiter } = found;
-    return (text) => readArray(text, parsers[element], delimiter);
+    const decodeText = types.codecOf(found.element)?.decodeText;
+    return (text) => readArray(text, decodeText, found.delimiter);
   }
 
   learn(asked: readonly number[], rows: readonly RawRow[]): void {

@@ -4,6 +4,22 @@
  * @module
  */
 
+import { writeArray } from "./arrays.ts";
+import { writeInstant } from "./dates.ts";
+
+/** For a type that is not known: an array is never JSON's, and bytes are for a `bytea`. */
+export function parameterText(value: unknown): string {
+  return Array.isArray(value) ? writeArray(value, valueText) : valueText(value);
+}
+
+/** For one of PostgreSQL's own types but `bytea`: bytes are the text itself. */
+export function knownText(value: unknown): string {
+  if (typeof value === "string") return value;
+  if (Array.isArray(value)) return writeArray(value, knownText);
+  const bytes = bytesIn(value);
+  return bytes === undefined ? valueText(value) : textOfBytes(bytes);
+}
+
 /** The text of a value that is neither null nor an array. Throws a `TypeError` for what has none. */
 export function valueText(value: unknown): string {
   switch (typeof value) {
@@ -46,7 +62,7 @@ export function textOfBytes(bytes: Uint8Array): string {
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 function objectText(value: object): string {
-  if (value instanceof Date) return value.toISOString();
+  if (value instanceof Date) return writeInstant(value);
   const bytes = bytesIn(value);
   return bytes === undefined ? ownText(value) ?? jsonOf(value) : hexOf(bytes);
 }

@@ -10,10 +10,10 @@ const text = fc.oneof(
 test("readArray() reads back whatever writeArray() wrote", () => {
   const items = fc.array(fc.option(text));
   fc.assert(fc.property(items, (values) => {
-    expect(readArray(writeArray(values, undefined), undefined)).toEqual(values);
+    expect(readArray(writeArray(values, String), undefined)).toEqual(values);
   }));
   fc.assert(fc.property(fc.array(items.filter((all) => all.length > 0)), (values) => {
-    expect(readArray(writeArray(values, undefined), undefined)).toEqual(values);
+    expect(readArray(writeArray(values, String), undefined)).toEqual(values);
   }));
 });
 

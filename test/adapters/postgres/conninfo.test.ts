@@ -1,13 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import {
-  readConninfo,
-  writeConninfo,
-} from "../../../adapters/postgres/config/conninfo.ts";
-import {
-  readQuorum,
-  writeQuorum,
-} from "../../../adapters/postgres/admin/standby-names.ts";
+import { readConninfo, writeConninfo } from "../../../adapters/postgres/config/conninfo.ts";
+import { readQuorum, writeQuorum } from "../../../adapters/postgres/admin/standby-names.ts";
 import {
   fenced,
   followerName,

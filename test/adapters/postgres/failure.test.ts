@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import {
   afterwards,
-  driverFailure,
   lineFailure,
   serverFailure,
   socketFailure,
@@ -79,24 +78,6 @@ describe("serverFailure()", () => {
       column: "c",
       constraint: "k",
       routine: "r",
-    });
-  });
-});
-
-describe("driverFailure()", () => {
-  test("driverFailure() tells the server's errors from postgres.js's own", () => {
-    const server = Object.assign(coded("42601", "syntax error"), { severity: "ERROR" });
-    expect(driverFailure(server, true)).toMatchObject({ origin: "server", connection: "usable" });
-    expect(driverFailure(coded("UNDEFINED_VALUE"), false)).toMatchObject({
-      origin: "client",
-      phase: "sent",
-      code: "UNDEFINED_VALUE",
-      connection: "usable",
-    });
-    expect(driverFailure(new TypeError("bad parser"), true)).toMatchObject({
-      origin: "client",
-      phase: "answering",
-      connection: "broken",
     });
   });
 });

@@ -3,6 +3,7 @@
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { MessageWriter } from "../../../adapters/postgres/protocol/frontend.ts";
 import { Authentication } from "../../../adapters/postgres/protocol/authentication.ts";
 import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
 import type { Answer } from "../../../src/model/result.ts";
@@ -206,7 +207,7 @@ describe("Authentication", () => {
   const request = (type: number, text = "") => Buffer.concat([int(type), Buffer.from(text)]);
 
   test("names GSSAPI when it refuses it", () => {
-    expect(() => begun().reply(request(7))).toThrow("a login by GSSAPI");
+    expect(() => begun().reply(request(7), new MessageWriter())).toThrow("a login by GSSAPI");
   });
 
   test.each([
@@ -216,11 +217,12 @@ describe("Authentication", () => {
     ["too many iterations", "r=NONCEx,s=AAAA,i=9999999", request(0), "PROTOCOL"],
   ])("refuses a SCRAM server with %s", (_, first, last, code) => {
     const authentication = begun();
-    const reply = authentication.reply(Buffer.concat([int(10), nul("SCRAM-SHA-256")]));
-    const [, nonce = ""] = String(reply).split(",r=");
+    const out = new MessageWriter();
+    authentication.reply(Buffer.concat([int(10), nul("SCRAM-SHA-256")]), out);
+    const [, nonce = ""] = String(out.take()).split(",r=");
     expect(() => {
-      authentication.reply(request(11, first.replace("NONCE", nonce)));
-      authentication.reply(last);
+      authentication.reply(request(11, first.replace("NONCE", nonce)), out);
+      authentication.reply(last, out);
     }).toThrow(expect.objectContaining({ code }));
   });
 });

@@ -2,11 +2,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
 import { ConnectDeadline } from "../../../adapters/postgres/connection/connect-deadline.ts";
 import { openSocket } from "../../../adapters/postgres/connection/socket.ts";
-import {
-  isLoopback,
-  planTls,
-  TLS_MODES,
-} from "../../../adapters/postgres/config/tls.ts";
+import { isLoopback, planTls, TLS_MODES } from "../../../adapters/postgres/config/tls.ts";
 import { until } from "../../cluster/mod.ts";
 import { type Gate, openGate } from "./gate.ts";
 import { CERTIFICATE, type Seen, tlsServer } from "./tls-server.ts";

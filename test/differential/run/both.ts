@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 import { postgres } from "../../../adapters/postgres/mod.ts";
-import { schemaChanged } from "../../../adapters/postgres/connection/statements/description-age.ts";
+import { schemaChanged } from "../../../adapters/postgres/connection/statements/descriptions.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import type { Difference } from "../judge/compare.ts";

@@ -8,12 +8,7 @@
  * @module
  */
 
-/**
- * Strings (of each kind), names in quotes, comments, parameters, words, and any other character. A comment in a comment
- * ends the reading too early, which at worst finds nothing.
- */
-const TOKENS =
-  /(?<skipped>\s+|--[^\n]*|\/\*[^]*?\*\/)|[eE]'(?:[^'\\]|\\[^]|'')*'|'(?:[^']|'')*'|"(?:[^"]|"")*"|\$(?<tag>(?:[a-z_\x80-\uffff][\w\x80-\uffff]*)?)\$[^]*?\$\k<tag>\$|\$\d+|[a-z_\x80-\uffff][\w$\x80-\uffff]*|[^]/giu;
+import { tokenize } from "./tokens.ts";
 
 /** What may follow an assignment: `set a = $1 where …`. */
 const AFTER_ASSIGNMENT: ReadonlySet<string> = new Set(
@@ -28,7 +23,7 @@ interface Level {
 /** Their numbers, as in `$1`. */
 export function columnValues(text: string): ReadonlySet<number> {
   const found = new Set<number>();
-  const tokens = tokensOf(text);
+  const tokens = tokenize(text).map((token) => token.kind === "plain" ? token.text : "?");
   const outer: Level[] = [];
   let level: Level = { place: "none" };
   for (const [i, token] of tokens.entries()) {
@@ -45,14 +40,6 @@ export function columnValues(text: string): ReadonlySet<number> {
     }
   }
   return found;
-}
-
-function tokensOf(text: string): readonly string[] {
-  const tokens: string[] = [];
-  for (const { 0: token, groups } of text.matchAll(TOKENS)) {
-    if (groups?.["skipped"] === undefined) tokens.push(token.toLowerCase());
-  }
-  return tokens;
 }
 
 function opensRow({ place }: Level, before: string): boolean {

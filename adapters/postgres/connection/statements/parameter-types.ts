@@ -10,8 +10,19 @@
  * @module
  */
 
-import { BYTEA, ELEMENT_TYPES } from "../../types/type-oids.ts";
-import { hint } from "./prepared-statement.ts";
+import {
+  BOOL,
+  BYTEA,
+  DATE,
+  DATE_TYPES,
+  ELEMENT_TYPES,
+  isJson,
+  isOwnType,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+} from "../../types/type-oids.ts";
+import { typeHint, unwrapped } from "../../types/typed-value.ts";
+import type { Description } from "./descriptions.ts";
 
 /** Whole numbers → the least and the greatest: int2, int4, oid, int8. */
 const WHOLE: ReadonlyMap<number, readonly [number, number]> = new Map([
@@ -22,10 +33,7 @@ const WHOLE: ReadonlyMap<number, readonly [number, number]> = new Map([
 ]);
 const [FLOAT4, FLOAT8, NUMERIC] = [700, 701, 1700];
 const [TEXT, VARCHAR, BPCHAR] = [25, 1043, 1042];
-const [JSON_TYPE, JSONB] = [114, 3802];
-const [DATE, TIMESTAMP, TIMESTAMPTZ] = [1082, 1114, 1184];
-const UUID = 2950;
-const [BOOL, TIME] = [16, 1083];
+const [UUID, TIME] = [2950, 1083];
 /** "char", name, xml, pg_lsn, regclass, regtype, regconfig: their text stays as it came. */
 const TEXT_LIKE: ReadonlySet<number> = new Set([18, 19, 142, 3220, 2205, 2206, 3734]);
 /** int4range, numrange, tsrange, tstzrange, daterange, int8range. */
@@ -34,8 +42,6 @@ const RANGES: ReadonlySet<number> = new Set([3904, 3906, 3908, 3910, 3912, 3926]
 const WRITTEN_AS_GIVEN: ReadonlySet<number> = new Set(
   [829, 774, 790, 869, 650, 1186, TIME, 1266, 1560, 1562, 3614],
 );
-/** Types made in a database are numbered from here on (`transam.h`, FirstNormalObjectId). */
-const FIRST_OWN = 16_384;
 
 /** As the server would write them itself. */
 const PLAIN_WHOLE = /^(?:0|-?[1-9]\d{0,17})$/;
@@ -43,22 +49,74 @@ const PLAIN_DECIMAL = /^(?!-0(?:\.0+)?$)-?(?:0|[1-9]\d*)(?:\.\d+)?$/;
 /** A float8 keeps so many digits (`DBL_DIG`), and a point. */
 const FLOAT8_LENGTH = 16;
 const PLAIN_UUID = /^[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}$/;
-/** As `Date` writes them. */
-const INSTANT = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 const CLOCK = /^\d\d:\d\d:\d\d$/;
 const DAY = /^\d{4}-\d\d-\d\d$/;
 const LOCAL_TIME = /^\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?::\d\d(?:\.\d{1,6})?)?)?$/;
 const UTC_TIME = /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(?::\d\d(?:\.\d{1,6})?)?(?:Z|\+00(?::?00)?)$/;
-/** Texts that are JSON as they are: under a type that has become `jsonb` they would be no texts any more. */
-const JSON_LIKE = /^\s*(?:[{["]|(?:true|false|null|-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?)\s*$)/;
+/** Texts that are JSON as they are, and those that `bytea` does not read as their bytes. */
+const DEPENDS_ON_TYPE =
+  /^\s*(?:[{["]|(?:true|false|null|-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?)\s*$)|[\\\0]/;
 
 /**
- * Whether a statement that was prepared for this type still stores the same as one prepared now, or is refused, whatever
- * the column has become. `raw`: texts go as they are, whatever their type; `isUtc`: that is the session's time zone.
+ * Whether a statement that was prepared for these types still stores the same as one prepared now, or is refused, whatever
+ * the columns have become. `raw`: texts go as they are, whatever their type; `isUtc`: that is the session's time zone.
  */
-export function isLasting(value: unknown, type: number, raw: boolean, isUtc: boolean): boolean {
+export function areLasting(
+  { types, columnValues }: Description,
+  params: readonly unknown[],
+  raw: boolean,
+  isUtc: boolean,
+): boolean {
+  for (let i = 0; i < params.length; i++) {
+    const value = unwrapped(params[i]);
+    const type = types[i] ?? 0;
+    if (!isLasting(value, type, isUtc)) return false;
+    if (columnValues?.has(i + 1) === true && changesForm(value, type, raw)) return false;
+  }
+  return true;
+}
+
+/** The types to declare for values that are encoded by what was told. `undefined`: the server has to be asked first. */
+export function declaredTypes(
+  { types, columnValues }: Description,
+  params: readonly unknown[],
+  raw: boolean,
+): readonly number[] | undefined {
+  const declared = params.map((value, i) => {
+    // Bytes go as they are: a column that holds texts by now takes them for one.
+    const isFree = types[i] === BYTEA && columnValues?.has(i + 1) === true;
+    return isFree ? 0 : declaredFor(value, types[i] ?? 0, raw);
+  });
+  return declared.every((type) => type !== undefined) ? declared : undefined;
+}
+
+/**
+ * Whether a value can be sent before its type is known. A text is encoded otherwise only for JSON, which refuses it as it
+ * is. A number is encoded otherwise for a date, and not at all for `bytea`, and both may accept its digits.
+ */
+export function canBeGuessed(value: unknown, mayRunAgain: boolean): boolean {
+  return typeof value === "string"
+    ? !DEPENDS_ON_TYPE.test(value)
+    : typeof value === "number" && mayRunAgain;
+}
+
+/** Whether one of such values has to be encoded otherwise for the type that it turned out to have. */
+export function isGuessWrong(
+  { types }: Description,
+  params: readonly unknown[],
+  raw: boolean,
+): boolean {
+  return types.some((type, i) => {
+    if (typeof params[i] === "string") return !raw && isJson(type);
+    return typeof params[i] === "number" &&
+      (type === BYTEA || DATE_TYPES.includes(type) ||
+        (isJson(type) && !Number.isFinite(params[i])));
+  });
+}
+
+function isLasting(value: unknown, type: number, isUtc: boolean): boolean {
   if (typeof value === "number") return isLastingNumber(value, type);
-  if (typeof value === "string") return isLastingText(value, type, raw, isUtc);
+  if (typeof value === "string") return isLastingText(value, type, isUtc);
   return !Array.isArray(value) || isLastingArray(value, type);
 }
 
@@ -68,12 +126,12 @@ export function isLasting(value: unknown, type: number, raw: boolean, isUtc: boo
  */
 export function keepsForm(type: number): boolean {
   return type === TEXT || type === VARCHAR || type === BPCHAR || type === UUID || isNumber(type) ||
-    type === DATE || type === TIMESTAMP || type === TIMESTAMPTZ || TEXT_LIKE.has(type) ||
-    RANGES.has(type) || ELEMENT_TYPES.has(type) || type >= FIRST_OWN;
+    DATE_TYPES.includes(type) || TEXT_LIKE.has(type) ||
+    RANGES.has(type) || ELEMENT_TYPES.has(type) || isOwnType(type);
 }
 
 /** Whether a value for a column of this type would be another text than it is now. */
-export function changesForm(value: unknown, type: number, raw: boolean): boolean {
+function changesForm(value: unknown, type: number, raw: boolean): boolean {
   if (value === null || keepsForm(type)) return false;
   if (isJson(type)) return typeof value === "string" && !raw;
   if (type === BOOL) return typeof value === "string" && value !== "true" && value !== "false";
@@ -88,7 +146,7 @@ function isLastingNumber(value: number, type: number): boolean {
   return type !== FLOAT4 || Math.fround(value) === value;
 }
 
-function isLastingText(value: string, type: number, raw: boolean, isUtc: boolean): boolean {
+function isLastingText(value: string, type: number, isUtc: boolean): boolean {
   switch (type) {
     case TEXT:
     case VARCHAR:
@@ -100,10 +158,8 @@ function isLastingText(value: string, type: number, raw: boolean, isUtc: boolean
     case DATE:
       return DAY.test(value);
     case TIMESTAMPTZ:
-      // What is not raw goes as a `Date` does, which is declared to be an instant.
-      return !raw || LOCAL_TIME.test(value) || (isUtc && UTC_TIME.test(value));
     case TIMESTAMP:
-      return raw ? LOCAL_TIME.test(value) || (isUtc && UTC_TIME.test(value)) : isUtc;
+      return LOCAL_TIME.test(value) || (isUtc && UTC_TIME.test(value));
     default:
       return !isNumber(type) || isPlainNumber(value, type);
   }
@@ -113,7 +169,7 @@ function isLastingArray(items: readonly unknown[], type: number): boolean {
   const element = ELEMENT_TYPES.get(type);
   if (element === undefined || element === TEXT || element === VARCHAR) return true;
   return items.every((item) =>
-    Array.isArray(item) ? isLastingArray(item, type) : isLasting(item, element, false, false)
+    Array.isArray(item) ? isLastingArray(item, type) : isLasting(item, element, false)
   );
 }
 
@@ -121,9 +177,9 @@ function isLastingArray(items: readonly unknown[], type: number): boolean {
  * The type to declare for a text written by what was told, in a statement that is parsed now: 0 where the server may
  * decide anew. `undefined`: the text depends on the type, so it has to be asked first.
  */
-export function declaredFor(value: unknown, type: number, raw: boolean): number | undefined {
+function declaredFor(value: unknown, type: number, raw: boolean): number | undefined {
   if (value === null) return 0;
-  const own = hint(value);
+  const own = typeHint(value);
   const isText = type === TEXT || type === VARCHAR;
   if (own !== 0) return own === type || (own === BYTEA && isText) ? type : undefined;
   if (typeof value === "string") return raw ? 0 : declaredForText(value, type);
@@ -135,12 +191,7 @@ export function declaredFor(value: unknown, type: number, raw: boolean): number 
 function declaredForText(value: string, type: number): number | undefined {
   if (type === TEXT || type === VARCHAR) return type;
   if (isNumber(type)) return isPlainNumber(value, type) ? type : undefined;
-  if (JSON_LIKE.test(value)) return undefined;
-  if (type === UUID || type >= FIRST_OWN) return 0;
-  // An instant is written anew for a column of instants.
-  if (WRITTEN_AS_GIVEN.has(type)) return /\d{4}-\d/.test(value) ? undefined : 0;
-  const isTime = type === DATE || type === TIMESTAMP || type === TIMESTAMPTZ;
-  return isTime && INSTANT.test(value) ? 0 : undefined;
+  return isJson(type) || type === BYTEA || DEPENDS_ON_TYPE.test(value) ? undefined : 0;
 }
 
 function declaredForArray(items: readonly unknown[], type: number): number | undefined {
@@ -169,10 +220,6 @@ function isPlainNumber(value: string, type: number): boolean {
   if (range === undefined || !PLAIN_WHOLE.test(value)) return false;
   const number = Number(value);
   return type === 20 || (number >= range[0] && number <= range[1]);
-}
-
-function isJson(type: number): boolean {
-  return type === JSON_TYPE || type === JSONB;
 }
 
 /** What has a class of its own may have a text of its own. */

@@ -5,53 +5,39 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { schemaChanged } from "./description-age.ts";
+import type { Change } from "../sql/session-changes.ts";
+import { schemaChanged } from "./descriptions.ts";
 import { afterRun, afterTransaction, DEFAULTS, keyOf, type Run } from "./parse-settings.ts";
-import { factsOf } from "../sql/text-facts.ts";
 
 /** One connection's. */
 export class SessionTracker {
-  readonly #line: { readonly inTransaction: boolean };
+  /** Stands for the settings under which the next statement is parsed. */
+  key = "";
   #settings = DEFAULTS;
-  #key = "";
-  /** The text with changes that is on its way. */
-  #sent: Pick<Run, "changes" | "params" | "isInTransaction"> | undefined;
+  /** The texts with changes that are on their way. */
+  #sent: Run[] = [];
   /** A text with changes was sent, and its transaction has not ended yet. */
   #isWatching = false;
   #hasDdl = false;
 
-  constructor(line: { readonly inTransaction: boolean }) {
-    this.#line = line;
-  }
-
-  /** Stands for the settings under which the next statement is parsed. */
-  key(): string {
-    // A text whose answer was not reported may have run or not.
-    this.answered(true);
-    return this.#key;
-  }
-
-  /** Before a text is sent. */
-  note(text: string, params: readonly unknown[]): void {
-    this.answered(true);
-    const { changes } = factsOf(text);
+  /** A text is written. The steps behind it only run if it succeeds. */
+  sent(changes: readonly Change[], params: readonly unknown[], isInTransaction: boolean): void {
     if (changes.length === 0) return;
-    this.#sent = { changes, params: [...params], isInTransaction: this.#line.inTransaction };
+    const unique = randomUUID();
+    this.#sent.push({ changes, params: [...params], isInTransaction, hasFailed: false, unique });
     this.#isWatching = true;
+    this.key = keyOf(this.#sent.reduce(afterRun, this.#settings));
+    if (!changes.some(({ kind }) => kind === "ddl")) return;
+    this.#hasDdl = true;
+    schemaChanged();
   }
 
-  /** When the server is ready again. */
-  answered(hasFailed: boolean): void {
-    if (!this.#isWatching) return;
-    const sent = this.#sent;
-    const { inTransaction } = this.#line;
-    if (sent === undefined && inTransaction) return;
-    this.#sent = undefined;
-    if (sent !== undefined) {
-      const isInTransaction = inTransaction || sent.isInTransaction;
-      const run = { ...sent, isInTransaction, hasFailed, unique: randomUUID() };
-      this.#settings = afterRun(this.#settings, run);
-      this.#hasDdl ||= sent.changes.some(({ kind }) => kind === "ddl");
+  /** The server is ready again. */
+  answered(hasFailed: boolean, inTransaction: boolean): void {
+    if (!this.#isWatching || (this.#sent.length === 0 && inTransaction)) return;
+    for (const run of this.#sent.splice(0)) {
+      const isInTransaction = inTransaction || run.isInTransaction;
+      this.#settings = afterRun(this.#settings, { ...run, isInTransaction, hasFailed });
     }
     // This session sees a new schema at once and loses it by a rollback; the others see it after the commit.
     if (this.#hasDdl) schemaChanged();
@@ -59,6 +45,6 @@ export class SessionTracker {
       this.#settings = afterTransaction(this.#settings);
       this.#isWatching = this.#hasDdl = false;
     }
-    this.#key = keyOf(this.#settings);
+    this.key = keyOf(this.#settings);
   }
 }

@@ -1,22 +1,13 @@
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Framer } from "../../../adapters/postgres/protocol/frames.ts";
+import { Framer, MAX_MESSAGE_BYTES } from "../../../adapters/postgres/protocol/framer.ts";
 import { frame } from "./messages.ts";
 
-interface Heard {
-  readonly frames: string[];
-  readonly batches: Buffer[];
-  garbled: number;
-}
-
-function listen(): { readonly framer: Framer; readonly heard: Heard } {
-  const heard: Heard = { frames: [], batches: [], garbled: 0 };
-  const framer = new Framer({
-    frame: (bytes, at, end) => void heard.frames.push(bytes.subarray(at, end).toString("hex")),
-    batch: (bytes) => void heard.batches.push(Buffer.from(bytes)),
-    garbled: () => void heard.garbled++,
-  });
+function listen(): { readonly framer: Framer; readonly heard: string[] } {
+  const heard: string[] = [];
+  const framer = new Framer((bytes, at, end) => void heard.push(bytes.toString("hex", at, end)));
+  framer.maxBytes = MAX_MESSAGE_BYTES;
   return { framer, heard };
 }
 
@@ -34,9 +25,7 @@ test("Framer.push() finds the same frames however the stream is cut", () => {
       for (const size of [...cuts, stream.length]) {
         if (at < stream.length) framer.push(stream.subarray(at, at += size));
       }
-      expect(heard.frames).toEqual(frames.map((each) => each.toString("hex")));
-      expect(Buffer.concat(heard.batches)).toEqual(stream);
-      expect(heard.garbled).toBe(0);
+      expect(heard).toEqual(frames.map((each) => each.toString("hex")));
     }),
   );
 });
@@ -46,7 +35,7 @@ test("Framer.push() says when a length makes no sense", () => {
     const { framer, heard } = listen();
     const bytes = Buffer.from("D\0\0\0\0rest");
     bytes.writeUInt32BE(length, 1);
-    framer.push(bytes);
-    expect(heard).toMatchObject({ frames: [], garbled: 1 });
+    expect(() => framer.push(bytes)).toThrow(expect.objectContaining({ code: "PROTOCOL" }));
+    expect(heard).toEqual([]);
   }
 });

@@ -1,0 +1,340 @@
+/**
+ * The one way to the server, and the one reader of its answers (PostgreSQL manual, "Pipelining"). Requests are answered in
+ * the order in which they were written, each up to its ReadyForQuery. After an error the server skips the rest of one.
+ *
+ * @module
+ */
+
+import type { Buffer } from "node:buffer";
+import type { Socket } from "node:net";
+import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
+import type { ServerWarning } from "../../../src/model/result.ts";
+import type { Notification, TransactionState } from "../../../src/ports.ts";
+import { isOfUnknownEnd } from "../config/hyperdrive.ts";
+import {
+  malformed,
+  MESSAGE,
+  readBackendKeyData,
+  readCommandTag,
+  readNotification,
+  readParameterDescription,
+  readParameterStatus,
+  readReadyForQuery,
+} from "../protocol/backend.ts";
+import {
+  isEnding,
+  isUnanswerable,
+  readFields,
+  type ServerFields,
+  syncWaitWarning,
+} from "../protocol/error-fields.ts";
+import {
+  copyRefused,
+  isSessionEnd,
+  lineFailure,
+  notRun,
+  serverFailure,
+  socketFailure,
+  unreadable,
+} from "../protocol/failure.ts";
+import { Framer, MAX_MESSAGE_BYTES } from "../protocol/framer.ts";
+import type { RowDecoders } from "../types/row-decoder.ts";
+import type { Abandoned } from "./cancel.ts";
+import type { SessionStatus } from "./session-status.ts";
+import { sayGoodbye } from "./socket.ts";
+import type { Step } from "./step.ts";
+import { WriteBuffer } from "./write-buffer.ts";
+
+/** So much of a result that is too large is read and dropped. Beyond it a new connection costs less (our choice). */
+const MAX_DROPPED_BYTES = 4_194_304;
+
+/** The steps up to a Sync, or one simple query: `steps[next .. end]`. Exactly one of its methods is called. */
+export interface Request {
+  readonly steps: readonly Step[];
+  readonly end: number;
+  /** The step that is being answered. The last one stays so until the server is ready: its commit may fail. */
+  next: number;
+  /** The server is ready again. An error belongs to the step at `next`; a `Failure` says that its rows were not readable. */
+  ready(error: ServerFields | Failure | undefined): void;
+  /** The connection has ended. */
+  lost(failure: Failure): void;
+}
+
+/** Hears what belongs to no request. */
+export interface PipelineListener {
+  notice(fields: ServerFields): void;
+  notification(notification: Notification): void;
+  /** The server has dropped the session's prepared statements. */
+  deallocated(): void;
+  /** `wasIdle`: no request was told of it. */
+  ended(wasIdle: boolean, isByClient: boolean): void;
+}
+
+/** What a pipeline is made of. */
+export interface PipelineParts {
+  readonly socket: Socket;
+  readonly status: SessionStatus;
+  readonly decoders: RowDecoders;
+  readonly listener: PipelineListener;
+  readonly isHyperdrive: boolean;
+  /** Asks the server, over another socket, to stop what runs here, and closes this socket then. */
+  readonly cancel: (abandoned: Abandoned) => void;
+}
+
+/** One connection's. */
+export class Pipeline {
+  readonly writes: WriteBuffer;
+  readonly status: SessionStatus;
+  state: "startup" | "open" | "closing" | "ended" = "startup";
+  /** As the server said when it was last ready. */
+  transactionState: TransactionState = "idle";
+  endedBy: Failure | undefined;
+  /** How many chunks have come. */
+  received = 0;
+  /** Gets the body of each Authentication message, and returns whether the login was accepted. Until then no answer is. */
+  authenticate: ((body: Buffer) => boolean) | undefined;
+  readonly #parts: PipelineParts;
+  readonly #framer: Framer = new Framer((bytes, at, end) => this.#handle(bytes, at, end));
+  /** The request that is being answered, its step, and the requests behind it. */
+  #request: Request | undefined;
+  #step: Step | undefined;
+  readonly #followers: Request[] = [];
+  #isAnswering = false;
+  #error: ServerFields | Failure | undefined;
+  #warning: ServerWarning | undefined;
+  /** Called when the server is done with what nobody waits for any more. */
+  #abandoned: (() => void) | undefined;
+
+  constructor(parts: PipelineParts) {
+    const { socket } = this.#parts = parts;
+    this.status = parts.status;
+    this.writes = new WriteBuffer(socket);
+    const closed = (): void => this.end(lineFailure("CONNECTION_CLOSED", this.#phase));
+    socket.on("error", (error) => this.end(socketFailure(error, this.#phase)));
+    socket.on("end", closed).on("close", closed).on("data", (chunk: Buffer) => this.#read(chunk));
+  }
+
+  get inTransaction(): boolean {
+    return this.transactionState !== "idle";
+  }
+
+  /** The request that was added last, if it has not been answered. */
+  get last(): Request | undefined {
+    return this.#followers.at(-1) ?? this.#request;
+  }
+
+  /** Adds a request whose messages are in `writes`. */
+  add(request: Request): void {
+    if (this.#request === undefined) this.#answerNext(request);
+    else this.#followers.push(request);
+  }
+
+  /** Ends the connection at once, and has the server cancel what runs. */
+  destroy(): void {
+    if (this.state === "ended") return;
+    const { key } = this.status;
+    const { socket: line, cancel } = this.#parts;
+    const failure = lineFailure("CONNECTION_DESTROYED", this.#phase);
+    const isRunning = this.#request !== undefined && this.state === "open" &&
+      this.writes.size === 0;
+    if (!isRunning || key === undefined) return this.end(failure);
+    if (this.#followers.length > 0) {
+      // The socket is closed at once: the server process ends when it can no longer send. Until the reset has
+      // reached it, it goes on with the followers.
+      cancel({ key, line });
+      return this.end(failure);
+    }
+    const over = new Promise<void>((resolve) => this.#abandoned = resolve);
+    this.end(failure);
+    cancel({ key, line, over });
+  }
+
+  /** Ends it properly if it is idle. Never rejects. */
+  close(): Promise<void> {
+    if (this.state !== "open" || this.#request !== undefined) {
+      return Promise.resolve(this.destroy());
+    }
+    this.state = "closing";
+    return sayGoodbye(this.#parts.socket, this.writes.terminate().take());
+  }
+
+  /** The only end there is, whoever saw it first. */
+  end(failure: Failure): void {
+    if (this.state === "ended") return this.#abandoned?.();
+    const { state } = this;
+    const request = this.#request;
+    // A server that reports the end of its session has reported all that it ran before.
+    const haveNotRun = this.writes.size > 0 || isSessionEnd(failure);
+    this.state = "ended";
+    this.endedBy = failure;
+    this.#answerNext(undefined);
+    if (this.#abandoned === undefined) this.#parts.socket.destroy();
+    request?.lost(failure);
+    for (const follower of this.#followers.splice(0)) {
+      const unknown = lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message);
+      follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
+    }
+    const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
+    this.#parts.listener.ended(request === undefined && state === "open", isByClient);
+  }
+
+  get #phase(): FailurePhase {
+    if (this.state === "startup" || this.#request === undefined) return "connecting";
+    return this.#isAnswering || this.#step?.hasAnswered === true ? "answering" : "sent";
+  }
+
+  #read(chunk: Buffer): void {
+    this.received++;
+    try {
+      this.#framer.push(chunk);
+    } catch (error) {
+      const isOfLogin = error instanceof Failure && error.phase === "connecting";
+      this.end(isOfLogin ? error : lineFailure("PROTOCOL", this.#phase));
+      // What follows cannot be cut into messages any more.
+      this.#parts.socket.destroy();
+    }
+  }
+
+  #handle(bytes: Buffer, at: number, end: number): void {
+    const type = bytes[at] ?? 0;
+    if (this.state === "ended") {
+      return type === MESSAGE.readyForQuery ? this.#abandoned?.() : undefined;
+    }
+    if (type === MESSAGE.errorResponse) return this.#refused(readFields(bytes, at + 5, end));
+    if (type === MESSAGE.noticeResponse) return this.#noticed(readFields(bytes, at + 5, end));
+    if (this.authenticate !== undefined) {
+      if (type !== MESSAGE.authentication) throw malformed();
+      if (!this.authenticate(bytes.subarray(at + 5, end))) return;
+      this.authenticate = undefined;
+      this.#framer.maxBytes = MAX_MESSAGE_BYTES;
+      return;
+    }
+    switch (type) {
+      case MESSAGE.readyForQuery:
+        return this.#ready(readReadyForQuery(bytes, at, end));
+      case MESSAGE.parameterStatus:
+        return this.status.set(...readParameterStatus(bytes, at, end));
+      case MESSAGE.notificationResponse:
+        return this.#parts.listener.notification(readNotification(bytes, at, end));
+      case MESSAGE.backendKeyData:
+        if (this.state !== "startup") throw malformed();
+        // Nobody has said what a cancel does that goes to Hyperdrive.
+        if (!this.#parts.isHyperdrive) this.status.key = readBackendKeyData(bytes, at, end);
+        return;
+      default:
+        // An answer that nobody asked for would be taken for the next statement's.
+        if (this.#step === undefined) throw malformed();
+        return this.#answer(this.#step, bytes, at, end);
+    }
+  }
+
+  #answer(step: Step, bytes: Buffer, at: number, end: number): void {
+    const { decoders, listener } = this.#parts;
+    switch (bytes[at] ?? 0) {
+      case MESSAGE.dataRow:
+        return this.#row(step, bytes, at, end);
+      case MESSAGE.bindComplete:
+        step.isBound = true;
+        return;
+      case MESSAGE.commandComplete: {
+        const tag = readCommandTag(bytes, at, end);
+        if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") listener.deallocated();
+        return this.#complete(step, tag);
+      }
+      case MESSAGE.emptyQueryResponse:
+      case MESSAGE.portalSuspended:
+        return this.#complete(step, "");
+      case MESSAGE.parseComplete:
+      case MESSAGE.closeComplete:
+        return;
+      case MESSAGE.parameterDescription:
+        step.types = readParameterDescription(bytes, at, end);
+        return;
+      case MESSAGE.noData:
+        if (step.source !== undefined) step.source.decoder = decoders.none;
+        return;
+      case MESSAGE.rowDescription:
+        try {
+          if (step.source !== undefined) step.source.decoder = decoders.read(bytes, at, end);
+        } catch (error) {
+          this.end(unreadable(error, "broken"));
+        }
+        return;
+      case MESSAGE.copyInResponse:
+        return this.end(copyRefused("from"));
+      case MESSAGE.copyOutResponse:
+      case MESSAGE.copyBothResponse:
+        return this.end(copyRefused("to"));
+      default:
+        throw malformed();
+    }
+  }
+
+  #row(step: Step, bytes: Buffer, at: number, end: number): void {
+    if (this.#error !== undefined) return;
+    try {
+      step.addRow(bytes, at, end);
+    } catch (error) {
+      // For the sake of other callers' statements, the rest of the answer is skipped.
+      const failure = unreadable(error, this.#followers.length > 0 ? "usable" : "broken");
+      if (failure.connection === "broken") return this.end(failure);
+      this.#error = failure;
+    }
+    if (step.droppedBytes > MAX_DROPPED_BYTES) this.destroy();
+  }
+
+  #complete(step: Step, tag: string): void {
+    const request = this.#request;
+    this.#isAnswering = true;
+    if (this.#error !== undefined || request === undefined) return;
+    if (step.result !== undefined && !step.isSimple) throw malformed();
+    step.complete(tag, this.#warning);
+    this.#warning = undefined;
+    if (request.next + 1 < request.end) this.#turnTo(request.steps[++request.next]);
+  }
+
+  #ready(state: TransactionState): void {
+    const request = this.#request;
+    const error = this.#error;
+    const result = this.#step?.result;
+    if (request === undefined || (error === undefined && request.next + 1 < request.end)) {
+      throw malformed();
+    }
+    // An implicit commit comes after the last CommandComplete.
+    if (result !== undefined) result.warning ??= this.#warning;
+    this.transactionState = state;
+    this.#answerNext(this.#followers.shift());
+    request.ready(error);
+  }
+
+  #answerNext(request: Request | undefined): void {
+    this.#request = request;
+    this.#isAnswering = false;
+    this.#error = this.#warning = undefined;
+    this.#turnTo(request?.steps[request.next]);
+    if (request === undefined) this.writes.settle();
+  }
+
+  #turnTo(step: Step | undefined): void {
+    this.#step = step;
+    this.status.isOutputChanging = step?.changesOutput === true;
+  }
+
+  #noticed(fields: ServerFields): void {
+    this.#warning = syncWaitWarning(fields) ?? this.#warning;
+    this.#parts.listener.notice(fields);
+  }
+
+  #refused(fields: ServerFields): void {
+    const isAnswer = this.state !== "startup" ||
+      (this.status.key !== undefined && isUnanswerable(fields.code));
+    if (!isAnswer || isEnding(fields) || this.#step === undefined) {
+      return this.end(serverFailure(fields, this.#phase));
+    }
+    if (this.#parts.isHyperdrive && isOfUnknownEnd(fields)) {
+      return this.end(serverFailure({ ...fields, severity: "FATAL" }, this.#phase));
+    }
+    this.#isAnswering = true;
+    this.#error = fields;
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * What the server has reported of its session: its run-time parameters, and the key that cancels a statement.
+ *
+ * @module
+ */
+
+import type { Role } from "../../../src/model/endpoint.ts";
+import type { BackendKey } from "../protocol/cancel-request.ts";
+import type { OutputSettings } from "../types/date-styles.ts";
+
+/** What PostgreSQL's `initdb` and administrators call it. */
+const UTC = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/;
+
+/** One connection's. */
+export class SessionStatus implements OutputSettings {
+  key: BackendKey | undefined;
+  /** The answers come through a pooler: the next statement may be another session's. */
+  isPooled: boolean;
+  /** The session reads a time without a zone as UTC's. */
+  isUtc = false;
+  /** The statement that is being answered may set `DateStyle` or `TimeZone`, which the server reports afterwards. */
+  isOutputChanging = false;
+  readonly #parameters = new Map<string, string>();
+
+  constructor(isPooled: boolean) {
+    this.isPooled = isPooled;
+  }
+
+  /** Unknown behind a pooler: what that reports, some server said at some time. */
+  get role(): Role | undefined {
+    return this.isPooled ? undefined : this.#role;
+  }
+
+  /** `default_transaction_read_only`, which PostgreSQL reports from 14 on. */
+  get onlyReads(): boolean {
+    return !this.isPooled && this.#onlyReads;
+  }
+
+  get dateStyle(): string | undefined {
+    return this.isOutputChanging ? undefined : this.#parameters.get("DateStyle");
+  }
+
+  get timeZone(): string | undefined {
+    return this.isOutputChanging ? "" : this.#parameters.get("TimeZone");
+  }
+
+  get isUtf8(): boolean {
+    return this.#parameters.get("server_encoding") === "UTF8";
+  }
+
+  #role: Role | undefined;
+  #onlyReads = false;
+
+  /** Takes a ParameterStatus. */
+  set(name = "", value = ""): void {
+    if (name === "in_hot_standby") this.#role = value === "on" ? "replica" : "primary";
+    if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
+    if (name === "TimeZone") this.isUtc = UTC.test(value);
+    if (/^(?:TimeZone|DateStyle|server_encoding)$/.test(name)) this.#parameters.set(name, value);
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * A login (PostgreSQL manual, "Start-up"), and the questions after it: whether a server is there, and whose session answers.
+ *
+ * A pooler (PgBouncer, Supavisor, PgCat, Odyssey, RDS Proxy …) welcomes clients before it has a server. Found out here,
+ * nothing has been sent and a write may go elsewhere; found out by the write itself, its fate is unknown. It is known by
+ * its key, which has a process number of its own making.
+ *
+ * @module
+ */
+
+import type { Socket } from "node:net";
+import type { RawRow } from "../../../src/model/result.ts";
+import { type ProcessOf, SERVER } from "../admin/server-processes.ts";
+import type { Target } from "../config/options.ts";
+import type { Account } from "../protocol/authentication.ts";
+import { malformed } from "../protocol/backend.ts";
+import { afterwards } from "../protocol/failure.ts";
+import { beginAuthentication } from "./authenticate.ts";
+import type { Pipeline } from "./pipeline.ts";
+import { newStatementPrefix } from "./statements/statement-cache.ts";
+import { OWN_QUERY, Step } from "./step.ts";
+
+/** Proves that a server is there, and tells which of its processes answers. */
+const WHO_ANSWERS = `select pg_backend_pid(), ${SERVER}`;
+/** The same for what only speaks like PostgreSQL, and does not tell since when it runs. */
+const WHICH_PROCESS = "select pg_backend_pid()";
+/** The names under which the server knows this very statement, and the application's name if it came with the login. */
+const OWN_NAME = `select name, (select setting from pg_settings
+    where name = 'application_name' and source = 'client')
+  from pg_prepared_statements where statement like '%holdfast looks for its own name%'`;
+
+/** Asks for a pipelined login: the first question follows the last message of the authentication without a wait. */
+export interface Pipelining {
+  /** Called when that happens. */
+  began(): void;
+  /** May send a read behind the question, and says whether it did. */
+  sendRead(): boolean;
+}
+
+/** Who logs in where. */
+export interface StartupParts {
+  readonly target: Target;
+  readonly socket: Socket;
+  readonly account: Account;
+  /** Whether the pooler keeps prepared statements; set here if nobody has looked yet. */
+  readonly pooler: { keepsStatements: boolean | undefined };
+}
+
+/** Opens the pipeline. Resolves to the session's process, if it has one. Rejects with a `Failure` in phase `connecting`. */
+export async function startUp(
+  pipeline: Pipeline,
+  parts: StartupParts,
+  pipelining: Pipelining | undefined,
+): Promise<ProcessOf | undefined> {
+  const { target, pooler } = parts;
+  const { status } = pipeline;
+  const { row, isOpen } = await logIn(pipeline, parts, pipelining);
+  const [processId, server] = row ??
+    (isOpen ? [] : (await ask(pipeline, WHICH_PROCESS))?.[0] ?? []);
+  status.isPooled ||= Number(processId) !== status.key?.pid;
+  if (!isOpen) {
+    if (status.isPooled && target.prepare) {
+      // Cloudflare promises it (blog.cloudflare.com/postgres-named-prepared-statements-supported-hyperdrive).
+      pooler.keepsStatements ??= target.hyperdrive !== undefined || await keeps(pipeline, target);
+    }
+    if (pipeline.state !== "startup") throw afterwards(pipeline.endedBy);
+    pipeline.state = "open";
+  }
+  return status.isPooled || !server ? undefined : { processId: Number(processId), server };
+}
+
+/** `isOpen`: a read was sent behind the login. Further questions would wait for it, so what is in doubt counts as a pooler. */
+function logIn(
+  pipeline: Pipeline,
+  { target, socket, account }: StartupParts,
+  pipelining: Pipelining | undefined,
+): Promise<{ readonly row: RawRow | undefined; readonly isOpen: boolean }> {
+  const { writes, status } = pipeline;
+  const { authentication, isServerKnown } = beginAuthentication(target, account, socket);
+  return new Promise((resolve, lost) => {
+    let isAsked = false;
+    let isOpen = false;
+    const askWho = (isTrusted: boolean): void => {
+      // A second password is asked for, and the question was sent in its place.
+      if (isAsked) throw malformed();
+      isAsked = true;
+      // An empty text costs nobody anything.
+      const text = status.isPooled ? "" : WHO_ANSWERS;
+      writes.query(text);
+      expect(pipeline, text, lost, (rows) => {
+        if (isOpen) pipeline.state = "open";
+        resolve({ row: rows && (rows[0] ?? []), isOpen });
+      });
+      pipelining?.began();
+      isOpen = isTrusted && pipelining?.sendRead() === true;
+      writes.flush();
+    };
+    pipeline.authenticate = (body) => {
+      authentication.reply(body, writes);
+      // The question holds no secret, but a read may, and SCRAM has not proved yet who the server is.
+      if (pipelining !== undefined && authentication.step === "replied") askWho(isServerKnown);
+      writes.flush();
+      return authentication.step === "accepted";
+    };
+    pipeline.add({ steps: [], next: 0, end: 0, lost, ready: () => isAsked || askWho(true) });
+    authentication.start(target.startup, writes);
+    writes.flush();
+  });
+}
+
+/**
+ * Whether a statement that is prepared will be there for the next transaction. A pooler that prepares statements anew in
+ * each session does so under names of its own. A proxy that only replaces the key, as Neon's does for direct addresses,
+ * passes the startup message on, where a pooler sets the application's name in a session that it has opened itself.
+ */
+async function keeps(pipeline: Pipeline, { startup }: Target): Promise<boolean> {
+  const name = newStatementPrefix();
+  const rows = await ask(pipeline, OWN_NAME, name) ?? [];
+  const own = rows.find(([known]) => known === name);
+  return own === undefined ? rows.length > 0 : own[1] === startup["application_name"];
+}
+
+/** Resolves to `undefined` if the server does not understand or allow the question. With a name it is prepared. */
+function ask(pipeline: Pipeline, text: string, name?: string): Promise<RawRow[] | undefined> {
+  const { writes } = pipeline;
+  return new Promise((resolve, reject) => {
+    if (pipeline.state !== "startup") return reject(afterwards(pipeline.endedBy));
+    if (name === undefined) writes.query(text);
+    else {writes.parse(name, text, []).describe("S", name).bind(name, []).execute(0).close(name)
+        .sync();}
+    expect(pipeline, text, reject, resolve);
+    writes.flush();
+  });
+}
+
+function expect(
+  pipeline: Pipeline,
+  text: string,
+  lost: (failure: unknown) => void,
+  answered: (rows: RawRow[] | undefined) => void,
+): void {
+  const step = new Step(text, [], OWN_QUERY);
+  step.begin({ decoder: undefined });
+  const ready = (error: unknown): void =>
+    answered(error === undefined ? step.answer.rows as unknown[] as RawRow[] : undefined);
+  pipeline.add({ steps: [step], next: 0, end: 1, lost, ready });
+}

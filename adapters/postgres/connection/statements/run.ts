@@ -1,0 +1,188 @@
+/**
+ * Runs a list of steps to its end or its first failure. All go in one request, unless a step has to be described first or
+ * is a simple query. More than one step means a transaction block, which is open or which the first step begins.
+ *
+ * @module
+ */
+
+import { Failure } from "../../../../src/model/failure.ts";
+import type { RawRow } from "../../../../src/model/result.ts";
+import { uncacheable } from "../../config/hyperdrive.ts";
+import { isUnanswerable, type ServerFields } from "../../protocol/error-fields.ts";
+import {
+  lineFailure,
+  notRun,
+  outdatedFailure,
+  serverFailure,
+  unreadable,
+} from "../../protocol/failure.ts";
+import { typeQuery } from "../../types/user-defined-types.ts";
+import type { Request } from "../pipeline.ts";
+import { decodeDeferred, OWN_QUERY, Step } from "../step.ts";
+import type { Plan, Risk } from "./exec-mode.ts";
+import type { Doubt, StatementSender } from "./statement-sender.ts";
+
+/** Called once. `completed` steps have their answers; the failure is that of the next one. */
+export type Settle = (failure: Failure | undefined, completed: number) => void;
+
+const COMMITS = /^\s*(?:commit|end)\b/i;
+
+/** One run. */
+export class Run implements Request {
+  readonly steps: readonly Step[];
+  next = 0;
+  end = 0;
+  readonly #sender: StatementSender;
+  readonly #settle: Settle;
+  /** Those of the request that is on its way, which begins with the step at `#from`. */
+  #plans: Plan[] = [];
+  #from = 0;
+  /** It began outside a transaction and has not begun again yet: after a wrong assumption it can start over. */
+  #mayRestart: boolean;
+
+  constructor(sender: StatementSender, steps: readonly Step[], settle: Settle) {
+    this.steps = steps;
+    this.#sender = sender;
+    this.#settle = settle;
+    this.#mayRestart = !sender.pipeline.inTransaction;
+  }
+
+  /** Sends the next request. `planned`: the plans of its first steps, just made. `moreFollow`: other callers' requests. */
+  send(planned: Plan[] = [], moreFollow = false): void {
+    const { steps } = this;
+    const { pipeline, status } = this.#sender;
+    if (pipeline.state === "ended") return this.lost(lineFailure("CONNECTION_CLOSED", "answering"));
+    this.#plans = planned;
+    this.#from = this.end = this.next;
+    for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
+      const isFirst = this.end === this.next;
+      if (step.isSimple && !isFirst) break;
+      let plan: Plan;
+      try {
+        plan = planned[this.end - this.next] ??= this.#sender.plan(step, this.#risk);
+      } catch (failure) {
+        if (isFirst) return this.#finish(failure as Failure); // a plan throws nothing else
+        break;
+      }
+      this.#sender.write(step, plan, steps.length > 1 || pipeline.inTransaction);
+      this.end++;
+      // The server reports a new DateStyle or TimeZone when it is ready, and later rows are decoded by them.
+      const { changesOutput } = plan.facts;
+      const isReported = changesOutput === "style" ||
+        (changesOutput === "zone" && status.dateStyle?.startsWith("ISO") === false);
+      if (step.isSimple || plan.mode === "describe" || isReported) break;
+    }
+    // Never a Flush alone: PgCat answers nothing before a Sync.
+    if (steps[this.next]?.isSimple === false) pipeline.writes.sync();
+    pipeline.add(this);
+    pipeline.writes.send(moreFollow);
+  }
+
+  ready(error: ServerFields | Failure | undefined): void {
+    const sender = this.#sender;
+    const fields = error instanceof Failure ? undefined : error;
+    sender.settings.answered(error !== undefined, sender.pipeline.inTransaction);
+    let doubt: Doubt = "none";
+    for (let at = this.#from; at < this.end; at++) {
+      const step = this.steps[at] as Step, plan = this.#plans[at - this.#from] as Plan; // both were sent
+      sender.learn(step, plan, at > this.next);
+      if (doubt !== "none" || at > this.next) continue;
+      doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
+    }
+    if (doubt !== "none" && sender.pipeline.last !== undefined) {
+      return this.#settle(notRun("usable"), 0);
+    }
+    if (doubt !== "none" && this.#mayRestart) return this.#restart();
+    if (error instanceof Failure) return this.#finish(error);
+    if (error !== undefined) {
+      // The error has undone the transaction already: only the whole of it can run again.
+      const isOutdated = doubt === "outdated";
+      return this.#finish(isOutdated ? outdatedFailure(error) : serverFailure(error, "answering"));
+    }
+    const last = this.#plans[this.next - this.#from];
+    if (last?.mode === "describe") return this.#sendDescribed(last);
+    if (++this.next < this.steps.length) this.send();
+    else this.#finish(undefined);
+  }
+
+  lost(failure: Failure): void {
+    this.#decode(failure);
+  }
+
+  get #risk(): Risk {
+    if (!this.#mayRestart) return "none";
+    const { text, options } = this.steps.at(-1) as Step; // there is one
+    const staysOpen = this.steps.length > 1 && !COMMITS.test(text);
+    return staysOpen || options.safety === "read" ? "rerun" : "refusal";
+  }
+
+  #sendDescribed(described: Plan): void {
+    let plan: Plan;
+    try {
+      plan = this.#sender.plan(this.steps[this.next] as Step, "none", described); // it was sent
+    } catch (failure) {
+      return this.#finish(failure as Failure); // a plan throws nothing else
+    }
+    this.send([plan]);
+  }
+
+  #restart(): void {
+    this.#mayRestart = false;
+    this.next = 0;
+    if (!this.#sender.pipeline.inTransaction) return this.send();
+    ask(this.#sender, "rollback", (failure) => failure ? this.#abandon(failure) : this.send());
+  }
+
+  #abandon(failure: Failure): void {
+    const broken = failure.connection === "broken";
+    const reason = broken ? failure : lineFailure("CONNECTION_DESTROYED", "answering");
+    this.#sender.pipeline.end(reason);
+    this.#settle(reason, 0);
+  }
+
+  /**
+   * Whether a type that was made in the database is an array only the server knows, and it is asked when a result holds
+   * one that is new to the connector. So the first answer is as right as all others. Where it does not tell, arrays stay text.
+   */
+  #finish(failure: Failure | undefined): void {
+    const { ownTypes, pipeline } = this.#sender;
+    let isDeferred = false;
+    for (let at = 0; at < this.next; at++) isDeferred ||= this.steps[at]?.hasDeferred === true;
+    if (!isDeferred) return this.#settle(failure, this.next);
+    const results = this.steps.slice(0, this.next).flatMap((step) => step.results);
+    const types = [...new Set(results.flatMap(({ deferred }) => deferred?.unknownTypes ?? []))];
+    if (types.length === 0 || pipeline.transactionState === "failed") return this.#decode(failure);
+    ask(this.#sender, typeQuery(types), (refusal, rows) => {
+      if (refusal === undefined) ownTypes.learn(types, rows);
+      else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
+      // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
+      if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
+      else this.#decode(failure);
+    });
+  }
+
+  #decode(failure: Failure | undefined): void {
+    for (const [at, step] of this.steps.slice(0, this.next).entries()) {
+      try {
+        for (const result of step.results) decodeDeferred(result);
+      } catch (error) {
+        const reason = unreadable(error, "broken");
+        this.#sender.pipeline.end(reason);
+        return this.#settle(reason, at);
+      }
+    }
+    this.#settle(failure, this.next);
+  }
+}
+
+/** Runs a simple query on holdfast's own account. */
+export function ask(
+  sender: StatementSender,
+  text: string,
+  settle: (failure: Failure | undefined, rows: readonly RawRow[]) => void,
+): void {
+  const step = new Step(sender.isCached ? uncacheable(text) : text, [], OWN_QUERY);
+  // They were asked for as texts.
+  new Run(sender, [step], (failure) => settle(failure, step.answer.rows as unknown[] as RawRow[]))
+    .send();
+}

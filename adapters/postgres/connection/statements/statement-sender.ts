@@ -1,0 +1,142 @@
+/**
+ * Writes the messages of a connection's steps, and learns from the server's answers what to remember and what to forget.
+ *
+ * @module
+ */
+
+import type { Target } from "../../config/options.ts";
+import type { ServerFields } from "../../protocol/error-fields.ts";
+import type { TypeMap } from "../../types/type-map.ts";
+import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
+import type { Pipeline } from "../pipeline.ts";
+import type { SessionStatus } from "../session-status.ts";
+import type { Step } from "../step.ts";
+import type { Descriptions } from "./descriptions.ts";
+import { type Knowledge, type Plan, planStep, type Risk } from "./exec-mode.ts";
+import { isGuessWrong, keepsForm } from "./parameter-types.ts";
+import { SessionTracker } from "./session-tracker.ts";
+import { StatementCache } from "./statement-cache.ts";
+
+/** Whether what a statement was sent by is outdated, may be, or has nothing to do with its outcome. */
+export type Doubt = "outdated" | "perhaps" | "none";
+
+/**
+ * Told of a text that the server has parsed before, these mean that a table, a type or a function is another one now:
+ * "cached plan must not change result type"; "prepared statement … does not exist"; no such operator, function or type;
+ * types that do not go together or into each other; "cache lookup failed for type …" of an enum that was made anew.
+ */
+const OUTDATED = /^(?:0A000|26000|42883|42704|42804|42846|XX000)$/;
+/**
+ * What a parameter of an outdated type can cause: a data exception, a violated domain constraint, an error in the text.
+ * Parse and Bind also wait for table locks, and a cancel, a timeout or a deadlock there says nothing about a type.
+ */
+const OF_A_PARAMETER = /^(?:22|23|42|P0)/;
+/** The row limit of an Execute has 32 bits. */
+const MAX_ROW_LIMIT = 0x7fffffff;
+
+/** What a sender is given by its connection. */
+export interface SenderParts {
+  readonly target: Target;
+  readonly types: TypeMap;
+  readonly descriptions: Descriptions;
+  readonly ownTypes: UserDefinedTypes;
+}
+
+/** One connection's. */
+export class StatementSender implements Knowledge {
+  readonly pipeline: Pipeline;
+  readonly status: SessionStatus;
+  readonly types: TypeMap;
+  readonly descriptions: Descriptions;
+  readonly ownTypes: UserDefinedTypes;
+  readonly prepares: boolean;
+  /** Hyperdrive may answer from its cache. */
+  readonly isCached: boolean;
+  readonly cache: StatementCache = new StatementCache();
+  readonly settings: SessionTracker = new SessionTracker();
+  #generation: number;
+
+  constructor(pipeline: Pipeline, { target, types, descriptions, ownTypes }: SenderParts) {
+    this.pipeline = pipeline;
+    this.status = pipeline.status;
+    this.types = types;
+    this.descriptions = descriptions;
+    this.ownTypes = ownTypes;
+    this.prepares = target.prepare;
+    this.isCached = target.hyperdrive?.cached === true;
+    this.#generation = descriptions.generation;
+  }
+
+  /** As `planStep`. */
+  plan(step: Step, risk: Risk, described?: Plan): Plan {
+    if (this.#generation !== this.descriptions.generation) this.cache.clear();
+    this.#generation = this.descriptions.generation;
+    return planStep(step, this, risk, described);
+  }
+
+  /** Writes a step's messages, without a Sync. */
+  write(step: Step, plan: Plan, isInTransaction: boolean): void {
+    const { writes } = this.pipeline;
+    const { mode, statement, facts } = plan;
+    const { isPooled } = this.status;
+    let { text } = step;
+    step.begin(statement ?? { decoder: undefined });
+    step.changesOutput = facts.changesOutput !== undefined;
+    if (mode === "prepare" && statement !== undefined) {
+      this.cache.prepare(statement, isPooled);
+      if (isPooled) {
+        text += this.descriptions.poolerMark(this.isCached ? undefined : this.settings.key);
+      }
+    }
+    if (mode !== "describe") this.settings.sent(facts.changes, step.params, isInTransaction);
+    if (mode === "simple") return void writes.query(text);
+    const name = statement?.name ?? "";
+    if (mode !== "prepared") {
+      if (this.cache.closing.length > 0) plan.closed = this.cache.closing.splice(0);
+      for (const closed of plan.closed) writes.close(closed);
+      writes.parse(name, text, plan.declared).describe("S", name);
+    }
+    if (mode === "describe") return;
+    writes.bind(name, plan.values);
+    // The session that it meets may have prepared it only now, for a table that has other columns than it had.
+    if (mode === "prepared" && isPooled) writes.describe("P");
+    // One row more shows that there are too many.
+    writes.execute(step.limit === undefined ? 0 : Math.min(step.limit.maxRows + 1, MAX_ROW_LIMIT));
+  }
+
+  /** After the server was ready. `isSkipped`: an earlier step has failed. */
+  learn({ types }: Step, { mode, statement, facts, closed }: Plan, isSkipped: boolean): void {
+    if (isSkipped) this.cache.closing.push(...closed);
+    if (mode === "prepared" || statement === undefined) return;
+    if (types === undefined || statement.decoder === undefined) return this.cache.close(statement);
+    if (mode === "prepare") return;
+    const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
+    statement.description = { ...statement.description, types, columnValues };
+    this.cache.add(statement);
+    this.descriptions.add(statement.key, statement.description);
+  }
+
+  /** For a step that has succeeded, or has failed with this error. Forgets what is in doubt. */
+  doubt(step: Step, { mode, basis, statement }: Plan, error: ServerFields | undefined): Doubt {
+    const { params, types, isBound, options: { raw = false } } = step;
+    if (basis === "certain" || statement === undefined) return "none";
+    if (basis === "guessed") {
+      const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);
+      return isWrong ? "perhaps" : "none";
+    }
+    const code = error?.code ?? "";
+    if (isBound || (mode === "unnamed" && params.length === 0)) return "none";
+    if (OUTDATED.test(code)) {
+      // Whatever else was remembered may be as old.
+      this.descriptions.clear();
+      this.ownTypes.forget();
+      // The pooler does not do any more what it did.
+      if (this.status.isPooled && code === "26000") this.descriptions.keepsStatements = false;
+      return "outdated";
+    }
+    if (mode === "prepared" || params.length === 0 || !OF_A_PARAMETER.test(code)) return "none";
+    this.cache.delete(statement.key);
+    this.descriptions.delete(statement.key);
+    return "perhaps";
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * One statement of a pipeline, and what the server has answered to it.
+ *
+ * @module
+ */
+
+import type { Buffer } from "node:buffer";
+import type { LimitedRead } from "../../../src/model/limited-read.ts";
+import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
+import type { RunOptions } from "../../../src/ports.ts";
+import { answerOf, type Reply } from "../protocol/answer.ts";
+import { malformed } from "../protocol/backend.ts";
+import type { RowDecoder } from "../types/row-decoder.ts";
+
+/** Keeps the decoder of a statement's rows. Steps that run one prepared statement share it. */
+export interface RowSource {
+  decoder: RowDecoder | undefined;
+}
+
+/** What came for one command. */
+export interface Result extends Reply {
+  rows: Row[];
+  warning: ServerWarning | undefined;
+  /** Set while `rows` holds DataRow messages: the server has to be asked about their types first. */
+  deferred: RowDecoder | undefined;
+}
+
+/** A statement that holdfast asks on its own account, in a simple query. */
+export const OWN_QUERY: RunOptions = { prepare: false, raw: true };
+
+/** A class: with many object literals in flight, V8 would allocate them in the old generation (pretenuring). */
+export class Step {
+  readonly text: string;
+  readonly params: readonly unknown[];
+  readonly options: RunOptions;
+  readonly limit: LimitedRead | undefined;
+  /** It goes in a Query message, and may hold several commands. */
+  readonly isSimple: boolean;
+  source: RowSource | undefined = undefined;
+  /** It may set `DateStyle` or `TimeZone`. */
+  changesOutput = false;
+  /** From the ParameterDescription. */
+  types: readonly number[] | undefined = undefined;
+  isBound = false;
+  /** Of its last command, and of those before that. */
+  result: Result | undefined = undefined;
+  earlier: Result[] | undefined = undefined;
+  /** The limit that the rows exceed, and how many bytes of them were dropped since. */
+  exceeded: "rows" | "bytes" | undefined = undefined;
+  droppedBytes = 0;
+  /** Made with the first row: most results have one, and a push onto an empty array reserves room for 17. */
+  #rows: Row[] | undefined = undefined;
+  #isDeferred = false;
+  #size = 0;
+
+  constructor(text: string, params: readonly unknown[], options: RunOptions, limit?: LimitedRead) {
+    this.text = text;
+    this.params = params;
+    this.options = options;
+    this.limit = limit;
+    const { protocol, prepare } = options;
+    this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
+  }
+
+  get hasAnswered(): boolean {
+    return this.#rows !== undefined || this.result !== undefined;
+  }
+
+  get hasDeferred(): boolean {
+    return this.result?.deferred !== undefined || this.earlier?.some(isDeferred) === true;
+  }
+
+  get results(): readonly Result[] {
+    return this.result === undefined ? [] : [...this.earlier ?? [], this.result];
+  }
+
+  /** That of its last command, with the warning of any. */
+  get answer(): Answer {
+    const { result = { rows: [], fields: [], tag: "", warning: undefined }, earlier } = this;
+    const warning = result.warning ?? earlier?.findLast((one) => one.warning)?.warning;
+    return answerOf(warning === result.warning ? result : { ...result, warning });
+  }
+
+  /** Before it is sent, or sent again. */
+  begin(source: RowSource): void {
+    this.source = source;
+    this.types =
+      this.result =
+      this.earlier =
+      this.exceeded =
+      this.#rows =
+        undefined;
+    this.isBound = this.#isDeferred = false;
+    this.droppedBytes = this.#size = 0;
+  }
+
+  /** Takes a DataRow. Throws what decoding throws. */
+  addRow(bytes: Buffer, at: number, end: number): void {
+    const decoder = this.source?.decoder;
+    if (decoder === undefined) throw malformed();
+    if (this.exceeded !== undefined) return void (this.droppedBytes += end - at);
+    const isRaw = this.options.raw === true;
+    if (this.#rows === undefined) this.#isDeferred = !isRaw && !decoder.begin();
+    // A caller that asks for raw rows knows that they are arrays.
+    const row = isRaw
+      ? decoder.texts(bytes, at, end) as unknown as Row
+      : this.#isDeferred
+      ? { message: bytes.subarray(at, end) }
+      : decoder.decode(bytes, at, end);
+    if (this.#rows === undefined) this.#rows = [row];
+    else this.#rows.push(row);
+    if (this.limit === undefined) return;
+    this.#size += this.limit.sizeOf(this.#isDeferred ? decoder.decode(bytes, at, end) : row);
+    if (this.#rows.length > this.limit.maxRows) this.exceeded = "rows";
+    else if (this.#size > this.limit.maxBytes) this.exceeded = "bytes";
+  }
+
+  /** Takes the end of a command. */
+  complete(tag: string, warning: ServerWarning | undefined): void {
+    const { source } = this;
+    const decoder = source?.decoder;
+    const deferred = this.#isDeferred ? decoder : undefined;
+    if (this.result !== undefined) (this.earlier ??= []).push(this.result);
+    this.result = { rows: this.#rows ?? [], fields: decoder?.fields ?? [], tag, warning, deferred };
+    this.#rows = undefined;
+    this.#isDeferred = false;
+    if (this.isSimple && source !== undefined) source.decoder = undefined;
+  }
+}
+
+function isDeferred({ deferred }: Result): boolean {
+  return deferred !== undefined;
+}
+
+/** Decodes the rows that were deferred, by what is known of their types now. Throws what decoding throws. */
+export function decodeDeferred(result: Result): void {
+  const { deferred: decoder, rows } = result;
+  if (decoder === undefined) return;
+  decoder.begin();
+  const messages = rows.map(({ message }) => message as Buffer);
+  result.rows = messages.map((message) => decoder.decode(message, 0, message.length));
+  result.deferred = undefined;
+}

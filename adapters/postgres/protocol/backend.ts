@@ -1,0 +1,131 @@
+/**
+ * The server's messages (PostgreSQL manual, "Message Formats"). A message is `bytes[at .. end]`: one byte for its type,
+ * four for its length, then its body. A reader throws a `Failure` if the body is not what its type says.
+ *
+ * @module
+ */
+
+import type { Buffer } from "node:buffer";
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Notification, TransactionState } from "../../../src/ports.ts";
+import type { BackendKey } from "./cancel-request.ts";
+import { lineFailure } from "./failure.ts";
+
+/** Their types. */
+export const MESSAGE = {
+  authentication: 82, // R
+  backendKeyData: 75, // K
+  parameterStatus: 83, // S
+  readyForQuery: 90, // Z
+  errorResponse: 69, // E
+  noticeResponse: 78, // N
+  notificationResponse: 65, // A
+  rowDescription: 84, // T
+  dataRow: 68, // D
+  commandComplete: 67, // C
+  emptyQueryResponse: 73, // I
+  portalSuspended: 115, // s
+  parseComplete: 49, // 1
+  bindComplete: 50, // 2
+  closeComplete: 51, // 3
+  parameterDescription: 116, // t
+  noData: 110, // n
+  copyInResponse: 71, // G
+  copyOutResponse: 72, // H
+  copyBothResponse: 87, // W
+} as const;
+
+/** One column of a RowDescription. `table` is 0 if it is none of a table's; `number` is its number in there. */
+export interface FieldDescription {
+  readonly name: string;
+  readonly table: number;
+  readonly number: number;
+  readonly type: number;
+  readonly size: number;
+  readonly modifier: number;
+}
+
+export function malformed(): Failure {
+  return lineFailure("PROTOCOL", "answering");
+}
+
+/** As `readInt32BE`, whose check of its argument costs more than the read. */
+export function int32At(bytes: Buffer, at: number): number {
+  return (bytes[at] ?? 0) << 24 | (bytes[at + 1] ?? 0) << 16 | (bytes[at + 2] ?? 0) << 8 |
+    (bytes[at + 3] ?? 0);
+}
+
+/** The count with which the body of a DataRow, RowDescription or ParameterDescription begins. */
+export function countIn(bytes: Buffer, at: number, end: number): number {
+  if (at + 7 > end) throw malformed();
+  return int32At(bytes, at + 3) & 0xffff;
+}
+
+/** The length of the value at `at` in a DataRow; -1 for NULL. */
+export function valueLengthAt(bytes: Buffer, at: number, end: number): number {
+  const length = int32At(bytes, at);
+  if (length < -1 || at + 4 + (length < 0 ? 0 : length) > end) throw malformed();
+  return length;
+}
+
+export function readReadyForQuery(bytes: Buffer, at: number, end: number): TransactionState {
+  const status = end === at + 6 ? bytes[at + 5] : undefined;
+  if (status === 73) return "idle"; // I
+  if (status === 84) return "open"; // T
+  if (status === 69) return "failed"; // E
+  throw malformed();
+}
+
+let lastTag = "";
+
+/** The tag of a CommandComplete. It is mostly the same as the last one, and to compare costs less than to decode. */
+export function readCommandTag(bytes: Buffer, at: number, end: number): string {
+  const from = at + 5;
+  let isSame = lastTag.length === end - 1 - from;
+  for (let i = 0; isSame && i < lastTag.length; i++) {
+    isSame = bytes[from + i] === lastTag.charCodeAt(i);
+  }
+  return isSame ? lastTag : lastTag = bytes.toString("latin1", from, end - 1);
+}
+
+export function readRowDescription(bytes: Buffer, at: number, end: number): FieldDescription[] {
+  const fields: FieldDescription[] = [];
+  for (let left = countIn(bytes, at, end), from = at + 7; left > 0; left--) {
+    const to = bytes.indexOf(0, from);
+    // The last two bytes are the format, which is text unless a binary cursor is read.
+    if (to < 0 || to + 19 > end) throw malformed();
+    fields.push({
+      name: bytes.toString("utf8", from, to),
+      table: bytes.readUInt32BE(to + 1),
+      number: bytes.readUInt16BE(to + 5),
+      type: bytes.readUInt32BE(to + 7),
+      size: bytes.readInt16BE(to + 11),
+      modifier: bytes.readInt32BE(to + 13),
+    });
+    from = to + 19;
+  }
+  return fields;
+}
+
+export function readParameterDescription(bytes: Buffer, at: number, end: number): number[] {
+  const types = new Array<number>(countIn(bytes, at, end));
+  if (at + 7 + 4 * types.length !== end) throw malformed();
+  for (let i = 0; i < types.length; i++) types[i] = int32At(bytes, at + 7 + 4 * i) >>> 0;
+  return types;
+}
+
+/** The name and the value. */
+export function readParameterStatus(bytes: Buffer, at: number, end: number): readonly string[] {
+  return bytes.toString("utf8", at + 5, end).split("\0", 2);
+}
+
+export function readBackendKeyData(bytes: Buffer, at: number, end: number): BackendKey {
+  if (at + 13 > end) throw malformed();
+  return { pid: bytes.readUInt32BE(at + 5), secret: bytes.readUInt32BE(at + 9) };
+}
+
+export function readNotification(bytes: Buffer, at: number, end: number): Notification {
+  if (at + 9 > end) throw malformed();
+  const [channel = "", payload = ""] = bytes.toString("utf8", at + 9, end).split("\0", 2);
+  return { channel, payload, processId: bytes.readUInt32BE(at + 5) };
+}

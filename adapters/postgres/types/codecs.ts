@@ -1,0 +1,109 @@
+/**
+ * The codec of each of PostgreSQL's own types. A type without one, numeric and int8 among them, is a text.
+ *
+ * @module
+ */
+
+import { parseDocument } from "../../wire/exact-json.ts";
+import { readArray, writeArray } from "./arrays.ts";
+import { isoText, type OutputSettings } from "./date-styles.ts";
+import { readInstant, writeInstant } from "./dates.ts";
+import {
+  BOOL,
+  BYTEA,
+  DATE_TYPES,
+  delimiterOf,
+  ELEMENT_TYPES,
+  JSON_TYPE,
+  JSONB,
+} from "./type-oids.ts";
+import { knownText, parameterText } from "./value-text.ts";
+
+/** How the values of one type are read and written. NULL goes past it. */
+export interface Codec {
+  /** Absent: the value is the server's text. */
+  readonly decodeText?: ((text: string) => unknown) | undefined;
+  /** Absent: the value is written by what it is (`value-text.ts`). */
+  readonly encode?: ((value: unknown) => unknown) | undefined;
+}
+
+/** By OID. */
+export type Decoders = Readonly<Record<number, Codec["decodeText"]>>;
+
+const NUMBER: Codec = { decodeText: Number, encode: (value) => "" + (value as string) };
+const DOCUMENT: Codec = {
+  decodeText: parseDocument,
+  // A bigint comes here only if it exceeds 64 bits. As a text it keeps its digits.
+  encode: (value) =>
+    JSON.stringify(typeof value === "bigint" && !isInt8(value) ? `${value}` : value),
+};
+
+/** By OID (`pg_type.dat`). Dates are read as far as that is possible without the settings of a session. */
+export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
+  [BOOL, {
+    decodeText: (text) => text === "t",
+    encode: (value) => value === true ? "t" : value === false ? "f" : parameterText(value),
+  }],
+  [BYTEA, { decodeText: readBytea }],
+  // int2, int4, oid, float4, float8
+  ...[21, 23, 26, 700, 701].map((type) => [type, NUMBER] as const),
+  [JSON_TYPE, DOCUMENT],
+  [JSONB, DOCUMENT],
+  ...dateCodecs(undefined),
+]);
+
+/** Those of date, timestamp and timestamptz. A text goes to the server as it is; a number is milliseconds since 1970. */
+export function dateCodecs(settings: OutputSettings | undefined): (readonly [number, Codec])[] {
+  const codec: Codec = {
+    decodeText: (text) => readInstant(isoText(text, settings)),
+    encode: (value) => typeof value === "string" ? value : writeInstant(new Date(value as Date)),
+  };
+  return DATE_TYPES.map((type) => [type, codec]);
+}
+
+/** The codec of an array, from that of its elements. */
+export function arrayCodec(element: number, { decodeText, encode = knownText }: Codec = {}): Codec {
+  const delimiter = delimiterOf(element);
+  return {
+    decodeText: (text) => readArray(text, decodeText, delimiter),
+    encode: (value) => Array.isArray(value) ? writeArray(value, encode, delimiter) : value,
+  };
+}
+
+/** The built-in decoders with some replaced, and those of the arrays whose element `hasArray` accepts. */
+export function decodersWith(
+  replaced: Decoders,
+  hasArray: (element: number) => boolean = () => true,
+): Decoders {
+  const all: Record<number, Codec["decodeText"]> = { ...replaced };
+  for (const [type, { decodeText }] of BUILT_IN) all[type] ??= decodeText;
+  for (const [array, element] of ELEMENT_TYPES) {
+    if (hasArray(element)) {
+      all[array] = arrayCodec(element, { decodeText: all[element] }).decodeText;
+    }
+  }
+  return all;
+}
+
+/** As much of `Buffer` as makes one. */
+export interface BufferClass {
+  from(text: string, encoding: "hex" | "latin1"): Uint8Array;
+}
+
+/** Reads either `bytea_output`: `\x00ff`, or `a\000\\`, in which no text begins with `\x`. */
+export function readBytea(text: string, buffer?: BufferClass): Uint8Array {
+  if (text.startsWith("\\x")) {
+    if (buffer !== undefined) return buffer.from(text.slice(2), "hex");
+    const byteAt = (i: number): number => Number.parseInt(text.slice(2 + 2 * i, 4 + 2 * i), 16);
+    return new Uint8Array((text.length - 2) >> 1).map((_, i) => byteAt(i));
+  }
+  const bytes = text.replace(
+    /\\(?:\\|([0-3][0-7]{2}))/g,
+    (_, octal?: string) => octal === undefined ? "\\" : String.fromCharCode(parseInt(octal, 8)),
+  );
+  return buffer?.from(bytes, "latin1") ?? Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
+}
+
+function isInt8(value: bigint): boolean {
+  return BigInt.asIntN(64, value) === value;
+}

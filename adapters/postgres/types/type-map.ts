@@ -1,0 +1,100 @@
+/**
+ * The codecs of one connection: the built-in ones, with `Buffer` for bytes, and over them those of the option `types`.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type { BindValue } from "../protocol/frontend.ts";
+import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
+import type { OutputSettings } from "./date-styles.ts";
+import { BYTEA, ELEMENT_TYPES, isInteger, isOwnType } from "./type-oids.ts";
+import { unwrapped } from "./typed-value.ts";
+import { bytesIn, knownText, parameterText, textOfBytes } from "./value-text.ts";
+
+// oxlint-disable typescript/no-explicit-any -- as postgres.js declares them: the functions name their own types
+/** How values of a type are read and written. The shape is that of postgres.js, whose `postgres.BigInt` is one. */
+export interface CustomType {
+  /** The OID of the type that `serialize` writes. It also writes those of `from`. */
+  readonly to: number;
+  /** The OIDs of the types that `parse` reads. */
+  readonly from: readonly number[];
+  readonly serialize: (value: any) => unknown;
+  readonly parse: (text: any) => any;
+}
+// oxlint-enable typescript/no-explicit-any
+
+/** point, lseg, path, box, polygon, line, circle: their numbers may be given as an array. */
+const GEOMETRIC: ReadonlySet<number> = new Set([600, 601, 602, 603, 604, 628, 718]);
+
+const BUFFER: Codec = {
+  decodeText: (text) => readBytea(text, Buffer),
+  // A text stands for its bytes, an array for those that it lists; all else throws.
+  encode: (value) => `\\x${Buffer.from(value as string).toString("hex")}`,
+};
+
+/** By OID. */
+export class TypeMap {
+  /** The application has codecs of its own: nothing is known of how values are written. */
+  readonly isCustom: boolean;
+  readonly settings: OutputSettings;
+  readonly #codecs: Map<number, Codec>;
+  readonly #custom = new Map<number, Codec>();
+
+  constructor(types: Readonly<Record<string, CustomType>>, settings: OutputSettings) {
+    this.settings = settings;
+    this.#codecs = new Map([...BUILT_IN, ...dateCodecs(settings), [BYTEA, BUFFER]]);
+    for (const { to, from, parse, serialize } of Object.values(types)) {
+      // Without types, `from` may be one number or none, and either function may be missing.
+      const read = [from].flat().filter(Boolean).map(Number);
+      for (const type of read) this.#override(type, { decodeText: parse });
+      if (typeof serialize !== "function") continue;
+      for (const type of [Number(to), ...read]) this.#override(type, { encode: serialize });
+    }
+    this.isCustom = this.#custom.size > 0;
+  }
+
+  /** `undefined`: values are texts, both ways. */
+  codecOf(type: number): Codec | undefined {
+    const known = this.#codecs.get(type);
+    const element = ELEMENT_TYPES.get(type);
+    if (known === undefined && element !== undefined) {
+      this.#codecs.set(type, arrayCodec(element, this.codecOf(element)));
+      return this.codecOf(type);
+    }
+    return this.#custom.get(type) ?? known;
+  }
+
+  /** Whether the built-in codec is in use. */
+  isBuiltIn(type: number): boolean {
+    return !this.isCustom || !this.#custom.has(type);
+  }
+
+  /** A parameter for a type, which is 0 if unknown. Throws what a codec throws. */
+  encode(given: unknown, type: number): BindValue {
+    const value = typeof given === "object" ? unwrapped(given) : given;
+    if (value === null) return null;
+    if (value === undefined) throw new TypeError("Undefined values are not allowed");
+    if (typeof value === "number" && value > 0 && (value | 0) === value) {
+      if (isInteger(type) && this.isBuiltIn(type)) return value;
+    }
+    const encode = this.codecOf(type)?.encode;
+    // A domain may be one over bytea.
+    if (isOwnType(type)) return asText((encode ?? parameterText)(value));
+    const bytes = typeof value === "object" ? bytesIn(value) : undefined;
+    if (bytes !== undefined && type !== BYTEA) return textOfBytes(bytes);
+    // As text they would be twice as long.
+    if (bytes !== undefined && encode === BUFFER.encode) return bytes;
+    if (encode !== undefined) return asText(encode(bytes ?? value));
+    return Array.isArray(value) && GEOMETRIC.has(type) ? String(value) : knownText(value);
+  }
+
+  #override(type: number, codec: Codec): void {
+    this.#custom.set(type, { ...this.#custom.get(type) ?? this.#codecs.get(type), ...codec });
+  }
+}
+
+/** What has no text (a symbol, an object without a prototype) throws. */
+function asText(value: unknown): string {
+  return `${value as string}`;
+}

@@ -1,0 +1,43 @@
+/**
+ * The type that a JavaScript value is declared as in a Parse. postgres.js's `sql.json()`, `sql.array()` and `sql.typed()`
+ * name one; they are recognised by their shape.
+ *
+ * @module
+ */
+
+import { BOOL, BYTEA, ELEMENT_TYPES, INT8, JSONB, TIMESTAMPTZ } from "./type-oids.ts";
+
+interface TypedValue {
+  readonly value: unknown;
+  readonly type: number | undefined;
+  /** Of `sql.array()`: the array types that its instance knows, by their element. */
+  readonly array?: Readonly<Record<number, number>>;
+}
+
+/** The type that a value suggests, or 0 where the server is to decide. */
+export function typeHint(value: unknown): number {
+  if (typeof value === "boolean") return BOOL;
+  // Beyond 64 bits it can only be a numeric.
+  if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? INT8 : 0;
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return 0;
+  if (value instanceof Date) return TIMESTAMPTZ;
+  if (value instanceof Uint8Array) return BYTEA;
+  if (!isTyped(value)) return 0;
+  const { type = 0, array } = value;
+  if (array === undefined) return type;
+  return [...ELEMENT_TYPES].find(([, element]) => element === type)?.[0] ?? array[type] ?? type;
+}
+
+/** The value without such a wrapper. */
+export function unwrapped(value: unknown): unknown {
+  return typeof value === "object" && value !== null && isTyped(value) ? value.value : value;
+}
+
+/** Version 3 gives them a `then`. Those of version 4 only have their class, whose name a minifier may have changed. */
+function isTyped(value: object): value is TypedValue {
+  if (!("value" in value && "type" in value)) return false;
+  if ("then" in value) return true;
+  const name: unknown = (Object.getPrototypeOf(value) as object | null)?.constructor?.name;
+  if (name === undefined || name === "Object" || Object.keys(value).length !== 2) return false;
+  return name === "Parameter" || value.type === JSONB;
+}
