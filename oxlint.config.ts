@@ -26,6 +26,15 @@ export const LAYERS: readonly string[] = [
   "client",
   "options",
 ];
+/** The folders of `adapters/postgres/`, in the same order. */
+export const DRIVER_LAYERS: readonly string[] = [
+  "protocol",
+  "types",
+  "config",
+  "admin",
+  "connection",
+  "connector",
+];
 /** Decisions and nothing else: no folder `rules/` is needed there. */
 const PURE: readonly string[] = ["model", "time", "statement", "outcomes"];
 
@@ -86,31 +95,45 @@ function layer(name: string, index: number): OxlintOverride[] {
   ];
 }
 
+const CORE_TYPES_ONLY: ImportPattern = {
+  group: [
+    "**/src/*",
+    "**/src/*/**",
+    "!**/src/model",
+    "!**/src/model/**",
+    "!**/src/time",
+    "!**/src/time/**",
+    "!**/src/ports.ts",
+    "!**/src/errors.ts",
+  ],
+  message:
+    "An adapter imports only model/, time/, ports.ts and errors.ts of the core (src/README.md, law 8).",
+};
+
 /** An adapter's imports; `up` leads from the file to the folder of all adapters of its kind. */
 function ownAdapterOnly(up: string): ImportPattern[] {
   return [
-    {
-      group: [
-        "**/src/*",
-        "**/src/*/**",
-        "!**/src/model",
-        "!**/src/model/**",
-        "!**/src/time",
-        "!**/src/time/**",
-        "!**/src/ports.ts",
-        "!**/src/errors.ts",
-      ],
-      message:
-        "An adapter imports only model/, time/, ports.ts and errors.ts of the core (src/README.md, law 8).",
-    },
+    CORE_TYPES_ONLY,
     { group: ["**/../mod.ts"], message: "An adapter imports the core's own files." },
     {
-      // Everything but http-shared/, pg-server/ and wire/.
-      regex: `^${up}(?:[a-gi-oq-vx-z]|h[^t]|w[^i]|p[^g]|pg/)`,
+      // Everything but http-shared/ and wire/; and of the driver, its entry and its connector.
+      regex: `^${up}(?:[a-gi-vx-z]|h[^t]|w[^i]|\\.\\./postgres/(?:mod|connector/))`,
       message:
-        "An adapter imports no other adapter (src/README.md, law 8); what connectors to PostgreSQL share is in pg-server/, and those by HTTP in http-shared/.",
+        "An adapter imports no other adapter (src/README.md, law 8), but for http-shared/ and the lower layers of adapters/postgres/.",
     },
   ];
+}
+
+/** One folder of the driver: it imports those before it, modules of the runtime, and no package. */
+function driverLayer(name: string, index: number): OxlintOverride {
+  const above = DRIVER_LAYERS.slice(index + 1).map((other) => `**/../${other}/**`);
+  return forbidImports([`adapters/postgres/${name}/**/*.ts`], CORE_TYPES_ONLY, {
+    group: [...above, "**/mod.ts", "**/connectors/*/*.ts", "!**/connectors/http-shared/*.ts"],
+    message: `${name}/ imports only the layers below it (adapters/postgres/README.md).`,
+  }, {
+    regex: "^(?:[^.n]|n[^o]|no[^d])",
+    message: "The driver imports no package.",
+  });
 }
 
 const CLOCK = "Time is an argument, timers come from ports.Clock (src/README.md, laws 2 and 3).";
@@ -264,6 +287,7 @@ const config: OxlintConfig = {
       ...ownAdapterOnly("\\.\\./"),
     ),
     forbidImports(["adapters/connectors/*/*/**/*.ts"], ...ownAdapterOnly("\\.\\./\\.\\./")),
+    ...DRIVER_LAYERS.map(driverLayer),
     // A store carries out what sharing/rules/ decides: it is where that state machine runs.
     forbidImports(
       ["adapters/stores/**/*.ts"],
@@ -345,7 +369,7 @@ const config: OxlintConfig = {
     }),
     // What is built on a holdfast, and not under one, has what users have.
     forbidImports(["adapters/{http,telemetry,command,wire}/**/*.ts"], {
-      group: ["**/src/**", "**/connectors/**", "**/stores/**", "**/cloudflare/**"],
+      group: ["**/src/**", "**/{connectors,postgres,stores,cloudflare}/**"],
       message: "What is built on a holdfast uses mod.ts, and adapters/wire/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
@@ -358,9 +382,9 @@ const config: OxlintConfig = {
       group: [
         "**/src/**",
         "**/connectors/*/**",
-        "!**/connectors/pg-server",
-        "!**/connectors/pg-server/values",
-        "!**/connectors/pg-server/values/**",
+        "**/postgres/*.ts",
+        "**/postgres/*/**",
+        "!**/postgres/types/**",
         "!**/connectors/remote",
         "!**/connectors/remote/mysql-values.ts",
         "**/stores/**",
@@ -370,7 +394,7 @@ const config: OxlintConfig = {
     }),
     // The page knows holdfast by its types, and brings nothing but Preact.
     forbidImports(["dashboard/**/*.{ts,tsx}"], {
-      group: ["**/src/**", "**/connectors/**", "**/stores/**", "**/cloudflare/**", "node:*"],
+      group: ["**/src/**", "**/{connectors,postgres,stores,cloudflare}/**", "node:*"],
       message: "The dashboard takes types of mod.ts and adapters/wire/, and nothing else.",
     }),
     forbidImports(["examples/**/*.ts"], {

@@ -6,17 +6,12 @@ import { contractInVitest } from "./connector/in-vitest.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-const NULL_FOR_UNDEFINED: Readonly<Record<string, string>> = {
-  "parameter: undefined is refused unsent": "the option asks for NULL instead",
-};
-
 describe.skipIf(missing)(`a real PostgreSQL ${missing ?? ""}`, () => {
-  // Every way a statement can take: the fast one, postgres.js's own, and unprepared.
   describe.each([
-    ["postgres()", {}, {}],
-    ["postgres() with transforms", { transform: { undefined: null } }, NULL_FOR_UNDEFINED],
-    ["postgres() unprepared", { prepare: false }, {}],
-  ])("%s", (name, options, ruledOut) => {
+    ["postgres()", {}],
+    ["postgres() with transforms", { transform: { undefined: null } }],
+    ["postgres() unprepared", { prepare: false }],
+  ])("%s", (_, options) => {
     let cluster: Cluster;
     contractInVitest(
       postgres({ url: "postgres://nobody@localhost/none" }),
@@ -35,7 +30,6 @@ describe.skipIf(missing)(`a real PostgreSQL ${missing ?? ""}`, () => {
         };
       },
       () => cluster.stop(),
-      ruledOut,
     );
   });
 });

@@ -34,7 +34,7 @@ export type Trait =
   | "ddl"
   /** Its meaning is fixed when it is parsed. */
   | "parsed"
-  /** It changes how the server writes bytes or timestamps. */
+  /** It changes the style in which the server writes timestamps. */
   | "format"
   | "copy"
   | "currval"

@@ -1,7 +1,7 @@
 import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { describe, expect, test } from "vitest";
-import { LAYERS } from "../../oxlint.config.ts";
+import { DRIVER_LAYERS, LAYERS } from "../../oxlint.config.ts";
 import { ROOT } from "../../scripts/step.ts";
 
 const SRC = join(ROOT, "src");
@@ -13,10 +13,10 @@ function layerOf(file: string): number {
   return inside === undefined ? LAYERS.length : LAYERS.indexOf(folder);
 }
 
-/** Every import of `src/` from `src/`, types included. */
-function* importsWithin(): Generator<readonly [from: string, to: string]> {
-  for (const file of globSync("**/*.ts", { cwd: SRC }).map((one) => one.replaceAll("\\", "/"))) {
-    const source = readFileSync(join(SRC, file), "utf8");
+/** Every import within a folder, types included. */
+function* importsWithin(root: string): Generator<readonly [from: string, to: string]> {
+  for (const file of globSync("**/*.ts", { cwd: root }).map((one) => one.replaceAll("\\", "/"))) {
+    const source = readFileSync(join(root, file), "utf8");
     for (const [, specifier = ""] of source.matchAll(/(?:from|import\()\s*"(\.[^"]+)"/g)) {
       const to = posix.join(posix.dirname(file), specifier);
       if (!to.startsWith("..")) yield [file, to];
@@ -33,8 +33,29 @@ describe("the folders of src/", () => {
   });
 
   test("import only what lies below them, types included: so there is no circle", () => {
-    const all = [...importsWithin()];
+    const all = [...importsWithin(SRC)];
     expect(all.length).toBeGreaterThan(1_000);
     expect(all.filter(([from, to]) => layerOf(to) > layerOf(from))).toEqual([]);
+  });
+});
+
+describe("the PostgreSQL driver", () => {
+  const root = join(ROOT, "adapters/postgres");
+
+  test("has the folders that the lint knows", () => {
+    const folders = readdirSync(root, { withFileTypes: true }).filter((one) => one.isDirectory());
+    expect(folders.map(({ name }) => name).sort()).toEqual([...DRIVER_LAYERS].sort());
+  });
+
+  test("has no import circle among its files, types included", () => {
+    let left = [...importsWithin(root)];
+    expect(left.length).toBeGreaterThan(100);
+    // An import of a file that imports nothing more is part of no circle.
+    for (let before = Infinity; left.length < before;) {
+      before = left.length;
+      const importers = new Set(left.map(([from]) => from));
+      left = left.filter(([, to]) => importers.has(to));
+    }
+    expect(left).toEqual([]);
   });
 });

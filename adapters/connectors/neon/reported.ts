@@ -1,5 +1,5 @@
 /**
- * The fields of a server's error as Neon's JSON and the driver name them, in the names of `pg-server`.
+ * The fields of a server's error as Neon's JSON and the driver name them, in the names of holdfast's own driver.
  *
  * @module
  */

@@ -31,12 +31,7 @@ export interface Codec {
 export type Decoders = Readonly<Record<number, Codec["decodeText"]>>;
 
 const NUMBER: Codec = { decodeText: Number, encode: (value) => "" + (value as string) };
-const DOCUMENT: Codec = {
-  decodeText: parseDocument,
-  // A bigint comes here only if it exceeds 64 bits. As a text it keeps its digits.
-  encode: (value) =>
-    JSON.stringify(typeof value === "bigint" && !isInt8(value) ? `${value}` : value),
-};
+const DOCUMENT: Codec = { decodeText: parseDocument, encode: (value) => JSON.stringify(value) };
 
 /** By OID (`pg_type.dat`). Dates are read as far as that is possible without the settings of a session. */
 export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
@@ -102,8 +97,4 @@ export function readBytea(text: string, buffer?: BufferClass): Uint8Array {
     (_, octal?: string) => octal === undefined ? "\\" : String.fromCharCode(parseInt(octal, 8)),
   );
   return buffer?.from(bytes, "latin1") ?? Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
-}
-
-function isInt8(value: bigint): boolean {
-  return BigInt.asIntN(64, value) === value;
 }

@@ -9,7 +9,7 @@ import type { BindValue } from "../protocol/frontend.ts";
 import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
 import type { OutputSettings } from "./date-styles.ts";
 import { BYTEA, ELEMENT_TYPES, isInteger, isOwnType } from "./type-oids.ts";
-import { unwrapped } from "./typed-value.ts";
+import { typeHint, unwrapped } from "./typed-value.ts";
 import { bytesIn, knownText, parameterText, textOfBytes } from "./value-text.ts";
 
 // oxlint-disable typescript/no-explicit-any -- as postgres.js declares them: the functions name their own types
@@ -78,6 +78,9 @@ export class TypeMap {
     if (typeof value === "number" && value > 0 && (value | 0) === value) {
       if (isInteger(type) && this.isBuiltIn(type)) return value;
     }
+    // Beyond 64 bits it is declared as no type, and a text keeps its digits in any.
+    const isHuge = typeof value === "bigint" && typeHint(value) === 0;
+    if (isHuge && this.isBuiltIn(type)) return this.encode(String(value), type);
     const encode = this.codecOf(type)?.encode;
     // A domain may be one over bytea.
     if (isOwnType(type)) return asText((encode ?? parameterText)(value));

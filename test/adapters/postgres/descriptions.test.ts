@@ -83,7 +83,7 @@ describe.skipIf(missing)(`a second connection ${missing ?? ""}`, () => {
     ["an instant as text", "select $1::timestamptz as t", ["2026-01-01T00:00:00.000Z"]],
     ["no rows", "select 1 as one where $1 > 1", [1]],
     ["no columns", "do_nothing", [1]],
-  ])("asks once and gets the same: %s", async (_, text, params) => {
+  ])("asks at most once and gets the same: %s", async (name, text, params) => {
     if (text === "do_nothing") {
       await cluster.primary.query("create table if not exists gone (n int)");
       text = "delete from gone where n = $1";
@@ -92,12 +92,13 @@ describe.skipIf(missing)(`a second connection ${missing ?? ""}`, () => {
     const first = await asked(text, by, ...params);
     const second = await asked(text, by, ...params);
     expect(second.answer).toStrictEqual(first.answer);
-    expect([first.trips, second.trips]).toEqual([2, 1]);
+    const dependsOnType = /^(?:numbers|json|arrays|no rows|no columns)/.test(name);
+    expect([first.trips, second.trips]).toEqual([dependsOnType ? 2 : 1, 1]);
   });
 
   test.each<[string, unknown]>([
     ["json", "5"],
-    ["date", "2026-01-01"],
+    ["date", 0],
     ["int", "05"],
     ["int[]", ["05"]],
   ])(

@@ -1,12 +1,7 @@
 /** A lone server: directly, behind PgBouncer in each mode, asleep, and by all sorts of wrong addresses. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import {
-  closeAtOnce,
-  openGate,
-  passTo,
-  refuseLogin,
-} from "../../adapters/postgres/gate.ts";
+import { closeAtOnce, openGate, passTo, refuseLogin } from "../../adapters/postgres/gate.ts";
 import {
   type Cluster,
   startCluster,

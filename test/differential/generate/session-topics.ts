@@ -11,7 +11,7 @@ const LEAVES_NOTHING: readonly Trait[] = ["session", "leavesNothing"];
 
 /** Every way to change a setting. */
 function setters(name: string, ...values: readonly string[]): Fragment[] {
-  const also: Trait[] = /^(?:bytea_output|datestyle|timezone)$/.test(name) ? ["format"] : [];
+  const also: Trait[] = name === "datestyle" ? ["format"] : [];
   return values.flatMap((value) => [
     fragment(`set ${name} = '${value}'`, ["session", ...also]),
     fragment(`set local ${name} = '${value}'`, ["local", ...also]),

@@ -74,7 +74,6 @@ const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
 
 /** Whether holdfast's own methods write the value as postgres.js does, and not as `pg`. */
 function isConverted(type: string, value: unknown): boolean {
-  if (/^(?:date|timestamp)/.test(type)) return typeof [value].flat()[0] === "string";
   if (type === "bytea") return typeof value === "string";
   return type.startsWith("json") && (typeof value === "string" || Array.isArray(value));
 }

@@ -65,9 +65,9 @@ function isRedacted(expected: unknown, actual: unknown): boolean {
   return kept.length > 1 && new RegExp(`^${pattern}$`, "s").test(String(expected));
 }
 
-function isOddTimestamp(type: unknown, value: unknown): boolean {
-  return TIMESTAMP_TYPES.includes(type) &&
-    !(value instanceof Date && value.getUTCFullYear() >= 100);
+/** `pg` reads infinity as a number, and a timestamp in another DateStyle than ISO as `null`. */
+function isUnread(value: unknown, isOtherStyle: boolean): boolean {
+  return [value].flat().some((one) => typeof one === "number" || (isOtherStyle && one === null));
 }
 
 /** What was heard, without the notices that the schema's view raises. */
@@ -83,9 +83,8 @@ function isGiven(value: unknown): boolean {
 const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
-const TIMESTAMP_TYPES: readonly unknown[] = [1114, 1184];
-/** `bytea`, the timestamps, and their arrays. */
-const FORMATTED_TYPES: readonly unknown[] = [17, 1001, 1114, 1115, 1184, 1185];
+/** The timestamps, and their arrays. */
+const TIMESTAMP_TYPES: readonly unknown[] = [1114, 1115, 1184, 1185];
 const JSON_TYPES: readonly unknown[] = [114, 3802];
 const WRITING_COMMANDS = /^(?:INSERT|UPDATE|DELETE|MERGE|MOVE)$/;
 const LOST = /^(?:lost|57P01|08P01)$/;
@@ -113,8 +112,8 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Types of results": {
     matches: ({ aspect, type, expected, actual, point }) =>
-      aspect === "value" && (OTHER_TYPES.includes(type) || isOddTimestamp(type, expected) ||
-        FORMATTED_TYPES.includes(type) && point.history.includes("format") ||
+      aspect === "value" && (OTHER_TYPES.includes(type) ||
+        TIMESTAMP_TYPES.includes(type) && isUnread(expected, point.history.includes("format")) ||
         type === "user-defined" && Array.isArray(actual) && `{${actual.join()}}` === expected ||
         JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
     goesOn: always,

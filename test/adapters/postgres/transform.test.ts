@@ -1,0 +1,74 @@
+/** The option `transform`, and postgres.js's helpers as parameters. */
+
+import postgresjs from "postgres";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
+import { createHoldfast } from "../../../mod.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../../cluster/mod.ts";
+
+const missing = whyNoCluster();
+if (missing) console.error(missing);
+
+test.each([
+  ["snake", "transform"],
+  [{ columns: String }, "transform.columns"],
+  [{ column: "camel" }, "transform.column"],
+  [{ value: { to: String } }, "transform.value.to"],
+  [{ row: { from: 1 } }, "transform.row"],
+])("a transform that would have no effect is refused: %j", (transform, path) => {
+  expect(postgres({ host: "localhost", transform: transform as never }).problems).toMatchObject([{
+    path,
+  }]);
+});
+
+describe.skipIf(missing)(`on a real server ${missing ?? ""}`, () => {
+  let cluster: Cluster;
+  beforeAll(async () => void (cluster = await startCluster({ replicas: 0 })));
+  afterAll(() => cluster?.stop());
+
+  async function rowsOf(
+    options: PostgresOptions,
+    text: string,
+    ...params: unknown[]
+  ): Promise<unknown[]> {
+    const connector = postgres({ url: cluster.primary.url(), ...options });
+    await using db = createHoldfast({ endpoints: [{ id: "a", connector }], pool: { max: 1 } });
+    const run = async () => (await db.query(text, params)).rows;
+    return [...await run(), ...await run(), ...await run()];
+  }
+
+  test.each(["camel", "pascal", "kebab"] as const)(
+    "%s gives what postgres.js's does",
+    async (name) => {
+      const text = `select 1 as my_id, 2 as _a__b_2, '{"a_b": [{"c_d": null}]}'::jsonb as my_doc`;
+      const sql = postgresjs(cluster.primary.url(), { transform: postgresjs[name] });
+      const [row] = await sql.unsafe(text);
+ await sql.end();
+      expect(await rowsOf({ transform: name }, text)).toEqual([row, row, row]);
+    },
+  );
+
+  test("the helpers of an instance that has never connected name their types", async () => {
+    const sql = postgresjs();
+    const params = [sql.json([1]), sql.array([true]), sql.typed("7", 23)];
+    const row = { j: [1], a: [true], t: 7 };
+    expect(await rowsOf({}, "select $1 as j, $2 as a, $3 as t", ...params)).toEqual([
+      row,
+      row,
+      row,
+    ]);
+  });
+
+  test("an object of the application's with a value and a type stays a document", async () => {
+    class Price {
+      value = 1;
+      type = 23;
+    }
+    const row = { a: { value: 1, type: 23 }, b: { value: 1, type: 3802 } };
+    expect(await rowsOf({}, "select $1::jsonb as a, $2::jsonb as b", new Price(), row.b)).toEqual([
+      row,
+      row,
+      row,
+    ]);
+  });
+});
