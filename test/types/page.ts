@@ -84,7 +84,7 @@ What each type of the database is in JavaScript, by the driver alone and through
 
 ## bigint, dates and JSON
 
-- **\`int8\` (\`bigint\`, \`count(*)\`) and \`numeric\` are strings**, because a JavaScript number would round them. For a number, use \`count(*)::int\` or \`Number(value)\`. To get every \`int8\` as a \`BigInt\`, use \`postgres({ url, types: { bigint: driver.BigInt } })\`, after \`import driver from "postgres"\`; with \`holdfast/pg\`, \`pg.types.setTypeParser(20, BigInt)\`.
+- **\`int8\` (\`bigint\`, \`count(*)\`) and \`numeric\` are strings**, because a JavaScript number would round them. For a number, use \`count(*)::int\` or \`Number(value)\`. To get every \`int8\` as a \`BigInt\`, use [\`types\`](#your-own-types-and-names); with \`holdfast/pg\`, \`pg.types.setTypeParser(20, BigInt)\`.
 - **A \`date\` may look one day off.** It is a \`Date\` at midnight: in UTC with \`holdfast/postgres\` (read it with
   \`toISOString()\`), in local time with \`holdfast/neon\` and \`holdfast/pg\` (\`getDate()\`). A \`timestamp\` is read in the process's time zone, so prefer \`timestamptz\`.
 - **Dates as strings:** select \`born::text\`. Or list the types' numbers (1082 is \`date\`, 1114 \`timestamp\`, 1184 \`timestamptz\`) in \`postgres({ url, types: { day: { to: 1082, from: [1082, 1114], parse: String, serialize: String } } })\`. With \`holdfast/pg\`, call \`pg.types.setTypeParser(1082, String)\` for each; with \`holdfast/neon\`, pass [\`types\`](connectors.md#neon).
@@ -100,6 +100,27 @@ your own types (enums, domains, composites, extensions). A domain is read as its
 Single values, in a program whose time zone is Tokyo's:
 
 ${table(["Value", ...DRIVERS], values.map(({ value, given }) => [value, ...given]))}
+
+### Output formats
+
+\`holdfast/postgres\`, and \`holdfast/kysely\` and \`holdfast/drizzle\` over it, give the same dates and bytes whatever \`DateStyle\` and \`bytea_output\` the
+role or the database has. A \`PostgresInterval\` is the same in every \`IntervalStyle\`. Values that are texts, and \`raw\` rows, stay as the server writes them.
+
+In another \`DateStyle\` than ISO, a date whose text is ambiguous is an error. To avoid that, run \`alter role … set datestyle = 'ISO'\`. The cases are:
+
+- a \`timestamptz\` before 1970 with a zone's abbreviation, and in some zones one in the hour that the clock runs twice;
+- a date that is read in the script that sets \`DateStyle\` or \`TimeZone\`;
+- with \`holdfast/neon\` and \`holdfast/remote\`, which are not told the settings: \`04/03/2026\`, and a zone other than UTC.
+
+### Your own types and names
+
+\`postgres({ url, transform: "camel" })\` turns \`created_at\` into \`createdAt\`, in the names of columns and the keys of JSON values. There are also \`"pascal"\` and \`"kebab"\`.
+For other changes, pass functions: \`{ column: (name) => …, value: (value, column) => …, row: (row) => … }\`. A transform changes results only. Of postgres.js's transforms,
+\`column.to\` and \`undefined\` are for its own template tag: holdfast changes no name in a statement, and refuses an \`undefined\` parameter.
+
+\`types\` replaces how types are read and written, by their OID: \`{ bigint: { to: 20, from: [20], parse: BigInt, serialize: String } }\`.
+
+Both options take what postgres.js has for them, such as \`postgres.camel\`. Its \`sql.json()\`, \`sql.array()\` and \`sql.typed()\` work as parameters.
 
 ### Parameters
 

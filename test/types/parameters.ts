@@ -78,6 +78,12 @@ export const DIFFERENCES: readonly Difference[] = [
     holds: (value, column) => column.startsWith("bool") && typeof value !== "boolean",
   },
   {
+    what: "A text for a date or a time",
+    because: "the server reads it, not `new Date()`",
+    example: ['"7"', "date"],
+    holds: (value, column) => typeof value === "string" && /^(?:date|timestamp)/.test(column),
+  },
+  {
     what: "A whole number beyond 64 bits",
     because: "a `numeric` holds it",
     example: ["2n ** 64n", "numeric"],

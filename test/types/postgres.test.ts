@@ -11,6 +11,18 @@ import { OWN_TYPES, SAMPLES } from "./samples.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
+/** postgres.js makes an invalid date of a year BC. Here it is rewritten as JavaScript has it: 1 BC is the year 0. */
+const WITH_ERAS = {
+  to: 1184,
+  from: [1082, 1114, 1184],
+  serialize: String,
+  parse: (text: string) =>
+    new Date(text.replace(/^(\d+)(\S+) ?(\S*?)(\+00)? BC$/, (_, year, day, time, zone) => {
+      const start = `-${String(year - 1).padStart(6, "0")}${day}`;
+      return time === "" ? start : `${start}T${time}${zone === undefined ? "" : "Z"}`;
+    })),
+};
+
 describe.skipIf(missing)(`what comes out of PostgreSQL ${missing ?? ""}`, () => {
   let cluster: Cluster;
   let sql: postgresjs.Sql;
@@ -20,7 +32,7 @@ describe.skipIf(missing)(`what comes out of PostgreSQL ${missing ?? ""}`, () => 
     cluster = await startCluster({ replicas: 0 });
     await cluster.primary.query(OWN_TYPES);
     types = await cluster.primary.query<TypeRow>(EVERY_TYPE);
-    sql = postgresjs(cluster.primary.url(), { max: 1 });
+    sql = postgresjs(cluster.primary.url(), { max: 1, types: { date: WITH_ERAS } });
     db = createHoldfast({
       endpoints: [{ id: "main", connector: postgres(cluster.primary.url()) }],
       alerts: false,

@@ -57,7 +57,8 @@ function offsetText(local: string, zone: string, settings: OutputSettings | unde
   if (/^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu)$/i.test(name)) return "+00";
   const [, sign, ...fixed] = FIXED.exec(name) ?? [];
   if (sign !== undefined) {
-    return (sign === "-" ? "+" : "-") + fixed.map((part?: string) => (part ?? "").padStart(2, "0")).join(":");
+    return (sign === "-" ? "+" : "-") +
+      fixed.map((part?: string) => (part ?? "").padStart(2, "0")).join(":");
   }
   // Before 1970 the zone data of servers and runtimes differ (tzdb, "backzone").
   const wall = Date.parse(`${local.slice(0, 19).replace(" ", "T")}Z`);

@@ -65,7 +65,12 @@ describe.skipIf(missing)(`behind a proxy with a cancel key of its own ${missing 
     const url = new URL(cluster.primary.url());
     url.port = String((proxy.address() as AddressInfo).port);
     const db = open(url.href);
-    try { await work(db); } finally { await db.close(); proxy.close(); }
+    try {
+      await work(db);
+    } finally {
+      await db.close();
+      proxy.close();
+    }
   }
 
   async function preparedAfterThreeRuns(db: Holdfast): Promise<unknown> {

@@ -43,7 +43,7 @@ describe.skipIf(missing)(`on a real server ${missing ?? ""}`, () => {
       const text = `select 1 as my_id, 2 as _a__b_2, '{"a_b": [{"c_d": null}]}'::jsonb as my_doc`;
       const sql = postgresjs(cluster.primary.url(), { transform: postgresjs[name] });
       const [row] = await sql.unsafe(text);
- await sql.end();
+      await sql.end();
       expect(await rowsOf({ transform: name }, text)).toEqual([row, row, row]);
     },
   );
