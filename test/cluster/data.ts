@@ -61,7 +61,7 @@ function run(program: string, args: readonly string[], cwd: string): Promise<voi
 /** Makes a fresh data folder; its server has never run, so it may be copied as it is. */
 export async function initialise(data: string, folder: string, login: Login): Promise<void> {
   const args = ["-D", data, "-U", login.user, "-A", login.auth, "--encoding=UTF8", "--no-locale"];
-  args.push("--no-sync", "--no-instructions", "--wal-segsize=1");
+  args.push("--no-sync", "--wal-segsize=1");
   const secret = join(folder, "password");
   if (login.password !== undefined) {
     writeOwned(secret, login.password);
