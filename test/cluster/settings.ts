@@ -4,6 +4,8 @@
  * @module
  */
 
+import process from "node:process";
+
 /** A configuration as `postgresql.conf` has it. */
 export type Settings = Readonly<Record<string, string>>;
 
@@ -21,8 +23,8 @@ export const BASE_SETTINGS: Settings = {
   max_worker_processes: "8",
   max_logical_replication_workers: "0",
   shared_buffers: "16MB",
-  // The default, "worker", starts three more processes a node.
-  io_method: "sync",
+  // The default, "worker", starts three more processes a node. Versions before 18 do not know the setting.
+  ...process.env["HOLDFAST_PGBIN"] ? {} : { io_method: "sync" },
   // The default leaves files in /dev/shm when a server is SIGKILLed.
   dynamic_shared_memory_type: "mmap",
   fsync: "off",

@@ -65,7 +65,7 @@ describe.skipIf(missing)(`a single query of a token that reads ${missing ?? ""}`
         settings: { server_round_robin: 1 },
       });
 
-    test("takes one round trip; two for new parameter types, and after an error", async () => {
+    test("takes one round trip, and two after an error", async () => {
       await using pooler = await poolerIfAny();
       const server = pooler ?? cluster.primary;
       await using trips = await countRoundTrips(server.port);
@@ -78,7 +78,7 @@ describe.skipIf(missing)(`a single query of a token that reads ${missing ?? ""}`
       };
       expect(await counted("/* new */ select generate_series(1, 1000)")).toEqual([200, 1]);
       expect(await counted("select generate_series(1, 1000000000)")).toEqual([413, 1]);
-      for (const count of [2, 1, 1]) {
+      for (const count of [1, 1, 1]) {
         expect(await counted("select lock_and_divide($1)", 1)).toEqual([200, count]);
       }
       expect(await counted("select lock_and_divide($1)", 0)).toEqual([400, 2]);
