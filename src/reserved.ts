@@ -74,6 +74,11 @@ export class ReservedConnection implements AsyncDisposable {
     return this.#reservation.run<R>({ ...call, ...readStatement(options) });
   }
 
+  /** @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement. */
+  async begin(text: string): Promise<void> {
+    await this.#reservation.run({ text, params: [], mayDefer: true });
+  }
+
   /** The same as `query`, because every statement runs on this connection. */
   execute<R = Row>(
     statement: Sql,

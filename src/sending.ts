@@ -74,7 +74,8 @@ export function sendBatch(
   const { token, ...terms } = asked;
   return traced(scope.client, describe, undefined, (trace) => {
     const call = { ...terms, trace };
-    return token === undefined
+    // As for a single write, the option for all writes leaves an idempotent one without a key.
+    return token === undefined || !token.explicit && call.idempotent === true
       ? required(has, "transactions").runBatch(scope, texts, call)
       : required(has, "exactlyOnce").runBatchOnce(scope, texts, { ...call, token });
   });

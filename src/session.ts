@@ -136,7 +136,7 @@ export class Session implements AsyncDisposable {
 
   /**
    * Runs several statements in one transaction: all of them are committed, or none. With Neon's driver on every
-   * endpoint, they are sent in one request. A batch is retried as a single statement is.
+   * endpoint, they are sent in one request; with `holdfast/postgres` in one or two round trips. A batch is retried as a single statement is.
    *
    * @param statements 1 to 1,000
    * @returns their results, in their order
@@ -155,6 +155,7 @@ export class Session implements AsyncDisposable {
       ...call,
       raw: options.raw === true,
       prepare: options.prepare,
+      idempotent: options.idempotent === true,
       onResult: options.onResult,
     });
     return await (call.readOnly ? batch : this.#noting(batch));

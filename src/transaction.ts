@@ -11,7 +11,7 @@ import { checkedOptions, STATEMENT_KEYS, type StatementOptions } from "./options
 import { readSql, type Sql } from "./options/statement.ts";
 import { sql } from "./statement/sql-tag.ts";
 
-/** A transaction, passed to your function. Its statements run one after the other. */
+/** A transaction, passed to your function. Its statements run in their order; those started together may be sent together. */
 export class Transaction {
   readonly #open: OpenTransaction;
   readonly #savepoint: Scope | undefined;

@@ -131,7 +131,7 @@ export class HoldfastConnection implements DatabaseConnection {
     const level = isolationLevel === undefined ? "" : ` isolation level ${isolationLevel}`;
     const access = accessMode === undefined ? "" : ` ${accessMode}`;
     if (this.#session().dialect === "postgres") {
-      await reserved.query(`start transaction${level}${access}`);
+      await reserved.begin(`start transaction${level}${access}`);
       return;
     }
     // MySQL takes the isolation level before the transaction.

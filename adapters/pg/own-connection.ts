@@ -4,6 +4,7 @@
  * @module
  */
 
+import { setImmediate } from "node:timers";
 import type { Answer, RawRow, Result } from "../../src/model/result.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
@@ -20,6 +21,7 @@ export class OwnConnection {
   isInTransaction = false;
   readonly #group: ClientGroup;
   #isKeeper = false;
+  #replacements = 0;
   /** Other clients see the change when the transaction ends. */
   #hasChangedSchema = false;
 
@@ -49,12 +51,17 @@ export class OwnConnection {
     const { reservation, left } = this;
     const { text, classification: { intent, statements } } = plan;
     const { running } = this.#group.shared;
-    const { processId, replacements } = reservation;
     const isSequenceRead = needs.readsSequence;
+    // The BEGIN may find the connection dead, and get another one.
+    if (isSequenceRead && this.isInTransaction) await reservation.flushBegin();
+    this.#noteReplacement();
+    const { processId } = reservation;
+    const wasInTransaction = this.isInTransaction;
     // The client's insert ran on another connection: `currval()` has to fail, not return another client's id.
     const isForeign = isSequenceRead && !left.hasSequences;
     const mayMove = !this.isNeeded && !isSequenceRead;
-    const call = { text, params, raw: true, native, timeoutMs, signal, mayMove };
+    const mayDefer = plan.control?.leavesOpen === true;
+    const call = { text, params, raw: true, native, timeoutMs, signal, mayMove, mayDefer };
     left.note(needs, intent === "transaction");
     this.#hasChangedSchema ||= needs.changesSchema;
     this.#count();
@@ -66,8 +73,10 @@ export class OwnConnection {
         ? (await reservation.run<Answer<RawRow>>({ ...call, isScript })).rows
         : await reservation.run<RawRow>(call);
     } finally {
+      // A BEGIN waits for a statement only in this turn of the event loop: `now()` is the time of the BEGIN.
+      if (mayDefer) setImmediate(() => void reservation.flushBegin());
       if (processId !== undefined && running.get(processId) === call) running.delete(processId);
-      if (reservation.replacements !== replacements) left.hasSequences = false;
+      this.#noteReplacement(wasInTransaction && !needs.isPlainRead && intent !== "transaction");
       if (!reservation.isLost) this.isInTransaction = reservation.transactionState !== "idle";
       if (this.#hasChangedSchema && !this.isInTransaction) {
         this.#hasChangedSchema = false;
@@ -99,6 +108,13 @@ export class OwnConnection {
     this.#count();
     reservation.setRef(true);
     return reservation.release(destroys);
+  }
+
+  /** Another connection has not the values of the client's sequences, but for those of a statement that moved with its BEGIN. */
+  #noteReplacement(hasSequences = false): void {
+    if (this.#replacements === this.reservation.replacements) return;
+    this.#replacements = this.reservation.replacements;
+    this.left.hasSequences = hasSequences;
   }
 
   #ask(text: string): Promise<Result<RawRow>> {

@@ -35,7 +35,8 @@ export interface PinnedConnection {
 /** A batch: statements that are sent in one message and run in one transaction. */
 export interface Batch {
   readonly statements: readonly Statement[];
-  readonly terms: TransactionTerms;
+  /** For `runBatch`. */
+  readonly terms?: TransactionTerms;
   /** The classification of the batch as a whole. */
   readonly plan: Plan;
   /** Runs it in place of the connection's `runBatch`. */
@@ -107,6 +108,8 @@ export interface Operation {
   readonly native: NativeStatement | undefined;
   /** The caller allows the statement to run twice in a row. */
   readonly isIdempotent: boolean;
+  /** It is the COMMIT of a transaction that may have written. */
+  readonly mayCommit: boolean;
   /** Whether the call carries an idempotency key: then it can be found out later whether the write was committed. */
   readonly hasIdempotencyKey: boolean;
   /** When to send a second attempt to another endpoint (hedged read); `undefined`: never. */
@@ -193,7 +196,7 @@ async function runBatchOn<R>(
   { statements, terms }: Batch,
   how: RunOptions,
 ): Promise<Answer<R>> {
-  if (connection.runBatch === undefined) {
+  if (connection.runBatch === undefined || terms === undefined) {
     throw clientFailure("NO_BATCH", `This endpoint cannot run a batch in one message`);
   }
   const answers = await connection.runBatch(statements, terms, how);

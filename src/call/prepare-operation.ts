@@ -52,6 +52,8 @@ export interface Call {
   readonly isSecondCopy?: boolean;
   /** Our own BEGIN, COMMIT or ROLLBACK. */
   readonly isControl?: boolean;
+  /** The COMMIT of a transaction: even if it is safe to repeat, its error has to say whether it may have run. */
+  readonly mayCommit?: boolean;
   /** The call carries an idempotency key: its outcome can be found out later, so it need not wait for a silent endpoint. */
   readonly hasIdempotencyKey?: boolean;
 }
@@ -139,6 +141,7 @@ class CallOperation implements Operation {
   readonly isScript;
   readonly native;
   readonly isIdempotent;
+  readonly mayCommit;
   isSecondCopy;
   firstCopy = undefined;
   readonly hasIdempotencyKey;
@@ -184,6 +187,7 @@ class CallOperation implements Operation {
     this.isScript = call.isScript === true;
     this.native = call.native;
     this.isIdempotent = call.idempotent === true;
+    this.mayCommit = call.mayCommit === true;
     this.isSecondCopy = call.isSecondCopy === true;
     this.hasIdempotencyKey = call.hasIdempotencyKey === true;
     this.hedge = isRead ? hedgeOf(client, call) : undefined;

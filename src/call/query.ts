@@ -30,6 +30,23 @@ export function query<R = Row>(scope: CallScope, call: Call): Promise<Result<R>>
   }
 }
 
+/** Goes on with a call whose first attempt was made elsewhere, and has failed. */
+export async function retryQuery(
+  operation: Operation,
+  endpoint: HealthEndpoint,
+  thrown: unknown,
+): Promise<Result> {
+  const { scope } = operation;
+  try {
+    const retry = retryOrThrow(thrown, endpoint, operation);
+    if (retry !== undefined && await retry.until === false) retry.fail?.();
+  } catch (error) {
+    scope.client.hooks.ended?.(scope, operation);
+    throw error;
+  }
+  return await run(scope.client, operation);
+}
+
 /** Every call in flight holds this function's variables, so the steps that need more of them are functions of their own. */
 async function run<R>(client: CallClient, operation: Operation): Promise<Result<R>> {
   const presence = beginCall(client, operation, operation.deadlineAt);

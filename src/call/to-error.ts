@@ -170,7 +170,8 @@ function messageOf({ message, failure }: ClassifiedFailure, params: readonly unk
 function executedAfterAll(operation: Operation, last: Executed): Executed {
   const { pinnedConnection, safety } = operation;
   // Outside a transaction a read commits what it writes through a view.
-  const commits = safety === "write" || safety === "read" && pinnedConnection?.commits === true;
+  const commits = safety === "write" || operation.mayCommit ||
+    safety === "read" && pinnedConnection?.commits === true;
   if (pinnedConnection !== undefined && !commits) return "no";
   return last === "no" && operation.mayHaveRun ? "unknown" : last;
 }

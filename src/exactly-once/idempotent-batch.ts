@@ -13,7 +13,10 @@ import { decode, encode } from "./rules/codec.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 
-/** Runs the statements until they are committed, once. */
+/**
+ * Runs the statements until they are committed, once. COMMIT is not sent with them: if its answer is lost, the call still
+ * has to return their results, so these have to be here before it.
+ */
 export async function runBatchOnce(
   scope: ExactlyOnceScope,
   texts: readonly GivenStatement[],
@@ -31,6 +34,7 @@ export async function runBatchOnce(
         dialect: scope.client.dialect,
       })
       : [],
+    isDeferred: true,
     keep: (results) => encode(results.map(keepResult)),
     revive: (kept) => (decode(kept, makers) as string[]).map((one) => reviveResult(one, makers)),
   };

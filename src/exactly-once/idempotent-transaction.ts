@@ -23,6 +23,7 @@ import {
 } from "./resolve-outcome.ts";
 import { explained, isInDoubt, isTaken } from "./token-error.ts";
 import type { OpenTransaction, TransactionCall } from "../transactions/transaction.ts";
+import type { QueuedStatement } from "../transactions/transaction-connection.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
 
 /** What is stored with the key, and how to read it back. */
@@ -30,6 +31,8 @@ export interface Keeping<T> {
   readonly token: Token;
   /** The fingerprints of the work, as far as it is known beforehand. */
   readonly fingerprints: readonly string[];
+  /** The work does nothing but defer statements and flush them: the key need not be answered before it begins. */
+  readonly isDeferred?: boolean;
   /** Throws an `Unkeepable`. */
   readonly keep: (value: T) => string;
   readonly revive: (outcome: string) => T;
@@ -72,10 +75,11 @@ export async function runTransactionOnce<T>(
       let failed: unknown;
       try {
         const value = await runOnce(scope, call, bounds.deadlineAt, async (open) => {
-          await insertToken(client, open, keeping, String(run));
           // An earlier run in doubt had inserted the same key. That it could be inserted again
           // shows that the earlier run was rolled back.
-          doubted = undefined;
+          const onResult = (): void => doubted = undefined;
+          open.defer({ ...tokenInsert(client, keeping, String(run)), onResult });
+          if (keeping.isDeferred !== true) await open.flush();
           let value: T;
           try {
             value = await open.complete(work);
@@ -83,7 +87,7 @@ export async function runTransactionOnce<T>(
             thrownByWork = error;
             throw error;
           }
-          if (token.kind === "chosen") await storeOutcome(client, open, keeping, value);
+          if (token.kind === "chosen") storeOutcome(client, open, keeping, value);
           sent.set(String(run), value);
           return value;
         });
@@ -134,27 +138,26 @@ class Taken extends Error {
  * Inserts the key before anything else. A second transaction with the same key then waits here for
  * the end of the first one, and does nothing.
  */
-async function insertToken<T>(
+function tokenInsert<T>(
   client: ExactlyOnceClient,
-  open: OpenTransaction,
   keeping: Keeping<T>,
   run: string,
-): Promise<void> {
+): QueuedStatement {
   const { token, fingerprints: [print = ""] } = keeping;
   const params = token.kind === "chosen" ? [token.id, print, null] : [token.id, null, run];
-  try {
-    await open.run({ text: client.tokens.insert, params });
-  } catch (error) {
-    throw isTaken(error) ? new Taken(error) : explained(client, error);
-  }
+  return {
+    call: { text: client.tokens.insert, params },
+    toError: (error) => isTaken(error) ? new Taken(error) : explained(client, error),
+  };
 }
 
-async function storeOutcome<T>(
+/** The result is sent with the COMMIT. */
+function storeOutcome<T>(
   client: ExactlyOnceClient,
   open: OpenTransaction,
   { token, keep }: Keeping<T>,
   value: T,
-): Promise<void> {
+): void {
   let outcome: string;
   try {
     outcome = keep(value);
@@ -171,7 +174,7 @@ async function storeOutcome<T>(
         "characters of it, and this is longer. Nothing was committed",
     );
   }
-  await open.run({ text: client.tokens.keep, params: [outcome, token.id] });
+  open.defer({ call: { text: client.tokens.keep, params: [outcome, token.id] } });
 }
 
 const COMMITTED_INSIDE =

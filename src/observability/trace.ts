@@ -24,9 +24,22 @@ export function traced<T>(
   parent: Trace | undefined,
   work: (trace: Trace | undefined) => Promise<T>,
 ): Promise<T> {
-  const { tracer } = client.settings;
-  if (tracer === undefined) return work(undefined);
-  return runTraced(quietly(() => tracer.begin(tell(), parent)), work);
+  if (client.settings.tracer === undefined) return work(undefined);
+  return runTraced(beginTrace(client, tell, parent), work);
+}
+
+/** Begins a trace that its caller ends with `endTrace`. */
+export function beginTrace(
+  { settings: { tracer } }: ObservabilityClient,
+  tell: () => TracedCall,
+  parent: Trace | undefined,
+): Trace | undefined {
+  return tracer && quietly(() => tracer.begin(tell(), parent));
+}
+
+/** Ends a trace, whatever the tracer does. */
+export function endTrace(trace: Trace, failure?: { readonly error: unknown }): void {
+  quietly(() => failure === undefined ? trace.end() : trace.end(failure));
 }
 
 async function runTraced<T>(
@@ -36,10 +49,10 @@ async function runTraced<T>(
   if (trace === undefined) return await work(undefined);
   try {
     const value = await inTrace(trace, () => work(trace));
-    quietly(() => trace.end());
+    endTrace(trace);
     return value;
   } catch (error) {
-    quietly(() => trace.end({ error }));
+    endTrace(trace, { error });
     throw error;
   }
 }

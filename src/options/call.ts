@@ -117,8 +117,16 @@ export interface TransactionOptions {
 /** The options of a batch. A batch may run again by itself, because it does nothing outside the database. */
 export type BatchOptions = Omit<TransactionOptions, "attempts"> & StatementOptions & {
   /**
+   * The batch may be committed twice without harm. It is then retried also if the answer of its commit was lost, and
+   * `holdfast/postgres` sends all of it in one round trip.
+   *
+   * @default {false}
+   */
+  readonly idempotent?: boolean;
+  /**
    * Gets each result as it arrives; if the batch runs again, from the first one again. An error that it throws
-   * ends the transaction. It is not called if the whole batch is one message, or if its result was stored with
+   * ends the transaction. So that it can, a statement that may return rows is answered before the next one is
+   * sent. It is not called if the whole batch is one message, or if its result was stored with
    * its key.
    */
   readonly onResult?: (result: Result, index: number) => void;
@@ -181,6 +189,7 @@ export const TRANSACTION_KEYS: readonly string[] = [
 export const BATCH_KEYS: readonly string[] = [
   ...TRANSACTION_KEYS.filter((key) => key !== "attempts"),
   ...STATEMENT_KEYS,
+  "idempotent",
   "onResult",
 ];
 /** The option names of a session. */

@@ -35,6 +35,8 @@ export interface Plan {
   readonly control?: TransactionControl;
   /** The usual duration, on any endpoint. It is updated in place with every call. */
   readonly pace: Pace;
+  /** The usual duration of several statements that are sent together, of which this is the first. */
+  paceOfSteps?: Pace;
   /** The server time that it takes, which decides about pipelining. Updated in place as well. */
   readonly cost: StatementCost;
   /**

@@ -1,6 +1,6 @@
 /**
  * A batch: several statements in one transaction, all known beforehand. They go in one message if every connector supports
- * that (Neon over HTTP), otherwise one after the other on one connection.
+ * that (Neon over HTTP), otherwise as a transaction on one connection.
  *
  * @module
  */
@@ -8,7 +8,7 @@
 import { isHoldfastError, UsageError } from "../errors.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Answer, Result } from "../model/result.ts";
-import type { Classification, Statement } from "../model/statement.ts";
+import type { Classification, Safety, Statement } from "../model/statement.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { bind } from "../statement/placeholders.ts";
 import { freshPace } from "../time/pace.ts";
@@ -19,6 +19,7 @@ import { type Plan, planFor, refusalTogether } from "../statement/statement-cach
 import { query } from "../call/query.ts";
 import { runTransaction } from "./retry-transaction.ts";
 import type { OpenTransaction, TransactionCall } from "./transaction.ts";
+import { runsSteps } from "./steps.ts";
 import type { Batch } from "../call/operation.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 
@@ -29,6 +30,8 @@ export type BatchCall = Omit<TransactionCall, "attempts"> & {
   readonly raw: boolean;
   /** Whether the prepared statements may stay on their connection. @default {true} */
   readonly prepare?: boolean | undefined;
+  /** The caller allows it to be committed twice. */
+  readonly idempotent?: boolean;
   /** Called with each result as it arrives. If it throws, the transaction is rolled back. */
   readonly onResult?: ((result: Result, index: number) => void) | undefined;
 };
@@ -50,7 +53,22 @@ export async function runBatch(
     return classification === undefined || !commitsItself(client.dialect, text, classification);
   });
   const attempts = isWhole ? client.settings.execution.retry.maxAttempts : 1;
-  return await runTransaction(scope, { ...call, attempts }, runEach(texts, call));
+  const hasSteps = runsSteps(scope);
+  const safety = safetyOf(statements, call, hasSteps);
+  // Any other COMMIT goes alone: a connection that is lost before it has certainly kept nothing.
+  const isCommitSentAlong = safety !== "write" && call.onResult === undefined && hasSteps;
+  const work = runEach(texts, call, isCommitSentAlong);
+  return await runTransaction(scope, { ...call, attempts, safety }, work);
+}
+
+/** How safe it is to commit a batch twice. Its texts are only asked where that saves a round trip. */
+function safetyOf(statements: readonly Statement[], call: BatchCall, hasSteps: boolean): Safety {
+  if (call.readOnly && hasSteps) return "read";
+  if (call.idempotent === true) return "idempotent";
+  const onlyReads = statements.every(({ classification: { intent, callsUnknown, leavesState } }) =>
+    intent === "read" && callsUnknown !== true && !leavesState
+  );
+  return onlyReads && hasSteps ? "read" : "write";
 }
 
 /** Checks all statements before anything is sent. Throws for the first wrong one. */
@@ -64,20 +82,38 @@ export function checkBatch(
   return statements;
 }
 
-/** The function that runs the statements one after the other in a transaction. */
+/**
+ * The function that runs the statements in a transaction. With `isCommitSentAlong` it leaves them to the commit, and the
+ * array that it returns is filled by then.
+ */
 export function runEach(
   texts: readonly BoundText[],
   { raw, prepare, onResult }: BatchCall,
+  isCommitSentAlong = false,
 ): (open: OpenTransaction) => Promise<Result[]> {
   return async (open) => {
     const results: Result[] = [];
     for (const [index, { text, params }] of texts.entries()) {
-      const result = await withIndex(index, () => open.run({ text, params, raw, prepare }));
-      onResult?.(result, index);
-      results.push(result);
+      open.defer({
+        call: { text, params, raw, prepare },
+        // A caller that limits the size of the results has to see each before the next one is read.
+        isAwaited: onResult !== undefined && mayReturnRows(open.client, text),
+        onResult: (result) => {
+          onResult?.(result, index);
+          results.push(result);
+        },
+        toError: (error) => indexed(error, index),
+      });
     }
+    if (!isCommitSentAlong) await open.flush();
     return results;
   };
+}
+
+function mayReturnRows({ plans, dialect }: SessionClient, text: string): boolean {
+  const { queryType } = planFor(plans, text, dialect).classification;
+  const changesRows = queryType === "insert" || queryType === "update" || queryType === "delete";
+  return !changesRows || /returning/i.test(text);
 }
 
 /** Sends all statements in one message: one round trip. */
@@ -96,6 +132,7 @@ async function runInOneMessage(
     batch,
     // The database itself refuses writes in a read-only transaction.
     intent: readOnly ? "read" : "write",
+    idempotent: call.idempotent === true,
     timeoutMs,
     signal,
     preference: call.preference,
@@ -154,14 +191,13 @@ export function planOfBatch(statements: readonly Statement[]): Plan {
 
 /** Runs `work`, and adds the statement's index to its error. */
 export function withIndex<T>(index: number, work: () => T): T {
-  const mark = (error: unknown): never => {
-    if (isHoldfastError(error)) Object.assign(error, { statement: index });
-    throw error;
-  };
   try {
-    const done = work();
-    return done instanceof Promise ? done.catch(mark) as T : done; // the same, but for its error
+    return work();
   } catch (error) {
-    return mark(error);
+    throw indexed(error, index);
   }
+}
+
+function indexed(error: unknown, index: number): unknown {
+  return isHoldfastError(error) ? Object.assign(error, { statement: index }) : error;
 }

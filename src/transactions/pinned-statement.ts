@@ -7,18 +7,15 @@
 
 import type { Result } from "../model/result.ts";
 import { isBarred } from "../model/role-event.ts";
-import { toResult } from "../call/to-result.ts";
-import { attempt } from "../call/attempt.ts";
 import { attributeFailure } from "../call/attribute-failure.ts";
-import { type Call, prepareOperation } from "../call/prepare-operation.ts";
+import type { Call } from "../call/prepare-operation.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import { probe } from "../health/probe.ts";
 import { toError } from "../call/to-error.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
-import { reportSuccess } from "../health/record-attempt.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { isRefusing } from "../failover/waiting/primary-availability.ts";
-import type { PinnedConnection } from "../call/operation.ts";
+import type { Operation, PinnedConnection } from "../call/operation.ts";
 import { classifyAttempt } from "../call/local-failure.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -40,32 +37,28 @@ export interface PinnedCall extends Call {
   readonly because: string;
 }
 
+/** A statement that was checked, and can be sent. */
+export interface PreparedStep {
+  readonly call: PinnedCall;
+  readonly operation: Operation;
+}
+
 /** The result, with the command tag of the database, such as `COMMIT`. */
 export type PinnedResult<R> = Result<R> & { readonly command?: string };
 
-/** Runs the statement. Rejects with the caller's error; `pinnedConnection.lease` is `undefined` then if the connection is lost. */
-export async function runPinned<R>(
+/** Reports a failed statement, and makes the caller's error. `pinnedConnection.lease` is `undefined` if the connection is lost. */
+export function pinnedError(
   scope: SessionScope,
   endpoint: HealthEndpoint,
-  call: PinnedCall,
-): Promise<PinnedResult<R>> {
-  const { client } = scope;
-  const operation = prepareOperation(scope, call);
-  operation.attempts = 1;
-  operation.circuitRound = endpoint.circuit.round;
-  try {
-    const answer = await attempt<R>(client, endpoint, operation);
-    const result = toResult(endpoint, operation, answer);
-    reportSuccess(client, endpoint, operation);
-    return answer.command === undefined ? result : { ...result, command: answer.command };
-  } catch (thrown) {
-    const failed = classifyAttempt(thrown, endpoint, operation);
-    attributeFailure(client, endpoint, operation, failed);
-    if (failed.outcome.kind === "readOnly" && !call.readOnly) {
-      scope.keep(findPrimaryAgain(scope, endpoint));
-    }
-    throw failed.failure?.passOn ?? toError(endpoint, operation, failed, call.because);
+  { call, operation }: PreparedStep,
+  thrown: unknown,
+): Error {
+  const failed = classifyAttempt(thrown, endpoint, operation);
+  attributeFailure(scope.client, endpoint, operation, failed);
+  if (failed.outcome.kind === "readOnly" && !call.readOnly) {
+    scope.keep(findPrimaryAgain(scope, endpoint));
   }
+  return failed.failure?.passOn ?? toError(endpoint, operation, failed, call.because);
 }
 
 /** A write was refused as read-only: the endpoint is not the primary, or no longer. Searches the primary. */

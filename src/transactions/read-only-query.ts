@@ -18,7 +18,8 @@ import { asFailure } from "../pool/pool-failure.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { planFor } from "../statement/statement-cache.ts";
 import { checkStatement, planOfBatch, withIndex } from "./batch.ts";
-import { tooLate, type TransactionCall } from "./transaction.ts";
+import { runsSteps } from "./steps.ts";
+import { tooLate, type TransactionCall } from "./transaction-connection.ts";
 
 /** Resolves to `undefined`, with nothing sent, if a connector cannot do this. */
 export async function queryReadOnly(
@@ -28,9 +29,7 @@ export async function queryReadOnly(
   read: LimitedRead,
 ): Promise<LimitedAnswer<Result> | undefined> {
   const { client } = scope;
-  for (const { connector } of client.endpoints.values()) {
-    if (connector.runsSteps !== true) return undefined;
-  }
+  if (!runsSteps(scope)) return undefined;
   const statement = withIndex(0, () => checkStatement(client, given));
   const { pace, cost, session, classification } = planFor(client.plans, given.text, client.dialect);
   let isSent = false;

@@ -23,7 +23,8 @@ import { leftToOthers } from "../statement/session/left-to-others.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Pool } from "../pool/pool.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
-import { isBegunOnReadOnly } from "./retry-transaction.ts";
+import { isBegunOnReadOnly, plainBeginCommand } from "./begin.ts";
+import { isStep, mayDeferBegin, runsSteps } from "./steps.ts";
 import { ReserveLimits } from "./reserve-limits.ts";
 import {
   cannotHold,
@@ -95,6 +96,7 @@ export class Reservation {
   /** No statement was answered yet: the connection may still be replaced. */
   #isUnused = true;
   #isRunning = false;
+  #isSendingBegin = false;
   #isDispensable = false;
   #lastStatement: Promise<unknown> = Promise.resolve();
 
@@ -116,7 +118,7 @@ export class Reservation {
   }
 
   get transactionState(): TransactionState {
-    return this.#statements.state;
+    return this.#isSendingBegin ? "open" : this.#statements.state;
   }
 
   setRef(keepsAlive: boolean): void {
@@ -181,9 +183,19 @@ export class Reservation {
   /** Runs one statement, after those already asked for. */
   run<R = Row>(call: ReservedCall): Promise<PinnedResult<R>> {
     if (this.#isReleased) return Promise.reject(new ClosedError(RELEASED));
-    const turn = this.#lastStatement.then(() => this.#runInTurn<R>(call));
+    const turn = this.#lastStatement.then(() =>
+      this.#deferBegin<R>(call) ?? this.#runInTurn<R>(call)
+    );
     this.#lastStatement = turn.then(noop, noop);
     return turn;
+  }
+
+  /** Sends a BEGIN that still waits for a statement. Never rejects: if it fails, the connection is lost. */
+  flushBegin(): Promise<unknown> {
+    if (!this.#isReleased && this.#statements.begin !== undefined) {
+      this.#lastStatement = this.#lastStatement.then(() => this.#sendBegin({})).catch(noop);
+    }
+    return this.#lastStatement;
   }
 
   /** Releases the connection after the statements already asked for, or closes it at once. Never rejects. */
@@ -198,11 +210,53 @@ export class Reservation {
     return this.#lastStatement.then(noop);
   }
 
+  /** Answers a BEGIN without sending it, if it can go with the next statement. */
+  #deferBegin<R>(call: ReservedCall): PinnedResult<R> | undefined {
+    const { endpoint, lease } = this.#pinned;
+    if (call.mayDefer !== true || endpoint === undefined || lease === undefined) return undefined;
+    const { onPrimary } = this.#terms;
+    const command = plainBeginCommand(call.text, onPrimary);
+    const mayMove = call.mayMove ?? this.#isUnused;
+    const mayDefer = command !== undefined && mayMove && call.params.length === 0 &&
+      this.transactionState === "idle" && call.signal?.aborted !== true &&
+      runsSteps(this.#scope) && mayDeferBegin(endpoint, lease.connection) &&
+      !isReplacedPrimary(this.client, endpoint);
+    if (!mayDefer) return undefined;
+    this.#statements.begin = { ...call, mayMove };
+    this.#setIdle(endpoint, lease);
+    const answer = { rows: [], fields: [], rowsAffected: 0, command };
+    return { ...answer, kind: "command", servedBy: endpoint.id, attempts: 1, elapsedMs: 0 };
+  }
+
+  /** Sends the BEGIN that has waited, by itself. */
+  async #sendBegin(limits: Pick<ReservedCall, "timeoutMs" | "signal">): Promise<void> {
+    const { begin } = this.#statements;
+    if (begin === undefined) return;
+    this.#statements.begin = undefined;
+    this.#isSendingBegin = true;
+    try {
+      await this.#runInTurn({ ...begin, ...limits });
+    } catch (error) {
+      // Its caller takes the transaction for open: no statement may run outside it.
+      this.#loseBy(error);
+      throw error;
+    } finally {
+      this.#isSendingBegin = false;
+    }
+  }
+
   async #runInTurn<R>(given: ReservedCall): Promise<PinnedResult<R>> {
+    const { timeoutMs, signal } = given;
+    // Nothing is sent for a statement whose signal has fired, so the BEGIN goes on waiting.
+    const takesBegin = signal?.aborted !== true;
+    if (takesBegin && this.#statements.begin !== undefined && !this.#isStep(given)) {
+      await this.#sendBegin({ timeoutMs, signal });
+    }
+    const begin = takesBegin ? this.#statements.begin : undefined;
     let call = given;
     let lost: HoldfastError | undefined;
     this.#isRunning = true;
-    this.#isUnused = call.mayMove ?? this.#isUnused;
+    this.#isUnused = (begin ?? call).mayMove ?? this.#isUnused;
     const { clock } = this.client.runtime;
     const deadlineAt = clock.now() + (call.timeoutMs ?? this.#terms.timeoutMs);
     const left = (): number => Math.max(0, deadlineAt - clock.now());
@@ -218,19 +272,23 @@ export class Reservation {
         } catch (error) {
           if (!isHoldfastError(error)) throw error;
           if (lost !== undefined && error.kind === "readOnly") throw wroteAfterAll(lost);
-          if (exchanges === MAX_EXCHANGES || !this.#mayReplaceConnection(error)) throw error;
+          if (exchanges === MAX_EXCHANGES) throw error;
+          // After its BEGIN was answered, a statement moves only for a reason that BEGIN would have found.
+          const mayReplace = begin !== undefined && this.#statements.begin === undefined
+            ? await this.#isBegunOnReadOnly(left())
+            : this.#mayReplaceConnection(error);
+          if (!mayReplace) throw error;
           if (error.executed !== "no") {
             lost = error;
             call = { ...call, isSecondCopy: true };
           }
         }
+        if (begin !== undefined) this.#statements.begin = begin;
         await this.#replaceConnection(left);
       }
     } catch (error) {
-      if (this.#pinned.lease === undefined && this.#loss === undefined && !this.#isDestroyed) {
-        this.#isLossReported = true;
-        this.#lose(() => error as HoldfastError, "broken");
-      }
+      const hasBeginFailed = begin !== undefined && this.#statements.begin !== undefined;
+      if (this.#pinned.lease === undefined || hasBeginFailed) this.#loseBy(error);
       throw error;
     } finally {
       this.#isUnused = false;
@@ -239,6 +297,20 @@ export class Reservation {
       if (endpoint === undefined || lease === undefined) this.#limits.setReleased();
       else this.#setIdle(endpoint, lease);
     }
+  }
+
+  /** Whether the statement can be sent together with a BEGIN. A simple query takes a round trip of its own. */
+  #isStep({ text, isScript, native }: ReservedCall): boolean {
+    const { client } = this;
+    return isScript !== true && native?.protocol !== "simple" &&
+      isStep(planFor(client.plans, text, client.dialect));
+  }
+
+  /** The connection is lost, and a statement's own error has said so. */
+  #loseBy(error: unknown): void {
+    if (this.#loss !== undefined || this.#isDestroyed) return;
+    this.#isLossReported = true;
+    this.#lose(() => error as HoldfastError, "broken");
   }
 
   async #runOnce<R>(call: ReservedCall): Promise<PinnedResult<R>> {
@@ -301,7 +373,7 @@ export class Reservation {
 
   /** As for a transaction: a read-only server accepts the BEGIN and refuses the writes after it. */
   async #isBegunOnReadOnly(leftMs: number): Promise<boolean> {
-    if (!this.#terms.onPrimary || this.transactionState !== "open") return false;
+    if (!this.#terms.onPrimary || this.transactionState === "idle") return false;
     const { signal } = this.#terms;
     return await isBegunOnReadOnly(this.#scope, { readOnly: false, signal }, this.#pinned, leftMs);
   }
@@ -331,6 +403,7 @@ export class Reservation {
 
   async #giveBack(): Promise<void> {
     const { endpoint, lease } = this.#pinned;
+    this.#statements.begin = undefined;
     const isOpen = this.transactionState !== "idle";
     this.#limits.stop();
     this.#detach();

@@ -10,8 +10,10 @@ import { isDuplicate } from "../outcomes/duplicate.ts";
 import type { TransactionState } from "../ports.ts";
 import { commitsItself, commitsOpen } from "../statement/implicit-commit.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
-import { type PinnedResult, runPinned, transactionLost } from "./pinned-statement.ts";
+import { type PinnedCall, type PinnedResult, transactionLost } from "./pinned-statement.ts";
+import { judgeSteps, sendSteps } from "./steps.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { beginTrace, endTrace, statementOf } from "../observability/trace.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
 import type { PinnedConnection } from "../call/operation.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
@@ -22,10 +24,14 @@ export type ReservedCall = Omit<InsideCall, "isControl"> & {
   readonly isScript?: boolean;
   /** The session has no state that the caller needs: as for a first statement, another connection may take its place. */
   readonly mayMove?: boolean;
+  /** If it is a plain BEGIN, it may be answered at once and sent with the next statement. */
+  readonly mayDefer?: boolean;
 };
 
 /** Runs statements on the pinned connection, and remembers whether the open transaction has written. */
 export class ReservedRun {
+  /** A BEGIN that its caller takes for done, until the server has answered it. */
+  begin: ReservedCall | undefined;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
   readonly #pinned: PinnedConnection;
@@ -39,6 +45,7 @@ export class ReservedRun {
 
   /** The last state that the database reported; `idle` also for connectors that report none. */
   get state(): TransactionState {
+    if (this.begin !== undefined && this.#pinned.lease !== undefined) return "open";
     const { transactionState, inTransaction } = this.#pinned.lease?.connection ?? {};
     return transactionState ?? (inTransaction === true ? "open" : "idle");
   }
@@ -67,7 +74,7 @@ export class ReservedRun {
     // A lost connection does no harm to a BEGIN, a ROLLBACK or a statement in an open transaction: nothing of it is kept.
     const isControl = plan.classification.intent === "transaction";
     try {
-      const result = await runPinned<R>(this.#scope, endpoint, {
+      const result = await this.#send<R>(endpoint, {
         ...call,
         pinnedConnection,
         isControl: true,
@@ -87,6 +94,35 @@ export class ReservedRun {
         ? transactionLost(endpoint, error)
         : error;
     }
+  }
+
+  /** Sends the statement, behind the BEGIN that has waited for it. */
+  async #send<R>(endpoint: HealthEndpoint, call: PinnedCall): Promise<PinnedResult<R>> {
+    const scope = this.#scope;
+    const { begin } = this;
+    const calls: [PinnedCall, ...PinnedCall[]] = [call];
+    if (begin !== undefined) {
+      const describe = () => statementOf(scope.client, begin.text);
+      const trace = beginTrace(scope.client, describe, undefined);
+      const native = call.native && { ...call.native, protocol: "unnamed" as const };
+      calls.unshift({ ...call, text: begin.text, params: [], trace, ...(native && { native }) });
+    }
+    let failure: { readonly error: unknown } | undefined;
+    try {
+      const { results, failed } = judgeSteps(scope, await sendSteps(scope, endpoint, calls));
+      if (failed?.at !== 0) this.begin = undefined;
+      if (failed !== undefined) throw failed.error;
+      const result = results[calls.length - 1] as PinnedResult<R> | undefined;
+      // Without a result the statement was refused before it was sent, which now throws.
+      if (result !== undefined) return result;
+    } catch (error) {
+      if (this.begin !== undefined) failure = { error };
+      throw error;
+    } finally {
+      const { trace } = calls[0];
+      if (begin !== undefined && trace !== undefined) endTrace(trace, failure);
+    }
+    return await this.#send(endpoint, call);
   }
 
   /** Notifies the session of a commit: its later reads have to see the writes. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { beginTexts } from "../../src/transactions/retry-transaction.ts";
+import { beginTexts } from "../../src/transactions/begin.ts";
 
 test.each(
   [

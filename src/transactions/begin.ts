@@ -1,0 +1,79 @@
+/**
+ * How a transaction begins, and whether it has begun where it can write.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import type { PinnedConnection } from "../call/operation.ts";
+import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
+import { isFailoverExpected, isRefusing } from "../failover/waiting/primary-availability.ts";
+import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
+import { probe } from "../health/probe.ts";
+import type { Dialect } from "../model/statement.ts";
+import type { TransactionTerms } from "../model/transaction.ts";
+import type { SessionScope } from "../sessions/state.ts";
+
+/** The statements that begin a transaction, in order, on one connection. */
+export function beginTexts(
+  dialect: Dialect,
+  { isolation, readOnly, deferrable }: TransactionTerms,
+): readonly [string, ...string[]] {
+  const access = readOnly ? " read only" : "";
+  if (dialect === "postgres") {
+    const level = isolation === undefined ? "" : ` isolation level ${isolation}`;
+    return [`begin${level}${access}${deferrable ? " deferrable" : ""}`];
+  }
+  const begin = `start transaction${access}`;
+  if (isolation === undefined) return [begin];
+  // MySQL takes the isolation level before the transaction. Vitess keeps it for the session, so that is closed afterwards.
+  return [`set transaction isolation level ${isolation}`, begin];
+}
+
+const PLAIN_BEGIN =
+  /^\s*(begin|start transaction)(?: isolation level (?:read committed|repeatable read|(serializable)))?(?: read only| (read write))?\s*;?\s*$/i;
+
+/** The command tag of a text that only begins a transaction, in a way that the server accepts; otherwise `undefined`. */
+export function plainBeginCommand(text: string, onPrimary: boolean): string | undefined {
+  const [, command, serializable, readWrite] = PLAIN_BEGIN.exec(text) ?? [];
+  // A hot standby refuses these two.
+  return onPrimary || (serializable ?? readWrite) === undefined
+    ? command?.toUpperCase()
+    : undefined;
+}
+
+/**
+ * Whether the transaction has to begin again, on another connection or endpoint. PostgreSQL accepts a BEGIN also where it
+ * will refuse all writes, and after the caller has seen a result it is too late to change the endpoint. A probe shows
+ * whether only this session is read-only, or the whole server: then the call waits for another primary.
+ */
+export async function isBegunOnReadOnly(
+  scope: SessionScope,
+  call: { readonly readOnly: boolean; readonly signal: AbortSignal | undefined },
+  { endpoint, lease }: PinnedConnection,
+  leftMs: number,
+): Promise<boolean> {
+  const { client } = scope;
+  if (call.readOnly || endpoint === undefined || lease === undefined) return false;
+  if (lease.connection.onlyReads !== true) {
+    lease.onlyReads = false;
+    return false;
+  }
+  const asked = takesWritesOnNewSession(scope, endpoint);
+  if ((await wait(scope, call.signal, leftMs, asked)) === "done" && await asked) return true;
+  const isOld = endpoint.refusesWritesSince !== undefined && !isRefusing(client, endpoint);
+  if (lease.onlyReads || isOld || !isFailoverExpected(client)) return false;
+  const isJoined = scope.pending.probes.has(endpoint);
+  // A probe that was already running may have asked before the server became read-only.
+  const probed = probe(scope, endpoint)
+    .then((found) => isJoined && !isRefusing(client, endpoint) ? probe(scope, endpoint) : found);
+  const askedAt = client.runtime.clock.now();
+  await wait(scope, call.signal, leftMs, probed);
+  if (endpoint.member.role !== "primary") return true;
+  if (!isRefusing(client, endpoint)) {
+    lease.onlyReads = endpoint.shared.probedAt > askedAt;
+    return false;
+  }
+  beginPrimarySearch(client, endpoint);
+  return client.waitQueue.buffer.phase === "buffering";
+}
