@@ -212,9 +212,9 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     const db = await open();
     const failed = await caught(db.transaction(async (tx) => {
       await proxy.behave({ kind: "refuse" });
-      await tx.query(note(1)).catch(() => {});
+      await tx.query(INSERT, [1]).catch(() => {});
       await proxy.behave({ kind: "pass" });
-      await tx.query(note(2)).catch(() => {});
+      await tx.query(INSERT, [2]).catch(() => {});
     }, { timeoutMs: 1_000 }));
     expect(failed.executed).toBe("no");
     expect(failed.code).toMatch(/UNAVAILABLE|DEADLINE|CIRCUIT_OPEN/);
@@ -226,7 +226,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     await db.transaction(async (tx) => {
       await cluster.primary.kill();
       await cluster.primary.start();
-      await Promise.all([tx.query(note(1)), tx.query(note(2))]);
+      await Promise.all([tx.query(INSERT, [1]), tx.query(INSERT, [2])]);
     });
     expect(await kept()).toEqual([1, 2]);
   });
@@ -236,9 +236,17 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     const settled: unknown[] = [];
     const failed = await caught(db.transaction((tx) =>
       Promise.all(
-        [note(1), { text: INSERT, params: [] }, note(2), "commit", note(1), note(3), note(4)].map(
+        [
+          note(1),
+          { text: INSERT, params: [] },
+          note(2),
+          { text: "commit", params: [] },
+          note(1),
+          note(3),
+          note(4),
+        ].map(
           (one) =>
-            tx.query(one).then(
+            tx.query(one.text, one.params).then(
               ({ rowsAffected }) => settled.push(rowsAffected),
               (error: { code: string; sqlState?: string }) =>
                 settled.push(error.sqlState ?? error.code),
@@ -254,14 +262,13 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
   test("a statement sees the tables and settings of those before it", async () => {
     const db = await open();
     const results = await db.batch([
-      "set transaction isolation level repeatable read",
       "create table fresh (at timestamptz, doc jsonb)",
       { text: "insert into fresh values ($1, $2)", params: [new Date(0), { a: 1 }] },
       "set local datestyle = 'German'",
       "select * from fresh",
       "drop table fresh",
     ], { idempotent: true });
-    expect(results[4]?.rows).toEqual([{ at: new Date(0), doc: { a: 1 } }]);
+    expect(results[3]?.rows).toEqual([{ at: new Date(0), doc: { a: 1 } }]);
   });
 
   test.each([{}, { idempotent: true }, { exactlyOnce: true }])(
@@ -377,7 +384,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     };
     const db = await open({ tracer });
     ended.length = begun = 0;
-    await caught(db.transaction((tx) => Promise.all([1, 1, 2].map((n) => tx.query(note(n))))));
+    await caught(db.transaction((tx) => Promise.all([1, 1, 2].map((n) => tx.query(INSERT, [n])))));
     expect(ended.map((name) => name.toLowerCase())).toEqual([
       "begin",
       "insert notes",
