@@ -15,6 +15,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { Failure } from "../model/failure.ts";
 import type { Answer, Row } from "../model/result.ts";
 import { tellAttempt } from "../observability/trace.ts";
+import { clientFailure } from "../pool/pool-failure.ts";
 import type { Connection, StepsOutcome } from "../ports.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
@@ -101,11 +102,14 @@ export async function sendSteps(
   const last = steps.at(-1) ?? first;
   let outcome: StepsOutcome | undefined;
   const run = async (connection: Connection): Promise<Answer> => {
-    outcome = await connection.runSteps?.(steps.map(({ operation }) => {
+    if (connection.runSteps === undefined) {
+      throw clientFailure("NO_STEPS", "This endpoint runs one statement at a time");
+    }
+    outcome = await connection.runSteps(steps.map(({ operation }) => {
       const { text, params } = operation.statement;
       return { text, params, options: runOptionsFor(operation) };
     }));
-    if (outcome?.failure !== undefined) throw outcome.failure;
+    if (outcome.failure !== undefined) throw outcome.failure;
     return NO_ANSWER;
   };
   const whole = first === last ? first.operation : wholeOf(scope, steps, run);

@@ -293,7 +293,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
       types: { point: { to: 600, from: [600], serialize: String, parse } },
     });
     const failed = await caught(db.batch([note(1), "select point(1, 2)"], { idempotent: true }));
-    expect(failed.executed !== "no" || (await kept()).length === 0).toBe(true);
+    expect(failed.executed).toBe("unknown");
   });
 
   test("onResult refuses the commit of an idempotent batch", async () => {

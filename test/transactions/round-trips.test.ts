@@ -79,8 +79,8 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
 
       test("a text's first run: 1", async () => {
         expect(await counted((run) => db.query(`select $1::int as n${run}`, [run]))).toBe(1);
-        const insert = (run: number) => `insert into notes (n, body) values ($1, $2) -- ${run}`;
-        expect(await counted((run) => db.query(insert(run), ["1", "a"]))).toBe(1);
+        const insert = (run: number) => `insert into notes (body) values ($1), ($2) -- ${run}`;
+        expect(await counted((run) => db.query(insert(run), ["Ann", "Bob"]))).toBe(1);
       });
 
       test("two awaited statements: 3", async () => {
