@@ -1,7 +1,7 @@
 /**
  * An open transaction: its statements, savepoints, commit and rollback, all on one pinned connection.
  *
- * BEGIN is retried like a read, because nothing was done yet. After that no statement is retried on its own: another
+ * BEGIN is retried like a read, because nothing was done yet (`transaction-connection.ts`). After that no statement is retried on its own: another
  * connection would not have what the transaction did before. Running the whole transaction again
  * (`retry-transaction.ts`) needs the caller's permission, because what its function did outside the database cannot be
  * undone.

@@ -32,7 +32,7 @@ const SCHEMA = [
   "create view visiting as select visit()",
 ];
 
-/** Runs two awaited statements in a transaction of each interface. */
+/** Runs a function in a transaction of each interface. */
 type Runner = (db: Holdfast, work: (run: Run) => Promise<void>) => Promise<void>;
 type Run = (text: string, value: string) => Promise<unknown>;
 const RUNNERS: Record<string, Runner> = {
@@ -187,8 +187,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
       "waits for a server that refuses writes: %s",
       async (first) => {
         const db = await open({ buffer: {} });
-        const waits = Promise.withResolvers<void>();
-        db.on("buffer", () => waits.resolve());
+        const waits = new Promise((resolve) => db.on("buffer", resolve));
         undo.defer(() => refuseWrites(false));
         let runs = 0;
         await refuseWrites(true);
@@ -197,7 +196,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
           await run(first, "1");
           await run(INSERT, "2");
         });
-        await Promise.race([waits.promise, done]);
+        await Promise.race([waits, done]);
         await refuseWrites(false);
         await done;
         expect({ runs, kept: await kept() }).toEqual({
@@ -338,6 +337,29 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     const failed = await caught(db.batch([note(1)], { idempotent: true }));
     expect(failed).toMatchObject({ sqlState: "23505", executed: "unknown" });
     expect(await kept()).toEqual([0, 1]);
+  });
+
+  test("an idempotent batch says that no synchronous replica has confirmed it", async () => {
+    const db = await open();
+    const waitFor = async (names: string): Promise<void> => {
+      await cluster.primary.query(`alter system set synchronous_standby_names = '${names}'`);
+      await cluster.primary.query("select pg_reload_conf()");
+      // The checkpointer tells the sessions, and has read the new setting by the end of its next checkpoint.
+      await until(async () => {
+        const [row] = await cluster.primary.query("show synchronous_standby_names");
+        return row?.["synchronous_standby_names"] === names;
+      }, { what: "the new setting" });
+      await cluster.primary.query("checkpoint");
+    };
+    undo.defer(() => waitFor(""));
+    await waitFor("nobody");
+    const failed = caught(db.batch([note(1), note(2)], { idempotent: true }));
+    const cancel =
+      "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'";
+    await until(async () => (await cluster.primary.query(cancel)).length > 0, {
+      what: "the commit",
+    });
+    expect(await failed).toMatchObject({ name: "UnreplicatedWriteError", executed: "yes" });
   });
 
   test("an idempotent batch that is aborted may be committed", async () => {
