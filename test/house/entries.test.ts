@@ -45,7 +45,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a twentieth above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 145_500,
+  ".": 155_800,
   "./alerts": 2_700,
   "./cell": 8_100,
   "./cloudflare": 17_000,

@@ -48,7 +48,7 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
   afterAll(() => cluster?.stop());
 
   for (const { name, prepared, isMissing } of WAYS) {
-    describe.skipIf(isMissing)(name, () => {
+    describe.skipIf(isMissing)(`sent ${name}`, () => {
       const undo = new AsyncDisposableStack();
       let trips: RoundTrips;
       let db: Holdfast;
