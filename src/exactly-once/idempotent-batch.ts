@@ -4,25 +4,55 @@
  * @module
  */
 
-import type { Result } from "../model/result.ts";
+import type { RawRow, Result } from "../model/result.ts";
 import type { Token } from "../model/token.ts";
-import { type BatchCall, checkBatch, runEach } from "../transactions/batch.ts";
+import { COUNTS, type Marked } from "../statement/attach-idempotency-key.ts";
+import { bind } from "../statement/placeholders.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/batch.ts";
+import { runsSteps } from "../transactions/steps.ts";
+import type { OpenTransaction } from "../transactions/transaction.ts";
 import { type Keeping, runTransactionOnce } from "./idempotent-transaction.ts";
+import { markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
+import { explained } from "./token-error.ts";
+
+/** A statement whose whole result is a number of rows, which the server can count. */
+interface Countable {
+  readonly plan: Plan;
+  readonly marked: Marked;
+  readonly params: readonly unknown[];
+}
 
 /**
- * Runs the statements until they are committed, once. COMMIT is not sent with them: if its answer is lost, the call still
- * has to return their results, so these have to be here before it.
+ * Runs the statements until they are committed, once. If the answer to COMMIT is lost, the call still has to return their
+ * results. So COMMIT is only sent with them if the server can store the results with the key.
  */
 export async function runBatchOnce(
   scope: ExactlyOnceScope,
   texts: readonly GivenStatement[],
   { token, ...call }: BatchCall & { readonly token: Token },
 ): Promise<Result[]> {
-  checkBatch(scope.client, texts);
+  const { client } = scope;
+  checkBatch(client, texts);
+  // What is stored with a caller's own key is read by other processes, in the form that `keepResult` gives it.
+  if (token.kind === "drawn" && call.onResult === undefined && runsSteps(scope)) {
+    const countable = texts.flatMap(({ text, params }): Countable[] => {
+      const plan = planFor(client.plans, text, client.dialect);
+      const marked = markedOf(client, plan);
+      return marked ? [{ plan, marked, params: bind(plan.placeholders, params) }] : [];
+    });
+    try {
+      if (countable.length === texts.length) return await runCounted(scope, countable, token, call);
+    } catch (error) {
+      const refused = refusesForm(error) ? countable[error.statement ?? -1] : undefined;
+      if (refused === undefined) throw error;
+      refused.plan.marked = "never";
+    }
+  }
   const makers = makersIn(scope.client.runtime);
   const keeping: Keeping<Result[]> = {
     token,
@@ -38,12 +68,62 @@ export async function runBatchOnce(
     keep: (results) => encode(results.map(keepResult)),
     revive: (kept) => (decode(kept, makers) as string[]).map((one) => reviveResult(one, makers)),
   };
-  const { value, found } = await runTransactionOnce(
-    scope,
-    { ...call, attempts: TO_THE_DEADLINE },
-    keeping,
-    runEach(texts, call),
-  );
+  return await runKept(scope, call, keeping, runEach(texts, call));
+}
+
+/** One round trip: the key, the statements, their numbers of rows into the key's row, and COMMIT. */
+function runCounted(
+  scope: ExactlyOnceScope,
+  statements: readonly Countable[],
+  token: Token,
+  call: BatchCall,
+): Promise<Result[]> {
+  const { client } = scope;
+  const { raw, prepare } = call;
+  const revive = (counts: string, answer?: Result): Result[] => {
+    const [, ...numbers] = counts.split(" ").map(Number);
+    const { servedBy = "", attempts = 1, elapsedMs = 0 } = answer ?? {};
+    return statements.map(({ plan }, index) => ({
+      kind: "command",
+      rows: [],
+      fields: [],
+      rowsAffected: numbers[index] ?? 0,
+      servedBy,
+      attempts,
+      elapsedMs,
+      command: plan.classification.queryType.toUpperCase(),
+    }));
+  };
+  const text = `update ${client.tokens.table} set outcome = current_setting('${COUNTS}') ` +
+    "where id = $1 returning outcome";
+  return runKept(scope, call, { token, fingerprints: [], isDeferred: true, revive }, (open) => {
+    const results: Result[] = [];
+    for (const [index, { marked, params }] of statements.entries()) {
+      open.defer({
+        call: { text: marked.counting, params, raw, prepare },
+        toError: (error) => indexed(withOwnPosition(error, marked.shift), index),
+      });
+    }
+    open.defer({
+      call: { text, params: [token.id], raw: true },
+      onResult: (answer) => {
+        const [row] = answer.rows as unknown[] as RawRow[]; // it was asked for texts
+        results.push(...revive(row?.[0] ?? "", answer));
+      },
+      toError: (error) => explained(client, error),
+    });
+    return Promise.resolve(results);
+  });
+}
+
+async function runKept(
+  scope: ExactlyOnceScope,
+  call: BatchCall,
+  keeping: Keeping<Result[]>,
+  work: (open: OpenTransaction) => Promise<Result[]>,
+): Promise<Result[]> {
+  const terms = { ...call, attempts: TO_THE_DEADLINE };
+  const { value, found } = await runTransactionOnce(scope, terms, keeping, work);
   if (found === undefined) return value;
   return value.map((result) => ({ ...result, servedBy: found.endpoint, recovered: true }));
 }

@@ -33,8 +33,8 @@ export interface Keeping<T> {
   readonly fingerprints: readonly string[];
   /** The work does nothing but defer statements and flush them: the key need not be answered before it begins. */
   readonly isDeferred?: boolean;
-  /** Throws an `Unkeepable`. */
-  readonly keep: (value: T) => string;
+  /** Throws an `Unkeepable`. Absent: the work stores its result with the key itself, by a `raw` statement. */
+  readonly keep?: (value: T) => string;
   readonly revive: (outcome: string) => T;
 }
 
@@ -146,7 +146,7 @@ function tokenInsert<T>(
   const { token, fingerprints: [print = ""] } = keeping;
   const params = token.kind === "chosen" ? [token.id, print, null] : [token.id, null, run];
   return {
-    call: { text: client.tokens.insert, params },
+    call: { text: client.tokens.insert, params, raw: keeping.keep === undefined },
     toError: (error) => isTaken(error) ? new Taken(error) : explained(client, error),
   };
 }
@@ -158,6 +158,7 @@ function storeOutcome<T>(
   { token, keep }: Keeping<T>,
   value: T,
 ): void {
+  if (keep === undefined) return;
   let outcome: string;
   try {
     outcome = keep(value);
@@ -189,7 +190,7 @@ function valueOf<T>(keeping: Keeping<T>, sent: ReadonlyMap<string, T>, found: To
   const { token, fingerprints, revive } = keeping;
   refuseReusedKey(token, found, fingerprints);
   const { outcome = "" } = found;
-  if (token.kind === "chosen") {
+  if (token.kind === "chosen" || keeping.keep === undefined) {
     if (found.outcome !== undefined) return parseOutcome(token, found, revive);
   } else if (sent.has(outcome)) {
     return sent.get(outcome) as T; // a drawn token's row holds the number of a run made here

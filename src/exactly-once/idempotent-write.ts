@@ -60,18 +60,22 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
     deadlineAt: client.runtime.clock.now() + timeoutMs,
     signal: call.signal,
   };
-  plan.marked ??= client.dialect === "postgres"
-    ? markWith(plan.placeholders, client.tokens.table) ?? "never"
-    : "never";
-  if (plan.marked !== "never") {
+  const marked = markedOf(client, plan);
+  if (marked !== undefined) {
     try {
-      return await inOneStatement<R>(once, plan, plan.marked);
+      return await inOneStatement<R>(once, plan, marked);
     } catch (error) {
       if (!refusesForm(error)) throw error;
       plan.marked = "never";
     }
   }
   return await asTransaction<R>(once);
+}
+
+/** The statement's forms in which the server counts its rows, if it has them. */
+export function markedOf({ dialect, tokens }: ExactlyOnceClient, plan: Plan): Marked | undefined {
+  plan.marked ??= (dialect === "postgres" && markWith(plan.placeholders, tokens.table)) || "never";
+  return plan.marked === "never" ? undefined : plan.marked;
 }
 
 function fingerprintsOf({ dialect }: ExactlyOnceClient, call: MarkedCall): readonly string[] {
@@ -122,7 +126,7 @@ const ROWS: ReadonlySet<string> = new Set(["select", "insert", "update", "delete
  * Whether the server refused the combined statement. Some statements cannot stand in a WITH: those
  * on tables with rules, and MERGE in old versions. Nothing was run then.
  */
-function refusesForm(error: unknown): boolean {
+export function refusesForm(error: unknown): error is HoldfastError {
   return isQueryError(error) && error.executed === "no" &&
     (error.sqlState === "0A000" || error.sqlState === "42601");
 }
@@ -212,7 +216,7 @@ function withOwnCommand<R>({ call }: Once, { classification }: Plan, result: Res
 }
 
 /** Translates the error's position into one in the caller's own text. */
-function withOwnPosition(error: unknown, shift: number): unknown {
+export function withOwnPosition(error: unknown, shift: number): unknown {
   if (!isQueryError(error) || error.position === undefined) return error;
   return reworded(error, { position: Math.max(1, error.position - shift) });
 }

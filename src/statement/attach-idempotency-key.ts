@@ -14,6 +14,8 @@ import { type Token, tokenize } from "./lexer.ts";
 export interface Marked {
   /** The text has two more parameters than the statement: the token, and the statement's fingerprint. */
   readonly text: string;
+  /** For a batch: the statement with its own parameters, which appends its number of affected rows to `COUNTS`. */
+  readonly counting: string;
   /** How far the statement's own text was shifted. Positions that the database reports are off by this number. */
   readonly shift: number;
 }
@@ -41,14 +43,19 @@ export function markWith(plan: PlaceholderPlan, table: string): Marked | undefin
   const last = own.at(-1);
   if (first === undefined || last === undefined || !isMarkable(own)) return undefined;
   const before = `with ${WORK} as (`;
-  const after = `\nreturning 1) insert into ${table} (id, print, outcome) ` +
-    `select $${expected + 1}::text, $${expected + 2}::text, count(*)::text from ${WORK} ` +
-    "returning outcome || ' rows' as outcome";
+  const work = `${before}${text.slice(first.start, last.end)}\nreturning 1)`;
   return {
-    text: `${before}${text.slice(first.start, last.end)}${after}`,
+    text: `${work} insert into ${table} (id, print, outcome) ` +
+      `select $${expected + 1}::text, $${expected + 2}::text, count(*)::text from ${WORK} ` +
+      "returning outcome || ' rows' as outcome",
+    counting: `${work} select from ${WORK} having set_config('${COUNTS}', ` +
+      `concat(current_setting('${COUNTS}', true), ' ', count(*)), true) is null`,
     shift: before.length - first.start,
   };
 }
+
+/** A setting that lasts for one transaction: a space and a number for each `counting` statement. */
+export const COUNTS = "holdfast.counts";
 
 /** The answer of such a statement. With the word, a value that the application's `transform` changed does not pass for it. */
 export const COUNTED: RegExp = /^(\d+)(?: rows)?$/;

@@ -198,6 +198,7 @@ export function withIndex<T>(index: number, work: () => T): T {
   }
 }
 
-function indexed(error: unknown, index: number): unknown {
+/** Adds the index of a batch's statement to its error. */
+export function indexed(error: unknown, index: number): unknown {
   return isHoldfastError(error) ? Object.assign(error, { statement: index }) : error;
 }

@@ -330,6 +330,53 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     },
   );
 
+  describe("an exactlyOnce batch that is sent with its COMMIT", () => {
+    const ONCE = { exactlyOnce: true };
+    const WRITES = [
+      "insert into visits select from generate_series(1, 3); -- three",
+      { text: "update notes set n = n where n = ?", params: [7n] },
+      note(1),
+    ];
+    const COUNTS = [[3, "INSERT"], [0, "UPDATE"], [1, "INSERT"]]
+      .map(([rowsAffected, command]) => ({ kind: "command", rows: [], rowsAffected, command }));
+
+    test("gives the numbers of rows, also after its answer was lost", async () => {
+      const shout = {
+        to: 25,
+        from: [25],
+        parse: String,
+        serialize: (s: string) => s.toUpperCase(),
+      };
+      const db = await open({}, { transform: { row: () => ({}) }, types: { shout } });
+      await db.tokens.prepare();
+      for (let run = 0; run < 2; run++) {
+        expect(await db.batch(WRITES, ONCE)).toMatchObject(COUNTS);
+        await cluster.primary.query("truncate notes, visits");
+      }
+      await loseNextAnswer();
+      const recovered = COUNTS.map((count) => ({ ...count, servedBy: "a", recovered: true }));
+      expect(await db.batch(WRITES, ONCE)).toMatchObject(recovered);
+      expect([(await kept("visits")).length, await kept()]).toEqual([3, [1]]);
+    });
+
+    test("reports positions in the caller's own text", async () => {
+      const db = await open();
+      await db.tokens.prepare();
+      const failed = await caught(db.batch([note(1), "delete from nowhere"], ONCE));
+      expect(failed).toMatchObject({ sqlState: "42P01", statement: 1, position: 13 });
+    });
+
+    test("writes to a table with a rule once, in two round trips", async () => {
+      const db = await open();
+      await db.tokens.prepare();
+      await cluster.primary.query(`create table ruled (n int);
+        create rule also_visit as on insert to ruled do also insert into visits default values`);
+      const results = await db.batch([note(1), "insert into ruled values (1)"], ONCE);
+      expect(results).toMatchObject([{ rowsAffected: 1 }, { rowsAffected: 1 }]);
+      expect([(await kept("visits")).length, await kept()]).toEqual([1, [1]]);
+    });
+  });
+
   test("an idempotent batch that may be committed says so when its retry fails", async () => {
     const db = await open();
     await db.batch([note(0)], { idempotent: true });

@@ -111,7 +111,8 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
         ["that is idempotent", 1, WRITES, { idempotent: true }],
         ["that writes", 2, WRITES, {}],
         ["that begins with a local setting", 2, [setting, ...WRITES], {}],
-        ["that is exactlyOnce", 2, WRITES, { exactlyOnce: true }],
+        ["that is exactlyOnce", 1, WRITES, { exactlyOnce: true }],
+        ["that is exactlyOnce and returns rows", 2, [...WRITES, ...READS], { exactlyOnce: true }],
         ["of writes with onResult", 2, WRITES, { onResult: () => {} }],
         ["of five reads with onResult", 6, READS, { onResult: () => {} }],
       ])("a batch %s: %i", async (_, expected, statements, options) => {
