@@ -32,11 +32,9 @@ const notes = pgTable("notes", { n: integer(), body: text() });
 const WAYS = [
   { name: "directly", prepared: undefined, isMissing: false },
   { name: "through PgBouncer", prepared: 0, isMissing: whyNoPooler() !== undefined },
-  {
-    name: "through PgBouncer with prepared statements",
-    prepared: 100,
-    isMissing: !poolerFollows(),
-  },
+  ...poolerFollows()
+    ? [{ name: "through PgBouncer that prepares", prepared: 100, isMissing: false }]
+    : [],
 ];
 
 describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
