@@ -16,16 +16,17 @@
  * @module
  */
 
-import type { Connection, ConnectOptions, Connector, ConnectorProblem } from "../../src/ports.ts";
+import type { Connector, ConnectorProblem } from "../../src/ports.ts";
 import { directOptions, type PostgresOptions, readOptions, type Target } from "./config/options.ts";
 import { refuseToConnect } from "./config/raw-options.ts";
 import { forgetServers } from "./connector/known-servers.ts";
-import { opener } from "./connector/open.ts";
+import { Logins } from "./connector/logins.ts";
+import { type Connect, opener } from "./connector/open.ts";
 import { toFirstOf } from "./connector/several-hosts.ts";
 import { connectByTwoBindings } from "./connector/two-bindings.ts";
 
 export type { HyperdriveBinding } from "./config/hyperdrive.ts";
-export type { Credentials, CredentialsSource, Password, User } from "./config/credentials.ts";
+export type { Credentials, CredentialsSource, Password, User } from "./config/options.ts";
 export type { PostgresNotice, PostgresOptions } from "./config/options.ts";
 export type {
   TransformColumn,
@@ -54,14 +55,14 @@ export interface PostgresConnector extends Connector {
 export function postgres(options: string | PostgresOptions): PostgresConnector {
   const { target, problems } = readOptions(options);
   const beside = directOptions(options);
-  if (beside === undefined) return connectorTo(target, problems);
+  if (beside === undefined) return connectorTo(target, problems, new Logins());
   const direct = postgres(beside);
   const wrong = direct.problems.filter(({ path }) => path.startsWith("url"));
   const all = [
     ...problems,
     ...wrong.map((one) => ({ ...one, path: `directU${one.path.slice(1)}` })),
   ];
-  return connectorTo(target, all, direct);
+  return connectorTo(target, all, new Logins(), direct);
 }
 
 /** The limit of postgres.js; the protocol takes two more. */
@@ -70,6 +71,7 @@ const MAX_PARAMS = 65_533;
 function connectorTo(
   target: Target,
   problems: readonly ConnectorProblem[],
+  logins: Logins,
   direct?: PostgresConnector,
 ): PostgresConnector {
   const followAt = direct?.followAt ?? target.followAt;
@@ -89,25 +91,26 @@ function connectorTo(
     // What a connector remembers (cancels under way, lags, the tables of types) is made in `opener`.
     renew: () => {
       forgetServers(target);
-      return connectorTo(target, problems, direct?.renew());
+      return connectorTo(target, problems, logins, direct?.renew());
     },
-    connect: problems.length > 0 ? refuseToConnect("postgres", problems) : connectTo(target),
+    connect: problems.length > 0
+      ? refuseToConnect("postgres", problems)
+      : connectTo(target, logins),
   };
 }
 
-type Connect = (options: ConnectOptions) => Promise<Connection>;
-
-function connectTo(target: Target): Connect {
+function connectTo(target: Target, logins: Logins): Connect {
   const { hyperdrive } = target;
   if (hyperdrive?.fresh !== undefined) {
     const fresh = { binding: hyperdrive.fresh, cached: false, fresh: undefined };
     return connectByTwoBindings({
-      cached: opener(target),
-      fresh: opener({ ...target, hyperdrive: fresh }),
+      cached: opener(target, logins),
+      fresh: opener({ ...target, hyperdrive: fresh }, logins),
     });
   }
   const { others, sessionType } = target;
-  if (others.length === 0) return opener(target);
-  const hosts = [target.address, ...others].map((address) => opener({ ...target, address }));
-  return toFirstOf(hosts, sessionType);
+  const takesAny = [undefined, "any", "prefer-standby"].includes(sessionType);
+  if (others.length === 0 && takesAny) return opener(target, logins);
+  const addresses = [target.address, ...others];
+  return toFirstOf(addresses.map((address) => opener({ ...target, address }, logins)), sessionType);
 }

@@ -53,6 +53,11 @@ describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () =
     },
   );
 
+  test("connect() with channel_binding=require relies on the verified certificate", async () => {
+    const told = await run({}, `${cluster.primary.url()}?sslmode=require&channel_binding=require`);
+    expect(told).toMatchObject({ value: { rows: [{ ssl: true }] } });
+  });
+
   test("connect() asks for TLS first where it was told to start at once", async () => {
     const told = await run({ tls: "verify-full", tlsNegotiation: "direct" });
     expect(told).toMatchObject({ value: { rows: [{ ssl: true }] } });

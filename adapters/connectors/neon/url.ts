@@ -6,8 +6,7 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import { readConnectionString } from "../../postgres/config/connection-string.ts";
-import { meaningOf } from "../../postgres/config/url-parameters.ts";
+import { meaningOf, readConnectionString } from "../../postgres/config/connection-string.ts";
 
 /** What a URL may say. */
 export interface UrlParts {

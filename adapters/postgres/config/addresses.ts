@@ -1,34 +1,33 @@
 /**
- * The addresses that hosts and ports come to.
+ * The addresses that hosts and ports come to, and what a host's name tells.
  *
  * @module
  */
 
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import type { Address } from "../connection/socket.ts";
 import type { TlsPlan } from "./tls.ts";
 
-/** Hosts as libpq writes them: several with commas between, one port for all or one for each. */
-export interface Hosts {
+/** Where to. */
+export interface Address {
+  /** A name, an IP, or a folder that begins with `/` and holds the server's Unix socket. */
   readonly host: string;
-  readonly port: string;
-  /** Where to go in place of looking a host up. */
-  readonly address: string | undefined;
-}
-
-/** How to go to each. */
-export interface Terms {
+  readonly port: number;
+  readonly tls: TlsPlan;
+  /** Idle time before the first TCP keep-alive probe; 0: none. */
   readonly keepAliveMs: number;
-  readonly tls: (host: string) => TlsPlan;
 }
 
-/** The address of each, in their order. */
+/**
+ * The address of each host, in their order. They are written as libpq does: several with commas between, one port for all
+ * or one for each, and in `hostaddr` where to go in place of looking a host up.
+ */
 export function addressesOf(
-  { host, port, address = "" }: Hosts,
-  { keepAliveMs, tls }: Terms,
+  { host = "", hostaddr = "", port = "" }: { host?: string; hostaddr?: string; port?: string },
+  keepAliveMs: number,
+  tls: (host: string) => TlsPlan,
   problems: ConnectorProblem[],
 ): [Address, ...Address[]] {
-  const places = address === "" ? [] : address.split(",");
+  const places = hostaddr === "" ? [] : hostaddr.split(",");
   const names = host.split(",");
   const ports = port.split(",");
   const count = Math.max(places.length, names.length);
@@ -46,4 +45,25 @@ export function addressesOf(
     return { host: places[i] || name, port: number, keepAliveMs, tls: tls(name) };
   };
   return [addressAt(0), ...Array.from({ length: count - 1 }, (_, i) => addressAt(i + 1))];
+}
+
+/** Services whose databases are suspended while nobody asks them anything. */
+const SLEEPING: readonly RegExp[] = [
+  // Neon, directly and pooled; Vercel Postgres and Koyeb's databases are Neon's under other names.
+  /\.neon\.(?:tech|build)$/,
+  /\.postgres\.vercel-storage\.com$/,
+  /\.pg\.koyeb\.app$/,
+  // Databricks Lakebase with autoscaling; its provisioned instances (`instance-…`) stay awake.
+  /^ep-.*\.(?:databricks\.com|azuredatabricks\.net)$/,
+  /\.xata\.(?:tech|sh)$/,
+  // Prisma Postgres is paid for by the statement: each health check would be one.
+  /(?:^|\.)db\.prisma\.io$/,
+];
+
+/** Whether one of the hosts, written with commas between, is known to scale to zero. */
+export function isKnownToSleep(hosts: string): boolean {
+  return hosts.split(",").some((host) => {
+    const name = host.trim().toLowerCase().replace(/\.$/, "");
+    return SLEEPING.some((pattern) => pattern.test(name));
+  });
 }

@@ -15,9 +15,9 @@ const PAIR =
 
 /** Reads one; of a keyword that comes twice the later one counts. `undefined`: libpq would not take it either. */
 export function readConninfo(text: string): Conninfo | undefined {
-  if (SCHEME.test(text)) return readUri(text);
+  if (SCHEME.test(text)) return readLibpqUri(text.replace(SCHEME, ""));
   const pairs = new Map<string, string>();
-  const end = text.replace(/[ \t-\r]+$/, "").length;
+  const end = text.search(/(?<![ \t-\r])[ \t-\r]*$/);
   PAIR.lastIndex = 0;
   while (PAIR.lastIndex < end) {
     const [, name, quoted, bare = ""] = PAIR.exec(text) ?? [];
@@ -36,32 +36,52 @@ function quoted(value: string): string {
   return /^[\w.:/,-]+$/.test(value) ? value : `'${value.replace(/['\\]/g, "\\$&")}'`;
 }
 
-/** By hand: the URL class takes neither several hosts nor a Unix socket's folder in place of one. */
-function readUri(text: string): Conninfo | undefined {
-  const [, credentials, hosts = "", database = "", query = ""] =
-    /^[^:]+:\/\/(?:([^@/?]*)@)?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(text) ?? [];
-  const places = hosts.split(",").map((host) => /^(\[[^\]]*\]|[^:]*)(?::(.*))?$/s.exec(host) ?? []);
-  const [, user = "", password = ""] = /^([^:]*)(?::(.*))?$/s.exec(credentials ?? "") ?? [];
-  const pairs: [string, string][] = [
-    ["user", user],
-    ["password", password],
-    ["host", places.map(([, host = ""]) => host.replace(/^\[(.*)\]$/, "$1")).join(",")],
-    [
-      "port",
-      places.some(([, , port]) => port) ? places.map(([, , port = ""]) => port).join(",") : "",
-    ],
-    ["dbname", database],
-  ];
-  for (const part of query === "" ? [] : query.split("&")) {
-    const [, name = "", value = ""] = /^([^=]*)=(.*)$/s.exec(part) ?? [];
-    // JDBC's word, which libpq understands as well.
-    pairs.push(name === "ssl" && value === "true" ? ["sslmode", "require"] : [name, value]);
-  }
+/** The parts of a URI behind its scheme. By hand: the URL class takes neither several hosts nor none before the path. */
+export function splitUri(text: string): Record<"authority" | "path" | "query", string> {
+  const [, authority = "", path = "", query = ""] =
+    /^([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(text) ?? [];
+  return { authority, path, query };
+}
+
+/** What a URI says before its `?`, and then its `parameters`. Never an empty value. `undefined`: a %-escape is broken. */
+export function readUri(
+  text: string,
+  parameters: readonly (readonly [string, string])[],
+): Conninfo | undefined {
+  const { authority, path } = splitUri(text);
+  // The last @, as the URL class has it: a password may hold more of them.
+  const at = authority.lastIndexOf("@");
+  const [, user, password] = /^([^:]*):?(.*)$/s.exec(authority.slice(0, Math.max(at, 0))) ?? [];
+  const places = authority.slice(at + 1).split(",").map((one) =>
+    /^(?:\[(.*)\]|([^:]*))(?::(.*))?$/s.exec(one) ?? []
+  );
+  const host = places.map(([, address, name = address]) => name).join(",");
+  const port = places.some((place) => place[3]) ? places.map((place) => place[3]).join(",") : "";
+  const pairs = Object.entries({ user, password, host, port, dbname: path })
+    .map(([name, value = ""]) => [name, decoded(value)] as const);
+  return conninfoOf([...pairs, ...parameters]);
+}
+
+/** To libpq, `#` and `+` are characters like any other. */
+function readLibpqUri(text: string): Conninfo | undefined {
+  const parameters = conninfoOf(
+    splitUri(text).query.split("&").map((part) => {
+      // JDBC's word, which libpq understands as well.
+      const [name = "", ...rest] = (part === "ssl=true" ? "sslmode=require" : part).split("=");
+      return [name, decoded(rest.join("="))];
+    }),
+  );
+  return parameters && readUri(text, [...parameters]);
+}
+
+function conninfoOf(pairs: (readonly [string, string | undefined])[]): Conninfo | undefined {
+  if (pairs.some(([, value]) => value === undefined)) return undefined;
+  return new Map(pairs.filter((pair): pair is [string, string] => pair[1] !== ""));
+}
+
+function decoded(part: string): string | undefined {
   try {
-    return new Map(
-      pairs.filter(([, value]) => value !== "")
-        .map(([name, value]) => [decodeURIComponent(name), decodeURIComponent(value)]),
-    );
+    return decodeURIComponent(part);
   } catch {
     return undefined;
   }

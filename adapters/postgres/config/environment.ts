@@ -1,5 +1,8 @@
 /**
- * What the environment adds to a connector's options.
+ * libpq's environment variables (PostgreSQL manual, "Environment Variables"), for what neither URL nor options say.
+ *
+ * One environment serves all endpoints of a program, and often psql beside it. So where a host is named, no variable
+ * leads elsewhere or lowers TLS. Nothing is read that Deno would ask a permission for.
  *
  * @module
  */
@@ -7,20 +10,71 @@
 import { userInfo } from "node:os";
 import process from "node:process";
 import type { Account } from "../protocol/authentication.ts";
-import type { Login } from "./credentials.ts";
+import { clientFailure } from "../protocol/failure.ts";
+import type { Conninfo } from "./conninfo.ts";
+import { isLoopback, modeOf, readFile } from "./tls.ts";
 
-/** Who logs in to which database, with the defaults filled in. */
-export function accountOf(login: Login, database: string | undefined): Account {
-  const { env } = process;
-  const user = login.user || env["PGUSERNAME"] || env["PGUSER"] || systemUser();
-  const password = login.password || env["PGPASSWORD"] || "";
-  return { user, password, database: database || env["PGDATABASE"] || user };
+/** A parameter of a connection string that a variable gives. */
+export type Default = Readonly<Record<"name" | "value" | "variable", string>>;
+
+/** Parameters with a variable: `PG` and the name in capitals, without underscores, unless it has a shorter one. */
+const OF_PLACE = ["host", "hostaddr", "port", "service", "target_session_attrs", "sslnegotiation"];
+const OF_LOGIN = ["application_name", "timezone", "datestyle", "require_auth", "requirepeer"];
+const FILES = ["sslrootcert", "sslcert", "sslkey", "sslcrl"];
+const SHORTER: Record<string, string> = { application_name: "PGAPPNAME", timezone: "PGTZ" };
+
+/** What the environment adds to a connection string, and to the options beside it. */
+export function defaultsFor(said: Conninfo, options: { host?: string; tls?: unknown }): Default[] {
+  const hosts = options.host ?? (said.get("host") || said.get("hostaddr"));
+  const mode = options.tls ?? modeOf(said, () => {});
+  // Every other host has verify-full by default, which a variable could only lower.
+  const takesMode = mode === undefined && (!hosts || hosts.split(",").every(isLoopback));
+  const names = [
+    "options",
+    ...(hosts ? [] : [...OF_PLACE, ...OF_LOGIN]),
+    ...(takesMode ? ["sslmode"] : []),
+    ...(mode === "disable" ? [] : ["channel_binding", "gssencmode", ...FILES]),
+  ];
+  return names.filter((name) => !said.has(name)).flatMap((name) => {
+    const variable = SHORTER[name] ?? `PG${name.replaceAll("_", "").toUpperCase()}`;
+    const value = read(variable);
+    // libpq goes on without a file that is not there.
+    const isMissing = !value || (FILES.includes(name) && value !== "system" && !readFile(value));
+    return isMissing ? [] : [{ name, value, variable }];
+  });
+}
+
+/** What the options say for one login. */
+export type Login = Readonly<Record<"user" | "password", string | undefined>>;
+
+/** Who logs in to which database, with the defaults of this moment filled in. Throws a `Failure`. */
+export function accountOf(login: Login, given: string | undefined): Account {
+  const user = login.user || read("PGUSERNAME") || read("PGUSER") || systemUser();
+  const password = login.password || read("PGPASSWORD") || "";
+  const database = given || read("PGDATABASE") || user;
+  if (user !== "" && !`${user}${password}`.includes("\0")) return { user, password, database };
+  const message = user === ""
+    ? "There is no user to log in as: name one in the URL, or in PGUSER (Deno: with --allow-env=PGUSER)"
+    : "The user's name or the password has a NUL character, which PostgreSQL cannot take: remove it";
+  throw clientFailure(message, "OPTION", "connecting", "broken");
 }
 
 function systemUser(): string {
   try {
-    return userInfo().username;
+    if (isGranted({ name: "sys", kind: "userInfo" })) return userInfo().username;
   } catch {
-    return process.env["USERNAME"] || process.env["USER"] || process.env["LOGNAME"] || "";
+    // A container's user may have no entry in /etc/passwd.
   }
+  return read("USERNAME") || read("USER") || read("LOGNAME") || "";
+}
+
+function read(variable: string): string | undefined {
+  return isGranted({ name: "env", variable }) ? process.env[variable] : undefined;
+}
+
+function isGranted(permission: object): boolean {
+  const { Deno } = globalThis as {
+    Deno?: { permissions?: { querySync?(of: object): { state: string } } };
+  };
+  return (Deno?.permissions?.querySync?.(permission).state ?? "granted") === "granted";
 }

@@ -12,7 +12,6 @@
 import type { ConnectorProblem } from "../../../src/ports.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
-import type { PostgresOptions, Target } from "./options.ts";
 import { planTls } from "./tls.ts";
 import { readUrl } from "./url.ts";
 
@@ -46,40 +45,53 @@ const SAID_BY_BINDING = [
 /** What is sent at login is reset with every transaction's end. */
 const OF_A_SESSION = ["connection", "statementTimeoutMs"] as const;
 
+type Name = typeof SAID_BY_BINDING[number] | typeof OF_A_SESSION[number];
+type Options = Readonly<Partial<Record<Name | "hyperdrive" | "cached" | "fresh", unknown>>>;
+
 /** What does not go together. The binding itself is not looked into: outside of a request it cannot be. */
-export function bindingProblems(options: Partial<PostgresOptions>): ConnectorProblem[] {
+export function bindingProblems(options: Options): ConnectorProblem[] {
   if (options.hyperdrive === undefined) {
     return (["cached", "fresh"] as const).filter((path) => options[path] !== undefined)
       .map((path) => ({ path, value: "given", allowed: "only with hyperdrive" }));
   }
-  const given = (path: keyof PostgresOptions): boolean => options[path] !== undefined;
+  const beside = (allowed: string) => (path: Name): ConnectorProblem[] =>
+    options[path] === undefined ? [] : [{ path, value: "given beside hyperdrive", allowed }];
   const isTwice = options.fresh !== undefined && options.cached === false;
   return [
     ...(isTwice
       ? [{ path: "cached", value: "false", allowed: "true, or nothing beside fresh" }]
       : []),
-    ...SAID_BY_BINDING.filter(given).map((path) => {
-      return {
-        path,
-        value: "given beside hyperdrive",
-        allowed: "nothing: the binding provides it",
-      };
-    }),
-    ...OF_A_SESSION.filter(given).map((path) => {
-      const allowed = "nothing: sessions are shared; give it to the role (alter role … set …)";
-      return { path, value: "given beside hyperdrive", allowed };
-    }),
+    ...SAID_BY_BINDING.flatMap(beside("nothing: the binding provides it")),
+    ...OF_A_SESSION.flatMap(
+      beside("nothing: sessions are shared; give it to the role (alter role … set …)"),
+    ),
   ];
 }
 
+let isTold = false;
+
+/** Once in a process, for a Hyperdrive of which nobody has said whether it has a cache. */
+export function warnOfCache({ hyperdrive, cached, fresh }: Options): void {
+  if (hyperdrive === undefined || (cached ?? fresh) !== undefined || isTold) return;
+  isTold = true;
+  // oxlint-disable-next-line no-console -- people have to see it who listen to nothing yet
+  console.warn(
+    "holdfast: postgres({ hyperdrive }) does not say whether this Hyperdrive has its query cache on. If it has, reads " +
+      "that must be fresh may be answered with data of up to 75 seconds ago: there is no promised way past that cache. " +
+      "Use a binding with its cache off (wrangler hyperdrive update <id> --caching-disabled true) and say cached: false, " +
+      "or give one as fresh beside this. " +
+      "cached: true leaves it as it is, without this warning.",
+  );
+}
+
 /** The target with what its binding says just now. Throws a `Failure` where that cannot be used. */
-export function atBinding(target: Target): Target {
+export function atBinding<T extends { hyperdrive: HyperdriveTarget | undefined }>(target: T): T {
   if (target.hyperdrive === undefined) return target;
   const problems: ConnectorProblem[] = [];
   const text = connectionString(target.hyperdrive.binding);
   const { host, port = 5432, ...said } = readUrl(text, problems);
   if (host === undefined || problems.length > 0) throw unusable();
-  const { tls = "disable", database, user, password } = said;
+  const { tls = "disable", dbname: database, user, password } = said;
   return {
     ...target,
     address: { host, port: Number(port), keepAliveMs: 0, tls: planTls(tls, host, false) },
@@ -112,7 +124,7 @@ function unusable(): Error {
 /**
  * The same statement as Hyperdrive does not keep: it names functions that are never kept, which is looked for in
  * comments too, and is to be sent without a name. Cloudflare promises neither; it does promise it of what really calls
- * such a function, as all questions of `pg-server/health/health-checks.ts` do.
+ * such a function, as all questions of `admin/health-checks.ts` do.
  */
 export function uncacheable(text: string): string {
   // On a line of its own: the text may end in a comment.

@@ -9,34 +9,43 @@ import type { ConnectorProblem } from "../../../src/ports.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
 import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
 import type { CustomType } from "../types/type-map.ts";
-import { type OptionTypes, readRawOptions } from "./raw-options.ts";
-import { bindingProblems, type HyperdriveBinding, type HyperdriveTarget } from "./hyperdrive.ts";
-import { readPlace, writePlace } from "./primary-conninfo.ts";
-import type { Address } from "../connection/socket.ts";
-import { addressesOf } from "./addresses.ts";
+import { type OptionTypes, readRawOptions, UNSET } from "./raw-options.ts";
 import {
-  credentialsProblems,
-  type CredentialsSource,
-  type Identity,
-  type Password,
-  type User,
-} from "./credentials.ts";
-import { warnOfCache } from "./cache-warning.ts";
-import type { SessionType } from "../connector/several-hosts.ts";
-import { isKnownToSleep } from "./scales-to-zero.ts";
-import { isTlsMode, planTls, TLS_MODES, type TlsMode } from "./tls.ts";
-import { readUrl, type UrlParts } from "./url.ts";
+  bindingProblems,
+  type HyperdriveBinding,
+  type HyperdriveTarget,
+  warnOfCache,
+} from "./hyperdrive.ts";
+import { readPlace, writePlace } from "./primary-conninfo.ts";
+import { type Address, addressesOf, isKnownToSleep } from "./addresses.ts";
+import { defaultsFor } from "./environment.ts";
+import { isTlsMode, planTls, type Refuse, TLS_MODES, type TlsMode } from "./tls.ts";
+import { readUrl, type SessionType, type UrlParts } from "./url.ts";
+
+/** A password, or how to get one: asked anew for every connection, under the connect's deadline. */
+export type Password = string | (() => string | Promise<string>);
+
+/** A user's name, or how to get it: asked anew for every connection, before the password. */
+export type User = string | (() => string | Promise<string>);
+
+/** A user and the password that belongs to it; `username` is the same as `user`, as Vault and AWS write it. */
+export type Credentials =
+  | { readonly user: string; readonly password: string }
+  | { readonly username: string; readonly password: string };
+
+/** How to get both at once. */
+export type CredentialsSource = () => Credentials | Promise<Credentials>;
 
 /** A notice of the server, for `onNotice`. */
 export type PostgresNotice = ServerFields;
 
-/** How to reach one PostgreSQL server. These options override the URL. */
+/** How to reach one PostgreSQL server. These options override the URL, and both override `PGHOST` and libpq's other variables. */
 export interface PostgresOptions {
   /**
    * `postgres://user:password@host:port/database`, or `host=… dbname=…`, with the parameters of libpq (docs/connectors.md
    * lists them) and settings of the server's, such as `search_path`. What other libraries put there has no effect,
    * nor have time limits on connecting: holdfast's own rules. `channel_binding=require` raises TLS to `verify-full`,
-   * and binds SCRAM to the certificate where the server and the runtime can.
+   * binds SCRAM to the certificate where the server and the runtime can, and sends no password in another way.
    */
   readonly url?: string;
   /**
@@ -63,14 +72,14 @@ export interface PostgresOptions {
   readonly fresh?: HyperdriveBinding;
   /**
    * A name, an IP or a Unix socket's folder. Of several with commas between, the first is taken that can be reached,
-   * rather a primary; an endpoint for each is better: it has its own health, role and load. @default {"localhost"}
+   * rather a primary; an endpoint for each is better: it has its own health, role and load. @default PGHOST, or "localhost"
    */
   readonly host?: string;
-  /** @default {5432} */
+  /** @default 5432; PGPORT where no host is named */
   readonly port?: number;
-  /** @default the user's name */
+  /** @default PGDATABASE, or the user's name */
   readonly database?: string;
-  /** @default PGUSER or the system's user name, as postgres.js finds them */
+  /** @default PGUSER or the system's user name */
   readonly user?: User;
   readonly password?: Password;
   /**
@@ -98,7 +107,7 @@ export interface PostgresOptions {
    * network): a failover points them there. @default {the host and port that it connects to; none by a Unix socket or Hyperdrive}
    */
   readonly followAt?: string;
-  /** The server's own limit on a statement, in milliseconds; none unless given. */
+  /** The server's own limit on a statement, in milliseconds; 0: none. @default that of the role or the database */
   readonly statementTimeoutMs?: number;
   /** @default {"holdfast"} */
   readonly applicationName?: string;
@@ -115,11 +124,14 @@ export interface PostgresOptions {
 }
 
 /** The options in the shape the connector works with. */
-export interface Target extends Identity {
+export interface Target {
+  readonly user: User | undefined;
+  readonly password: Password | undefined;
+  readonly credentials: CredentialsSource | undefined;
   readonly address: Address;
   /** Where to go if nobody answers there, or not who is wanted. */
   readonly others: readonly Address[];
-  /** Of which kind the one of several is to be. */
+  /** Of which kind the server is to be. */
   readonly sessionType: SessionType | undefined;
   /** Where `address` and the credentials come from, if not from here. */
   readonly hyperdrive: HyperdriveTarget | undefined;
@@ -171,8 +183,12 @@ export function readOptions(
   const options = readRawOptions<PostgresOptions>(given, KINDS, problems);
   if (problems.length === 0) problems.push(...missingPlace(given, options));
   warnOfCache(options);
-  const url: UrlParts = options.url === undefined ? {} : readUrl(options.url, problems);
-  return { target: targetOf(options, url, problems), problems };
+  const isBound = options.hyperdrive !== undefined;
+  const url = readUrl(options.url, problems, (said) => isBound ? [] : defaultsFor(said, options));
+  const target = targetOf(options, url, problems);
+  checkValues(options, (path, value, allowed) => problems.push({ path, value, allowed }));
+  problems.push(...bindingProblems(options));
+  return { target, problems };
 }
 
 /** The options of the same connector past the pooler; `undefined`: it has no address of its own. */
@@ -191,7 +207,41 @@ function missingPlace(
   if (typeof given === "string" || (url ?? hyperdrive ?? host) !== undefined) return [];
   return (["url", "hyperdrive"] as const)
     .filter((path) => Object.hasOwn(given, path))
-    .map((path) => ({ path, value: "undefined", allowed: "a value, or no such option" }));
+    .map((path) => ({ path, value: UNSET, allowed: "a value, or no such option" }));
+}
+
+/** Refuses what has the right type, and is wrong all the same. */
+function checkValues(options: PostgresOptions, refuse: Refuse): void {
+  const { host, tls, tlsNegotiation = "postgres", followAt, credentials } = options;
+  if (host === "") refuse("host", "none", "a name, an IP or a socket's folder");
+  // The server keeps its timeout in 32 bits.
+  const limits = [["keepAliveMs", 86_400_000], ["statementTimeoutMs", 2_147_483_647]] as const;
+  for (const [path, max] of limits) {
+    const value = options[path] ?? 0;
+    const isInside = Number.isInteger(value) && value >= 0 && value <= max;
+    if (!isInside) refuse(path, String(value), `a whole number from 0 to ${max}`);
+  }
+  if (tls !== undefined && typeof tls !== "object" && !isTlsMode(tls)) {
+    const value = typeof tls === "string" ? "another word" : JSON.stringify(tls);
+    refuse("tls", value, `${TLS_MODES.join(", ")} or an object for tls.connect`);
+  }
+  if (tlsNegotiation !== "postgres" && tlsNegotiation !== "direct") {
+    refuse("tlsNegotiation", "another word", "postgres, direct");
+  }
+  if (followAt !== undefined && readPlace(followAt) === undefined) {
+    refuse("followAt", "another text", "host:port or [ipv6]:port");
+  }
+  for (const path of ["user", "password"] as const) {
+    const isTwice = credentials !== undefined && options[path] !== undefined;
+    if (isTwice) refuse(path, "given beside credentials", "nothing: credentials provides it");
+  }
+  // In the startup message a NUL ends a value, and what follows would be read as another parameter.
+  const { database, user, password, applicationName } = options;
+  const connection = Object.entries(options.connection ?? {}).flat().map(String).join();
+  const texts = { host, database, user, password, applicationName, connection };
+  for (const [path, text] of Object.entries(texts)) {
+    if (String(text).includes("\0")) refuse(path, "a NUL character", "a text without one");
+  }
 }
 
 function targetOf(
@@ -200,53 +250,29 @@ function targetOf(
   problems: ConnectorProblem[],
 ): Target {
   const { keepAliveMs = url.keepAliveMs ?? 60_000, statementTimeoutMs, tls = url.tls } = options;
-  const tlsNegotiation = options.tlsNegotiation ?? url.tlsNegotiation ?? "postgres";
-  if (options.host === "") {
-    problems.push({ path: "host", value: "none", allowed: "a name, an IP or a socket's folder" });
-  }
   const known = typeof tls === "object" || isTlsMode(tls) ? tls : undefined;
-  const isDirect = tlsNegotiation === "direct";
-  const [address, ...others] = addressesOf(
-    {
-      host: options.host ?? url.host ?? "",
-      port: String(options.port ?? url.port ?? ""),
-      address: options.host === undefined ? url.address : undefined,
-    },
-    { keepAliveMs, tls: (host) => planTls(known, host, isDirect, url.credentials) },
-    problems,
-  );
-  const wrong = [
-    outside("keepAliveMs", keepAliveMs, [0, 86_400_000]),
-    // The server keeps it in 32 bits.
-    outside("statementTimeoutMs", statementTimeoutMs ?? 0, [0, 2_147_483_647]),
-  ];
-  problems.push(...wrong.filter((problem) => problem !== undefined));
-  if (known === undefined && tls !== undefined) {
-    const value = typeof tls === "string" ? "another word" : JSON.stringify(tls);
-    const allowed = `${TLS_MODES.join(", ")} or an object for tls.connect`;
-    problems.push({ path: "tls", value, allowed });
-  }
-  if (tlsNegotiation !== "postgres" && tlsNegotiation !== "direct") {
-    problems.push({ path: "tlsNegotiation", value: "another word", allowed: "postgres, direct" });
-  }
-  if (options.followAt !== undefined && readPlace(options.followAt) === undefined) {
-    problems.push({ path: "followAt", value: "another text", allowed: "host:port or [ipv6]:port" });
-  }
-  problems.push(...bindingProblems(options), ...credentialsProblems(options));
+  const isDirect = (options.tlsNegotiation ?? url.tlsNegotiation) === "direct";
+  const planFor = (host: string) => planTls(known, host, isDirect, url.credentials);
+  const hosts = options.host === undefined ? url : { host: options.host };
+  const port = String(options.port ?? url.port ?? "");
+  const [address, ...others] = addressesOf({ ...hosts, port }, keepAliveMs, planFor, problems);
+  const isFollowed = !options.hyperdrive && others.length === 0 && !address.host.startsWith("/");
+  const place = writePlace({ host: address.host, port: String(address.port) });
   const { hyperdrive: binding, cached = true, fresh } = options;
   return {
     address,
     others,
-    sessionType: url.sessionType,
+    // Where `host` picks one of the URL's several, the choice is made.
+    sessionType: others.length === 0 && url.host?.includes(",") ? undefined : url.sessionType,
     hyperdrive: binding === undefined ? undefined : { binding, cached, fresh },
-    database: options.database ?? url.database,
+    database: options.database ?? url.dbname,
     user: options.user ?? url.user,
     password: options.password ?? url.password,
     credentials: options.credentials,
     bindsChannel: url.bindsChannel === true,
     prepare: options.prepare ?? url.prepare ?? true,
-    scalesToZero: options.scalesToZero ?? isKnownToSleep(options.host ?? url.host ?? ""),
-    followAt: options.followAt ?? (others.length === 0 ? followedAt(address, binding) : undefined),
+    scalesToZero: options.scalesToZero ?? isKnownToSleep(hosts.host ?? ""),
+    followAt: options.followAt ?? (isFollowed ? place : undefined),
     startup: {
       application_name: options.applicationName ?? url.applicationName ?? "holdfast",
       ...(url.options === undefined ? {} : { options: url.options }),
@@ -258,21 +284,4 @@ function targetOf(
     transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
   };
-}
-
-function followedAt(
-  { host, port }: Address,
-  binding: HyperdriveBinding | undefined,
-): string | undefined {
-  if (binding !== undefined || host.startsWith("/")) return undefined;
-  return writePlace({ host, port: String(port) });
-}
-
-function outside(
-  path: string,
-  value: number,
-  [from, to]: readonly [number, number],
-): ConnectorProblem | undefined {
-  if (Number.isInteger(value) && value >= from && value <= to) return undefined;
-  return { path, value: String(value), allowed: `a whole number from ${from} to ${to}` };
 }

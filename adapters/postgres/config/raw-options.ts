@@ -10,7 +10,10 @@ import { clientFailure } from "../protocol/failure.ts";
 /** What `typeof` says of each option's value. */
 export type OptionTypes<T> = Readonly<Record<keyof T, string | readonly string[]>>;
 
-/** Reads a URL or an object of options without ever throwing: what is no such thing is listed and dropped. */
+/** What a problem says of a place that is `undefined`. */
+export const UNSET = "undefined (is its environment variable set?)";
+
+/** Reads a URL or an object of options without ever throwing: what has a wrong name or type is listed and dropped. */
 export function readRawOptions<T extends { readonly url?: string }>(
   given: unknown,
   kinds: OptionTypes<T>,
@@ -18,17 +21,11 @@ export function readRawOptions<T extends { readonly url?: string }>(
 ): Partial<T> {
   // `url` is a text in every one of them.
   if (typeof given === "string") return { url: given } as Partial<T>;
-  if (typeof given === "object" && given !== null) return keepUsable(given, kinds, problems);
-  problems.push({ path: "", value: kindOf(given), allowed: "a URL or an object of options" });
-  return {};
-}
-
-/** Drops what has a wrong name or a wrong type, and says so. */
-function keepUsable<T>(
-  given: object,
-  kinds: OptionTypes<T>,
-  problems: ConnectorProblem[],
-): Partial<T> {
+  if (typeof given !== "object" || given === null) {
+    const value = given === undefined ? UNSET : kindOf(given);
+    problems.push({ path: "", value, allowed: "a URL or an object of options" });
+    return {};
+  }
   const byName: Readonly<Record<string, string | readonly string[]>> = kinds;
   const entries = Object.entries(given).filter(([name, value]: [string, unknown]) => {
     if (value === undefined) return false;

@@ -1,11 +1,13 @@
 /**
- * What each way of writing TLS means. The words are libpq's `sslmode`.
+ * What each way of writing TLS means. The words are libpq's `sslmode`; a connection string may also have those of
+ * postgres.js, pg and Prisma.
  *
  * @module
  */
 
 import type { ConnectionOptions } from "node:tls";
 import { isIP } from "node:net";
+import type { Conninfo } from "./conninfo.ts";
 
 /**
  * - `disable`: no TLS
@@ -14,8 +16,9 @@ import { isIP } from "node:net";
  *   make it do so)
  * - `require`: TLS without checking the certificate, as in libpq: safe from listeners, not from
  *   someone who answers in the server's name
- * - `verify-ca`: the certificate must come from a trusted authority, whatever name it bears
- * - `verify-full`: that, and it must be for this host
+ * - `verify-ca`: the certificate must come from the authority of `sslrootcert`, whatever name it bears. Without one
+ *   as `verify-full`: public authorities give anybody a certificate for some name
+ * - `verify-full`: it must come from a trusted authority, and be for this host
  *
  * Cloudflare Workers check as `verify-full` does, with public authorities only, in every mode but
  * `disable`, and ask for TLS before they start it also with `tlsNegotiation: "direct"`.
@@ -23,13 +26,7 @@ import { isIP } from "node:net";
 export type TlsMode = "disable" | "prefer" | "require" | "verify-ca" | "verify-full";
 
 /** Every mode, for messages. */
-export const TLS_MODES: readonly TlsMode[] = [
-  "disable",
-  "prefer",
-  "require",
-  "verify-ca",
-  "verify-full",
-];
+export const TLS_MODES = ["disable", "prefer", "require", "verify-ca", "verify-full"] as const;
 
 /** Ready to use: no TLS, or TLS with Node's own options. */
 export type TlsPlan =
@@ -79,20 +76,106 @@ export function planTls(
     return { on: true, orClear: false, direct, options: { ...whom, ...wanted }, own: wanted };
   }
   const orClear = wanted === "prefer" && isLoopback(host);
-  const options = { ...whom, ...checksOf(wanted), ...credentials };
+  const options = { ...whom, rejectUnauthorized: wanted.startsWith("verify-"), ...credentials };
+  if (wanted === "verify-ca" && options.ca) options.checkServerIdentity = () => undefined;
   return { on: true, orClear, direct, options, own: credentials };
 }
 
-function checksOf(mode: Exclude<TlsMode, "disable">): ConnectionOptions {
-  switch (mode) {
-    case "prefer":
-    case "require":
-      return { rejectUnauthorized: false };
-    case "verify-ca":
-      return { rejectUnauthorized: true, checkServerIdentity: () => undefined };
-    case "verify-full":
-      return { rejectUnauthorized: true };
-    default:
-      return mode satisfies never;
+/** What a connection string says of TLS. */
+export interface TlsParts {
+  tls?: TlsMode;
+  /** Out of the files that it names. */
+  credentials?: ConnectionOptions;
+  tlsNegotiation?: "postgres" | "direct";
+  bindsChannel?: boolean;
+}
+
+/** Says what is wrong with a parameter. */
+export type Refuse = (name: string, found: string, allowed: string) => void;
+
+/** Other words for a mode. libpq's `allow` begins in the clear, which nothing here does unless told to. */
+const SYNONYMS: Readonly<Record<string, TlsMode>> = {
+  allow: "prefer",
+  "no-verify": "require",
+  true: "verify-full",
+  1: "verify-full",
+  false: "disable",
+  0: "disable",
+};
+
+/** Parameters that name a file, and what `tls.connect` calls its content. */
+const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key", sslcrl: "crl" } as const;
+
+/** Every parameter that {@link readTls} knows. Those of the last line say nothing that Node's TLS does not decide itself. */
+export const TLS_PARAMETERS: ReadonlySet<string> = new Set([
+  ...Object.keys(FILES),
+  ..."sslmode ssl sslaccept sslnegotiation channel_binding gssencmode sslpassword".split(" "),
+  ..."sslsni sslcompression sslcertmode uselibpqcompat".split(" "),
+]);
+
+/** Reads them all at once: in no order may one of them weaken another. */
+export function readTls(said: Conninfo, refuse: Refuse): TlsParts {
+  const parts: TlsParts = {};
+  const credentials = readFiles(said, refuse);
+  if (credentials !== undefined) parts.credentials = credentials;
+  const mode = modeOf(said, refuse);
+  if (mode !== undefined) parts.tls = mode;
+  const negotiation = said.get("sslnegotiation");
+  if (negotiation === "postgres" || negotiation === "direct") parts.tlsNegotiation = negotiation;
+  else if (negotiation !== undefined) refuse("sslnegotiation", "another word", "postgres, direct");
+  const binding = said.get("channel_binding");
+  if (binding !== undefined && !["disable", "prefer", "require"].includes(binding)) {
+    refuse("channel_binding", "another word", "disable, prefer, require");
+  }
+  if (said.get("gssencmode") === "require") {
+    const allowed = "sslmode=verify-full in its place: holdfast encrypts by TLS, not by GSSAPI";
+    refuse("gssencmode", "require", allowed);
+  }
+  if (binding === "require") parts.bindsChannel = true;
+  // Both ask for proof of who answers.
+  if (binding === "require" || said.get("sslrootcert") === "system") parts.tls = "verify-full";
+  // As in libpq: who names an authority wants it asked.
+  else if (credentials?.ca !== undefined && (mode === "require" || mode === "prefer")) {
+    parts.tls = "verify-ca";
+  }
+  return parts;
+}
+
+/** The mode that is written, in whichever words. */
+export function modeOf(said: Conninfo, refuse: Refuse): TlsMode | undefined {
+  const name = said.has("sslmode") ? "sslmode" : "ssl";
+  const word = said.get(name);
+  if (word === undefined) {
+    return said.get("sslaccept") === "accept_invalid_certs" ? "require" : undefined;
+  }
+  if (word === "require" && said.get("sslaccept") === "strict") return "verify-full";
+  if (isTlsMode(word)) return word;
+  const mode = Object.hasOwn(SYNONYMS, word) ? SYNONYMS[word] : undefined;
+  if (mode === undefined) refuse(name, "another word", TLS_MODES.join(", "));
+  return mode;
+}
+
+function readFiles(said: Conninfo, refuse: Refuse): ConnectionOptions | undefined {
+  const options: ConnectionOptions = {};
+  for (const [name, option] of Object.entries(FILES)) {
+    const path = said.get(name);
+    if (path === undefined || (name === "sslrootcert" && path === "system")) continue;
+    const content = readFile(path);
+    const allowed = `its content in the option tls: { ${option} }`;
+    if (content === undefined) refuse(name, "a file that cannot be read here", allowed);
+    else options[option] = content;
+  }
+  const passphrase = said.get("sslpassword");
+  if (passphrase !== undefined) options.passphrase = passphrase;
+  return Object.keys(options).length === 0 ? undefined : options;
+}
+
+/** `undefined`: it is not there, or may not be read. */
+export function readFile(path: string): string | undefined {
+  try {
+    // An import would fail where there are no files.
+    return process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
+  } catch {
+    return undefined;
   }
 }

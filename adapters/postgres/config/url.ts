@@ -6,62 +6,65 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports.ts";
-import { readConnectionString } from "./connection-string.ts";
-import { meaningOf } from "./url-parameters.ts";
-import { isSessionType, SESSION_TYPES, type SessionType } from "../connector/several-hosts.ts";
-import { isTlsParameter, readTls, type Refuse, type TlsParts } from "./url-tls.ts";
+import { meaningOf, readConnectionString } from "./connection-string.ts";
+import type { Conninfo } from "./conninfo.ts";
+import type { Default } from "./environment.ts";
+import { readTls, type Refuse, TLS_PARAMETERS, type TlsParts } from "./tls.ts";
+
+const SESSION_TYPES = [
+  "any",
+  "read-write",
+  "read-only",
+  "primary",
+  "standby",
+  "prefer-standby",
+] as const;
+
+/** libpq's `target_session_attrs`. */
+export type SessionType = typeof SESSION_TYPES[number];
+
+/** libpq's parameters that are taken as they are written. */
+const TEXTS = ["host", "hostaddr", "port", "dbname", "user", "password", "options"] as const;
 
 /** What a connection string may say. */
-export interface UrlParts extends TlsParts {
-  /** Several, as libpq writes them: with commas between. */
-  host?: string;
-  /** Of all hosts, or of each with commas between. */
-  port?: string;
-  /** Where to go in place of looking the host up; the certificate is still for the host. */
-  address?: string;
-  database?: string;
-  user?: string;
-  password?: string;
+export interface UrlParts extends TlsParts, Partial<Record<typeof TEXTS[number], string>> {
   applicationName?: string;
-  options?: string;
   keepAliveMs?: number;
   prepare?: false;
-  sessionType?: SessionType;
+  sessionType?: SessionType | undefined;
   /** Settings of the server's, to be sent at login. */
   settings?: Record<string, string>;
 }
 
 const EXAMPLE = "a URL like postgres://user:password@host:5432/database";
 
-/** Reads what can be read and adds to `problems` what cannot. */
-export function readUrl(text: string, problems: ConnectorProblem[]): UrlParts {
-  const said = readConnectionString(text, EXAMPLE, problems);
-  if (said === undefined) return {};
+/** Reads what can be read and adds to `problems` what cannot. `defaultsFor` adds parameters, and tells where each is from. */
+export function readUrl(
+  text: string | undefined,
+  problems: ConnectorProblem[],
+  defaultsFor?: (said: Conninfo) => readonly Default[],
+): UrlParts {
+  const written: Conninfo | undefined = text === undefined
+    ? new Map()
+    : readConnectionString(text, EXAMPLE, problems);
+  if (written === undefined) return {};
+  const defaults = defaultsFor?.(written) ?? [];
+  const said = new Map([...defaults.map(({ name, value }) => [name, value] as const), ...written]);
   const refuse: Refuse = (name, value, allowed) => {
-    problems.push({ path: `url?${name}`, value, allowed });
+    const path = defaults.find((one) => one.name === name)?.variable ?? `url?${name}`;
+    problems.push({ path, value, allowed });
   };
   const parts: UrlParts = readTls(said, refuse);
   for (const [name, value] of said) {
-    if (!isTlsParameter(name)) readParameter(name, value, parts, refuse);
+    const known = TEXTS.find((one) => one === name);
+    if (known !== undefined) parts[known] = value;
+    else if (!TLS_PARAMETERS.has(name)) readParameter(name, value, parts, refuse);
   }
   return parts;
 }
 
 function readParameter(name: string, value: string, parts: UrlParts, refuse: Refuse): void {
   switch (name) {
-    case "host":
-    case "port":
-    case "user":
-    case "password":
-    case "options":
-      parts[name] = value;
-      return;
-    case "hostaddr":
-      parts.address = value;
-      return;
-    case "dbname":
-      parts.database = value;
-      return;
     case "application_name":
       parts.applicationName = value;
       return;
@@ -69,8 +72,8 @@ function readParameter(name: string, value: string, parts: UrlParts, refuse: Ref
       parts.applicationName ??= value;
       return;
     case "target_session_attrs":
-      if (isSessionType(value)) parts.sessionType = value;
-      else refuse(name, "another word", SESSION_TYPES.join(", "));
+      parts.sessionType = SESSION_TYPES.find((type) => type === value);
+      if (!parts.sessionType) refuse(name, "another word", SESSION_TYPES.join(", "));
       return;
     case "keepalives":
       if (value === "0") parts.keepAliveMs = 0;
@@ -112,15 +115,10 @@ function readParameter(name: string, value: string, parts: UrlParts, refuse: Ref
 function readOther(name: string, value: string, parts: UrlParts, refuse: Refuse): void {
   const meaning = meaningOf(name);
   if (meaning === "setting") set(parts, name, value);
-  if (meaning === "misspelt") {
-    refuse(
-      "…",
-      "a name that looks misspelt",
-      "sslmode, search_path, …: a name of libpq's or a setting",
-    );
-  }
+  const allowed = "sslmode, search_path, …: a name of libpq's or a setting";
+  if (meaning === "misspelt") refuse("…", "a name that looks misspelt", allowed);
 }
 
 function set(parts: UrlParts, name: string, value: string): void {
-  parts.settings = { ...parts.settings, [name]: value };
+  (parts.settings ??= {})[name] = value;
 }

@@ -10,21 +10,13 @@ import { connect as connectTls, type TLSSocket } from "node:tls";
 import { lineFailure, socketFailure } from "../protocol/failure.ts";
 import { MessageWriter } from "../protocol/frontend.ts";
 import type { ConnectDeadline } from "./connect-deadline.ts";
+import type { Address } from "../config/addresses.ts";
 import type { TlsPlan } from "../config/tls.ts";
 import { isWorkerd } from "./workerd.ts";
 
-/** Where to. */
-export interface Address {
-  /** A name, an IP, or a folder that begins with `/` and holds the server's Unix socket. */
-  readonly host: string;
-  readonly port: number;
-  readonly tls: TlsPlan;
-  /** Idle time before the first TCP keep-alive probe; 0: none. */
-  readonly keepAliveMs: number;
-}
-
 const YES = 83; // S
 const NO = 78; // N
+const ALPN = "postgresql";
 const LANDING_SIZE = 65_536;
 
 /** Opens a line. Rejects with a `Failure` in phase `connecting`; nothing stays open then. */
@@ -78,11 +70,12 @@ let shared: Buffer | undefined;
  * Measured at 1, 32 and 100 callers: 3–14 % more queries per second, 5–14 % less of the client's CPU.
  * A place that does not know `onread` emits `data` of its own accord.
  *
- * workerd takes the memory over with the first read into it; shared, it would fail the next line with
- * ENOBUFS (seen with 1.20261102.1). Without `onread` it reads 4 KiB at a time.
+ * workerd detaches the memory that it reads into, and its builds before October 2026 then stop reading: there, each read
+ * gets new memory. Without `onread` it reads 4 KiB at a time.
  */
-function landing(): Buffer {
-  return isWorkerd ? Buffer.alloc(LANDING_SIZE) : shared ??= Buffer.allocUnsafeSlow(LANDING_SIZE);
+function landing(): Buffer | (() => Uint8Array) {
+  if (isWorkerd) return () => new Uint8Array(LANDING_SIZE);
+  return shared ??= Buffer.allocUnsafeSlow(LANDING_SIZE);
 }
 
 async function secure(
@@ -91,7 +84,14 @@ async function secure(
   deadline: ConnectDeadline,
 ): Promise<Socket> {
   if (tls.direct && !isWorkerd) {
-    return await established(wrap(socket, tls, ["postgresql"]), deadline);
+    const secured = await established(wrap(socket, tls, [ALPN]), deadline);
+    if (secured.alpnProtocol === ALPN) return secured;
+    // The certificate may be valid for another service of the same host, which must not get the password.
+    secured.destroy();
+    const message =
+      "The server did not agree on PostgreSQL's protocol (ALPN), which direct TLS requires. " +
+      "Before PostgreSQL 17, or behind a proxy without it, use sslnegotiation=postgres";
+    throw lineFailure("ERR_TLS_ALPN", "connecting", message);
   }
   socket.write(new MessageWriter().sslRequest().take());
   // Wrapped in the very event: workerd reads on right after it, and hands over no line that is read.
@@ -104,7 +104,7 @@ async function secure(
 }
 
 /** To be called with no await after `wrap`: Deno may finish TLS's handshake before the next microtask (seen with 2.9.6). */
-async function established(secured: TLSSocket, deadline: ConnectDeadline): Promise<Socket> {
+async function established(secured: TLSSocket, deadline: ConnectDeadline): Promise<TLSSocket> {
   try {
     await next(secured, "secureConnect", deadline);
     return secured;
@@ -166,7 +166,7 @@ function next<T = void>(
       done();
       try {
         // Without `take` nobody looks at what comes.
-        resolve(take?.(bytes ?? EMPTY) as T);
+        resolve(take?.(bytes ?? Buffer.alloc(0)) as T);
       } catch (error) {
         reject(socketFailure(error, "connecting"));
       }
@@ -182,8 +182,6 @@ function next<T = void>(
     undo = deadline.whenUp(broke);
   });
 }
-
-const EMPTY = Buffer.alloc(0);
 
 function ignore(): void {}
 

@@ -6,7 +6,6 @@
 
 import type { Connection, ConnectOptions } from "../../../src/ports.ts";
 import { Lags } from "../admin/replication-lag.ts";
-import { LoginSource } from "../config/credentials.ts";
 import { accountOf } from "../config/environment.ts";
 import { atBinding } from "../config/hyperdrive.ts";
 import type { Target } from "../config/options.ts";
@@ -16,32 +15,35 @@ import { openSocket } from "../connection/socket.ts";
 import { Descriptions } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../protocol/failure.ts";
 import { UserDefinedTypes } from "../types/user-defined-types.ts";
-import { knownServer } from "./known-servers.ts";
-import type { Open } from "./pipelined-login.ts";
+import { knownServer, type Open } from "./known-servers.ts";
+import type { Logins } from "./logins.ts";
 import { PostgresConnection } from "./postgres-connection.ts";
 
-/** The `connect` of a connector to the target's first address. */
-export function opener(target: Target): (options: ConnectOptions) => Promise<Connection> {
+/** A connector's `connect`. */
+export type Connect = (options: ConnectOptions) => Promise<Connection>;
+
+/** The one to the target's first address. */
+export function opener(target: Target, logins: Logins): Connect {
   const canceller = new Canceller(target.address);
   const lags = new Lags();
   const ownTypes = new UserDefinedTypes();
-  const logins = new LoginSource();
   const known = knownServer(target);
   // How a type of the caller's is written nobody knows, so each connection asks by itself.
   const isPlain = Object.keys(target.types).length === 0;
   const descriptions = isPlain ? new Descriptions(known.statements) : undefined;
+  let { startup } = target;
   return async (options) => {
     const deadline = new ConnectDeadline(options);
     let hasTime = true;
     deadline.whenUp(() => hasTime = false);
-    // Of several hosts, this one may turn out not to be the one that is wanted.
-    const sendEarly = target.others.length === 0 ? options.sendEarly : undefined;
+    const { sendEarly } = options;
     try {
       const there = atBinding(target);
       const account = accountOf(await logins.next(there, deadline), there.database);
       const open: Open = async (began) => {
+        const sent = startup;
         const opened = new PostgresConnection({
-          target: there,
+          target: { ...there, startup: sent },
           socket: await openSocket(there.address, deadline),
           account,
           cancel: (abandoned) => canceller.cancel(abandoned, options.waitUntil),
@@ -54,15 +56,30 @@ export function opener(target: Target): (options: ConnectOptions) => Promise<Con
           await opened.login(began && { began, sendRead: () => sendEarly?.(opened) === true });
           return opened;
         } catch (error) {
-          opened.end(socketFailure(error, "connecting"));
-          throw error;
+          const failure = socketFailure(error, "connecting");
+          opened.end(failure);
+          const fewer = withoutRefused(sent, failure.message);
+          if (fewer === undefined) throw error;
+          startup = fewer;
+          return await open(began);
         }
       };
-      return await known.logins.connect(open, options.sendEarly !== undefined, () => hasTime);
+      const logIn = () => known.logins.connect(open, sendEarly !== undefined, () => hasTime);
+      return await logins.attempt(account, logIn);
     } catch (error) {
       throw socketFailure(error, "connecting");
     } finally {
       deadline.stop();
     }
   };
+}
+
+/** Without the setting that PgBouncer has refused, if it is 0 or false: most are off anyway, as `statement_timeout` is. */
+function withoutRefused(
+  startup: Target["startup"],
+  refusal: string,
+): Target["startup"] | undefined {
+  const [, name = ""] = /^unsupported startup parameter: (\w+(?:\.\w+)*)/.exec(refusal) ?? [];
+  const { [name]: value, ...rest } = startup;
+  return value === 0 || value === false ? rest : undefined;
 }

@@ -6,32 +6,11 @@
  */
 
 import type { Connection, ConnectOptions } from "../../../src/ports.ts";
-import { lineFailure, socketFailure } from "../protocol/failure.ts";
-
-/** libpq's `target_session_attrs`. */
-export type SessionType =
-  | "any"
-  | "read-write"
-  | "read-only"
-  | "primary"
-  | "standby"
-  | "prefer-standby";
-
-/** Every kind, for messages. */
-export const SESSION_TYPES: readonly SessionType[] = [
-  "any",
-  "read-write",
-  "read-only",
-  "primary",
-  "standby",
-  "prefer-standby",
-];
-
-export function isSessionType(word: string): word is SessionType {
-  return SESSION_TYPES.some((type) => type === word);
-}
-
-type Connect = (options: ConnectOptions) => Promise<Connection>;
+import { firstRow } from "../admin/ask.ts";
+import type { SessionType } from "../config/url.ts";
+import { ConnectDeadline } from "../connection/connect-deadline.ts";
+import { afterwards, lineFailure, socketFailure } from "../protocol/failure.ts";
+import type { Connect } from "./open.ts";
 
 /** How long a host that did not answer comes last: else each connect would wait for it anew. */
 const AVOIDED_MS = 10_000;
@@ -42,13 +21,17 @@ const AVOIDED_MS = 10_000;
  */
 export function toFirstOf(hosts: readonly Connect[], wanted: SessionType | undefined): Connect {
   const failures = new Map<Connect, { readonly at: number; readonly isSilent: boolean }>();
-  return async (options) => {
+  return async (given) => {
+    // No read is sent to a host that may turn out not to be the one that is wanted.
+    const options = given.sendEarly ? { ...given, sendEarly: () => false } : given;
     const begun = performance.now();
     const isAvoided = (host: Connect): boolean =>
       begun - (failures.get(host)?.at ?? -Infinity) < AVOIDED_MS;
     const order = [...hosts.filter((host) => !isAvoided(host)), ...hosts.filter(isAvoided)];
     let fallback: Connection | undefined;
-    let failure = lineFailure("NO_SUCH_HOST", "connecting", `No host is ${wanted}`);
+    const unfit =
+      `No host is ${wanted}, as target_session_attrs asks: name one that is, or leave that out`;
+    let failure = lineFailure("NO_SUCH_HOST", "connecting", unfit);
     for (const [i, host] of order.entries()) {
       // A host that refuses may be back and costs nothing; a silent one would delay each connect.
       const isSilent = isAvoided(host) && failures.get(host)?.isSilent === true;
@@ -58,8 +41,9 @@ export function toFirstOf(hosts: readonly Connect[], wanted: SessionType | undef
       const leftMs = (options.timeoutMs - (performance.now() - begun)) / (order.length - i);
       try {
         const connection = await host({ ...options, timeoutMs: Math.max(1, leftMs) });
+        const timeoutMs = Math.max(1, startedAt + leftMs - performance.now());
+        const fit = await fitOf(connection, wanted, { ...options, timeoutMs });
         failures.delete(host);
-        const fit = fitOf(connection, wanted);
         if (fit === "good") {
           void fallback?.close();
           return connection;
@@ -79,28 +63,46 @@ export function toFirstOf(hosts: readonly Connect[], wanted: SessionType | undef
   };
 }
 
-/** `fair`: if nobody is better. Who does not tell its role (PostgreSQL before 14) is taken as it comes. */
-function fitOf(
-  { toldRole: role, onlyReads }: Connection,
+/** `fair`: if nobody is better. Who does not tell its role is taken as it comes. */
+async function fitOf(
+  connection: Connection,
   wanted: SessionType | undefined,
-): "good" | "fair" | "no" {
-  const isStandby = role === "replica";
-  switch (wanted) {
-    case undefined:
-      return isStandby ? "fair" : "good";
-    case "any":
-      return "good";
-    case "primary":
-      return isStandby ? "no" : "good";
-    case "read-write":
-      return isStandby || onlyReads === true ? "no" : "good";
-    case "standby":
-      return role === "primary" ? "no" : "good";
-    case "read-only":
-      return role === "primary" && onlyReads !== true ? "no" : "good";
-    case "prefer-standby":
-      return role === "primary" ? "fair" : "good";
-    default:
-      return wanted satisfies never;
+  limits: ConnectOptions,
+): Promise<"good" | "fair" | "no"> {
+  if (wanted === "any") return "good";
+  const { toldRole, onlyReads } = connection;
+  const [isStandby, isReadOnly] = toldRole === undefined
+    ? await askState(connection, limits)
+    : [toldRole === "replica", onlyReads];
+  if (isStandby === undefined) return "good";
+  if (wanted === undefined) return isStandby ? "fair" : "good";
+  if (wanted === "prefer-standby") return isStandby ? "good" : "fair";
+  const writes = !isStandby && !isReadOnly;
+  const fits = {
+    primary: !isStandby,
+    standby: isStandby,
+    "read-write": writes,
+    "read-only": !writes,
+  };
+  return fits[wanted] ? "good" : "no";
+}
+
+const STATE = "select pg_is_in_recovery(), current_setting('transaction_read_only') = 'on'";
+
+/** A pooler does not report its server's state at login, nor does PostgreSQL before 14. Empty: the question is refused. */
+async function askState(
+  connection: Connection,
+  limits: ConnectOptions,
+): Promise<readonly unknown[]> {
+  const deadline = new ConnectDeadline(limits);
+  try {
+    return firstRow(await deadline.race(connection.run(STATE, [], { prepare: false, raw: true })));
+  } catch (error) {
+    const failure = socketFailure(error, "connecting");
+    if (failure.connection === "usable") return [];
+    connection.destroy();
+    throw afterwards(failure);
+  } finally {
+    deadline.stop();
   }
 }

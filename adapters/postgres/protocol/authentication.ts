@@ -21,25 +21,33 @@ export interface Account {
   readonly database: string;
 }
 
+/** What `channel_binding=require` can rely on. */
+export interface Channel {
+  /** The hash of the server's certificate, where the runtime shows it. */
+  readonly binding: Buffer | undefined;
+  /** TLS has verified the certificate and its name. */
+  readonly isVerified: boolean;
+}
+
 /** The authentication of one connection. */
 export class Authentication {
   /** `replied`: the client's last message is out. `verified`: the server has sent SCRAM's signature. */
   step: "begun" | "replied" | "verified" | "accepted" = "begun";
   readonly #account: Account;
-  readonly #binding: Buffer | undefined;
+  readonly #channel: Channel | undefined;
   #scram: Scram | undefined;
 
-  /** `binding`: the data for channel binding, which is used if the server offers it. */
-  constructor(account: Account, binding: Buffer | undefined) {
+  /** With `channel`, no password leaves as text or MD5, and a login that is not bound to it needs a verified server. */
+  constructor(account: Account, channel: Channel | undefined) {
     this.#account = account;
-    this.#binding = binding;
+    this.#channel = channel;
   }
 
-  /** Writes the startup message. A setting that is empty, 0 or false is left out. */
+  /** Writes the startup message. A setting that is empty is left out. */
   start(settings: Readonly<Record<string, string | number | boolean>>, out: MessageWriter): void {
     const { user, database } = this.#account;
-    const pairs = Object.entries({ user, database, client_encoding: "UTF8", ...settings })
-      .filter(([, value]) => Boolean(value));
+    const pairs = Object.entries<unknown>({ user, database, client_encoding: "UTF8", ...settings })
+      .filter(([, value]) => value === 0 || value === false || Boolean(value));
     out.startup(Object.fromEntries(pairs.map(([name, value]) => [name, String(value)])));
   }
 
@@ -52,8 +60,10 @@ export class Authentication {
     if (this.#scram !== undefined) {
       return this.#continueScram(this.#scram, type, data.toString(), out);
     }
+    if (this.#channel !== undefined && (type === CLEAR_TEXT || type === MD5)) throw unbound();
     switch (type) {
       case OK:
+        if (this.#channel?.isVerified === false) throw unbound();
         this.step = "accepted";
         return;
       case CLEAR_TEXT:
@@ -74,7 +84,8 @@ export class Authentication {
   }
 
   #beginScram(offered: readonly string[], out: MessageWriter): void {
-    const binding = offered.includes("SCRAM-SHA-256-PLUS") ? this.#binding : undefined;
+    const binding = offered.includes("SCRAM-SHA-256-PLUS") ? this.#channel?.binding : undefined;
+    if (binding === undefined && this.#channel?.isVerified === false) throw unbound();
     const mechanism = binding === undefined ? "SCRAM-SHA-256" : "SCRAM-SHA-256-PLUS";
     if (!offered.includes(mechanism)) throw unsupported("another SASL mechanism");
     this.#scram = new Scram(binding);
@@ -98,6 +109,15 @@ function unsupported(method: string): Error {
     "AUTH_TYPE_NOT_IMPLEMENTED",
     "connecting",
     `The server asks for a login by ${method}. Supported in pg_hba.conf: scram-sha-256, md5, password, cert`,
+  );
+}
+
+function unbound(): Error {
+  return lineFailure(
+    "AUTH_TYPE_NOT_IMPLEMENTED",
+    "connecting",
+    "The login cannot be bound to TLS, as channel_binding=require asks, so no password was sent. " +
+      "Use TLS, and scram-sha-256 in pg_hba.conf, or leave channel_binding out",
   );
 }
 

@@ -7,6 +7,7 @@
 import { Buffer } from "node:buffer";
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from "node:crypto";
 import { lineFailure } from "./failure.ts";
+import { saslprep } from "./saslprep.ts";
 
 /** Hashing blocks the event loop. PostgreSQL's default is 4096; a million take about a second. */
 const MAX_ITERATIONS = 1_000_000;
@@ -36,7 +37,7 @@ export class Scram {
     if (!nonce.startsWith(this.#nonce) || Number(iterations) > MAX_ITERATIONS) {
       throw lineFailure("PROTOCOL", "connecting");
     }
-    const salted = saltedPassword(password, Buffer.from(salt, "base64"), Number(iterations));
+    const salted = saltedPassword(saslprep(password), salt, Number(iterations));
     const channel = Buffer.concat([Buffer.from(this.#header), this.#binding]);
     const withoutProof = `c=${channel.toString("base64")},r=${nonce}`;
     const transcript = `${this.#bare},${serverFirst},${withoutProof}`;
@@ -63,7 +64,8 @@ export class Scram {
 const cache = new Map<string, Buffer>();
 
 /** Cached, as RFC 5802 allows: the salt lasts as long as the password, and a Worker logs in for each request. */
-function saltedPassword(password: string, salt: Buffer, iterations: number): Buffer {
+function saltedPassword(password: string, saltText: string, iterations: number): Buffer {
+  const salt = Buffer.from(saltText, "base64");
   const key = `${iterations} ${hmac(salt, password).toString("base64")}`;
   const known = cache.get(key);
   if (known !== undefined) return known;

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import pg from "pg";
 import postgresjs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { meaningOf } from "../../../adapters/postgres/config/url-parameters.ts";
+import { meaningOf } from "../../../adapters/postgres/config/connection-string.ts";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { readOptions } from "../../../adapters/postgres/config/options.ts";
 import { createHoldfast } from "../../../mod.ts";
@@ -190,6 +190,16 @@ describe("What is wrong with a connection string", () => {
     ["postgres://ann:hunt#er2@db.example/shop", "an unescaped #", "%23"],
     ["postgres://ann:hunt%er2@db.example/shop", "a URL with a broken %-escape", "%25"],
     ["'postgres://ann:hunter2@db.example/shop'", "a text in quotation marks", "without them"],
+    ["“postgres://ann:hunter2@db.example/shop”", "a text in quotation marks", "without them"],
+    ["psql 'postgres://ann:hunter2@db.example/shop'", "a psql command", "without psql"],
+    ["DATABASE_URL=postgres://ann:hunter2@db.example/shop", "sets a variable", "follows the ="],
+    ['export PG_URL="postgres://ann:hunter2@db.example/shop"', "sets a variable", "follows the ="],
+    ["DATABASE_URL=host=db.example user=ann", "sets a variable", "follows the ="],
+    ["${DATABASE_URL}", "the name of a variable", "its value"],
+    ["", "an empty text", "postgres://"],
+    [" \r\n", "an empty text", "postgres://"],
+    ["undefined", "is its environment variable set?", "postgres://"],
+    ["postgres://ann:hunter2@db.example/shop?gssencmode=require", "require", "verify-full"],
     ["prisma+postgres://accelerate.example/?api_key=hunter2", "Prisma's own proxy", "postgres://"],
     ["postgres://ann:hunter2@db.example:port/shop", "a host or a port", "host:port"],
   ])("%s: says what to write instead, and shows nothing of it", (url, value, allowed) => {
@@ -198,6 +208,18 @@ describe("What is wrong with a connection string", () => {
     expect(problems[0]?.value).toContain(value);
     expect(problems[0]?.allowed).toContain(allowed);
     expect(JSON.stringify(problems)).not.toMatch(/hunt|er2|ann/);
+  });
+
+  test.each([undefined, { url: undefined }])("%j: asks whether the variable is set", (given) => {
+    expect(postgres(given as never).problems[0]?.value).toContain("environment variable");
+  });
+
+  test.each([
+    "\ufeffpostgres://ann@db.example/shop\r\n",
+    "\u00a0postgres://ann@db.example/shop\u200b",
+    "\ufeffhost=db.example\r\nuser=ann\tdbname=shop\r\n",
+  ])("nothing, in %j", (text) => {
+    expect(readOptions(text)).toEqual(readOptions("postgres://ann@db.example/shop"));
   });
 
   test.each(["sslmdoe=verify-full", "ssl_mode=verify-full", "tls=on", "sslmode=ture"])(

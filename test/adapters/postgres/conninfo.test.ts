@@ -43,6 +43,14 @@ describe("readConninfo()", () => {
     ["postgres://a:1,b/", { host: "a,b", port: "1," }],
     ["postgres:///?host=/run/pg&user=me", { host: "/run/pg", user: "me" }],
     ["postgres://%zz@a", undefined],
+    ["postgres://a?user=%zz", undefined],
+    ["postgres://u:p#1@a?options=b+c=d&ssl=true", {
+      user: "u",
+      password: "p#1",
+      host: "a",
+      options: "b+c=d",
+      sslmode: "require",
+    }],
   ])("readConninfo() reads %j as libpq does", (text, pairs) => {
     expect(read(text)).toEqual(pairs);
   });

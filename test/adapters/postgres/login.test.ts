@@ -133,6 +133,22 @@ describe.skipIf(missing)(`the login ${missing ?? ""}`, () => {
     );
   });
 
+  test.each<PostgresOptions>([
+    { user: "by_text", tls: VERIFIED },
+    { user: "by_md5", tls: VERIFIED },
+    { user: "by_text", tls: "require" },
+    { user: "by_scram", tls: "disable" },
+    { user: "holdfast test", tls: { rejectUnauthorized: false, cert: CERTIFICATE, key: KEY } },
+  ])("channel_binding=require refuses a login that is not bound: %#, $user", async (options) => {
+    const url = `${cluster.primary.url()}?channel_binding=require`;
+    await expect(read(connector({ url, ...options }))).rejects.toThrow("no password was sent");
+  });
+
+  test("channel_binding=require needs no trusted certificate where the login is bound", async () => {
+    const url = `${cluster.primary.url()}?channel_binding=require`;
+    expect(await read(connector({ url, tls: "require" }))).toMatchObject({ role: "primary" });
+  });
+
   test("a read leaves before SCRAM's end only to a verified server; direct TLS saves a round trip", async () => {
     const second = async (options: PostgresOptions): Promise<number> => {
       await using trips = await countRoundTrips(cluster.primary.port);

@@ -43,6 +43,7 @@ export interface Seen {
 export function tlsServer(answer: string, seen: Seen): Treatment {
   return (client) => {
     if (answer === "direct") return serve(secure(client, { ALPNProtocols: ["postgresql"] }), seen);
+    if (answer === "direct without ALPN") return serve(secure(client, {}), seen);
     client.once("data", (bytes) => {
       if (bytes.readUInt32BE(4) !== 80877103) {
         serve(client, seen);

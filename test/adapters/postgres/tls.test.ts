@@ -41,6 +41,14 @@ describe("planTls()", () => {
     const { options } = planTls("verify-full", "10.0.0.5", false) as { options: object };
     expect(options).toEqual({ host: "10.0.0.5", rejectUnauthorized: true });
   });
+
+  test("planTls() leaves the name unchecked with verify-ca only where an authority is named", () => {
+    expect(planTls("verify-ca", "db.example", false)).toEqual(
+      planTls("verify-full", "db.example", false),
+    );
+    const named = planTls("verify-ca", "db.example", false, { ca: CERTIFICATE });
+    expect(named).toHaveProperty("options.checkServerIdentity");
+  });
 });
 
 describe("connect() over TLS", () => {
@@ -85,6 +93,12 @@ describe("connect() over TLS", () => {
     const tls = { ca: CERTIFICATE, host: "db.test" };
     await (await connect("direct", { tls, tlsNegotiation: "direct" })).close();
     expect(seen.secured).not.toContain(false);
+  });
+
+  test("connect() with direct negotiation sends nothing to a server that agrees on no protocol", async () => {
+    const connecting = connect("direct without ALPN", { tls: "require", tlsNegotiation: "direct" });
+    await expect(connecting).rejects.toMatchObject({ code: "ERR_TLS_ALPN", phase: "connecting" });
+    expect(seen.secured).toEqual([]);
   });
 
   test("connect() never goes on in the clear unless told so", async () => {

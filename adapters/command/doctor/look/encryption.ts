@@ -6,7 +6,8 @@
 
 import { TLSSocket } from "node:tls";
 import { ConnectDeadline } from "../../../postgres/connection/connect-deadline.ts";
-import { type Address, openSocket } from "../../../postgres/connection/socket.ts";
+import { openSocket } from "../../../postgres/connection/socket.ts";
+import type { Address } from "../../../postgres/config/addresses.ts";
 import { planTls, type TlsPlan } from "../../../postgres/config/tls.ts";
 import type { Encryption } from "../facts.ts";
 

@@ -7,7 +7,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Connection, type Connector, Failure } from "../../../../mod.ts";
-import type { Address } from "../../../postgres/connection/socket.ts";
+import type { Address } from "../../../postgres/config/addresses.ts";
 import { brokenOff, GREETED, troubleOf } from "../checks/way.ts";
 import type { Place, PoolMode, Seen, Server } from "../facts.ts";
 import { encryptionOf } from "./encryption.ts";
