@@ -10,6 +10,7 @@
 import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectOptions } from "../../../src/ports.ts";
+import type { Address } from "../config/addresses.ts";
 import {
   type BackendKey,
   CANCEL_LIMIT_MS,
@@ -17,7 +18,7 @@ import {
   Cancels,
 } from "../protocol/cancel-request.ts";
 import { ConnectDeadline } from "./connect-deadline.ts";
-import { type Address, openSocket } from "./socket.ts";
+import { openSocket } from "./socket.ts";
 import { isWorkerd } from "./workerd.ts";
 
 /** How long a server may take to heed a cancel before it is asked again. */
