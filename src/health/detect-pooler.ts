@@ -8,6 +8,9 @@
  * advisory lock and closes: a pooler in session mode clears the session then, one in transaction
  * mode has not even noticed.
  *
+ * RDS Proxy lends sessions too, but keeps one for a client that leaves state on it (pinning). So both
+ * connections first do what pins them, and such a pooler counts as one that keeps its sessions.
+ *
  * The test proves nothing if no second session is free or `server_reset_query` is empty. Session state is then
  * refused.
  *
@@ -38,6 +41,12 @@ const PAUSE_MS = 5;
  */
 const KEYS = [1_751_543_910, 1_819_239_283] as const;
 const PID = "select pg_catalog.pg_backend_pid() as pid";
+/**
+ * As `PID`, and pins the session: it takes another lock and releases it at once, so that any other pooler's session stays
+ * as it was. RDS Proxy goes by the function's name, which is written as in its documentation.
+ */
+const PIN = `${PID}, case when pg_try_advisory_lock(${KEYS[0]}, 0) ` +
+  `then pg_advisory_unlock(${KEYS[0]}, 0) end as held`;
 const LOCK = `select pg_catalog.pg_try_advisory_lock_shared(${KEYS.join(", ")}) as held`;
 
 /** The columns of an answer, as raw texts: the application's `transform` and `types` do not change those. */
@@ -98,12 +107,12 @@ async function testOnce(
   own: Ask,
   bound: Bound,
 ): Promise<Lending> {
-  const { pid: ownPid } = await own(PID);
+  const { pid: ownPid } = await own(PIN);
   const guest = await openConnection(connector, bound);
   try {
     const other = askOver(guest, bound);
     await other("begin");
-    const { pid } = await other(PID);
+    const { pid } = await other(PIN);
     // This check comes before the lock, so that a lock is rarely left behind.
     if (pid === ownPid || (await own(PID)).pid !== ownPid) return "lent";
     await other(LOCK);

@@ -13,6 +13,7 @@ import { isOtherRequestIo, judgeOtherRequestIo } from "./other-request-io.ts";
 import { allowPartialCommit, type Running } from "./procedure-doubt.ts";
 import { judgeMysql } from "./mysql.ts";
 import { judgeNetwork } from "./network.ts";
+import { poolerRefusal } from "./pooler.ts";
 import { judgePostgres } from "./postgres.ts";
 
 /**
@@ -57,18 +58,13 @@ function byOrigin(failure: Failure, dialect: Dialect): Outcome {
  * and for a user.
  */
 const FULL_CODES: ReadonlySet<string> = new Set(["53300", "1040", "1203"]);
-/**
- * Poolers have no code for it, only messages: PgBouncer's `max_client_conn` and its limits for a user or
- * database, and Supavisor's limit.
- */
-const FULL_MESSAGES =
-  /^(?:no more connections allowed|client connections exceeded|max client connections reached)/i;
 
 /**
  * Whether the server refused a login because all its connections are in use. It is healthy, and has room again
  * as soon as another client disconnects. A statement that was sent before may have run.
  */
-function isFull({ origin, phase, code = "", message }: Failure): boolean {
+function isFull(failure: Failure): boolean {
+  const { origin, phase, code = "" } = failure;
   return origin === "server" && phase === "connecting" &&
-    (FULL_CODES.has(code) || FULL_MESSAGES.test(message));
+    (FULL_CODES.has(code) || poolerRefusal(failure) === "full");
 }

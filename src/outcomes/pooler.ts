@@ -1,7 +1,6 @@
 /**
- * Errors of the connection poolers PgBouncer and Hyperdrive themselves. PgBouncer has one code for nearly
- * everything, 08P01, so its message decides (github.com/pgbouncer/pgbouncer, `disconnect_client`). Its messages
- * are never translated.
+ * Errors of connection poolers themselves. Each has one code for nearly everything, so its message decides. Their
+ * messages are never translated.
  *
  * @module
  */
@@ -9,56 +8,87 @@
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
 
-const OVERLOADED: Outcome = { kind: "overloaded", scope: "endpoint", executed: "no" };
-const NO_SLOT: Outcome = { kind: "exhausted", scope: "client", executed: "no" };
-const UNAVAILABLE: Outcome = { kind: "unavailable", scope: "endpoint", executed: "no" };
-const MISCONFIGURED: Outcome = { kind: "misconfigured", scope: "endpoint", executed: "no" };
-/** The pooler closed the connection because of its own state. The server never got the statement. */
-const CLOSED_BY_POOLER: Outcome = { kind: "disconnected", scope: "client", executed: "no" };
-/** The server rolls back what was begun. */
-const NO_TRANSACTIONS: Outcome = { kind: "statement", scope: "statement", executed: "no" };
+/** Why a pooler refused a login or a statement. */
+export type Refusal =
+  | "full"
+  | "busy"
+  | "noSlot"
+  | "noServer"
+  | "unavailable"
+  | "misconfigured"
+  | "closed"
+  | "noTransactions";
 
-/**
- * The first match counts. Unless the message says so, the client had no server session at that time. It has one
- * from the first message of a transaction, or of a statement, to the ReadyForQuery at its end. "server shutting
- * down" and the timeouts are only sent to clients that wait for a session (`pause_client`,
- * `pool_client_maint`).
- */
-const PGBOUNCER_MESSAGES: readonly (readonly [RegExp, Outcome])[] = [
-  [/^query_wait_timeout/, OVERLOADED],
-  [/^no more connections allowed|^client connections exceeded/, OVERLOADED],
-  [/^server login has been failing|^client_login_timeout/, UNAVAILABLE],
-  [/^(?:server|pooler is) shutting down$/, UNAVAILABLE],
-  [/^client_idle_timeout|^prepared statement (?:did not exist|name is already)/, CLOSED_BY_POOLER],
-  [/^transaction blocks not allowed/, NO_TRANSACTIONS],
-  [
-    /^unsupported (?:options )?startup parameter|^no such (?:user|database)|^bouncer config error/,
-    MISCONFIGURED,
-  ],
-  [/authentication failed$|^login rejected|is disabled$|^SSL required/, MISCONFIGURED],
-];
-
-/**
- * Hyperdrive's errors before a statement has a connection to the server
- * (…/hyperdrive/observability/troubleshooting).
- */
-const HYPERDRIVE_MESSAGES: readonly (readonly [RegExp, Outcome])[] = [
+const OUTCOMES: Readonly<Record<Refusal, Outcome>> = {
+  // It accepts no further client.
+  full: { kind: "overloaded", scope: "endpoint", executed: "no" },
+  // None of its server sessions became free in time.
+  busy: { kind: "overloaded", scope: "endpoint", executed: "no" },
   // Hyperdrive's pool is full, with statements of this application or of others. The server may be idle.
-  [/^Timed out while waiting for an open slot in the pool/, NO_SLOT],
-  [/^Failed to acquire a connection from the pool|^Server connection attempt failed/, UNAVAILABLE],
+  noSlot: { kind: "exhausted", scope: "client", executed: "no" },
+  noServer: { kind: "unavailable", scope: "endpoint", executed: "no" },
+  unavailable: { kind: "unavailable", scope: "endpoint", executed: "no" },
+  misconfigured: { kind: "misconfigured", scope: "endpoint", executed: "no" },
+  // It closed the connection because of its own state. The server never got the statement.
+  closed: { kind: "disconnected", scope: "client", executed: "no" },
+  // The server rolls back what was begun.
+  noTransactions: { kind: "statement", scope: "statement", executed: "no" },
+};
+
+/**
+ * The first match counts. Unless the message says so, the client had no server session at that time. It has one from
+ * the first message of a transaction, or of a statement, to the ReadyForQuery at its end.
+ */
+const MESSAGES: readonly (readonly [code: string, words: RegExp, refusal: Refusal])[] = [
+  // PgBouncer (`disconnect_client`). "server shutting down" and the timeouts are only sent to clients that wait for a
+  // session (`pause_client`, `pool_client_maint`).
+  ["08P01", /^query_wait_timeout/, "busy"],
+  ["08P01", /^no more connections allowed|^client connections exceeded/, "full"],
+  ["08P01", /^server login has been failing/, "noServer"],
+  ["08P01", /^client_login_timeout|^(?:server|pooler is) shutting down$/, "unavailable"],
+  ["08P01", /^client_idle_timeout|^prepared statement (?:did not exist|name is already)/, "closed"],
+  ["08P01", /^transaction blocks not allowed/, "noTransactions"],
+  ["08P01", /^unsupported (?:options )?startup parameter/, "misconfigured"],
+  ["08P01", /^no such (?:user|database)|^bouncer config error/, "misconfigured"],
+  ["08P01", /authentication failed$|^login rejected|is disabled$|^SSL required/, "misconfigured"],
+
+  // Supavisor (`lib/supavisor/errors/`). Before March 2026 its messages did not begin with a code.
+  ["XX000", /^\(EMAX(?:CONN|CONNSESSION|POOLSREACHED)\)/, "full"],
+  ["XX000", /^Max client connections reached|^MaxClientsInSessionMode/i, "full"],
+  ["XX000", /^\(ECHECKOUTTIMEOUT\)|^Unable to check out \w+ from the pool/, "busy"],
+  ["XX000", /^\(E(?:CHECKOUTRETRIES|POOLCHECKOUT)\)/, "unavailable"],
+  ["XX000", /^\(ECIRCUITBREAKER\) too many failed attempts to connect/, "noServer"],
+  ["XX000", /^\(E(?:NOTFOUND|NOIDENTIFIER)\)|^Tenant or user not found/, "misconfigured"],
+  ["XX000", /^\(E(?:SSLREQUIRED|ADDRNOTALLOWED|INVALIDUSERINFO)\)/, "misconfigured"],
+
+  // PgCat (`src/client.rs`). It says "AllServersDown" also when the wait for a busy pool is over.
+  ["58000", /^could not get connection from the pool/, "busy"],
+  ["58000", /^Pool down for database/, "noServer"],
+  ["58000", /^No pool configured for database/, "misconfigured"],
+
+  // RDS Proxy, after `ConnectionBorrowTimeout`.
+  ["08000", /^Timed-out waiting to acquire database connection/, "busy"],
+
+  // Hyperdrive (…/hyperdrive/observability/troubleshooting).
+  ["58000", /^Timed out while waiting for an open slot in the pool/, "noSlot"],
+  ["58000", /^Failed to acquire a connection from the pool/, "unavailable"],
+  ["58000", /^Server connection attempt failed/, "noServer"],
 ];
 
 /**
- * Judges an error of Hyperdrive; `undefined`: it is none of these. All have the same code, with and without the
- * end of the session.
+ * `undefined`: it is no error of a pooler, or it says nothing about the statement. Only PostgreSQL's own errors name a
+ * routine; with one, the words are those of a `raise`, or of a pooler that the server itself has asked.
  */
-export function judgeHyperdrive({ code, message }: Failure): Outcome | undefined {
-  if (code !== "58000") return undefined;
-  return HYPERDRIVE_MESSAGES.find(([words]) => words.test(message))?.[1];
+export function poolerRefusal({ code, message, report }: Failure): Refusal | undefined {
+  if (report?.routine !== undefined) return undefined;
+  // A proxy that speaks HTTP may pass a refused login on without its code.
+  const hasCode = (own: string, refusal: Refusal): boolean => own === code || refusal === "full";
+  return MESSAGES.find(([own, words, refusal]) => hasCode(own, refusal) && words.test(message))
+    ?.[2];
 }
 
-/** Judges an error of PgBouncer; `undefined`: it is none of these, or it says nothing about the statement. */
-export function judgePooler({ code, message }: Failure): Outcome | undefined {
-  if (code !== "08P01") return undefined;
-  return PGBOUNCER_MESSAGES.find(([words]) => words.test(message))?.[1];
+/** Judges an error of a pooler; `undefined`: as for {@link poolerRefusal}. */
+export function judgePooler(failure: Failure): Outcome | undefined {
+  const refusal = poolerRefusal(failure);
+  return refusal === undefined ? undefined : OUTCOMES[refusal];
 }

@@ -6,7 +6,7 @@
 
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { judgeHyperdrive, judgePooler } from "./pooler.ts";
+import { judgePooler } from "./pooler.ts";
 import { FATAL_ERRORS, LOGIN_ERRORS, lookUp, STATEMENT_ERRORS } from "./sqlstate.ts";
 
 const READ_ONLY: Outcome = { kind: "readOnly", scope: "client", executed: "no" };
@@ -22,8 +22,7 @@ const WITHOUT_CODE: Outcome = { kind: "disconnected", scope: "endpoint", execute
  */
 export function judgePostgres(failure: Failure): Outcome {
   const { code } = failure;
-  const ofPooler = judgeHyperdrive(failure) ??
-    (endsSession(failure) ? judgePooler(failure) : undefined);
+  const ofPooler = judgePooler(failure);
   if (ofPooler !== undefined) return ofPooler;
   if (failure.phase === "connecting") return lookUp(LOGIN_ERRORS, code ?? "");
   if (code === undefined || code === "") return WITHOUT_CODE;

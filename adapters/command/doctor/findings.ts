@@ -389,6 +389,11 @@ export const ENTRIES = {
     says:
       "<server> is <pooler> in session mode: each connection of a process holds one of the server's.",
   },
+  "rds-proxy": {
+    level: "note",
+    says:
+      "<server> is an RDS Proxy, which needs no option. It cannot cancel a statement that timed out: set statement_timeout for the role.",
+  },
   "by-two-ways": {
     level: "note",
     says: "<pooled> is the pooler of <direct>. They make one endpoint:",

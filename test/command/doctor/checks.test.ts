@@ -57,6 +57,13 @@ describe("doctor's checks", () => {
       .toEqual([code]);
   });
 
+  test("say of an RDS Proxy that it cancels nothing, and not that it loses session state", () => {
+    const proxy = primary({ pooler: "transaction" }, "shop.proxy-abc.eu-west-1.rds.amazonaws.com");
+    const codes = findingsOf([proxy], [], APPLICATION, NOW).map(({ code }) => code);
+    expect(codes).toContain("rds-proxy");
+    expect(codes).not.toContain("transaction-mode");
+  });
+
   test("judge no version of who only speaks like PostgreSQL", () => {
     expect(openIn(primary({ settings: { version: "1.2", versionNumber: 0 } }), b, c)).toEqual([]);
   });

@@ -66,10 +66,11 @@ const MODES = { could: "verify-full", untrusted: "require" } as const;
 const POOLERS: readonly (readonly [host: RegExp, name: string])[] = [
   [/-pooler\..*\.neon\.(?:tech|build)$/, "Neon's pooler"],
   [/\.pooler\.supabase\.com$/, "Supabase's pooler"],
-  [/\.proxy-[^.]+\.[^.]+\.rds\.amazonaws\.com$/, "an RDS Proxy"],
 ];
+const RDS_PROXY = /\.proxy-[^.]+\.[^.]+\.rds\.amazonaws\.com$/;
 
 const poolMode: Check = ({ place: { name: server, host }, pooler: mode }) => {
+  if (RDS_PROXY.test(host)) return finding("rds-proxy", [server], { server });
   const pooler = POOLERS.find(([pattern]) => pattern.test(host))?.[1] ?? "a pooler";
   switch (mode) {
     case "statement":

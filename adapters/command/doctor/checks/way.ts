@@ -5,6 +5,7 @@
  */
 
 import type { Failure } from "../../../../mod.ts";
+import { poolerRefusal } from "../../../../src/outcomes/pooler.ts";
 import { cut } from "../../text.ts";
 import { duration } from "../words.ts";
 import type { Place } from "../facts.ts";
@@ -53,23 +54,25 @@ export function troubleOf(place: Place, failure: Failure, afterMs: number): Find
   return finding("no-connection", [server], { server, reason: sentence(message) });
 }
 
-/** PgBouncer's words where its server cannot be reached, and where it has no place left. */
-const NO_SERVER =
-  /server_login_retry|server login (?:has been )?fail|cannot connect|connect failed/i;
-const NO_PLACE = /^(?:no more connections allowed|client connections exceeded|max client conn)/i;
+/** How PgBouncer passes on why its own login failed. */
+const NO_SERVER = /server_login_retry|server login fail|cannot connect|connect failed/i;
 
 /** What the server itself says at the login. */
-function refusalOf(place: Place, { code = "", message }: Failure, time: string): Finding {
+function refusalOf(place: Place, failure: Failure, time: string): Finding {
+  const { code = "", message } = failure;
+  const refusal = poolerRefusal(failure);
   const { name: server, database } = place;
   const reason = sentence(message);
   if (code === "57P03") return finding("starting", [server], { server, time, reason });
-  if (code === "53300" || NO_PLACE.test(message)) {
+  if (code === "53300" || refusal === "full") {
     return finding("full", [server], { server, reason });
   }
   if (code === "3D000") {
     return finding("no-database", [server], { server, database: quoted(database) });
   }
-  if (NO_SERVER.test(message)) return finding("no-server", [server], { server, reason });
+  if (refusal === "noServer" || NO_SERVER.test(message)) {
+    return finding("no-server", [server], { server, reason });
+  }
   if (message.includes("pg_hba.conf")) {
     if (/no encryption|SSL off/i.test(message)) {
       return finding("tls-demanded", [server], { server, reason });
