@@ -1,0 +1,281 @@
+/**
+ * One connection: an instance of postgres.js whose only connection is reserved. The instance gets no query after that
+ * connection has closed, so it never opens another session for one.
+ *
+ * @module
+ */
+
+import type postgres from "postgres";
+import type { Role } from "../../../src/model/endpoint.ts";
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Place, Reach } from "../../../src/model/place.ts";
+import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
+import type {
+  Connection,
+  Notice,
+  Notification,
+  RoleReport,
+  RunOptions,
+  TransactionState,
+  Vitals,
+} from "../../../src/ports.ts";
+import { HealthChecks } from "../../postgres/admin/health-checks.ts";
+import type { Lags } from "../../postgres/admin/replication-lag.ts";
+import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
+import {
+  afterwards,
+  clientFailure,
+  copyRefused,
+  lineFailure,
+  noticeOf,
+} from "../../postgres/protocol/failure.ts";
+import { textProblem } from "../../postgres/protocol/unsendable.ts";
+import { endAtOnce, failureOf, fieldsOf, newInstance, type Target } from "./instance.ts";
+import { IS_IDLE, stateAfter } from "./transaction-state.ts";
+import { type DriverResult, Values } from "./values.ts";
+
+/** postgres.js never closes a prepared statement, and Supavisor allows a client this many. */
+const MAX_PREPARED = 100;
+/** postgres.js sends a prepared statement again after some errors, and these may have committed before their error. */
+const MAY_COMMIT = /\b(?:call|do(?!\s+(?:nothing|update)\b))\b/i;
+
+/** What a connection is made of. */
+export interface ConnectionParts {
+  readonly target: Target;
+  readonly timeoutMs: number;
+  readonly lags: Lags;
+  /** Ends a session from another connection, in the background. */
+  readonly endSession: (process: ProcessOf) => void;
+}
+
+/** One connection. */
+export class PostgresJsConnection implements Connection {
+  onLost: (() => void) | undefined;
+  onNotice: ((notice: Notice) => void) | undefined;
+  onNotification: ((notification: Notification) => void) | undefined;
+  transactionState: TransactionState = "idle";
+  endedBy: Failure | undefined;
+  readonly #parts: ConnectionParts;
+  readonly #instance: postgres.Sql;
+  readonly #values: Values;
+  readonly #checks: HealthChecks;
+  /** The settings that the server has reported. */
+  readonly #reported = new Map<string, string>();
+  readonly #prepared = new Set<string>();
+  #session: postgres.Sql | undefined;
+  /** Absent behind a pooler. */
+  #process: ProcessOf | undefined;
+  #isBusy = false;
+  /** Rejects the query that postgres.js is running. */
+  #interrupt: ((failure: Failure) => void) | undefined;
+  #warning: ServerWarning | undefined;
+
+  constructor(parts: ConnectionParts) {
+    const { target, timeoutMs, lags } = parts;
+    const reported = this.#reported;
+    this.#parts = parts;
+    this.#values = new Values(target.options, {
+      get dateStyle() {
+        return reported.get("DateStyle");
+      },
+      get timeZone() {
+        return reported.get("TimeZone");
+      },
+    });
+    this.#instance = newInstance(target, {
+      ...this.#values.options,
+      connect_timeout: target.options.connect_timeout ?? timeoutMs / 1000,
+      onclose: (_id: number, error?: unknown) => {
+        this.#fail(failureOf(error ?? lineFailure("CONNECTION_CLOSED", "sent"), "sent"));
+      },
+      onparameter: (name: string, value: string) => {
+        reported.set(name, value);
+        quietly(() => target.options.onparameter?.(name, value));
+      },
+      onnotice: (notice: postgres.Notice) => this.#noticed(notice),
+      onnotify: (channel: string, payload: string, processId = 0) => {
+        quietly(() => this.onNotification?.({ channel, payload, processId }));
+      },
+    });
+    this.#checks = new HealthChecks({
+      ask: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
+      isInTransaction: () => this.inTransaction,
+      destroy: () => this.destroy(),
+    }, lags);
+  }
+
+  /** Logs in. The query comes first because version 3 cannot open a connection by `reserve()` without `fetch_types`. */
+  async open(): Promise<void> {
+    const text = `select pg_catalog.pg_backend_pid(), ${SERVER}`;
+    const result: DriverResult = await this.#instance.unsafe(text).raw();
+    const [processId, server = ""] = Array.from(result[0] ?? [], String);
+    // A pooler answers the login with a process id of its own.
+    if (Number(processId) === result.state?.pid) {
+      this.#process = { processId: Number(processId), server };
+    }
+    if (this.usable) this.#session = await this.#instance.reserve();
+    if (!this.usable) throw afterwards(this.endedBy);
+  }
+
+  get usable(): boolean {
+    return this.endedBy === undefined;
+  }
+
+  get inTransaction(): boolean {
+    return this.transactionState !== "idle";
+  }
+
+  get processId(): number | undefined {
+    return this.#process?.processId;
+  }
+
+  /** A pooler may report what another server had said. */
+  get toldRole(): Role | undefined {
+    const isStandby = this.#process && this.#reported.get("in_hot_standby");
+    return isStandby === undefined ? undefined : isStandby === "on" ? "replica" : "primary";
+  }
+
+  async run<R = Row>(
+    text: string,
+    params: readonly unknown[],
+    options: RunOptions,
+  ): Promise<Answer<R>> {
+    if (!this.usable) throw afterwards(this.endedBy);
+    if (this.#isBusy) {
+      const message = "A connection runs one statement at a time";
+      throw clientFailure(message, "BUSY", "connecting", "usable");
+    }
+    const problem = textProblem(text);
+    if (problem !== undefined) throw problem;
+    const isCopy = options.readOnly === true;
+    this.#isBusy = true;
+    try {
+      if (isCopy) await this.#run("begin read only", [], { prepare: false });
+      // The caller says what its rows look like; nobody can check it.
+      return await this.#run(text, params, options) as Answer<R>;
+    } finally {
+      if (isCopy) await this.#run("rollback", [], { prepare: false }).catch(() => this.destroy());
+      this.#isBusy = false;
+    }
+  }
+
+  inspect(): Promise<RoleReport> {
+    return this.#checks.inspect();
+  }
+
+  place(reach?: Reach): Promise<Place | undefined> {
+    return this.#checks.place(reach);
+  }
+
+  measure(): Promise<Vitals> {
+    return this.#checks.measure();
+  }
+
+  rehearse(): Promise<{ readonly writable: boolean }> {
+    return this.#checks.rehearse();
+  }
+
+  destroy(): void {
+    if (!this.usable) return;
+    this.onLost = undefined;
+    if (this.#isBusy && this.#process !== undefined) this.#parts.endSession(this.#process);
+    this.#fail(lineFailure("CONNECTION_DESTROYED", "sent"));
+  }
+
+  close(): Promise<void> {
+    this.destroy();
+    return endAtOnce(this.#instance);
+  }
+
+  async #run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
+    const { prepare, raw = false } = options;
+    const parameters = this.#values.parameters(this.#instance, params, raw);
+    const how = { prepare: this.#prepares(text, options), simple: !prepare && params.length === 0 };
+    let answer: Answer;
+    this.#warning = undefined;
+    try {
+      const result = await this.#send((sql) => {
+        const query = sql.unsafe(text, parameters, how);
+        return raw ? query.raw() : query.values();
+      });
+      answer = this.#values.answer(result, this.#warning);
+    } catch (error) {
+      const failure = this.#values.unsent ?? failureOf(error, "sent");
+      if (failure.connection === "broken") this.#fail(failure);
+      // After a serializer has thrown, version 3 rejects before the server is ready for the next query, and version 4
+      // fails an open transaction.
+      else if (failure.origin === "client") await this.#askForState();
+      else await this.#noteState(text, undefined);
+      throw failure;
+    }
+    await this.#noteState(text, answer);
+    return answer;
+  }
+
+  /** Resolves to the result of the last statement. */
+  async #send(start: (sql: postgres.Sql) => PromiseLike<unknown>): Promise<DriverResult> {
+    const session = this.#session;
+    if (session === undefined || !this.usable) throw afterwards(this.endedBy);
+    const results = await new Promise((resolve, reject) => {
+      this.#interrupt = reject;
+      start(session).then(resolve, reject);
+    });
+    if (!Array.isArray(results)) {
+      // For a COPY it resolves to a stream, which fails when the connection ends.
+      (results as { on(event: "error", listener: () => void): void }).on("error", () => {});
+      throw copyRefused("to");
+    }
+    return ("command" in results ? results : results.at(-1)) as DriverResult; // or an array of them
+  }
+
+  #prepares(text: string, { prepare, mayStay = prepare, protocol }: RunOptions): boolean {
+    if (this.#parts.target.options.prepare !== true || !prepare || !mayStay) return false;
+    if (protocol !== undefined || MAY_COMMIT.test(text)) return false;
+    if (this.#prepared.size < MAX_PREPARED) this.#prepared.add(text);
+    return this.#prepared.has(text);
+  }
+
+  async #noteState(text: string, answer: Answer | undefined): Promise<void> {
+    const state = stateAfter(this.transactionState, text, answer);
+    if (state === undefined) await this.#askForState();
+    else this.transactionState = state;
+  }
+
+  /** Never rejects: the statement before it has its outcome already. */
+  async #askForState(): Promise<void> {
+    try {
+      const row = (await this.#send((sql) => sql.unsafe(IS_IDLE).raw())).at(-1);
+      this.transactionState = String(row?.[0]) === "t" ? "idle" : "open";
+    } catch (error) {
+      const failure = failureOf(error, "sent");
+      if (failure.code === "25P02") this.transactionState = "failed";
+      else this.#fail(failure);
+    }
+  }
+
+  #noticed(fields: postgres.Notice): void {
+    const notice = noticeOf(fieldsOf(fields));
+    const { code = "", message, routine } = notice;
+    if (routine === "SyncRepWaitForLSN") this.#warning = { code, message, routine };
+    const { onnotice } = this.#parts.target.options;
+    if (typeof onnotice === "function") quietly(() => onnotice(fields));
+    quietly(() => this.onNotice?.(notice));
+  }
+
+  #fail(failure: Failure): void {
+    if (!this.usable) return;
+    this.endedBy = failure;
+    this.#interrupt?.(failure);
+    void endAtOnce(this.#instance);
+    if (!this.#isBusy) this.onLost?.();
+  }
+}
+
+/** postgres.js would fail the running statement with what a listener throws. */
+function quietly(listener: () => void): void {
+  try {
+    listener();
+  } catch {
+    // It is the listener's own error.
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * The connector: it opens connections, and ends the sessions of those that were destroyed during a statement.
+ *
+ * @module
+ */
+
+import type { ConnectOptions, Connector, ConnectorProblem } from "../../../src/ports.ts";
+import { Lags } from "../../postgres/admin/replication-lag.ts";
+import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
+import { refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { CANCEL_LIMIT_MS, Cancels } from "../../postgres/protocol/cancel-request.ts";
+import { credentialsFailure } from "../../postgres/protocol/credentials-failure.ts";
+import { lineFailure } from "../../postgres/protocol/failure.ts";
+import { PostgresJsConnection } from "./connection.ts";
+import { endAtOnce, failureOf, newInstance, POOL_OPTIONS, type Target } from "./instance.ts";
+import { MAX_PARAMS } from "./values.ts";
+
+/** The connector over one version of postgres.js. */
+export function connectorOver(target: Target): Connector {
+  const problems = problemsOf(target);
+  const shared = { lags: new Lags(), cancels: new Cancels() };
+  return {
+    name: "postgres-js",
+    dialect: "postgres",
+    transport: "socket",
+    transactions: true,
+    places: true,
+    maxParams: MAX_PARAMS,
+    problems,
+    renew: () => connectorOver(target),
+    connect: problems.length > 0
+      ? refuseToConnect("postgres-js", problems)
+      : (options) => connect(target, options, shared),
+  };
+}
+
+function problemsOf(target: Target): readonly ConnectorProblem[] {
+  const options: unknown = target.options;
+  if (typeof options !== "object" || options === null) {
+    return [{ path: "", value: typeof options, allowed: "a URL or an object of options" }];
+  }
+  try {
+    newInstance(target);
+  } catch {
+    // Its error may quote the URL.
+    const allowed = "a URL and options that postgres.js accepts";
+    return [{ path: "url", value: "refused by postgres.js", allowed }];
+  }
+  return POOL_OPTIONS.filter((name) => name in options).map((path) => {
+    return { path, value: "an option of postgres.js's pool", allowed: "holdfast's option pool" };
+  });
+}
+
+async function connect(
+  given: Target,
+  options: ConnectOptions,
+  { lags, cancels }: { readonly lags: Lags; readonly cancels: Cancels },
+): Promise<PostgresJsConnection> {
+  if (options.signal?.aborted === true) throw lineFailure("ABORT_ERR", "connecting");
+  const deadline = new ConnectDeadline(options);
+  let connection: PostgresJsConnection | undefined;
+  try {
+    const target = await withPassword(given, deadline);
+    connection = new PostgresJsConnection({
+      target,
+      timeoutMs: options.timeoutMs,
+      lags,
+      endSession: (process) => cancels.begin(() => endSession(target, process), options.waitUntil),
+    });
+    await deadline.race(connection.open());
+    return connection;
+  } catch (error) {
+    connection?.destroy();
+    throw failureOf(error, "connecting");
+  } finally {
+    deadline.stop();
+  }
+}
+
+/** In version 3, a function for the password that throws is an unhandled rejection. So it is called here. */
+async function withPassword(target: Target, deadline: ConnectDeadline): Promise<Target> {
+  const { pass, password = pass, ...others } = target.options;
+  if (typeof password !== "function") return target;
+  try {
+    const text = await deadline.race(Promise.resolve().then(password));
+    return { ...target, options: { ...others, password: text } };
+  } catch (thrown) {
+    throw credentialsFailure(thrown);
+  }
+}
+
+/**
+ * Stops a statement that nobody waits for. `cancel()` is not used: in version 3 it is an unhandled rejection if the
+ * server cannot be reached.
+ */
+async function endSession(target: Target, { processId, server }: ProcessOf): Promise<void> {
+  const sql = newInstance(target, { connect_timeout: CANCEL_LIMIT_MS / 1000, onnotice: () => {} });
+  const deadline = new ConnectDeadline({ timeoutMs: CANCEL_LIMIT_MS });
+  const text = `select pg_catalog.pg_terminate_backend($1) where ${SERVER} = $2`;
+  try {
+    await deadline.race(sql.unsafe(text, [processId, server]));
+  } finally {
+    deadline.stop();
+    await endAtOnce(sql);
+  }
+}

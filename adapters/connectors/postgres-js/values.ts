@@ -1,0 +1,105 @@
+/**
+ * Parameters and rows. PostgreSQL's own types get holdfast's codecs through the option `types`, so that a value is the
+ * same with both versions and with `holdfast/postgres`. All other types are left to postgres.js.
+ *
+ * @module
+ */
+
+import type postgres from "postgres";
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
+import { answerOf } from "../../postgres/protocol/answer.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
+import { BUILT_IN } from "../../postgres/types/codecs.ts";
+import type { OutputSettings } from "../../postgres/types/date-styles.ts";
+import { setColumn } from "../../postgres/types/set-column.ts";
+import { type CustomType, TypeMap } from "../../postgres/types/type-map.ts";
+import { ELEMENT_TYPES } from "../../postgres/types/type-oids.ts";
+import { typeHint, unwrapped } from "../../postgres/types/typed-value.ts";
+import { valueText } from "../../postgres/types/value-text.ts";
+import type { PostgresJsOptions } from "./instance.ts";
+
+/** The most that version 3 sends. */
+export const MAX_PARAMS = 65_533;
+
+/** The result of one statement, with rows as arrays. */
+export interface DriverResult extends ReadonlyArray<readonly unknown[]> {
+  readonly columns?: readonly { readonly name: string; readonly type: number }[] | null;
+  readonly command?: string | null;
+  readonly count?: number | null;
+  readonly state?: { readonly pid?: number } | null;
+}
+
+/** The values of one connection, which runs one statement at a time. */
+export class Values {
+  /** The options `types` and `transform` for its instance. */
+  readonly options: object;
+  /** Why a parameter of the last statement could not be written. That statement did not run. */
+  unsent: Failure | undefined;
+  #isRaw = false;
+  readonly #transformRow: ((row: Row) => Row) | undefined;
+
+  constructor({ types = {}, transform = {} }: PostgresJsOptions, settings: OutputSettings) {
+    const codecs = new TypeMap(types as Record<string, CustomType>, settings); // it allows for missing parts
+    const all = { ...types };
+    for (const oid of new Set([...BUILT_IN.keys(), ...[...ELEMENT_TYPES].flat()])) {
+      const parse = codecs.codecOf(oid)?.decodeText ?? String;
+      const serialize = (value: unknown): string => this.#write(codecs, value, oid);
+      all[`oid ${oid}`] = { to: oid, from: [oid], parse, serialize };
+    }
+    // postgres.js would give this function an array: rows are made here.
+    const { row, ...others } = transform;
+    this.#transformRow = typeof row === "function" ? row : row?.from;
+    this.options = { types: all, transform: others };
+  }
+
+  /** The parameters of the next statement. Throws the `Failure` of those that cannot be sent. */
+  parameters(sql: postgres.Sql, params: readonly unknown[], isRaw: boolean): postgres.Parameter[] {
+    const values = params.map(unwrapped);
+    if (values.length > MAX_PARAMS) throw refused(`There are more than ${MAX_PARAMS} parameters`);
+    if (values.includes(undefined)) throw refused("Undefined values are not allowed");
+    const problem = parameterProblem(values);
+    if (problem !== undefined) throw problem;
+    this.unsent = undefined;
+    this.#isRaw = isRaw;
+    return values.map((value, i) => sql.typed(value as string, typeHint(params[i]))); // or any other value
+  }
+
+  /** The answer of the last statement. */
+  answer(result: DriverResult, warning: ServerWarning | undefined): Answer {
+    const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
+    // After an error in the middle of rows, the next result of version 3 begins with holes.
+    const rows = result.filter(Array.isArray).map((values: readonly unknown[]): Row => {
+      // A raw row is an array, and `raw()` gives each of its values as a Buffer.
+      if (this.#isRaw) return values.map(textOf) as unknown as Row;
+      const row: Row = {};
+      for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
+      return this.#transformRow === undefined ? row : this.#transformRow(row);
+    });
+    return answerOf({
+      rows,
+      fields,
+      tag: [result.command, result.count].join(" ").trim(),
+      warning,
+    });
+  }
+
+  #write(codecs: TypeMap, value: unknown, oid: number): string {
+    if (this.#isRaw && typeof value === "string") return value;
+    try {
+      return valueText(codecs.encode(value, oid));
+    } catch (error) {
+      this.unsent = refused(error instanceof Error ? error.message : String(error));
+      throw error;
+    }
+  }
+}
+
+function textOf(bytes: unknown): string | null {
+  return bytes === null ? null : (bytes as { toString(): string }).toString();
+}
+
+function refused(message: string): Failure {
+  return clientFailure(message, "PARAMETER", "sent", "usable");
+}

@@ -1,0 +1,28 @@
+import { describe } from "vitest";
+import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { VERSIONS } from "../postgres-js/versions.ts";
+import { contractInVitest } from "./connector/in-vitest.ts";
+
+const missing = whyNoCluster();
+if (missing) console.error(missing);
+
+describe.skipIf(missing).each(VERSIONS)("postgres.js $version", ({ postgresJs }) => {
+  describe.each([false, true])("prepare: %s", (prepare) => {
+    let cluster: Cluster;
+    contractInVitest(
+      postgresJs("postgres://nobody@localhost/none"),
+      async () => {
+        cluster = await startCluster({ replicas: 0 });
+        const url = cluster.primary.url();
+        return {
+          connector: postgresJs(url, { prepare }),
+          refused: postgresJs(url.replace(String(cluster.primary.port), "9"), { prepare }),
+          hangUp: async ({ processId }) => {
+            await cluster.primary.query("select pg_terminate_backend($1)", [processId]);
+          },
+        };
+      },
+      () => cluster.stop(),
+    );
+  });
+});
