@@ -9,7 +9,6 @@ import { readFileSync } from "node:fs";
 /** Of `package.json`, what the command goes by. */
 interface Manifest {
   readonly version: string;
-  readonly peerDependencies: Readonly<Record<string, string>>;
 }
 
 /** Reads it, wherever this file lies in the package: as a source or built. */
@@ -21,5 +20,5 @@ export function manifest(): Manifest {
       // One folder further up.
     }
   }
-  return { version: "unknown", peerDependencies: {} };
+  return { version: "unknown" };
 }

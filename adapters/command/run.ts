@@ -20,7 +20,7 @@ import { watch } from "./watch.ts";
 /** Does what the arguments say. Never rejects. */
 export async function run(args: readonly string[]): Promise<ExitCode> {
   try {
-    return await carryOut(readArgs(args), args);
+    return await carryOut(readArgs(args));
   } catch (error) {
     const ending = error instanceof CommandError ? error : new CommandError(EXIT.no, String(error));
     if (args.includes("--json")) {
@@ -30,10 +30,7 @@ export async function run(args: readonly string[]): Promise<ExitCode> {
   }
 }
 
-async function carryOut(
-  { task, url, tokenFile, json }: Order,
-  args: readonly string[],
-): Promise<ExitCode> {
+async function carryOut({ task, url, tokenFile, json }: Order): Promise<ExitCode> {
   const edge = (): Edge => edgeAt(urlFrom(url), tokenFrom(tokenFile));
   switch (task.name) {
     case "help":
@@ -58,7 +55,7 @@ async function carryOut(
     case "doctor": {
       // The others need nothing of what it is made of.
       const { examine } = await import("./doctor/doctor.ts");
-      return await examine(task, json, args);
+      return await examine(task, json);
     }
     default:
       return task satisfies never;

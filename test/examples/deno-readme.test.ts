@@ -25,10 +25,7 @@ test.skipIf(missing)(`Orders run on Deno as the README has it ${missing ?? ""}`,
   using packed = await installPacked([]);
   const folder = join(packed.folder, "orders");
   mkdirSync(folder);
-  const packages = [
-    join(packed.folder, "node_modules/holdfast"),
-    join(ROOT, "node_modules/postgres"),
-  ];
+  const packages = [join(packed.folder, "node_modules/holdfast")];
   await using registry = await startRegistry(packages, packed.folder);
   for (const file of ["orders.ts", "orders.sql", "token.ts"]) {
     copyFileSync(join(ROOT, "examples", file), join(folder, file));

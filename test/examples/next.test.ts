@@ -38,7 +38,7 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     cpSync(EXAMPLE, folder, { recursive: true });
     using packed = await installPacked([]);
     mkdirSync(join(folder, "node_modules"), { recursive: true });
-    const modules = { holdfast: packed.folder, postgres: ROOT, "drizzle-orm": ROOT };
+    const modules = { holdfast: packed.folder, "drizzle-orm": ROOT };
     for (const [name, from] of Object.entries(modules)) {
       const path = join("node_modules", name);
       cpSync(join(from, path), join(folder, path), { recursive: true, dereference: true });

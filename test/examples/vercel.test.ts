@@ -23,7 +23,6 @@ describe.skipIf(missing)(`examples/vercel ${missing ?? ""}`, () => {
     await stockUp(cluster);
     vi.stubEnv("DATABASE_URLS", cluster.nodes.map((node) => node.url()).join(" "));
     vi.stubEnv("HOLDFAST_TOKEN", TOKEN);
-    // Below the packages that it imports.
     folder = mkdtempSync(join(ROOT, "node_modules", ".vercel-"));
     await build({
       entryPoints: ["orders", "health"].map((name) => `examples/vercel/api/${name}.ts`),
@@ -32,7 +31,6 @@ describe.skipIf(missing)(`examples/vercel ${missing ?? ""}`, () => {
       splitting: true,
       platform: "node",
       format: "esm",
-      external: ["postgres"],
       outExtension: { ".js": ".mjs" },
       outdir: folder,
     });

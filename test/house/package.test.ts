@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../scripts/step.ts";
@@ -22,7 +22,7 @@ export const ownStore = (cell: Cell) => cellStore(cell);
 export const stores = [memoryStore(), redisStore({ client, key: "shop" })];
 `;
 
-/** A user's program on Node, whose types postgres.js itself asks for. */
+/** A user's program on Node. */
 const POSTGRES_PROGRAM = `import { createHoldfast } from "holdfast";
 import { postgres } from "holdfast/postgres";
 const db = createHoldfast({
@@ -46,7 +46,7 @@ describe("the packed package", () => {
   let user = "";
 
   beforeAll(async () => {
-    project = await installPacked(["postgres", "@types/node", "undici-types"]);
+    project = await installPacked(["@types/node", "undici-types"]);
     user = project.folder;
   });
   afterAll(() => project?.[Symbol.dispose]());
@@ -88,17 +88,8 @@ describe("the packed package", () => {
   test("createHoldfast's types hold without the types of any runtime", async () => {
     expect(await typesOf(CORE_PROGRAM, [])).toBe("");
   });
-  test("postgres' types hold with Node's", async () => {
+  test("postgres' types hold with Node's, and without the package postgres", async () => {
     expect(await typesOf(POSTGRES_PROGRAM, ["node"])).toBe("");
-  });
-
-  test("its doctor says which package it takes", async () => {
-    rmSync(join(user, "node_modules", "postgres"));
-    const command = join(user, "node_modules", ".bin", "holdfast");
-    expect(await run(command, ["doctor", "postgres://127.0.0.1:1/shop"], user)).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining('npm install "postgres@'),
-    });
   });
 
   /** What tsc says of a program, its libraries checked as well. */

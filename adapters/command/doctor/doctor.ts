@@ -9,7 +9,6 @@ import { CommandError, EXIT, type ExitCode } from "../exit-code.ts";
 import { paper, print } from "../terminal.ts";
 import { harmless } from "../text.ts";
 import { findingsOf } from "./checks/all.ts";
-import { againWithDriver, connector, type ConnectorOf } from "./driver.ts";
 import type { Application, Seen } from "./facts.ts";
 import type { Finding } from "./finding.ts";
 import { look } from "./look/server.ts";
@@ -34,20 +33,9 @@ export interface Diagnosis {
   readonly exitCode: ExitCode;
 }
 
-/** @param args the whole command line, to run it again where the driver is missing */
-export async function examine(
-  examination: Examination,
-  json: boolean,
-  args: readonly string[],
-): Promise<ExitCode> {
-  const texts = urlsOf(examination);
-  const connectorOf = await connector();
-  if (connectorOf === undefined) return await againWithDriver(args);
-  const { seen, findings, exitCode } = await diagnose(
-    texts,
-    examination.application,
-    connectorOf,
-  );
+/** Looks at the databases and prints the report. */
+export async function examine(examination: Examination, json: boolean): Promise<ExitCode> {
+  const { seen, findings, exitCode } = await diagnose(urlsOf(examination), examination.application);
   print(
     json
       ? harmless(JSON.stringify({ servers: seen.map(toldOf), findings }))
@@ -60,9 +48,8 @@ export async function examine(
 export async function diagnose(
   urls: readonly string[],
   application: Application,
-  connectorOf: ConnectorOf,
 ): Promise<Diagnosis> {
-  const read = urls.map((url, i) => targetsIn(url, i + 1, connectorOf));
+  const read = urls.map((url, i) => targetsIn(url, i + 1));
   const targets = read.flatMap((one) => "code" in one ? [] : one);
   if (targets.length > MOST_SERVERS) {
     throw new CommandError(

@@ -7,7 +7,6 @@
 import { diagnose, type Diagnosis } from "../../../adapters/command/doctor/doctor.ts";
 import type { Application } from "../../../adapters/command/doctor/facts.ts";
 import type { FindingCode } from "../../../adapters/command/doctor/findings.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { ClusterNode } from "../../cluster/mod.ts";
 
 /** What came of it, in short. */
@@ -23,11 +22,7 @@ export async function examined(
   application: Partial<Application> = {},
 ): Promise<Examined> {
   const all = typeof urls === "string" ? [urls] : urls;
-  const diagnosis = await diagnose(
-    all,
-    { processes: undefined, pool: 10, ...application },
-    postgres,
-  );
+  const diagnosis = await diagnose(all, { processes: undefined, pool: 10, ...application });
   const codes = (isNote: boolean): FindingCode[] =>
     diagnosis.findings.filter(({ level }) => (level === "note") === isNote).map(({ code }) => code);
   return { ...diagnosis, open: codes(false), notes: codes(true) };

@@ -8,7 +8,7 @@ import type { ConnectorProblem } from "../../../../mod.ts";
 import { readOptions } from "../../../postgres/config/options.ts";
 import { isLoopback } from "../../../postgres/config/tls.ts";
 import { writePlace } from "../../../postgres/config/primary-conninfo.ts";
-import type { ConnectorOf } from "../driver.ts";
+import { postgres } from "../../../postgres/mod.ts";
 import type { Place } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
 import type { Target } from "./server.ts";
@@ -16,11 +16,7 @@ import type { Target } from "./server.ts";
 const MYSQL = /^(?:mysql|mysql2|mariadb):\/\//i;
 
 /** Reads one URL, the `number`th; what is wrong with it is said without a word of it, as a password may stand anywhere. */
-export function targetsIn(
-  url: string,
-  number: number,
-  connectorOf: ConnectorOf,
-): readonly Target[] | Finding {
+export function targetsIn(url: string, number: number): readonly Target[] | Finding {
   const server = `URL ${number}`;
   if (MYSQL.test(url)) return finding("mysql", [server], { server });
   const { target, problems: [problem] } = readOptions(url);
@@ -36,7 +32,7 @@ export function targetsIn(
       isLocal: isLoopback(host),
       isKnownToSleep: scalesToZero,
     };
-    const connector = others.length === 0 ? connectorOf(url) : connectorOf({ url, host, port });
+    const connector = others.length === 0 ? postgres(url) : postgres({ url, host, port });
     return { place, address: one, connector };
   });
 }
