@@ -10,8 +10,7 @@ import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts
 import { refuseToConnect } from "../../postgres/config/raw-options.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { CANCEL_LIMIT_MS, Cancels } from "../../postgres/protocol/cancel-request.ts";
-import { credentialsFailure } from "../../postgres/protocol/credentials-failure.ts";
-import { lineFailure } from "../../postgres/protocol/failure.ts";
+import { credentialsFailure, lineFailure } from "../../postgres/protocol/failure.ts";
 import { PostgresJsConnection } from "./connection.ts";
 import { endAtOnce, failureOf, newInstance, POOL_OPTIONS, type Target } from "./instance.ts";
 import { MAX_PARAMS } from "./values.ts";
