@@ -36,11 +36,13 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "node:buffer",
     "node:crypto",
     "node:net",
+    "node:os",
+    "node:process",
     "node:timers",
     "node:timers/promises",
     "node:tls",
-    "postgres",
   ],
+  "./postgres-js": ["node:buffer", "postgres"],
 };
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a twentieth above what it weighs. */
@@ -62,6 +64,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./pg": 11_800,
   "./planetscale": 9_300,
   "./postgres": 43_000,
+  "./postgres-js": 14_300,
   "./prometheus": 2_400,
   "./redis": 10_600,
   "./remote": 9_700,

@@ -10,7 +10,7 @@ import process from "node:process";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ROOT, run } from "../../scripts/step.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
-import { startRegistry } from "../examples/npm-registry.ts";
+import { type Registry, startRegistry } from "../examples/npm-registry.ts";
 import { installPacked, type PackedProject } from "./packed.ts";
 
 const missing = whyNoCluster();
@@ -26,6 +26,13 @@ const INSTALLERS = [
     : [{ command: PNPM, words: ["add"], cache: "--store-dir", runtime: "node" }],
 ];
 
+/** With the folder in the project's own `node_modules` that is served as `postgres`. */
+const BESIDE = [
+  ["alone", undefined],
+  ["beside postgres 3", "postgres"],
+  ["beside postgres 4", "postgres-4"],
+] as const;
+
 const OVER_POSTGRES_JS = `import { createHoldfast } from "holdfast";
 import { postgresJs } from "holdfast/postgres-js";
 const db = createHoldfast({ endpoints: [{ id: "a", connector: postgresJs(process.argv[2]) }] });
@@ -37,9 +44,15 @@ describe.skipIf(missing)(`the packed package ${missing ?? ""}`, () => {
   let cluster: Cluster;
   let packed: PackedProject;
   let example = "";
+  const registries = new Map<string | undefined, Registry>();
 
   beforeAll(async () => {
     packed = await installPacked([]);
+    for (const [, beside] of BESIDE) {
+      const folders = [join(packed.folder, "node_modules/holdfast")];
+      if (beside !== undefined) folders.push(join(ROOT, "node_modules", beside));
+      registries.set(beside, await startRegistry(folders, packed.folder));
+    }
     cluster = await startCluster({ replicas: 2 });
     await cluster.primary.query("create table users as select 'Ann' as name, true as active");
     await cluster.waitCaughtUp();
@@ -47,24 +60,19 @@ describe.skipIf(missing)(`the packed package ${missing ?? ""}`, () => {
     const [, block = ""] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, "README.md"), "utf8")) ??
       [];
     example = block.replaceAll(/postgres:\/\/[^"]*/g, () => urls.shift() ?? "");
-  });
+  }, 300_000);
   afterAll(async () => {
+    for (const registry of registries.values()) await registry[Symbol.asyncDispose]();
     packed?.[Symbol.dispose]();
     await cluster?.stop();
   });
 
   describe.each(INSTALLERS)("installed by $command", ({ command, words, cache, runtime }) => {
-    test.each([
-      ["alone", undefined],
-      ["beside postgres 3", "postgres"],
-      ["beside postgres 4", "postgres-4"],
-    ])("%s", async (_name, beside) => {
+    test.each(BESIDE)("%s", async (_name, beside) => {
       // Not below the first project, whose packages it would find.
       using project = emptyProject();
-      const folders = [join(packed.folder, "node_modules/holdfast")];
-      if (beside !== undefined) folders.push(join(ROOT, "node_modules", beside));
-      await using registry = await startRegistry(folders, packed.folder);
-      const terms = [`--registry=${registry.url}`, `${cache}=${join(project.folder, ".cache")}`];
+      const registry = registries.get(beside);
+      const terms = [`--registry=${registry?.url}`, `${cache}=${join(project.folder, ".cache")}`];
       const names = beside === undefined ? ["holdfast"] : ["holdfast", "postgres"];
       const start = (program: string, ...args: string[]) => run(program, args, project.folder);
       expect(await start(command, ...words, ...terms, ...names)).toMatchObject({ code: 0 });

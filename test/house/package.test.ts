@@ -1,7 +1,7 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { run } from "../../scripts/step.ts";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { ROOT, run } from "../../scripts/step.ts";
 import { installPacked, type PackedProject } from "./packed.ts";
 
 /** A user's program in a place without Node's types. */
@@ -29,6 +29,15 @@ const db = createHoldfast({
   endpoints: [{ id: "a", role: "primary", connector: postgres("postgres://localhost/app") }],
 });
 export const close: Promise<void> = db.close();
+`;
+
+const POSTGRES_JS_PROGRAM = `import postgres from "postgres";
+import { postgresJs } from "holdfast/postgres-js";
+export const connector = postgresJs("postgres://localhost/app", {
+  ssl: "require",
+  types: { bigint: postgres.BigInt },
+  transform: postgres.camel,
+});
 `;
 
 /** It names the folder that the runtime takes the package from. */
@@ -91,6 +100,16 @@ describe("the packed package", () => {
   test("postgres' types hold with Node's, and without the package postgres", async () => {
     expect(await typesOf(POSTGRES_PROGRAM, ["node"])).toBe("");
   });
+
+  test.each(["postgres", "postgres-4"])(
+    "postgres-js' types hold with those of %s",
+    async (name) => {
+      const folder = join(user, "node_modules", "postgres");
+      cpSync(join(ROOT, "node_modules", name), folder, { recursive: true });
+      onTestFinished(() => rmSync(folder, { recursive: true }));
+      expect(await typesOf(POSTGRES_JS_PROGRAM, ["node"])).toBe("");
+    },
+  );
 
   /** What tsc says of a program, its libraries checked as well. */
   async function typesOf(program: string, types: readonly string[]): Promise<string> {
