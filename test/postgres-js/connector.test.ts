@@ -1,9 +1,12 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { inspect } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgresJs as published } from "../../adapters/connectors/postgres-js/mod.ts";
 import type { PostgresJsOptions } from "../../adapters/connectors/postgres-js/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
+import { WELCOME } from "../adapters/postgres/messages.ts";
 import {
   type Cluster,
   startCluster,
@@ -168,6 +171,20 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
       },
     );
 
+    test("a connect that is aborted during its first query leaves no unhandled rejection", async () => {
+      const controller = new AbortController();
+      const server = createServer((socket) => {
+        socket.once("data", () => socket.once("data", () => controller.abort()).write(WELCOME));
+      });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const { port } = server.address() as AddressInfo;
+      const connecting = postgresJs(`postgres://app@127.0.0.1:${port}/shop`)
+        .connect({ ...LIMIT, signal: controller.signal });
+      expect(await errorOf(connecting)).toMatchObject({ code: "ABORT_ERR" });
+      // It closes after its last connection.
+      await once(server.close(), "close");
+    });
+
     test("the transaction's state is the server's", async () => {
       const connection = await postgresJs(cluster.primary.url()).connect(LIMIT);
       const steps = [
@@ -216,12 +233,13 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
         transform: { ...driver.camel, row: (row) => ({ ...row, seen: true }) },
       });
       const text = "select 7::int8 as big_one, ?::text as no_one, ? as doc, ?::mood[] as moods";
-      const { rows } = await db.query(text, [null, driver().json({ a_b: 1 }), ["good"]]);
+      const moods = version === 3 ? "{good}" : ["good"];
+      const { rows } = await db.query(text, [null, driver().json({ a_b: 1 }), moods]);
       expect(rows).toEqual([{
         bigOne: 7n,
         noOne: null,
         doc: { aB: 1 },
-        moods: ["good"],
+        moods,
         seen: true,
       }]);
     });
@@ -279,6 +297,7 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
       await client.query("begin");
       await client.query(`insert into ${table} values ($1)`, [3]);
       await client.query("rollback");
+      await expect(client.query("select 1; select 2")).rejects.toThrow("one statement at a time");
       client.release();
       expect(await idsIn(table)).toEqual([1, 2]);
     });

@@ -29,6 +29,7 @@ import {
   lineFailure,
   noticeOf,
 } from "../../postgres/protocol/failure.ts";
+import { syncWaitWarning } from "../../postgres/protocol/error-fields.ts";
 import { textProblem } from "../../postgres/protocol/unsendable.ts";
 import { endAtOnce, failureOf, fieldsOf, newInstance, type Target } from "./instance.ts";
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
@@ -255,8 +256,7 @@ export class PostgresJsConnection implements Connection {
 
   #noticed(fields: postgres.Notice): void {
     const notice = noticeOf(fieldsOf(fields));
-    const { code = "", message, routine } = notice;
-    if (routine === "SyncRepWaitForLSN") this.#warning = { code, message, routine };
+    this.#warning = syncWaitWarning(fieldsOf(fields)) ?? this.#warning;
     const { onnotice } = this.#parts.target.options;
     if (typeof onnotice === "function") quietly(() => onnotice(fields));
     quietly(() => this.onNotice?.(notice));

@@ -27,6 +27,7 @@ export interface Target {
 
 /** Opens nothing until its first query. Throws if postgres.js cannot read the URL or the options. */
 export function newInstance({ driver, url, options }: Target, own: object = {}): postgres.Sql {
+  const isVersion3 = !("batch" in driver({ max: 1 }));
   const all = {
     ...options,
     ...own,
@@ -35,8 +36,9 @@ export function newInstance({ driver, url, options }: Target, own: object = {}):
     max_lifetime: null,
     // Version 3 may finish a login after `end()`. This closes that session, and never one that is reserved.
     idle_timeout: 1,
-    // Otherwise version 4 opens a second connection for the types.
-    eager_types: true,
+    // In version 3, a connection that ends while the types are fetched is an unhandled rejection. Version 4 would open a
+    // second connection if it fetched them later.
+    ...isVersion3 ? { fetch_types: false } : { eager_types: true },
   };
   return url === undefined ? driver(all) : driver(url, all);
 }

@@ -10,6 +10,7 @@
  *     { id: "main", connector: postgresJs("postgres://app:secret@db-a/shop", { ssl: "verify-full" }) },
  *   ],
  * });
+ * await db.close();
  * ```
  *
  * `holdfast/postgres` needs no other package, and can do more: docs/connectors.md lists what this one lacks.
