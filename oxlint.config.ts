@@ -373,9 +373,13 @@ const config: OxlintConfig = {
       message: "What is built on a holdfast uses mod.ts, and adapters/wire/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
-    forbidImports(["adapters/command/doctor/look/**/*.ts", "adapters/command/doctor/driver.ts"], {
+    forbidImports(["adapters/command/doctor/look/**/*.ts"], {
       group: ["**/src/**", "**/stores/**", "**/cloudflare/**"],
       message: "The doctor asks by connectors/, and uses mod.ts for the rest.",
+    }),
+    forbidImports(["adapters/command/doctor/checks/way.ts"], {
+      group: ["**/src/*", "**/src/*/**", "!**/src/outcomes", "!**/src/outcomes/pooler.ts"],
+      message: "The doctor knows poolers by the core's table, and uses mod.ts for the rest.",
     }),
     // As drivers do, these read values out of the texts of the database.
     forbidImports(["adapters/{kysely,drizzle,query-builders}/**/*.ts"], {
