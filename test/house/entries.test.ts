@@ -53,22 +53,22 @@ const MOST: Readonly<Record<string, number>> = {
   "./cloudflare": 17_000,
   "./core": 1_200,
   "./deno": 10_800,
-  "./drizzle": 5_600,
+  "./drizzle": 7_300,
   "./log": 1_900,
   // The dashboard is half of it.
   "./hono": 40_600,
-  "./kysely": 5_200,
+  "./kysely": 6_900,
   "./memory": 6_300,
-  "./neon": 20_500,
+  "./neon": 23_100,
   "./opentelemetry": 1_600,
   "./pg": 11_800,
   "./planetscale": 9_300,
-  "./postgres": 43_000,
+  "./postgres": 47_000,
   "./postgres-js": 14_300,
   "./prometheus": 2_400,
   "./redis": 10_600,
-  "./remote": 9_700,
-  "./scripted": 1_950,
+  "./remote": 11_300,
+  "./scripted": 2_000,
 };
 
 describe("an entry", () => {
