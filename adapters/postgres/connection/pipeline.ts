@@ -229,7 +229,6 @@ export class Pipeline {
   }
 
   #answer(step: Step, bytes: Buffer, at: number, end: number): void {
-    const { decoders, listener } = this.#parts;
     switch (bytes[at] ?? 0) {
       case MESSAGE.dataRow:
         return this.#row(step, bytes, at, end);
@@ -238,7 +237,7 @@ export class Pipeline {
         return;
       case MESSAGE.commandComplete: {
         const tag = readCommandTag(bytes, at, end);
-        if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") listener.deallocated();
+        if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") this.#parts.listener.deallocated();
         return this.#complete(step, tag);
       }
       case MESSAGE.emptyQueryResponse:
@@ -251,11 +250,11 @@ export class Pipeline {
         step.types = readParameterDescription(bytes, at, end);
         return;
       case MESSAGE.noData:
-        if (step.source !== undefined) step.source.decoder = decoders.none;
+        step.source.decoder = this.#parts.decoders.none;
         return;
       case MESSAGE.rowDescription:
         try {
-          if (step.source !== undefined) step.source.decoder = decoders.read(bytes, at, end);
+          step.source.decoder = this.#parts.decoders.read(bytes, at, end);
         } catch (error) {
           this.end(unreadable(error, "broken"));
         }

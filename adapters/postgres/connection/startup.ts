@@ -140,7 +140,6 @@ function expect(
   answered: (rows: RawRow[] | undefined) => void,
 ): void {
   const step = new Step(text, [], OWN_QUERY);
-  step.begin({ decoder: undefined });
   const ready = (error: unknown): void =>
     answered(error === undefined ? step.answer.rows as unknown[] as RawRow[] : undefined);
   pipeline.add({ steps: [step], next: 0, end: 1, lost, ready });

@@ -29,14 +29,16 @@ export interface Result extends Reply {
 export const OWN_QUERY: RunOptions = { prepare: false, raw: true };
 
 /** A class: with many object literals in flight, V8 would allocate them in the old generation (pretenuring). */
-export class Step {
+export class Step implements RowSource {
   readonly text: string;
   readonly params: readonly unknown[];
   readonly options: RunOptions;
   readonly limit: LimitedRead | undefined;
   /** It goes in a Query message, and may hold several commands. */
   readonly isSimple: boolean;
-  source: RowSource | undefined = undefined;
+  /** Its statement, or the step itself if nothing is remembered of it. */
+  source: RowSource;
+  decoder: RowDecoder | undefined = undefined;
   /** It may set `DateStyle` or `TimeZone`. */
   changesOutput = false;
   /** From the ParameterDescription. */
@@ -58,6 +60,7 @@ export class Step {
     this.params = params;
     this.options = options;
     this.limit = limit;
+    this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
   }
@@ -82,7 +85,7 @@ export class Step {
   }
 
   /** Before it is sent, or sent again. */
-  begin(source: RowSource): void {
+  begin(source: RowSource = this): void {
     this.source = source;
     this.types =
       this.result =
@@ -96,7 +99,7 @@ export class Step {
 
   /** Takes a DataRow. Throws what decoding throws. */
   addRow(bytes: Buffer, at: number, end: number): void {
-    const decoder = this.source?.decoder;
+    const decoder = this.source.decoder;
     if (decoder === undefined) throw malformed();
     if (this.exceeded !== undefined) return void (this.droppedBytes += end - at);
     const isRaw = this.options.raw === true;
@@ -117,14 +120,13 @@ export class Step {
 
   /** Takes the end of a command. */
   complete(tag: string, warning: ServerWarning | undefined): void {
-    const { source } = this;
-    const decoder = source?.decoder;
+    const { decoder } = this.source;
     const deferred = this.#isDeferred ? decoder : undefined;
     if (this.result !== undefined) (this.earlier ??= []).push(this.result);
     this.result = { rows: this.#rows ?? [], fields: decoder?.fields ?? [], tag, warning, deferred };
     this.#rows = undefined;
     this.#isDeferred = false;
-    if (this.isSimple && source !== undefined) source.decoder = undefined;
+    this.decoder = undefined;
   }
 }
 

@@ -12,6 +12,7 @@ import {
   NOT_RUN,
   type ServerReport,
 } from "../../../src/model/failure.ts";
+import type { Outcome } from "../../../src/model/outcome.ts";
 import type { Notice } from "../../../src/ports.ts";
 import { requestLimit } from "../../connectors/http-shared/request-limit.ts";
 import { isEnding, type ServerFields } from "./error-fields.ts";
@@ -101,7 +102,11 @@ function codeOf(error: unknown): string | undefined {
 }
 
 /** The server's own word. An ERROR leaves the connection as it was; FATAL and PANIC end it. */
-export function serverFailure(fields: ServerFields, phase: FailurePhase): Failure {
+export function serverFailure(
+  fields: ServerFields,
+  phase: FailurePhase,
+  judged?: Outcome,
+): Failure {
   return new Failure({
     origin: "server",
     phase,
@@ -109,6 +114,7 @@ export function serverFailure(fields: ServerFields, phase: FailurePhase): Failur
     message: explained(fields.message ?? "The server gave no message"),
     connection: phase === "connecting" || isEnding(fields) ? "broken" : "usable",
     report: reportOf(fields),
+    ...(judged && { judged }),
   });
 }
 
@@ -130,14 +136,10 @@ function explained(message: string): string {
  * run, and nothing is wrong with it: a transaction that it has undone can run again.
  */
 export function outdatedFailure(fields: ServerFields): Failure {
-  return new Failure({
-    origin: "server",
-    phase: "answering",
-    ...(fields.code === undefined ? {} : { code: fields.code }),
-    message: fields.message ?? "The statement is outdated",
-    connection: "usable",
-    report: reportOf(fields),
-    judged: { kind: "conflict", scope: "statement", executed: "no" },
+  return serverFailure(fields, "answering", {
+    kind: "conflict",
+    scope: "statement",
+    executed: "no",
   });
 }
 

@@ -89,7 +89,8 @@ export class MessageWriter {
     for (const value of values) {
       if (typeof value === "string") size += roomFor(value);
       else if (typeof value === "number") size += 10;
-      else if (value !== null) [size, hasBytes] = [size + value.length, true];
+      else if (value !== null) size += value.length;
+      hasBytes ||= typeof value === "object" && value !== null;
     }
     this.#begin("B", size).#string("").#string(name).#int16(hasBytes ? values.length : 0);
     if (hasBytes) {

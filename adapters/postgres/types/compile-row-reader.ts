@@ -68,8 +68,13 @@ function compile(count: number): Factory | undefined {
   }
 }
 
-export function readText(bytes: Buffer, from: number, to: number): string {
-  return bytes.toString("utf8", from, to);
+/** `toString` spends a third of its time on its arguments, and then calls `utf8Slice`. */
+export function readText(
+  bytes: Buffer & { utf8Slice?(from: number, to: number): string },
+  from: number,
+  to: number,
+): string {
+  return bytes.utf8Slice?.(from, to) ?? bytes.toString("utf8", from, to);
 }
 
 function readInteger(bytes: Buffer, from: number, to: number): number {

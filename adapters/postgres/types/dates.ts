@@ -9,12 +9,33 @@ import { offsetMs } from "./date-styles.ts";
 /** `2026-07-01 10:00:00.123456+02`, `0044-03-15 BC` */
 const ISO =
   /^(\d{4,})-(\d\d)-(\d\d)(?: (\d\d):(\d\d):(\d\d)(?:\.(\d+))?([+-]\d\d(?::\d\d){0,2})?)?( BC)?$/;
-/** What `new Date()` reads right, and faster: no year before 100 or after 9999, no offset with seconds. */
-const USUAL = /^[1-9]\d{3}-\d\d-\d\d(?: [\d:.]+(?:[+-]\d\d(?::\d\d)?)?)?$/;
+/** From the last day of February of the year 0. */
+const DAYS_UNTIL_1970 = 719_469;
 
 /** Reads as postgres.js does: a `date` is midnight in UTC, and infinity is an invalid `Date`. */
 export function readInstant(text: string): Date {
-  return USUAL.test(text) ? new Date(text) : dateOf(text, "+00");
+  // The years from 1000 to 9999 are read by position, which is faster than `new Date(text)`.
+  if (text[4] !== "-" || text[0] === "0" || text.endsWith("C")) return dateOf(text, "+00");
+  const year = pairAt(text, 0) * 100 + pairAt(text, 2);
+  const month = pairAt(text, 5), day = pairAt(text, 8);
+  // A year that begins in March has its leap day at the end.
+  const years = month > 2 ? year : year - 1;
+  const days = years * 365 + (years >> 2) - (years / 100 | 0) + (years / 400 | 0) +
+    ((153 * ((month + 9) % 12) + 2) / 5 | 0) + day - DAYS_UNTIL_1970;
+  if (text.length === 10) return new Date(days * 86_400_000);
+  let ms = ((pairAt(text, 11) * 60 + pairAt(text, 14)) * 60 + pairAt(text, 17)) * 1000;
+  let at = text[19] === "." ? 20 : 19;
+  for (let unit = 100; at < text.length && text.charCodeAt(at) >= 48; unit = unit / 10 | 0) {
+    ms += unit * (text.charCodeAt(at++) - 48);
+  }
+  if (at === text.length) return new Date(year, month - 1, day, 0, 0, 0, ms);
+  const hours = pairAt(text, at + 1) * (text[at] === "-" ? -3_600_000 : 3_600_000);
+  const offset = at + 3 === text.length ? hours : offsetMs(text.slice(at));
+  return new Date(days * 86_400_000 + ms - offset);
+}
+
+function pairAt(text: string, at: number): number {
+  return (text.charCodeAt(at) - 48) * 10 + text.charCodeAt(at + 1) - 48;
 }
 
 /** Reads as `pg` does: a `date` is local midnight, and infinity is a number. */

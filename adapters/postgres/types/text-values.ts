@@ -29,14 +29,10 @@ const NO_TEXT = "A value is not a text";
 /** Rows of texts → rows of values. Throws where a text is not of its type. */
 export function decode(fields: readonly Field[], rows: readonly (readonly unknown[])[]): Row[] {
   const columns = fields.map(({ name, type }) => ({ name, parse: PARSERS[type] }));
-  return rows.map((texts) => {
-    if (!Array.isArray(texts) || texts.length !== columns.length) {
-      throw new TypeError(UNEVEN);
-    }
+  return textsOf(fields, rows).map((texts) => {
     const row: Row = {};
     for (const [i, { name, parse }] of columns.entries()) {
-      const text: unknown = texts[i];
-      if (text !== null && typeof text !== "string") throw new TypeError(NO_TEXT);
+      const text = texts[i] as string | null; // `textsOf` has checked it
       setColumn(row, name, text === null || parse === undefined ? text : parse(text));
     }
     return row;

@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
+import { readInstant } from "../../../adapters/postgres/types/dates.ts";
 import { PG_PARSERS } from "../../../adapters/postgres/types/pg-values.ts";
 import { TypeMap } from "../../../adapters/postgres/types/type-map.ts";
 import { ELEMENT_TYPES } from "../../../adapters/postgres/types/type-oids.ts";
@@ -15,11 +16,14 @@ if (missing) console.error(missing);
 
 const text = fc.string({ unit: "binary" }).filter((one) => !one.includes("\0"));
 const natural = fc.nat().map(String);
-const instant = fc.date({
-  min: new Date("-004000-01-01"),
-  max: new Date("+200000-01-01"),
-  noInvalidDate: true,
-});
+const instant = fc.oneof(
+  fc.date({ min: new Date("1000-01-01"), max: new Date("9999-12-31"), noInvalidDate: true }),
+  fc.date({
+    min: new Date("-004000-01-01"),
+    max: new Date("+200000-01-01"),
+    noInvalidDate: true,
+  }),
+);
 const day = instant.map((at) => new Date(Math.floor(at.getTime() / 86_400_000) * 86_400_000));
 const document = fc.jsonValue().map((value) => JSON.parse(JSON.stringify({ value })) as unknown)
   .filter((value) => !JSON.stringify(value).includes("\\u0000"));
@@ -225,4 +229,21 @@ test("a decoder gives a value or throws an error for any text, also a truncated 
       }
     }
   }));
+});
+
+test("an instant is read as `new Date()` reads it, with any offset", () => {
+  const usual = fc.date({
+    min: new Date("1000-01-01"),
+    max: new Date("9999-12-31"),
+    noInvalidDate: true,
+  });
+  const offsets = fc.constantFrom("", "+00", "-08", "+14", "+05:30", "-03:30");
+  fc.assert(
+    fc.property(usual, fc.nat(6), offsets, (at, digits, offset) => {
+      const [day = "", time = ""] = at.toISOString().replace("Z", "987").split("T");
+      const text = `${day} ${time.slice(0, digits === 0 ? 8 : 9 + digits)}${offset}`;
+      expect([readInstant(text), readInstant(day)]).toEqual([new Date(text), new Date(day)]);
+    }),
+    { numRuns: 5_000 },
+  );
 });

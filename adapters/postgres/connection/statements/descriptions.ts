@@ -46,8 +46,8 @@ export function schemaChanged(): void {
 }
 
 /** Whether it may still be used. The clock may have been set back. */
-export function isCurrent({ at, schema }: Description): boolean {
-  return schema === version && Math.abs(Date.now() - at) < MAX_AGE_MS;
+export function isCurrent({ at, schema }: Description, now: number): boolean {
+  return schema === version && Math.abs(now - at) < MAX_AGE_MS;
 }
 
 /** Whether it was made for such values. */
@@ -71,9 +71,9 @@ export class Descriptions {
     this.#byKey = byKey;
   }
 
-  find(key: string, params: readonly unknown[]): Description | undefined {
+  find(key: string, params: readonly unknown[], now: number): Description | undefined {
     const found = this.#byKey.get(key);
-    return found !== undefined && fits(found, params) && isCurrent(found) ? found : undefined;
+    return found && fits(found, params) && isCurrent(found, now) ? found : undefined;
   }
 
   add(key: string, description: Description): void {

@@ -69,6 +69,7 @@ export interface Knowledge {
   readonly descriptions: Descriptions;
   /** The connector's option. */
   readonly prepares: boolean;
+  readonly now: number;
   /** Stands for the settings under which the next statement is parsed. */
   readonly settings: { readonly key: string };
 }
@@ -97,7 +98,7 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   if (protocol === "unnamed") return new Plan("unnamed", factsOf(text));
   // No text contains a NUL.
   const key = settings.key === "" ? text : `${settings.key}\0${text}`;
-  const own = known.cache.find(key, params);
+  const own = known.cache.find(key, params, known.now);
   const keeps = !status.isPooled || descriptions.keepsStatements === true;
   const mayPrepare = prepare && mayStay !== false && known.prepares && keeps;
   if (own !== undefined && mayPrepare && areLasting(own.description, params, raw, status.isUtc)) {
@@ -109,7 +110,7 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   }
   // What another connection was told may be outdated. Where nothing can be prepared, to ask would cost a round trip for each.
   const told = own?.description ??
-    (risk === "none" && keeps ? undefined : descriptions.find(key, params));
+    (risk === "none" && keeps ? undefined : descriptions.find(key, params, known.now));
   const declared = params.length > 0 && told && declaredTypes(told, params, raw);
   if (!declared) {
     return withoutTypes(step, key, known, told && isGuessWrong(told, params, raw) ? "none" : risk);

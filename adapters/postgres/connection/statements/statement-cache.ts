@@ -50,12 +50,12 @@ export class StatementCache {
   readonly #prepared = new Set<Statement>();
   #preparedLength = 0;
 
-  find(key: string, params: readonly unknown[]): Statement | undefined {
+  find(key: string, params: readonly unknown[], now: number): Statement | undefined {
     const entry = this.#byKey.get(key);
     if (entry === undefined) return undefined;
     entry.isUsed = true;
     for (const one of entry.statements) {
-      if (fits(one.description, params)) return isCurrent(one.description) ? one : undefined;
+      if (fits(one.description, params)) return isCurrent(one.description, now) ? one : undefined;
     }
     return undefined;
   }

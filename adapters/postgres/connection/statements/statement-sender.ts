@@ -54,6 +54,8 @@ export class StatementSender implements Knowledge {
   readonly isCached: boolean;
   readonly cache: StatementCache = new StatementCache();
   readonly settings: SessionTracker = new SessionTracker();
+  /** The clock is read once for the steps of one write. */
+  now = 0;
   #generation: number;
 
   constructor(pipeline: Pipeline, { target, types, descriptions, ownTypes }: SenderParts) {
@@ -71,6 +73,7 @@ export class StatementSender implements Knowledge {
   plan(step: Step, risk: Risk, described?: Plan): Plan {
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
     this.#generation = this.descriptions.generation;
+    if (this.pipeline.writes.size === 0 || this.now === 0) this.now = Date.now();
     return planStep(step, this, risk, described);
   }
 
@@ -80,7 +83,7 @@ export class StatementSender implements Knowledge {
     const { mode, statement, facts } = plan;
     const { isPooled } = this.status;
     let { text } = step;
-    step.begin(statement ?? { decoder: undefined });
+    step.begin(statement);
     step.changesOutput = facts.changesOutput !== undefined;
     if (mode === "prepare" && statement !== undefined) {
       this.cache.prepare(statement, isPooled);
