@@ -87,11 +87,7 @@ export function socketFailure(error: unknown, phase: FailurePhase): Failure {
   const isTls = /CERT|TLS|SSL|SELF_SIGNED|ISSUER|EPROTO/.test(code);
   const said = isTls && error instanceof Error ? `: ${error.message}` : "";
   const detail = UNKNOWN_AUTHORITY.test(code) ? `${said}. ${TRUST}` : said;
-  return lineFailure(
-    code,
-    phase,
-    MESSAGES[code] ?? `The connection failed (${code})${detail}`,
-  );
+  return lineFailure(code, phase, MESSAGES[code] ?? `The connection failed (${code})${detail}`);
 }
 
 /** Happy eyeballs fails with one error per address; the first one's code speaks for all. */
@@ -150,13 +146,7 @@ export function clientFailure(
   phase: FailurePhase,
   connection: "usable" | "broken",
 ): Failure {
-  return new Failure({
-    origin: "client",
-    phase,
-    ...(code === undefined ? {} : { code }),
-    message,
-    connection,
-  });
+  return new Failure({ origin: "client", phase, ...(code && { code }), message, connection });
 }
 
 /** For a pipelined statement that certainly did not run, through no fault of its own. */
@@ -179,12 +169,8 @@ export function isSessionEnd({ origin, report }: Failure): boolean {
 export function copyRefused(copy: "unsent" | "from" | "to"): Failure {
   const message = "COPY from or to the client is not possible in a query";
   if (copy === "unsent") return clientFailure(message, "COPY_UNSUPPORTED", "connecting", "usable");
-  return clientFailure(
-    message,
-    "COPY_UNSUPPORTED",
-    copy === "from" ? "sent" : "answering",
-    "broken",
-  );
+  const phase = copy === "from" ? "sent" : "answering";
+  return clientFailure(message, "COPY_UNSUPPORTED", phase, "broken");
 }
 
 /** For a statement that comes while another one runs. */

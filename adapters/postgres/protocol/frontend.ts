@@ -92,7 +92,7 @@ export class MessageWriter {
       else if (value !== null) size += value.length;
       hasBytes ||= typeof value === "object" && value !== null;
     }
-    this.#begin("B", size).#string("").#string(name).#int16(hasBytes ? values.length : 0);
+    this.#begin("B", size).#byte(0).#string(name).#int16(hasBytes ? values.length : 0);
     if (hasBytes) {
       for (const one of values) {
         this.#int16(one instanceof Uint8Array ? BINARY_FORMAT : TEXT_FORMAT);
@@ -105,7 +105,7 @@ export class MessageWriter {
 
   /** Execute of the unnamed portal. 0 rows means all. */
   execute(maxRows: number): this {
-    return this.#begin("E", 5).#string("").#int32(maxRows).#finish();
+    return this.#begin("E", 5).#byte(0).#int32(maxRows).#finish();
   }
 
   /** Close of a prepared statement. */
@@ -161,8 +161,11 @@ export class MessageWriter {
   }
 
   #string(text: string): this {
-    this.#text(text);
-    this.#bytes[this.#end++] = 0;
+    return this.#text(text).#byte(0);
+  }
+
+  #byte(value: number): this {
+    this.#bytes[this.#end++] = value;
     return this;
   }
 
@@ -176,9 +179,7 @@ export class MessageWriter {
   }
 
   #int16(value: number): this {
-    this.#bytes[this.#end++] = value >> 8;
-    this.#bytes[this.#end++] = value;
-    return this;
+    return this.#byte(value >> 8).#byte(value);
   }
 
   #int32(value: number): this {

@@ -35,7 +35,7 @@ export class Run implements Request {
   readonly #sender: StatementSender;
   readonly #settle: Settle;
   /** Those of the request that is on its way, which begins with the step at `#from`. */
-  #plans: Plan[] = [];
+  #plans: Plan[] | undefined;
   #from = 0;
   /** It began outside a transaction and has not begun again yet: after a wrong assumption it can start over. */
   #mayRestart: boolean;
@@ -84,7 +84,7 @@ export class Run implements Request {
     sender.settings.answered(error !== undefined, sender.pipeline.inTransaction);
     let doubt: Doubt = "none";
     for (let at = this.#from; at < this.end; at++) {
-      const step = this.steps[at] as Step, plan = this.#plans[at - this.#from] as Plan; // both were sent
+      const step = this.steps[at] as Step, plan = this.#plans?.[at - this.#from] as Plan; // both were sent
       sender.learn(step, plan, at > this.next);
       if (doubt !== "none" || at > this.next) continue;
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
@@ -99,7 +99,7 @@ export class Run implements Request {
       const isOutdated = doubt === "outdated";
       return this.#finish(isOutdated ? outdatedFailure(error) : serverFailure(error, "answering"));
     }
-    const last = this.#plans[this.next - this.#from];
+    const last = this.#plans?.[this.next - this.#from];
     if (last?.mode === "describe") return this.#sendDescribed(last);
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
