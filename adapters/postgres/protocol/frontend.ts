@@ -25,8 +25,6 @@ export class MessageWriter {
   /** What has not been taken lies between these. */
   #start = 0;
   #end = 0;
-  /** Where the length of the message that is being written goes. */
-  #lengthAt = 0;
 
   get size(): number {
     return this.#end - this.#start;
@@ -44,147 +42,114 @@ export class MessageWriter {
   /** StartupMessage. A NUL in a name or a value would begin another parameter: the caller refuses it. */
   startup(parameters: Readonly<Record<string, string>>): this {
     const text = `${Object.entries(parameters).flat().join("\0")}\0`;
-    return this.#begin("", 5 + roomFor(text)).#int32(PROTOCOL_3_0).#string(text).#finish();
+    const at = this.#begin("", 5 + roomFor(text));
+    return this.#finish(putString(this.#bytes, putInt32(this.#bytes, at, PROTOCOL_3_0), text));
   }
 
   sslRequest(): this {
-    return this.#begin("", 4).#int32(SSL_REQUEST_CODE).#finish();
+    const at = this.#begin("", 4);
+    return this.#finish(putInt32(this.#bytes, at, SSL_REQUEST_CODE));
   }
 
   /** PasswordMessage. */
   password(text: string): this {
-    return this.#begin("p", 1 + roomFor(text)).#string(text).#finish();
+    return this.#ofString("p", text);
   }
 
   saslInitialResponse(mechanism: string, text: string): this {
-    this.#begin("p", 5 + roomFor(mechanism + text)).#string(mechanism).#value(text);
-    return this.#finish();
+    const at = this.#begin("p", 5 + roomFor(mechanism + text));
+    return this.#finish(putValue(this.#bytes, putString(this.#bytes, at, mechanism), text));
   }
 
   saslResponse(text: string): this {
-    return this.#begin("p", roomFor(text)).#text(text).#finish();
+    const at = this.#begin("p", roomFor(text));
+    return this.#finish(putText(this.#bytes, at, text));
   }
 
   query(text: string): this {
-    return this.#begin("Q", 1 + roomFor(text)).#string(text).#finish();
+    return this.#ofString("Q", text);
   }
 
   /** `types`: of the first parameters, 0 where the server is to decide. */
   parse(name: string, text: string, types: readonly number[]): this {
-    this.#begin("P", 4 + name.length + roomFor(text) + 4 * types.length);
-    this.#string(name).#string(text).#int16(types.length);
-    for (const type of types) this.#int32(type);
-    return this.#finish();
+    let at = this.#begin("P", 4 + name.length + roomFor(text) + 4 * types.length);
+    const bytes = this.#bytes;
+    at = putInt16(bytes, putString(bytes, putString(bytes, at, name), text), types.length);
+    for (const type of types) at = putInt32(bytes, at, type);
+    return this.#finish(at);
   }
 
   /** Describe of a statement, or of the unnamed portal. */
   describe(kind: "S" | "P", name = ""): this {
-    return this.#begin("D", 2 + name.length).#text(kind).#string(name).#finish();
+    return this.#ofString("D", kind + name);
   }
 
   /** Bind of a statement to the unnamed portal. All results come in the text format. */
   bind(name: string, values: readonly BindValue[]): this {
-    let size = 8 + name.length + 6 * values.length;
-    let hasBytes = false;
-    for (const value of values) {
+    let size = 8 + name.length + 16 * values.length;
+    let formats = 0;
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i];
       if (typeof value === "string") size += roomFor(value);
-      else if (typeof value === "number") size += 10;
-      else if (value !== null) size += value.length;
-      hasBytes ||= typeof value === "object" && value !== null;
+      if (typeof value !== "object" || value === null) continue;
+      size += value.length;
+      formats = values.length;
     }
-    this.#begin("B", size).#byte(0).#string(name).#int16(hasBytes ? values.length : 0);
-    if (hasBytes) {
-      for (const one of values) {
-        this.#int16(one instanceof Uint8Array ? BINARY_FORMAT : TEXT_FORMAT);
-      }
+    let at = this.#begin("B", size);
+    const bytes = this.#bytes;
+    bytes[at] = 0;
+    at = putInt16(bytes, putString(bytes, at + 1, name), formats);
+    for (let i = 0; i < formats; i++) {
+      at = putInt16(bytes, at, values[i] instanceof Uint8Array ? BINARY_FORMAT : TEXT_FORMAT);
     }
-    this.#int16(values.length);
-    for (const value of values) this.#value(value);
-    return this.#int16(0).#finish();
+    at = putInt16(bytes, at, values.length);
+    for (let i = 0; i < values.length; i++) at = putValue(bytes, at, values[i] ?? null);
+    return this.#finish(putInt16(bytes, at, 0));
   }
 
   /** Execute of the unnamed portal. 0 rows means all. */
   execute(maxRows: number): this {
-    return this.#begin("E", 5).#byte(0).#int32(maxRows).#finish();
+    const at = this.#begin("E", 5);
+    this.#bytes[at] = 0;
+    return this.#finish(putInt32(this.#bytes, at + 1, maxRows));
   }
 
   /** Close of a prepared statement. */
   close(name: string): this {
-    return this.#begin("C", 2 + name.length).#text("S").#string(name).#finish();
+    return this.#ofString("C", `S${name}`);
   }
 
   sync(): this {
-    return this.#begin("S", 0).#finish();
+    return this.#finish(this.#begin("S", 0));
   }
 
   terminate(): this {
-    return this.#begin("X", 0).#finish();
+    return this.#finish(this.#begin("X", 0));
   }
 
-  /** Reserves room for a body of at most `size` bytes. The first messages of a connection have no type. */
-  #begin(type: string, size: number): this {
-    if (this.#end + 5 + size > this.#bytes.length) {
-      const used = this.size;
-      // Beyond the body, room for the messages that follow it: a large parameter is copied once.
-      const larger = Buffer.allocUnsafe(Math.max(SLAB_BYTES, 2 * used + size + 64));
-      this.#bytes.copy(larger, 0, this.#start, this.#end);
-      [this.#bytes, this.#start, this.#end] = [larger, 0, used];
-    }
+  #ofString(type: string, text: string): this {
+    const at = this.#begin(type, 1 + roomFor(text));
+    return this.#finish(putString(this.#bytes, at, text));
+  }
+
+  /** Makes room for a body of at most `size` bytes, and returns where it goes. The first messages have no type. */
+  #begin(type: string, size: number): number {
+    if (this.#end + 5 + size > this.#bytes.length) this.#grow(size);
     if (type !== "") this.#bytes[this.#end++] = type.charCodeAt(0);
-    this.#lengthAt = this.#end;
-    this.#end += 4;
-    return this;
+    return this.#end + 4;
   }
 
-  #finish(): this {
-    putInt32(this.#bytes, this.#lengthAt, this.#end - this.#lengthAt);
-    return this;
+  /** With room for the messages that follow the body: a large parameter is copied once. */
+  #grow(size: number): void {
+    const used = this.size;
+    const larger = Buffer.allocUnsafe(Math.max(SLAB_BYTES, 2 * used + size + 64));
+    this.#bytes.copy(larger, 0, this.#start, this.#end);
+    [this.#bytes, this.#start, this.#end] = [larger, 0, used];
   }
 
-  /** A value after its length. */
-  #value(value: BindValue): void {
-    const from = this.#end += 4;
-    if (typeof value === "number") this.#digits(value);
-    else if (typeof value === "string") this.#text(value);
-    else if (value !== null) {
-      this.#bytes.set(value, from);
-      this.#end += value.length;
-    }
-    putInt32(this.#bytes, from - 4, value === null ? -1 : this.#end - from);
-  }
-
-  #digits(value: number): void {
-    for (let rest = value; rest > 0; rest = rest / 10 | 0) this.#end++;
-    for (let rest = value, at = this.#end; rest > 0; rest = rest / 10 | 0) {
-      this.#bytes[--at] = 48 + rest % 10;
-    }
-  }
-
-  #string(text: string): this {
-    return this.#text(text).#byte(0);
-  }
-
-  #byte(value: number): this {
-    this.#bytes[this.#end++] = value;
-    return this;
-  }
-
-  #text(text: string): this {
-    const bytes = this.#bytes;
-    const at = this.#end;
-    let bits = text.length <= SHORT_TEXT ? 0 : 128;
-    for (let i = 0; bits < 128 && i < text.length; i++) bits |= bytes[at + i] = text.charCodeAt(i);
-    this.#end += bits < 128 ? text.length : bytes.write(text, at, "utf8");
-    return this;
-  }
-
-  #int16(value: number): this {
-    return this.#byte(value >> 8).#byte(value);
-  }
-
-  #int32(value: number): this {
-    putInt32(this.#bytes, this.#end, value);
-    this.#end += 4;
+  #finish(end: number): this {
+    putInt32(this.#bytes, this.#end, end - this.#end);
+    this.#end = end;
     return this;
   }
 }
@@ -193,9 +158,40 @@ function roomFor(text: string): number {
   return text.length < MEASURED_FROM ? text.length * 3 : Buffer.byteLength(text);
 }
 
-function putInt32(bytes: Buffer, at: number, value: number): void {
-  bytes[at] = value >> 24;
-  bytes[at + 1] = value >> 16;
-  bytes[at + 2] = value >> 8;
-  bytes[at + 3] = value;
+/** A value after its length. This and the functions below return where the next byte goes. */
+function putValue(bytes: Buffer, at: number, value: BindValue): number {
+  if (value === null) return putInt32(bytes, at, -1);
+  let to = at + 4;
+  if (typeof value === "string") to = putText(bytes, to, value);
+  else if (typeof value === "number") {
+    for (let rest = value; rest > 0; rest = rest / 10 | 0) to++;
+    for (let rest = value, i = to; rest > 0; rest = rest / 10 | 0) bytes[--i] = 48 + rest % 10;
+  } else {
+    bytes.set(value, to);
+    to += value.length;
+  }
+  putInt32(bytes, at, to - at - 4);
+  return to;
+}
+
+function putString(bytes: Buffer, at: number, text: string): number {
+  const end = putText(bytes, at, text);
+  bytes[end] = 0;
+  return end + 1;
+}
+
+function putText(bytes: Buffer, at: number, text: string): number {
+  let bits = text.length <= SHORT_TEXT ? 0 : 128;
+  for (let i = 0; bits < 128 && i < text.length; i++) bits |= bytes[at + i] = text.charCodeAt(i);
+  return at + (bits < 128 ? text.length : bytes.write(text, at, "utf8"));
+}
+
+function putInt32(bytes: Buffer, at: number, value: number): number {
+  return putInt16(bytes, putInt16(bytes, at, value >> 16), value);
+}
+
+function putInt16(bytes: Buffer, at: number, value: number): number {
+  bytes[at] = value >> 8;
+  bytes[at + 1] = value;
+  return at + 2;
 }
