@@ -94,7 +94,7 @@ export class Pipeline {
   /** Gets the body of each Authentication message, and returns whether the login was accepted. Until then no answer is. */
   authenticate: ((body: Buffer) => boolean) | undefined;
   readonly #parts: PipelineParts;
-  readonly #framer: Framer = new Framer((bytes, at, end) => this.#handle(bytes, at, end));
+  readonly #framer: Framer = new Framer(this.#handle.bind(this));
   /** The request that is being answered, its step, and the requests behind it. */
   #request: Request | undefined;
   #step: Step | undefined;
@@ -197,6 +197,10 @@ export class Pipeline {
 
   #handle(bytes: Buffer, at: number, end: number): void {
     const type = bytes[at] ?? 0;
+    // The most frequent message first.
+    if (type === MESSAGE.dataRow && this.#step !== undefined && this.authenticate === undefined) {
+      return this.#row(this.#step, bytes, at, end);
+    }
     if (this.state === "ended") {
       return type === MESSAGE.readyForQuery ? this.#abandoned?.() : undefined;
     }
@@ -230,8 +234,6 @@ export class Pipeline {
 
   #answer(step: Step, bytes: Buffer, at: number, end: number): void {
     switch (bytes[at] ?? 0) {
-      case MESSAGE.dataRow:
-        return this.#row(step, bytes, at, end);
       case MESSAGE.bindComplete:
         step.isBound = true;
         return;

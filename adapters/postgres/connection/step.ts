@@ -80,13 +80,14 @@ export class Step implements RowSource {
   /** That of its last command, with the warning of any. */
   get answer(): Answer {
     const { result = { rows: [], fields: [], tag: "", warning: undefined }, earlier } = this;
-    const warning = result.warning ?? earlier?.findLast((one) => one.warning)?.warning;
-    return answerOf(warning === result.warning ? result : { ...result, warning });
+    if (earlier === undefined) return answerOf(result);
+    return answerOf({ ...result, warning: this.results.findLast((one) => one.warning)?.warning });
   }
 
   /** Before it is sent, or sent again. */
   begin(source: RowSource = this): void {
     this.source = source;
+    if (this.types === undefined && !this.isBound && !this.isSimple) return;
     this.types =
       this.result =
       this.earlier =

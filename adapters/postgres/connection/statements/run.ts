@@ -85,6 +85,7 @@ export class Run implements Request {
     let doubt: Doubt = "none";
     for (let at = this.#from; at < this.end; at++) {
       const step = this.steps[at] as Step, plan = this.#plans?.[at - this.#from] as Plan; // both were sent
+      if (plan.mode === "prepared" && error === undefined) continue;
       sender.learn(step, plan, at > this.next);
       if (doubt !== "none" || at > this.next) continue;
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
