@@ -52,7 +52,14 @@ export interface PostgresConnector extends Connector {
  * Makes a connector. It opens nothing and never throws: what is wrong with the options is listed in
  * `problems`, and `connect` rejects because of it.
  */
-export function postgres(options: string | PostgresOptions): PostgresConnector {
+export function postgres(url: string | URL, options: PostgresOptions): PostgresConnector;
+/** The same with a connection string alone, or with options that hold it as `url`. */
+export function postgres(options: string | URL | PostgresOptions): PostgresConnector;
+export function postgres(given: string | URL | PostgresOptions, more?: unknown): PostgresConnector {
+  const first = given instanceof URL ? given.href : given;
+  // `urls.map(postgres)` passes an index.
+  const hasBoth = typeof first !== "object" && typeof more === "object";
+  const options = hasBoth ? { ...more, url: first } : first;
   const { target, problems } = readOptions(options);
   const beside = directOptions(options);
   if (beside === undefined) return connectorTo(target, problems, new Logins());

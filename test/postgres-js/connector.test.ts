@@ -334,9 +334,12 @@ describe.skipIf(missing)(`holdfast/postgres-js ${missing ?? ""}`, () => {
         .toMatchObject({ code: "CREDENTIALS_FAILED" });
     });
 
-    test("the options of its pool are refused", () => {
-      const { problems } = postgresJs("postgres://db/shop", { max: 5 } as PostgresJsOptions);
-      expect(problems).toMatchObject([{ path: "max" }]);
-    });
+    test.each([{ max: 5 }, { url: "postgres://db/other" }, { transform: "camel" }])(
+      "an option that would have no effect is refused: %j",
+      (options) => {
+        const { problems } = postgresJs("postgres://db/shop", options as PostgresJsOptions);
+        expect(problems).toMatchObject([{ path: Object.keys(options)[0] }]);
+      },
+    );
   });
 });

@@ -86,7 +86,7 @@ What each type of the database is in JavaScript, by the driver alone and through
 
 - **\`int8\` (\`bigint\`, \`count(*)\`) and \`numeric\` are strings**, because a JavaScript number would round them. For a number, use \`count(*)::int\` or \`Number(value)\`. To get every \`int8\` as a \`BigInt\`, use [\`types\`](#your-own-types-and-names); with \`holdfast/pg\`, \`pg.types.setTypeParser(20, BigInt)\`.
 - **A \`date\` may look one day off.** It is a \`Date\` at midnight: in UTC with \`holdfast/postgres\` (read it with
-  \`toISOString()\`), in local time with \`holdfast/neon\` and \`holdfast/pg\` (\`getDate()\`). A \`timestamp\` is read in the process's time zone, so prefer \`timestamptz\`.
+  \`toISOString()\`), in local time with \`holdfast/neon\` and \`holdfast/pg\` (\`getDate()\`). A \`timestamp\` is read in the process's time zone, so prefer \`timestamptz\`. As with postgres.js, \`holdfast/postgres\` writes a \`Date\` as an instant, which a \`date\` or \`timestamp\` column takes in the session's time zone: if that is not the process's, a value that you read and write back moves. Pass a string for such columns.
 - **Dates as strings:** select \`born::text\`. Or list the types' numbers (1082 is \`date\`, 1114 \`timestamp\`, 1184 \`timestamptz\`) in \`postgres({ url, types: { day: { to: 1082, from: [1082, 1114], parse: String, serialize: String } } })\`. With \`holdfast/pg\`, call \`pg.types.setTypeParser(1082, String)\` for each; with \`holdfast/neon\`, pass [\`types\`](connectors.md#neon).
 - **For a \`json\` or \`jsonb\` column**, pass an object as it is. With \`holdfast/postgres\`, pass an array as it is too: the result of \`JSON.stringify\` would be stored as one JSON string. With \`holdfast/neon\` and \`holdfast/pg\`, pass \`JSON.stringify(array)\`: a string is read as JSON.
 
@@ -114,13 +114,13 @@ In another \`DateStyle\` than ISO, a date whose text is ambiguous is an error. T
 
 ### Your own types and names
 
-\`postgres({ url, transform: "camel" })\` turns \`created_at\` into \`createdAt\`, in the names of columns and the keys of JSON values. There are also \`"pascal"\` and \`"kebab"\`.
+\`postgres({ url, transform: "camel" })\` turns \`created_at\` into \`createdAt\`, in the names of columns and the keys in \`json\` and \`jsonb\` columns. There are also \`"pascal"\` and \`"kebab"\`.
 For other changes, pass functions: \`{ column: (name) => …, value: (value, column) => …, row: (row) => … }\`. A transform changes results only. Of postgres.js's transforms,
 \`column.to\` and \`undefined\` are for its own template tag: holdfast changes no name in a statement, and refuses an \`undefined\` parameter.
 
 \`types\` replaces how types are read and written, by their OID: \`{ bigint: { to: 20, from: [20], parse: BigInt, serialize: String } }\`.
 
-Both options take what postgres.js has for them, such as \`postgres.camel\`. Its \`sql.json()\`, \`sql.array()\` and \`sql.typed()\` work as parameters.
+Both options take what postgres.js has for them, such as \`postgres.camel\`. Its \`sql.json()\`, \`sql.typed()\` and version 3's \`sql.array()\` work as parameters.
 
 ### Parameters
 

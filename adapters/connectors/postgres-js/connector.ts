@@ -39,6 +39,15 @@ function problemsOf(target: Target): readonly ConnectorProblem[] {
   if (typeof options !== "object" || options === null) {
     return [{ path: "", value: typeof options, allowed: "a URL or an object of options" }];
   }
+  // postgres.js would pass over these forms of `holdfast/postgres` in silence.
+  if ("url" in options) return [{ path: "url", value: "an option", allowed: "the first argument" }];
+  if ("transform" in options && typeof options.transform === "string") {
+    return [{
+      path: "transform",
+      value: "a word",
+      allowed: "postgres.js's own, such as postgres.camel",
+    }];
+  }
   try {
     newInstance(target);
   } catch {

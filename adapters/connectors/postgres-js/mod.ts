@@ -30,10 +30,10 @@ export type { PostgresJsOptions };
  * the options is listed in `problems`, and `connect` rejects because of it.
  */
 export function postgresJs(
-  url: string | PostgresJsOptions,
+  url: string | URL | PostgresJsOptions,
   options: PostgresJsOptions = {},
 ): Connector {
-  return typeof url === "string"
-    ? connectorOver({ driver: postgres, url, options })
+  return typeof url === "string" || url instanceof URL
+    ? connectorOver({ driver: postgres, url: String(url), options })
     : connectorOver({ driver: postgres, url: undefined, options: url });
 }

@@ -129,7 +129,7 @@ function accepts(bytes: Buffer, tls: TlsPlan & { readonly on: true }): boolean {
   throw lineFailure(
     "ERR_TLS_NOT_OFFERED",
     "connecting",
-    'The server has no TLS. If the network is trusted, say so with sslmode=disable in the URL, or tls: "disable"',
+    'The server has no TLS. If the network is trusted, say so with sslmode=disable in the URL, or tls: "disable", and leave out channel_binding=require',
   );
 }
 

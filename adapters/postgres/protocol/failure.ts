@@ -124,7 +124,7 @@ function explained(message: string): string {
   if (message.startsWith("transaction blocks not allowed in statement pooling mode")) {
     return `${message}: PgBouncer's pool_mode = transaction allows them`;
   }
-  return message;
+  return message === "SASL authentication failed" ? `${message}: check user and password` : message;
 }
 
 /**
@@ -179,8 +179,9 @@ export function busy(): Failure {
 }
 
 /** For what encoding a parameter has thrown: nothing was sent. */
-export function unencodable(error: unknown): Failure {
-  return clientFailure(messageOf(error), codeOf(error), "sent", "usable");
+export function unencodable(index: number, error: unknown): Failure {
+  const message = `Parameter ${index + 1} cannot be written for its type: ${messageOf(error)}`;
+  return clientFailure(message, undefined, "sent", "usable");
 }
 
 /** For what decoding a row has thrown: the statement has run. */

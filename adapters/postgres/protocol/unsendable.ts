@@ -26,7 +26,7 @@ export function parameterProblem(params: readonly unknown[]): Failure | undefine
     const odd = Array.isArray(value) ? oddInside(value) : oddity(value);
     if (odd === "half") return notUnicode(`Parameter ${i + 1}`);
     if (odd !== undefined) {
-      const message = `Parameter ${i + 1} is a function or a symbol, or holds one`;
+      const message = `Parameter ${i + 1} is a function, a symbol or a promise, or holds one`;
       return clientFailure(message, "PARAMETER", "sent", "usable");
     }
   }
@@ -55,6 +55,10 @@ function oddInside(array: readonly unknown[]): Oddity {
 
 function oddity(value: unknown): Oddity {
   if (typeof value === "function" || typeof value === "symbol") return "no value";
+  // Also a fragment of postgres.js. Its `sql.json()` and the like have a `then` too, and a type.
+  if (value instanceof Object && "catch" in value && !("type" in value)) {
+    if (typeof value.catch === "function") return "no value";
+  }
   const isText = typeof value === "string" || value instanceof String;
   return isText && LONE_SURROGATE.test(String(value)) ? "half" : undefined;
 }

@@ -1,6 +1,7 @@
 /** The option `transform`, and postgres.js's helpers as parameters. */
 
 import postgresjs from "postgres";
+import postgresjs4 from "postgres-4";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
@@ -47,6 +48,44 @@ describe.skipIf(missing)(`on a real server ${missing ?? ""}`, () => {
       expect(await rowsOf({ transform: name }, text)).toEqual([row, row, row]);
     },
   );
+
+  test("options may follow the URL, which may be an object", async () => {
+    const url = new URL(cluster.primary.url());
+    for (
+      const connector of [
+        postgres(url, { transform: "camel" }),
+        postgres(url.href, { transform: "camel" }),
+      ]
+    ) {
+      await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
+      expect((await db.query("select inet_server_port() as the_port")).rows).toEqual([{
+        thePort: cluster.primary.port,
+      }]);
+    }
+    expect([url].map(postgres)).toMatchObject([{ followAt: url.host, problems: [] }]);
+  });
+
+  test("a fragment or a promise is no parameter, and a value that cannot be written is named", async () => {
+    const sql = postgresjs();
+    for (const value of [sql`now()`, sql("name"), [Promise.resolve(1)]]) {
+      await expect(rowsOf({}, "select $1::text", value)).rejects.toThrow(
+        "Parameter 1 is a function, a symbol or a promise",
+      );
+    }
+    await expect(rowsOf({}, "select $1::int, $2::jsonb", 1, { a: 1n })).rejects.toThrow(
+      "Parameter 2 cannot be written",
+    );
+  });
+
+  test("the helpers of postgres.js 4 name their types", async () => {
+    const sql = postgresjs4();
+    const row = { j: [1], t: 7 };
+    expect(await rowsOf({}, "select $1 as j, $2 as t", sql.json([1]), sql.typed("7", 23))).toEqual([
+      row,
+      row,
+      row,
+    ]);
+  });
 
   test("the helpers of an instance that has never connected name their types", async () => {
     const sql = postgresjs();

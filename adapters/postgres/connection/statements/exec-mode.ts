@@ -4,7 +4,6 @@
  * @module
  */
 
-import { Failure } from "../../../../src/model/failure.ts";
 import { copyRefused, unencodable } from "../../protocol/failure.ts";
 import type { BindValue } from "../../protocol/frontend.ts";
 import type { TypeMap } from "../../types/type-map.ts";
@@ -82,11 +81,7 @@ export function planStep(step: Step, known: Knowledge, risk: Risk, described?: P
     // Parsed again: behind a pooler the next round trip may meet another session.
     : new Plan("unnamed", facts, statement, statement.description.types);
   if (plan.facts.copiesToClient) throw copyRefused("unsent");
-  try {
-    if (plan.mode !== "describe") plan.values = encode(step, plan, known.types);
-  } catch (error) {
-    throw error instanceof Failure ? error : unencodable(error);
-  }
+  if (plan.mode !== "describe") plan.values = encode(step, plan, known.types);
   return plan;
 }
 
@@ -163,9 +158,12 @@ function encode({ params, options }: Step, { statement }: Plan, map: TypeMap): B
   const values = new Array<BindValue>(params.length);
   for (let i = 0; i < params.length; i++) {
     const value = params[i];
-    if (options.raw === true && typeof value === "string") values[i] = value;
-    else if (types === undefined && value instanceof Uint8Array) values[i] = value;
-    else values[i] = map.encode(value, types?.[i] ?? 0);
+    const isReady = typeof value === "string" ? options.raw : !types && value instanceof Uint8Array;
+    try {
+      values[i] = isReady ? value as BindValue : map.encode(value, types?.[i] ?? 0);
+    } catch (error) {
+      throw unencodable(i, error);
+    }
   }
   return values;
 }
