@@ -93,7 +93,7 @@ test.each([
 test("createHoldfast() says what is wrong with a connector as a whole", () => {
   const nothing = postgres(undefined as never);
   expect(problemsOf({ endpoints: [{ id: "a", connector: nothing }] })).toEqual([
-    "endpoints[0].connector: undefined",
+    "endpoints[0].connector: undefined (is its environment variable set?)",
   ]);
 });
 
