@@ -62,7 +62,7 @@ describe("the packed package", () => {
 
   test("npm pack takes the code, built and as it is written, the papers and the pages, and nothing else", () => {
     const expected =
-      /^(?:dist\/(?:mod|src\/.*|adapters\/.*)\.(?:js|d\.ts)|dist\/bundled\/.*\.js|(?:mod|src\/.*|adapters\/.*)\.ts|src\/README\.md|docs\/[\w-]+\.md|package\.json|README\.md|CHANGELOG\.md|LICENSE)$/;
+      /^(?:dist\/(?:mod|src\/.*|adapters\/.*)\.(?:js|d\.ts)|dist\/bundled\/.*\.js|(?:mod|src\/.*|adapters\/.*)\.ts|(?:src|adapters\/postgres)\/README\.md|docs\/[\w-]+\.md|package\.json|README\.md|CHANGELOG\.md|LICENSE)$/;
     expect(project.files.filter((path) => !expected.test(path))).toEqual([]);
   });
   test("npm pack takes every file the exports name", () => {
