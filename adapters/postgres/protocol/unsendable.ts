@@ -55,7 +55,7 @@ function oddInside(array: readonly unknown[]): Oddity {
 
 function oddity(value: unknown): Oddity {
   if (typeof value === "function" || typeof value === "symbol") return "no value";
-  // Also a fragment of postgres.js. Its `sql.json()` and the like have a `then` too, and a type.
+  // A promise, or a fragment of postgres.js. Its `sql.json()` and the like have a `catch` too, but also a type.
   if (value instanceof Object && "catch" in value && !("type" in value)) {
     if (typeof value.catch === "function") return "no value";
   }
