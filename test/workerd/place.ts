@@ -36,6 +36,8 @@ export interface PlaceOptions {
   readonly nodeCompat?: boolean;
   /** Hyperdrive bindings: where each leads to. workerd hands on what is sent, without a pool or a cache. */
   readonly hyperdrives?: Readonly<Record<string, string>>;
+  /** Whether the worker has `gc()`. workerd warns of an RPC result that nobody disposed only when it is collected. */
+  readonly exposeGc?: boolean;
   /** Anything JSON, as `env.NAME`. */
   readonly bindings?: Readonly<Record<string, Json>>;
 }
@@ -115,6 +117,8 @@ export async function startPlace(options: PlaceOptions): Promise<Place> {
   const contents = entry instanceof URL ? await bundle(entry) : entry.text;
   const logs: string[] = [];
   const isolates = Array.from({ length: options.isolates ?? 1 }, (_, index) => index);
+  // miniflare has no option for V8's flags.
+  process.env["MINIFLARE_WORKERD_V8_FLAGS"] = options.exposeGc === true ? "--expose-gc" : "";
   const mf = new Miniflare({
     // Otherwise it looks for a sample of request data on the internet.
     cf: false,
@@ -122,7 +126,10 @@ export async function startPlace(options: PlaceOptions): Promise<Place> {
     log: new NoOpLog(),
     logRequests: false,
     unsafeInspectDurableObjects: true,
-    handleStructuredLogs: ({ message }: { readonly message: string }) => logs.push(message),
+    handleStructuredLogs: ({ message }: { readonly message: string }) => {
+      // With another flag for V8, workerd cannot use the code that was compiled for it, and says so.
+      if (!message.includes("bootstrap compile cache")) logs.push(message);
+    },
     workers: isolates.map((isolate) => workerOf(isolate, contents, options)),
   });
   await mf.ready;

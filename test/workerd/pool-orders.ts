@@ -24,4 +24,6 @@ export type PoolDeed =
   | { readonly do: "misbound"; readonly how: "class" | "endpoint" }
   /** Ends every pool object. */
   | { readonly do: "abort" }
+  /** Collects the garbage of the isolate, then logs `marker`. */
+  | { readonly do: "collect"; readonly marker: string }
   | { readonly do: "stats" };

@@ -149,6 +149,10 @@ async function carryOut(deed: PoolDeed, env: Env, ctx: ExecutionContext): Promis
         await stub.abort().catch(() => {});
       }
       return null;
+    case "collect":
+      (globalThis as unknown as { gc(): void }).gc();
+      console.log(deed.marker);
+      return null;
     case "stats":
       return await connector.stats();
     default:

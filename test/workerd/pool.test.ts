@@ -14,13 +14,30 @@ const entry = new URL("pool-worker.ts", import.meta.url);
 describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
   let cluster: Cluster;
   let place: Place;
+  let hasAborted = false;
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 0, auth: "scram-sha-256" });
     await cluster.primary.query("create table note (id int primary key, text text)");
-    place = await startPlace({
+    place = await startWorkers();
+  });
+  beforeEach(() => cluster.primary.query("truncate note"));
+  afterEach(async () => {
+    // An aborted object runs no more code, so it cannot dispose the stubs that it held.
+    const isExpected = (line: string): boolean => hasAborted && line.startsWith("An RPC stub was");
+    const logs = (await logsAfterCollection()).filter((line) => !isExpected(line));
+    if (logs.length > 0) throw new Error(`workerd said: ${logs.join("; ")}`);
+  });
+  afterAll(async () => {
+    await place?.dispose();
+    await cluster?.stop();
+  });
+
+  function startWorkers(): Promise<Place> {
+    return startPlace({
       entry,
       isolates: 2,
       objects: ["HoldfastPool", "Stranger"],
+      exposeGc: true,
       bindings: {
         DATABASE_URL: cluster.primary.url(),
         SHARDS: 1,
@@ -29,20 +46,26 @@ describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
         IDLE_MS: 10_000,
       },
     });
-  });
-  beforeEach(() => cluster.primary.query("truncate note"));
-  afterEach(() => {
-    const logs = place.takeLogs();
-    if (logs.length > 0) throw new Error(`workerd said: ${logs.join("; ")}`);
-  });
-  afterAll(async () => {
-    await place?.dispose();
-    await cluster?.stop();
-  });
+  }
 
-  async function order(deed: PoolDeed, isolate = 0): Promise<Told> {
+  async function order(deed: PoolDeed, isolate = 0, workers = place): Promise<Told> {
+    hasAborted ||= deed.do === "abort";
     const body = JSON.stringify(deed);
-    return await (await place.fetch("/", { method: "POST", body, isolate })).json() as Told;
+    return await (await workers.fetch("/", { method: "POST", body, isolate })).json() as Told;
+  }
+
+  /** What workerd logged, with its warnings of RPC results and stubs that were not disposed. */
+  async function logsAfterCollection(): Promise<string[]> {
+    const logs: string[] = [];
+    const markers = ["collected 0", "collected 1"];
+    for (const [isolate, marker] of markers.entries()) {
+      expect(await order({ do: "collect", marker }, isolate)).toEqual({ value: null });
+    }
+    await until(() => {
+      logs.push(...place.takeLogs());
+      return markers.every((marker) => logs.includes(marker));
+    }, { what: "workerd's log" });
+    return logs.filter((line) => !markers.includes(line));
   }
 
   async function rowsOf(deed: PoolDeed, isolate = 0): Promise<readonly Record<string, unknown>[]> {
@@ -185,9 +208,11 @@ describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
       }), { what: "the server to stop" });
   });
 
+  // These requests drop a connection without closing it, and workerd rightly warns of that: so each has its own workers.
   test("a request that ends in the middle of a transaction rolls it back", async () => {
+    await using workers = await startWorkers();
     const texts = ["begin", "insert into note values (1, 'a')"];
-    expect(await order({ do: "leave", texts })).toEqual({ value: "left" });
+    expect(await order({ do: "leave", texts }, 0, workers)).toEqual({ value: "left" });
     await until(async () => await open() === 0, { what: "the transaction to be over" });
     expect(await cluster.primary.query("select 1 from note")).toEqual([]);
   });
@@ -196,8 +221,9 @@ describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
     ["its first statement", []],
     ["a transaction's statement", ["begin", "insert into note values (1, 'a')"]],
   ])("a request that ends in the middle of %s has it stopped", async (_, texts) => {
+    await using workers = await startWorkers();
     const last = "select pg_sleep(602)";
-    expect(await order({ do: "leave", texts, last })).toEqual({ value: "left" });
+    expect(await order({ do: "leave", texts, last }, 0, workers)).toEqual({ value: "left" });
     await until(async () => (await sessions()).every(({ query }) => query !== last), {
       what: "the server to stop",
     });

@@ -187,11 +187,17 @@ export class PooledConnection implements Connection {
     }
   }
 
-  /** As `work`, but over at once when the connection is cut. */
+  /**
+   * As `work`, but over at once when the connection is cut. The result is disposed, which leaves its data as it is:
+   * workerd keeps the result of each later call on a loan until then, and warns if nobody does it.
+   */
   #unlessCut<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      work.then(resolve, reject);
+      work.then((result) => {
+        resolve(result);
+        (result as Partial<Disposable> | undefined)?.[Symbol.dispose]?.();
+      }, reject);
     });
   }
 
