@@ -76,18 +76,6 @@ export function isStep({ classification, control }: Plan): boolean {
     queryType !== "copy" && control?.movesBoundary !== true;
 }
 
-/** The settings that decide how values are written, and what may reset them. */
-const FORMATS = /style|encoding|conforming|bytea_output|\b(?:reset|rollback)\b/i;
-
-/** Whether no step may follow this one: the server reports a changed setting only after the last step. */
-export function changesFormat(
-  { text, classification: { intent } }: Plan,
-  params: readonly unknown[],
-): boolean {
-  return (intent === "session" || intent === "transaction") &&
-    [text, ...params].some((value) => typeof value === "string" && FORMATS.test(value));
-}
-
 /**
  * Sends the calls in one attempt, up to the first one that is refused before it is sent. Only the first may be BEGIN, and
  * only the last COMMIT. Rejects only if the first call is refused.

@@ -36,7 +36,6 @@ import {
   transactionLost,
 } from "./pinned-statement.ts";
 import {
-  changesFormat,
   isStep,
   type JudgedSteps,
   judgeSteps,
@@ -234,7 +233,6 @@ export class TransactionConnection {
     for (const statement of queue) {
       if (!this.#isStep(statement)) return group.length > 0 ? group : [statement];
       if (group.push(statement) === MAX_STEPS - 1 || statement.isAwaited === true) break;
-      if (changesFormat(this.#planOf(statement), statement.call.params)) break;
     }
     return group;
   }

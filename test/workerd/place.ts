@@ -101,6 +101,11 @@ export class Place implements AsyncDisposable {
   }
 }
 
+/** The warning that follows `ctx.abort()` at some time: the object runs no more code that could dispose its stubs. */
+export function isOfAbortedObject(line: string): boolean {
+  return line.startsWith("An RPC stub was not disposed");
+}
+
 /** As much of a worker's handle as is used here. */
 interface Worker {
   fetch(url: string, init: RequestInit): Promise<Response>;

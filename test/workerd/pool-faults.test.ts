@@ -11,7 +11,7 @@ import {
 } from "../cluster/mod.ts";
 import type { Told } from "./orders.ts";
 import type { PoolDeed } from "./pool-orders.ts";
-import { type Place, startPlace } from "./place.ts";
+import { isOfAbortedObject, type Place, startPlace } from "./place.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -41,7 +41,7 @@ describe.skipIf(missing)(`pooled() where something fails ${missing ?? ""}`, () =
     });
   });
   afterEach(async () => {
-    const logs = place.takeLogs();
+    const logs = place.takeLogs().filter((line) => !isOfAbortedObject(line));
     await place.dispose();
     await proxy[Symbol.asyncDispose]();
     if (logs.length > 0) throw new Error(`workerd said: ${logs.join("; ")}`);

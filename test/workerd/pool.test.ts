@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import type { Told } from "./orders.ts";
 import type { PoolDeed } from "./pool-orders.ts";
-import { type Place, startPlace } from "./place.ts";
+import { isOfAbortedObject, type Place, startPlace } from "./place.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -22,9 +22,8 @@ describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
   });
   beforeEach(() => cluster.primary.query("truncate note"));
   afterEach(async () => {
-    // An aborted object runs no more code, so it cannot dispose the stubs that it held.
-    const isExpected = (line: string): boolean => hasAborted && line.startsWith("An RPC stub was");
-    const logs = (await logsAfterCollection()).filter((line) => !isExpected(line));
+    const all = await logsAfterCollection();
+    const logs = all.filter((line) => !(hasAborted && isOfAbortedObject(line)));
     if (logs.length > 0) throw new Error(`workerd said: ${logs.join("; ")}`);
   });
   afterAll(async () => {

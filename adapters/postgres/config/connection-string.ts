@@ -82,7 +82,8 @@ function readUrl(whole: string, refuse: Refuse): Conninfo | undefined {
     return refuse("a host or a port that does not parse", allowed);
   }
   if (text.includes("%00")) return refuse("a URL with %00, a NUL character", "the same without it");
-  return readUri(text, [...new URLSearchParams(query)]) ??
+  // Copied from HTML or XML: `amp;search_path` would be taken for another library's name, and dropped.
+  return readUri(text, [...new URLSearchParams(query.replaceAll("&amp;", "&"))]) ??
     refuse("a URL with a broken %-escape", "%25 where a percent sign is meant");
 }
 

@@ -318,7 +318,7 @@ export class Pipeline {
 
   #turnTo(step: Step | undefined): void {
     this.#step = step;
-    this.status.isOutputChanging = step?.changesOutput === true;
+    this.status.isOutputChanging = step?.outputChange === "style" || step?.outputChange === "zone";
   }
 
   #noticed(fields: ServerFields): void {

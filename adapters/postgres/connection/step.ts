@@ -11,6 +11,7 @@ import type { RunOptions } from "../../../src/ports.ts";
 import { answerOf, type Reply } from "../protocol/answer.ts";
 import { malformed } from "../protocol/backend.ts";
 import type { RowDecoder } from "../types/row-decoder.ts";
+import type { OutputChange } from "./sql/text-facts.ts";
 
 /** Keeps the decoder of a statement's rows. Steps that run one prepared statement share it. */
 export interface RowSource {
@@ -39,8 +40,7 @@ export class Step implements RowSource {
   /** Its statement, or the step itself if nothing is remembered of it. */
   source: RowSource;
   decoder: RowDecoder | undefined = undefined;
-  /** It may set `DateStyle` or `TimeZone`. */
-  changesOutput = false;
+  outputChange: OutputChange = undefined;
   /** From the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;

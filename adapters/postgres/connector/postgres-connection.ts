@@ -221,11 +221,13 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     { resolve, reject, expectsMore }: port.PipelineReceiver<LimitedAnswer>,
   ): boolean {
     const step = new Step(text, params, { prepare: true, raw: read.raw }, read);
-    if (this.#planAmongOthers(step)?.mode !== "prepared") return false;
+    const plan = this.#planAmongOthers(step);
+    if (plan?.mode !== "prepared") return false;
     // Closed by us, to end a result that is too large: no failure of the endpoint.
     const failed = (failure: Failure): void =>
       reject(failure.code === "CONNECTION_DESTROYED" ? notRun("broken") : failure);
-    this.#limitedRun(step, { resolve, reject: failed }).send([], expectsMore);
+    const run = this.#limitedRun(step, { resolve, reject: failed });
+    run.send(run.steps.map((one) => one === step ? plan : undefined), expectsMore);
     return true;
   }
 

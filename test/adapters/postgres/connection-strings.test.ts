@@ -106,6 +106,10 @@ describe.skipIf(missing)(`Connection strings ${missing ?? ""}`, () => {
     ["postgres://ann:PASSWORD@localhost:PORT/shop?search_path=app&statement_timeout=5000", {
       path: "app",
     }],
+    // Copied from HTML or XML.
+    ["postgres://ann:PASSWORD@localhost:PORT/shop?connect_timeout=5&amp;search_path=app", {
+      path: "app",
+    }],
     // Other ways to write the scheme.
     ["pg://ann:PASSWORD@localhost:PORT/shop"],
     ["postgresql+asyncpg://ann:PASSWORD@localhost:PORT/shop"],

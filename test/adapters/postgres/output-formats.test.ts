@@ -103,14 +103,28 @@ describe.skipIf(missing)(`output formats ${missing ?? ""}`, () => {
     }
   });
 
-  test("a batch is read in the style that it has just set", async () => {
-    await using db = open({ datestyle: "SQL, MDY", timezone: "UTC" });
-    const results = await db.batch([
-      "set local datestyle = 'SQL, DMY'",
-      "set local timezone = 'Asia/Tokyo'",
-      "select timestamptz '2026-03-04 10:00Z' as v",
-    ]);
-    expect(results[2]?.rows).toEqual([{ v: new Date("2026-03-04T10:00Z") }]);
+  const DAY_FIRST = "set local datestyle = 'SQL, DMY'";
+  const SET_CONFIG = "select set_config($1, $2, true)";
+  test.each<[string, readonly (string | readonly [string, ...string[]])[]]>([
+    ["SET", [DAY_FIRST, "set local timezone = 'Asia/Tokyo'"]],
+    ["SET TIME ZONE", ["set local time zone 'Asia/Tokyo'"]],
+    ["a quoted name after a comment", [`/* a */ set local "DateStyle" = 'SQL, DMY'`]],
+    ["a parameter", [[SET_CONFIG, "DateStyle", "SQL, DMY"]]],
+    ["an expression", ["select set_config('date' || 'style', 'SQL, DMY', true)"]],
+    ["RESET ALL", [DAY_FIRST, "reset all"]],
+    ["ROLLBACK TO", ["savepoint a", DAY_FIRST, "rollback to a"]],
+  ])("steps are read in the style that an earlier one has set by %s", async (_, before) => {
+    const connection = await postgres({
+      url: cluster.primary.url(),
+      connection: { datestyle: "SQL, MDY", timezone: "UTC" },
+    }).connect({ timeoutMs: 10_000 });
+    const steps = ["begin", ...before, "select timestamptz '2026-03-04 10:00Z' as v"].map((one) => {
+      const [text, ...params] = typeof one === "string" ? [one] : one;
+      return { text, params, options: { prepare: true } };
+    });
+    const outcome = await connection.runSteps?.(steps).finally(() => connection.close());
+    expect(outcome?.failure).toBe(undefined);
+    expect(outcome?.answers.at(-1)?.rows).toEqual([{ v: new Date("2026-03-04T10:00Z") }]);
   });
 
   test.each([

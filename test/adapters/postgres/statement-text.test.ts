@@ -1,7 +1,7 @@
 /** What the connector reads from a text before it prepares it. */
 
 import { expect, test } from "vitest";
-import { changesOf } from "../../../adapters/postgres/connection/sql/session-changes.ts";
+import { factsOf } from "../../../adapters/postgres/connection/sql/text-facts.ts";
 import { hasTimeLiteral } from "../../../adapters/postgres/connection/sql/time-literals.ts";
 
 test.each([
@@ -69,5 +69,5 @@ test.each([
   "commit",
   "rollback",
 ])("%s changes nothing for later statements", (text) => {
-  expect(changesOf(text)).toEqual([]);
+  expect(factsOf(text).changes).toEqual([]);
 });

@@ -69,6 +69,15 @@ describe.skipIf(missing).each(["directly", "through PgBouncer"])(
       }
     });
 
+    test("a variable of the application costs no round trip", async () => {
+      const outcome = await send(
+        "begin",
+        ["select set_config($1, $2, true)", "app.style", "datestyle"],
+        "select current_setting('app.style') as v",
+      );
+      expect([rowsOf(outcome).at(-1), trips.count]).toEqual([{ v: "datestyle" }, 1]);
+    });
+
     test("the steps after a failure do not run, and run well later", async () => {
       const last: Given = ["insert into t (s) values ($1)", "last"];
       await send("begin", last, "rollback");

@@ -1,6 +1,6 @@
 /**
- * What a text does to the way in which later statements are parsed: it sets `search_path` or the role, undoes that, or
- * changes the schema. What a function does inside is not seen.
+ * What a text does to its session: it sets something, undoes that, or changes the schema. What a function does inside is
+ * not seen.
  *
  * @module
  */
@@ -55,7 +55,13 @@ export function changesOf(text: string): readonly Change[] {
     if (wordOf(token) === ";") statements.push([]);
     else statements.at(-1)?.push(token);
   }
-  const changes = statements.flatMap(ofStatement).filter((change) =>
+  return statements.flatMap(ofStatement);
+}
+
+/** Those of a text's changes that matter to the way in which later statements are parsed. */
+export function changesToParsing(all: readonly Change[], text: string): readonly Change[] {
+  if (all.length === 0) return all;
+  const changes = all.filter((change) =>
     change.kind !== "set" || typeof change.name !== "string" || PARSE_SETTINGS.includes(change.name)
   );
   // The server reports the end of a transaction, unless the same text begins another one.
@@ -100,11 +106,13 @@ function ofSet([verb, ...tokens]: readonly Token[]): readonly Change[] {
   const isUser = (at: number): boolean => wordOf(tokens[at + 1]) === "authorization";
   const from = isLocal || (wordOf(tokens[0]) === "session" && !isUser(0)) ? 1 : 0;
   const word = isUser(from) ? "session_authorization" : tokens[from]?.text.toLowerCase();
-  const name = word === "schema" ? "search_path" : word;
+  const name = word === "schema" ? "search_path" : word === "time" ? "timezone" : word;
   const rest = tokens.slice(from + (isUser(from) ? 2 : 1));
   // `set role.name = …` sets a variable of the application.
   if (name === undefined || wordOf(rest[0]) === ".") return [];
-  if (verb?.text === "reset") return (name === "all" ? RESETTABLE : [name]).map(reset);
+  if (verb?.text === "reset") {
+    return (name === "all" ? [...RESETTABLE, "datestyle"] : [name]).map(reset);
+  }
   const words = rest.map(wordOf).join(" ");
   const value = /^(?:to |= )?default$/.test(words)
     ? null
@@ -133,6 +141,7 @@ function ofBlock(code: string): readonly Change[] {
   const maySet = /search_path|set_config|set\s+(?:\w+\s+){0,2}(?:role|schema|authorization|all)\b/i;
   return [
     ...(maySet.test(code) ? [UNKNOWN] : []),
+    ...(/datestyle/i.test(code) ? [{ ...UNKNOWN, name: "datestyle" }] : []),
     ...(/\b(?:create|alter|drop)\b/i.test(code) ? [{ kind: "ddl" } as const] : []),
   ];
 }

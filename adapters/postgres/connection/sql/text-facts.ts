@@ -5,7 +5,7 @@
  */
 
 import { columnValues } from "./column-values.ts";
-import { type Change, changesOf } from "./session-changes.ts";
+import { type Argument, type Change, changesOf, changesToParsing } from "./session-changes.ts";
 import { hasTimeLiteral } from "./time-literals.ts";
 import { tokenize } from "./tokens.ts";
 
@@ -14,28 +14,41 @@ export const LONGEST_TEXT = 32_768;
 /** Most characters in the texts that are remembered; then all are forgotten. */
 const MAX_LENGTH = 1_048_576;
 
-const SETS_OUTPUT =
-  /(?:(?:^|;)\s{0,64}(?:re)?set\s+(?:local\s+|session\s+)?|set_config\s*\(\s*')(?:(datestyle|all)|time\s*zone)\b/i;
+/** What a statement sets of the way in which dates are written: `DateStyle`, perhaps that, or `TimeZone`. */
+export type OutputChange = "style" | "perhaps" | "zone" | undefined;
 
 /** What a text says. Most texts with literals run once, so the last two are read when they are needed. */
 export class TextFacts {
+  /** What it does to the way in which later statements are parsed. */
   readonly changes: readonly Change[];
-  /** It may set `DateStyle`, or `TimeZone`. */
-  readonly changesOutput: "style" | "zone" | undefined;
   /** The server would run such a COPY to its end and commit, without the driver being able to hand out its rows. */
   readonly copiesToClient: boolean;
   readonly #text: string;
+  /** The names of the settings that it changes. A rollback to a savepoint may change any. */
+  readonly #settings: readonly Argument[];
   #hasTimeLiteral: boolean | undefined;
   #columnValues: ReadonlySet<number> | undefined;
 
   constructor(text: string) {
     this.#text = text;
-    this.changes = changesOf(text);
-    const sets = SETS_OUTPUT.exec(text);
-    this.changesOutput = sets === null ? undefined : sets[1] === undefined ? "zone" : "style";
+    const all = changesOf(text);
+    this.changes = changesToParsing(all, text);
+    this.#settings = all.flatMap((change) =>
+      change.kind === "set" ? [change.name] : change.kind === "rollback to" ? [undefined] : []
+    );
     this.copiesToClient = /stdout/i.test(text) && /(?:^|; )copy [^;]* to stdout\b/.test(
       tokenize(text).map((token) => token.kind === "plain" ? token.text : "?").join(" "),
     );
+  }
+
+  outputChange(params: readonly unknown[]): OutputChange {
+    if (this.#settings.length === 0) return undefined;
+    const names = this.#settings.map((argument) => {
+      const name = typeof argument === "number" ? params[argument] : argument;
+      return typeof name === "string" ? name.toLowerCase() : undefined;
+    });
+    if (names.includes("datestyle")) return "style";
+    return names.includes("timezone") ? "zone" : names.includes(undefined) ? "perhaps" : undefined;
   }
 
   /** Its meaning is fixed when it is parsed: it must not be prepared. */

@@ -35,7 +35,7 @@ export class Run implements Request {
   readonly #sender: StatementSender;
   readonly #settle: Settle;
   /** Those of the request that is on its way, which begins with the step at `#from`. */
-  #plans: Plan[] | undefined;
+  #plans: (Plan | undefined)[] | undefined;
   #from = 0;
   /** It began outside a transaction and has not begun again yet: after a wrong assumption it can start over. */
   #mayRestart: boolean;
@@ -47,8 +47,8 @@ export class Run implements Request {
     this.#mayRestart = !sender.pipeline.inTransaction;
   }
 
-  /** Sends the next request. `planned`: the plans of its first steps, just made. `moreFollow`: other callers' requests. */
-  send(planned: Plan[] = [], moreFollow = false): void {
+  /** Sends the next request. `planned`: the plans of its steps that were just made. `moreFollow`: other callers' requests. */
+  send(planned: (Plan | undefined)[] = [], moreFollow = false): void {
     const { steps } = this;
     const { pipeline, status } = this.#sender;
     if (pipeline.state === "ended") return this.lost(lineFailure("CONNECTION_CLOSED", "answering"));
@@ -67,9 +67,8 @@ export class Run implements Request {
       this.#sender.write(step, plan, steps.length > 1 || pipeline.inTransaction);
       this.end++;
       // The server reports a new DateStyle or TimeZone when it is ready, and later rows are decoded by them.
-      const { changesOutput } = plan.facts;
-      const isReported = changesOutput === "style" ||
-        (changesOutput === "zone" && status.dateStyle?.startsWith("ISO") === false);
+      const isReported = step.outputChange !== undefined &&
+        (step.outputChange !== "zone" || status.dateStyle?.startsWith("ISO") === false);
       if (step.isSimple || plan.mode === "describe" || isReported) break;
     }
     // Never a Flush alone: PgCat answers nothing before a Sync.

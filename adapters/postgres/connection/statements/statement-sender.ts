@@ -84,7 +84,7 @@ export class StatementSender implements Knowledge {
     const { isPooled } = this.status;
     let { text } = step;
     step.begin(statement);
-    step.changesOutput = facts.changesOutput !== undefined;
+    step.outputChange = facts.outputChange(step.params);
     if (mode === "prepare" && statement !== undefined) {
       this.cache.prepare(statement, isPooled);
       if (isPooled) {
