@@ -42,7 +42,7 @@ export const PARSE_SETTINGS: readonly string[] = [
 const MAY_CHANGE =
   /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
 
-const UNKNOWN: Change = { kind: "set", name: undefined, value: [undefined], isLocal: "false" };
+const UNKNOWN: Change = setToUnknown(undefined);
 
 /** The changes of a text, in their order. */
 export function changesOf(text: string): readonly Change[] {
@@ -122,6 +122,10 @@ function ofSet([verb, ...tokens]: readonly Token[]): readonly Change[] {
   return [{ kind: "set", name, value, isLocal: String(isLocal) }];
 }
 
+function setToUnknown(name: string | undefined): Change {
+  return { kind: "set", name, value: [undefined], isLocal: "false" };
+}
+
 function reset(name: string): Change {
   return { kind: "set", name, value: null, isLocal: "false" };
 }
@@ -141,7 +145,7 @@ function ofBlock(code: string): readonly Change[] {
   const maySet = /search_path|set_config|set\s+(?:\w+\s+){0,2}(?:role|schema|authorization|all)\b/i;
   return [
     ...(maySet.test(code) ? [UNKNOWN] : []),
-    ...(/datestyle/i.test(code) ? [{ ...UNKNOWN, name: "datestyle" }] : []),
+    ...(/datestyle/i.test(code) ? [setToUnknown("datestyle")] : []),
     ...(/\b(?:create|alter|drop)\b/i.test(code) ? [{ kind: "ddl" } as const] : []),
   ];
 }
