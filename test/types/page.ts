@@ -112,6 +112,10 @@ In another \`DateStyle\` than ISO, a date whose text is ambiguous is an error. T
 - a date that is read in the script that sets \`DateStyle\` or \`TimeZone\`;
 - with \`holdfast/neon\` and \`holdfast/remote\`, which are not told the settings: \`04/03/2026\`, and a zone other than UTC.
 
+The server reports a new \`DateStyle\` or \`TimeZone\` only after a statement. So in another style than ISO, the statements of a
+batch take a round trip each, and a statement that changes either setting inside a function can misread its own dates. In
+ISO, a function that sets another style can make the dates of the statements sent with it an error.
+
 ### Your own types and names
 
 \`postgres({ url, transform: "camel" })\` turns \`created_at\` into \`createdAt\`, in the names of columns and the keys in \`json\` and \`jsonb\` columns. There are also \`"pascal"\` and \`"kebab"\`.

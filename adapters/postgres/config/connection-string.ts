@@ -27,9 +27,13 @@ const MISTAKES: readonly (readonly [RegExp, string, string?])[] = [
   [/^(?:\$\{?[\w.]+\}?|%\w+%)$/, "the name of a variable", "its value: nothing has expanded it"],
   [/\0/, "a text with a NUL character", "the same without it; save a file as UTF-8, not UTF-16"],
   [/^["'`‘“„].*["'`’”“][,;]?$/s, "a text in quotation marks", "the same without them"],
-  [/^psql\s/, "a psql command", "the connection string alone, without psql and quotation marks"],
   [
-    /^(?:export\s+|set\s+|\$env:)?[A-Z][A-Z\d_]*\s*=/,
+    /^(?:\$\s*)?psql\s/,
+    "a psql command",
+    "the connection string alone, without psql and quotation marks",
+  ],
+  [
+    /^(?:export\s+|set\s+|\$env:)?[A-Z][A-Z\d_]*\s*=|^\w*_(?:url|URL)\s*[=:]/,
     "a line that sets a variable, such as DATABASE_URL=…",
     "only what follows the =, without quotation marks",
   ],
@@ -83,7 +87,7 @@ function readUrl(whole: string, refuse: Refuse): Conninfo | undefined {
   }
   if (text.includes("%00")) return refuse("a URL with %00, a NUL character", "the same without it");
   // Copied from HTML or XML: `amp;search_path` would be taken for another library's name, and dropped.
-  return readUri(text, [...new URLSearchParams(query.replaceAll("&amp;", "&"))]) ??
+  return readUri(text, [...new URLSearchParams(query.replace(/&(?:amp;)+/gi, "&"))]) ??
     refuse("a URL with a broken %-escape", "%25 where a percent sign is meant");
 }
 

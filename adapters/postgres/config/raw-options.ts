@@ -21,6 +21,10 @@ export function readRawOptions<T extends { readonly url?: string }>(
 ): Partial<T> {
   // `url` is a text in every one of them.
   if (typeof given === "string") return { url: given } as Partial<T>;
+  if (given instanceof Promise) {
+    problems.push({ path: "", value: "a promise", allowed: "its value: await it first" });
+    return {};
+  }
   if (typeof given !== "object" || given === null) {
     const value = given === undefined ? UNSET : kindOf(given);
     problems.push({ path: "", value, allowed: "a URL or an object of options" });

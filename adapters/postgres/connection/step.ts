@@ -41,6 +41,8 @@ export class Step implements RowSource {
   source: RowSource;
   decoder: RowDecoder | undefined = undefined;
   outputChange: OutputChange = undefined;
+  /** The driver's own, whose rows nobody reads. */
+  isCommand = false;
   /** From the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;

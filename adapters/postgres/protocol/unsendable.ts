@@ -26,7 +26,9 @@ export function parameterProblem(params: readonly unknown[]): Failure | undefine
     const odd = Array.isArray(value) ? oddInside(value) : oddity(value);
     if (odd === "half") return notUnicode(`Parameter ${i + 1}`);
     if (odd !== undefined) {
-      const message = `Parameter ${i + 1} is a function, a symbol or a promise, or holds one`;
+      const message = `Parameter ${
+        i + 1
+      } is a function, a symbol or a promise, or an array with one. Is an await missing?`;
       return clientFailure(message, "PARAMETER", "sent", "usable");
     }
   }

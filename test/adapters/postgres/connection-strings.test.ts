@@ -198,6 +198,9 @@ describe("What is wrong with a connection string", () => {
     ["psql 'postgres://ann:hunter2@db.example/shop'", "a psql command", "without psql"],
     ["DATABASE_URL=postgres://ann:hunter2@db.example/shop", "sets a variable", "follows the ="],
     ['export PG_URL="postgres://ann:hunter2@db.example/shop"', "sets a variable", "follows the ="],
+    ['$ psql "postgres://ann:hunter2@db.example/shop"', "a psql command", "without psql"],
+    ["database_url=postgres://ann:hunter2@db.example/shop", "sets a variable", "follows the ="],
+    ["DATABASE_URL: postgres://ann:hunter2@db.example/shop", "sets a variable", "follows the ="],
     ["DATABASE_URL=host=db.example user=ann", "sets a variable", "follows the ="],
     ["${DATABASE_URL}", "the name of a variable", "its value"],
     ["", "an empty text", "postgres://"],
@@ -212,6 +215,11 @@ describe("What is wrong with a connection string", () => {
     expect(problems[0]?.value).toContain(value);
     expect(problems[0]?.allowed).toContain(allowed);
     expect(JSON.stringify(problems)).not.toMatch(/hunt|er2|ann/);
+  });
+
+  test("a promise of one is not taken for options without a host", () => {
+    expect(postgres(Promise.resolve("postgres://db.example/shop") as never).problems)
+      .toMatchObject([{ value: "a promise", allowed: expect.stringContaining("await") }]);
   });
 
   test.each([undefined, { url: undefined }])("%j: asks whether the variable is set", (given) => {

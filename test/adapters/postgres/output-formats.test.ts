@@ -33,7 +33,13 @@ const INSTANTS = [
 
 describe.skipIf(missing)(`output formats ${missing ?? ""}`, () => {
   let cluster: Cluster;
-  beforeAll(async () => void (cluster = await startCluster({ replicas: 0 })));
+  beforeAll(async () => {
+    cluster = await startCluster({ replicas: 0 });
+    await cluster.primary.query(
+      "create function set_local(text, text) returns text language sql as " +
+        "'select set_config($1, $2, true)'",
+    );
+  });
   afterAll(() => cluster?.stop());
 
   const open = (
@@ -105,24 +111,34 @@ describe.skipIf(missing)(`output formats ${missing ?? ""}`, () => {
 
   const DAY_FIRST = "set local datestyle = 'SQL, DMY'";
   const SET_CONFIG = "select set_config($1, $2, true)";
-  test.each<[string, readonly (string | readonly [string, ...string[]])[]]>([
+  const CHANGES: [string, readonly (string | readonly [string, ...string[]])[]][] = [
     ["SET", [DAY_FIRST, "set local timezone = 'Asia/Tokyo'"]],
     ["SET TIME ZONE", ["set local time zone 'Asia/Tokyo'"]],
     ["a quoted name after a comment", [`/* a */ set local "DateStyle" = 'SQL, DMY'`]],
     ["a parameter", [[SET_CONFIG, "DateStyle", "SQL, DMY"]]],
     ["an expression", ["select set_config('date' || 'style', 'SQL, DMY', true)"]],
+    ["a function", ["select set_local('datestyle', 'SQL, DMY')"]],
+    ["a function, with the zone", ["select set_local('timezone', 'America/Chicago')"]],
     ["RESET ALL", [DAY_FIRST, "reset all"]],
     ["ROLLBACK TO", ["savepoint a", DAY_FIRST, "rollback to a"]],
-  ])("steps are read in the style that an earlier one has set by %s", async (_, before) => {
+  ];
+  // A session in ISO sends steps together, and cannot know what a function among them sets.
+  test.each([
+    ...CHANGES.map(([how, before]) => ({ datestyle: "SQL, MDY", how, before })),
+    ...CHANGES.filter(([how]) => how !== "a function")
+      .map(([how, before]) => ({ datestyle: "ISO, MDY", how, before })),
+  ])("steps in $datestyle are read in the style that one has set by $how", async (given) => {
+    const { datestyle, before } = given;
     const connection = await postgres({
       url: cluster.primary.url(),
-      connection: { datestyle: "SQL, MDY", timezone: "UTC" },
+      connection: { datestyle, timezone: "UTC" },
     }).connect({ timeoutMs: 10_000 });
     const steps = ["begin", ...before, "select timestamptz '2026-03-04 10:00Z' as v"].map((one) => {
       const [text, ...params] = typeof one === "string" ? [one] : one;
       return { text, params, options: { prepare: true } };
     });
-    const outcome = await connection.runSteps?.(steps).finally(() => connection.close());
+    const outcome = await connection.runSteps?.(steps);
+    await connection.close();
     expect(outcome?.failure).toBe(undefined);
     expect(outcome?.answers.at(-1)?.rows).toEqual([{ v: new Date("2026-03-04T10:00Z") }]);
   });

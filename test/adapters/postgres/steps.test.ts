@@ -78,6 +78,20 @@ describe.skipIf(missing).each(["directly", "through PgBouncer"])(
       expect([rowsOf(outcome).at(-1), trips.count]).toEqual([{ v: "datestyle" }, 1]);
     });
 
+    // Other callers' requests may follow it at once, and must not land inside its transaction.
+    test("a read-only query is one request in another DateStyle than ISO too", async () => {
+      await connection.run("set datestyle = 'German'", [], { prepare: false });
+      trips.count = 0;
+      const query = { text: "select date '2026-03-04' as v", params: [] };
+      const answer = await connection.runReadOnly?.(query, {
+        maxRows: 1,
+        maxBytes: 1_000,
+        sizeOf: () => 1,
+        raw: false,
+      });
+      expect([answer, trips.count]).toMatchObject([{ rows: [{ v: new Date("2026-03-04") }] }, 1]);
+    });
+
     test("the steps after a failure do not run, and run well later", async () => {
       const last: Given = ["insert into t (s) values ($1)", "last"];
       await send("begin", last, "rollback");

@@ -30,7 +30,8 @@ export function readOnlyRun(
   settle: (failure: Failure | undefined) => void,
 ): Run {
   const { pipeline } = sender;
-  const command = (text: string): Step => new Step(text, [], COMMAND);
+  const command = (text: string): Step =>
+    Object.assign(new Step(text, [], COMMAND), { isCommand: true });
   const steps = [command("begin read only"), step, command(UNLOCK), command("rollback")];
   return new Run(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;

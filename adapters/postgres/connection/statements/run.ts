@@ -1,6 +1,7 @@
 /**
- * Runs a list of steps to its end or its first failure. All go in one request, unless a step has to be described first or
- * is a simple query. More than one step means a transaction block, which is open or which the first step begins.
+ * Runs a list of steps to its end or its first failure. All go in one request, unless a step has to be described first, is
+ * a simple query, or may change how the next one's dates are written. More than one step means a transaction block, which
+ * is open or which the first step begins.
  *
  * @module
  */
@@ -50,13 +51,15 @@ export class Run implements Request {
   /** Sends the next request. `planned`: the plans of its steps that were just made. `moreFollow`: other callers' requests. */
   send(planned: (Plan | undefined)[] = [], moreFollow = false): void {
     const { steps } = this;
-    const { pipeline, status } = this.#sender;
+    const { pipeline } = this.#sender;
     if (pipeline.state === "ended") return this.lost(lineFailure("CONNECTION_CLOSED", "answering"));
     this.#plans = planned;
     this.#from = this.end = this.next;
     for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
       const isFirst = this.end === this.next;
-      if (step.isSimple && !isFirst) break;
+      if (!isFirst && (step.isSimple || (!step.isCommand && this.#mayChangeOutput(this.end - 1)))) {
+        break;
+      }
       let plan: Plan;
       try {
         plan = planned[this.end - this.next] ??= this.#sender.plan(step, this.#risk);
@@ -66,10 +69,7 @@ export class Run implements Request {
       }
       this.#sender.write(step, plan, steps.length > 1 || pipeline.inTransaction);
       this.end++;
-      // The server reports a new DateStyle or TimeZone when it is ready, and later rows are decoded by them.
-      const isReported = step.outputChange !== undefined &&
-        (step.outputChange !== "zone" || status.dateStyle?.startsWith("ISO") === false);
-      if (step.isSimple || plan.mode === "describe" || isReported) break;
+      if (step.isSimple || plan.mode === "describe") break;
     }
     // Never a Flush alone: PgCat answers nothing before a Sync.
     if (steps[this.next]?.isSimple === false) pipeline.writes.sync();
@@ -114,6 +114,18 @@ export class Run implements Request {
     const { text, options } = this.steps.at(-1) as Step; // there is one
     const staysOpen = this.steps.length > 1 && !COMMITS.test(text);
     return staysOpen || options.safety === "read" ? "rerun" : "refusal";
+  }
+
+  /**
+   * The server reports a new DateStyle or TimeZone only when it is ready. Any statement may set them in a function, but
+   * only in another style than ISO would a date then be misread.
+   */
+  #mayChangeOutput(at: number): boolean {
+    const { pipeline, status } = this.#sender;
+    const change = this.steps[at]?.outputChange;
+    if (change === "style" || change === "perhaps") return true;
+    const isBegin = at === 0 && !pipeline.inTransaction;
+    return !isBegin && status.dateStyle?.startsWith("ISO") === false;
   }
 
   #sendDescribed(described: Plan): void {
