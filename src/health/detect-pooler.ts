@@ -48,6 +48,7 @@ const PID = "select pg_catalog.pg_backend_pid() as pid";
 const PIN = `${PID}, case when pg_try_advisory_lock(${KEYS[0]}, 0) ` +
   `then pg_advisory_unlock(${KEYS[0]}, 0) end as held`;
 const LOCK = `select pg_catalog.pg_try_advisory_lock_shared(${KEYS.join(", ")}) as held`;
+const UNLOCK = `pg_catalog.pg_advisory_unlock_shared(${KEYS.join(", ")})`;
 
 /** The columns of an answer, as raw texts: the application's `transform` and `types` do not change those. */
 interface Seen {
@@ -117,11 +118,12 @@ async function testOnce(
     if (pid === ownPid || (await own(PID)).pid !== ownPid) return "lent";
     await other(LOCK);
     await other("commit");
-    const look = lockQuery(pid);
-    const after = await other(look);
-    if (after.pid !== pid || after.held !== "t") return "lent";
+    const after = await other(`${PID}, ${isHeldBy(pid)} as held`);
+    // If a pooler lends it the session with the lock, that is the only chance to release it.
+    const look = `${PID}, case when pg_catalog.pg_backend_pid() = ${Number(pid)} ` +
+      `then ${UNLOCK} else ${isHeldBy(pid)} end as held`;
     const before = await own(look);
-    if (before.pid !== ownPid) return "lent";
+    if (after.pid !== pid || after.held !== "t" || before.pid !== ownPid) return "lent";
     // The locks of another server are not visible here.
     if (before.held !== "t") return "unknown";
     await guest.close();
@@ -138,13 +140,11 @@ async function testOnce(
   }
 }
 
-/** Asks whether the process with that id holds the lock. */
-function lockQuery(pid: unknown): string {
+/** The condition that the process with that id holds the lock. */
+function isHeldBy(pid: unknown): string {
   const [classId, objectId] = KEYS;
-  return `${PID}, exists (select 1 from pg_catalog.pg_locks where locktype = 'advisory' and pid = ${
-    Number(pid)
-  } ` +
-    `and classid = ${classId} and objid = ${objectId} and objsubid = 2) as held`;
+  return "exists (select 1 from pg_catalog.pg_locks where locktype = 'advisory' " +
+    `and pid = ${Number(pid)} and classid = ${classId} and objid = ${objectId} and objsubid = 2)`;
 }
 
 function askOver(connection: Connection, bound: Bound): Ask {

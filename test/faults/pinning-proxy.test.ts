@@ -14,7 +14,9 @@ import { startPinningProxy } from "../cluster/pinning-proxy.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-const LOCKS = "select count(*)::int as n from pg_locks where locktype = 'advisory'";
+/** The lock that pins a session. The shared one of the detection may stay: docs/poolers.md. */
+const LOCKS =
+  "select count(*)::int as n from pg_locks where locktype = 'advisory' and mode = 'ExclusiveLock'";
 
 function holdfast(url: string): Holdfast {
   return createHoldfast({ alerts: false, endpoints: [{ id: "a", connector: postgres(url) }] });
@@ -72,7 +74,7 @@ describe.skipIf(missing)(`a pooler that pins sessions, as RDS Proxy ${missing ??
   });
 
   test.skipIf(whyNoPooler())(
-    "PgBouncer in transaction mode is refused, and keeps no lock",
+    "PgBouncer in transaction mode is refused, and keeps no lock that blocks",
     async () => {
       await using pooler = await startPooler(cluster, { mode: "transaction" });
       await using db = holdfast(pooler.url());
