@@ -211,9 +211,11 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** The client ends. Resolves when its session is cleared, or its connection closed. */
   end(): Promise<void> | undefined {
-    this.#destroyed.abort();
     const own = this.#detach();
-    return own?.release(this.#isRunning);
+    // The signal would cut the connection, and its locks would last until the server notices that.
+    if (own !== undefined && !this.#isRunning) return own.release(false).then(() => this.end());
+    this.#destroyed.abort();
+    return own?.release(true);
   }
 
   failed(failure: Failure): void {

@@ -234,13 +234,18 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
   });
 
   test("a Client of its own reads from the replica until it needs a session", async () => {
-    const client = new Client(at.holdfast(FROM_REPLICA));
+    const db = at.holdfast(FROM_REPLICA);
+    const reasons: string[] = [];
+    db.on("connection", ({ because }) => void reasons.push(because));
+    const client = new Client(db);
     await client.connect();
     expect(await valueOf(client, IS_REPLICA)).toBe(true);
     await client.query("select pg_advisory_lock(9)");
     expect(await valueOf(client, IS_REPLICA)).toBe(false);
     expect(await isFree(9)).toBe(false);
     await client.end();
+    // A connection that is cut keeps its lock until the server notices.
+    expect(reasons).not.toContain("abandoned");
     expect(await isFree(9)).toBe(true);
   });
 

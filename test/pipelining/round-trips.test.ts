@@ -64,10 +64,10 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
       });
       afterAll(() => undo.disposeAsync());
 
-      /** The fewest of several runs: the first prepares, and a health check may fall into another. */
+      /** The fewest of several runs: the first prepares, and the first health check has fallen into five in a row. */
       async function counted(work: (run: number) => Promise<unknown>): Promise<number> {
         const counts: number[] = [];
-        for (let run = 0; run < 5; run++) {
+        for (let run = 0; run < 20; run++) {
           trips.count = 0;
           await work(run);
           counts.push(trips.count);
