@@ -50,7 +50,10 @@ test.skipIf(missing)(
       await cluster.primary.kill();
       const killedAt = performance.now();
       // A write on a connection whose end has not been read yet would be ambiguous.
-      await until(() => db.stats().endpoints[0]?.pool.idle === 0, { what: "no idle connection" });
+      await until(() => {
+        const { buffer, endpoints: [a] } = db.stats();
+        return buffer.waiting === busy.length && a?.pool.idle === 0 && a.pool.inUse === 0;
+      }, { what: "no connection to be left" });
       const writes = Array.from({ length: CALLERS }, async (_, id) => {
         if (id % 2 === 0) return (await db.query(insert, [id, 0])).servedBy;
         return await db.transaction(async (tx) => (await tx.query(insert, [id, 0])).servedBy);
