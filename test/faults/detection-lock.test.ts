@@ -13,32 +13,35 @@ if (missing) console.error(missing);
 const LIMIT = { timeoutMs: 10_000 };
 const PLAIN = { prepare: false };
 
-test.skipIf(missing)(`is released on the session that holds it ${missing ?? ""}`, async () => {
-  await using cluster = await startCluster({ replicas: 0 });
-  await using pooler = await startPooler(cluster, { mode: "transaction" });
-  const real = postgres(pooler.url());
-  const [own, stranger] = [await real.connect(LIMIT), await real.connect(LIMIT)];
-  // PgBouncer lends the session that was used last. The stranger has it while the second connection begins.
-  const connect = async (): Promise<Connection> => {
-    const guest = await real.connect(LIMIT);
-    const run = guest.run.bind(guest);
-    guest.run = async (text, params, options) => {
-      if (text === "begin") await stranger.run("begin", [], PLAIN);
-      const answer = await run<never>(text, params, options);
-      if (text === "begin") await stranger.run("commit", [], PLAIN);
-      return answer;
+test.skipIf(missing)(
+  `the detection releases its lock on the session that holds it ${missing ?? ""}`,
+  async () => {
+    await using cluster = await startCluster({ replicas: 0 });
+    await using pooler = await startPooler(cluster, { mode: "transaction" });
+    const real = postgres(pooler.url());
+    const [own, stranger] = [await real.connect(LIMIT), await real.connect(LIMIT)];
+    // PgBouncer lends the session that was used last. The stranger has it while the second connection begins.
+    const connect = async (): Promise<Connection> => {
+      const guest = await real.connect(LIMIT);
+      const run = guest.run.bind(guest);
+      guest.run = async (text, params, options) => {
+        if (text === "begin") await stranger.run("begin", [], PLAIN);
+        const answer = await run<never>(text, params, options);
+        if (text === "begin") await stranger.run("commit", [], PLAIN);
+        return answer;
+      };
+      return guest;
     };
-    return guest;
-  };
-  const scope = {
-    cancels: new Set(),
-    client: { settings: { probe: LIMIT }, runtime: { clock: createWebClock() } },
-  };
-  const endpoint = { connector: { ...real, connect }, member: { endpoint: {} } };
-  expect(await lendingOf(scope as never, endpoint as never, own)).toBe("lent");
-  const locks = await cluster.primary.query(
-    "select mode from pg_locks where locktype = 'advisory'",
-  );
-  await Promise.all([own.close(), stranger.close()]);
-  expect(locks).toEqual([]);
-});
+    const scope = {
+      cancels: new Set(),
+      client: { settings: { probe: LIMIT }, runtime: { clock: createWebClock() } },
+    };
+    const endpoint = { connector: { ...real, connect }, member: { endpoint: {} } };
+    expect(await lendingOf(scope as never, endpoint as never, own)).toBe("lent");
+    const locks = await cluster.primary.query(
+      "select mode from pg_locks where locktype = 'advisory'",
+    );
+    await Promise.all([own.close(), stranger.close()]);
+    expect(locks).toEqual([]);
+  },
+);

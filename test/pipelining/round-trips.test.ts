@@ -64,7 +64,7 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
       });
       afterAll(() => undo.disposeAsync());
 
-      /** The fewest of several runs: the first prepares, and the first health check has fallen into five in a row. */
+      /** The fewest of several runs: the first prepares, and a health check may overlap several in a row. */
       async function counted(work: (run: number) => Promise<unknown>): Promise<number> {
         const counts: number[] = [];
         for (let run = 0; run < 20; run++) {
