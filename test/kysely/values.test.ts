@@ -105,6 +105,8 @@ describe.skipIf(missing !== undefined)("Kysely's values over PostgreSQL", () => 
     for (let i = 0; i < stored.length; i += 2) {
       expect({ ...stored[i], id: 0 }).toEqual({ ...stored[i + 1], id: 0 });
     }
+    // holdfast reads from the replica, and waits for its own writes only.
+    await ground.cluster.waitCaughtUp();
     expect(await ours.selectFrom("kept").selectAll().orderBy("id").execute()).toEqual(stored);
   });
 
