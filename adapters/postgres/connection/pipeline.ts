@@ -54,6 +54,8 @@ export interface Request {
   readonly end: number;
   /** The step that is being answered. The last one stays so until the server is ready: its commit may fail. */
   next: number;
+  /** The request that was written after it. The pipeline sets it. */
+  follower?: Request | undefined;
   /** The server is ready again. An error belongs to the step at `next`; a `Failure` says that its rows were not readable. */
   ready(error: ServerFields | Failure | undefined): void;
   /** The connection has ended. */
@@ -89,16 +91,17 @@ export class Pipeline {
   /** As the server said when it was last ready. */
   transactionState: TransactionState = "idle";
   endedBy: Failure | undefined;
+  /** The request that was added last, if it has not been answered. */
+  last: Request | undefined;
   /** How many chunks have come. */
   received = 0;
   /** Gets the body of each Authentication message, and returns whether the login was accepted. Until then no answer is. */
   authenticate: ((body: Buffer) => boolean) | undefined;
   readonly #parts: PipelineParts;
   readonly #framer: Framer = new Framer(this.#handle.bind(this));
-  /** The request that is being answered, its step, and the requests behind it. */
+  /** The request that is being answered, and its step. */
   #request: Request | undefined;
   #step: Step | undefined;
-  readonly #followers: Request[] = [];
   #isAnswering = false;
   #error: ServerFields | Failure | undefined;
   #warning: ServerWarning | undefined;
@@ -118,15 +121,11 @@ export class Pipeline {
     return this.transactionState !== "idle";
   }
 
-  /** The request that was added last, if it has not been answered. */
-  get last(): Request | undefined {
-    return this.#followers.at(-1) ?? this.#request;
-  }
-
   /** Adds a request whose messages are in `writes`. */
   add(request: Request): void {
-    if (this.#request === undefined) this.#answerNext(request);
-    else this.#followers.push(request);
+    if (this.last === undefined) this.#answerNext(request);
+    else this.last.follower = request;
+    this.last = request;
   }
 
   /** Ends the connection at once, and has the server cancel what runs. */
@@ -138,7 +137,7 @@ export class Pipeline {
     const isRunning = this.#request !== undefined && this.state === "open" &&
       this.writes.size === 0;
     if (!isRunning || key === undefined) return this.end(failure);
-    if (this.#followers.length > 0) {
+    if (this.#request !== this.last) {
       // The socket is closed at once: the server process ends when it can no longer send. Until the reset has
       // reached it, it goes on with the followers.
       cancel({ key, line });
@@ -170,7 +169,7 @@ export class Pipeline {
     this.#answerNext(undefined);
     if (this.#abandoned === undefined) this.#parts.socket.destroy();
     request?.lost(failure);
-    for (const follower of this.#followers.splice(0)) {
+    for (let follower = request?.follower; follower !== undefined; follower = follower.follower) {
       const unknown = lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message);
       follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
     }
@@ -277,11 +276,11 @@ export class Pipeline {
       step.addRow(bytes, at, end);
     } catch (error) {
       // For the sake of other callers' statements, the rest of the answer is skipped.
-      const failure = unreadable(error, this.#followers.length > 0 ? "usable" : "broken");
+      const failure = unreadable(error, this.#request !== this.last ? "usable" : "broken");
       if (failure.connection === "broken") return this.end(failure);
       this.#error = failure;
     }
-    if (step.droppedBytes > MAX_DROPPED_BYTES) this.destroy();
+    if ((step.limit?.droppedBytes ?? 0) > MAX_DROPPED_BYTES) this.destroy();
   }
 
   #complete(step: Step, tag: string): void {
@@ -304,7 +303,8 @@ export class Pipeline {
     // An implicit commit comes after the last CommandComplete.
     if (result !== undefined) result.warning ??= this.#warning;
     this.transactionState = state;
-    this.#answerNext(this.#followers.shift());
+    this.#answerNext(request.follower);
+    request.follower = undefined;
     request.ready(error);
   }
 
@@ -313,7 +313,9 @@ export class Pipeline {
     this.#isAnswering = false;
     this.#error = this.#warning = undefined;
     this.#turnTo(request?.steps[request.next]);
-    if (request === undefined) this.writes.settle();
+    if (request !== undefined) return;
+    this.last = undefined;
+    this.writes.settle();
   }
 
   #turnTo(step: Step | undefined): void {

@@ -10,13 +10,10 @@ import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports.ts";
 import { answerOf, type Reply } from "../protocol/answer.ts";
 import { malformed } from "../protocol/backend.ts";
-import type { RowDecoder } from "../types/row-decoder.ts";
+import type { BindValue } from "../protocol/frontend.ts";
+import type { RowDecoder, RowSource } from "../types/row-decoder.ts";
 import type { OutputChange } from "./sql/text-facts.ts";
-
-/** Keeps the decoder of a statement's rows. Steps that run one prepared statement share it. */
-export interface RowSource {
-  decoder: RowDecoder | undefined;
-}
+import type { Plan } from "./statements/plan.ts";
 
 /** What came for one command. */
 export interface Result extends Reply {
@@ -28,40 +25,53 @@ export interface Result extends Reply {
 
 /** A statement that holdfast asks on its own account, in a simple query. */
 export const OWN_QUERY: RunOptions = { prepare: false, raw: true };
+/** A command of the driver's own, whose rows nobody reads. Unnamed: a function could deallocate a prepared one, or replace it. */
+export const COMMAND: RunOptions = {
+  prepare: true,
+  raw: true,
+  protocol: "unnamed",
+  safety: "read",
+};
+
+/** How much a result may hold, and what it holds. */
+export interface Limit {
+  readonly read: LimitedRead;
+  size: number;
+  /** The limit that the rows exceed, and how many bytes of them were dropped since. */
+  exceeded: "rows" | "bytes" | undefined;
+  droppedBytes: number;
+}
 
 /** A class: with many object literals in flight, V8 would allocate them in the old generation (pretenuring). */
 export class Step implements RowSource {
   readonly text: string;
   readonly params: readonly unknown[];
   readonly options: RunOptions;
-  readonly limit: LimitedRead | undefined;
+  readonly limit: Limit | undefined;
   /** It goes in a Query message, and may hold several commands. */
   readonly isSimple: boolean;
+  /** How it was last planned, and its encoded values from then until they are written. */
+  plan: Plan | undefined = undefined;
+  values: readonly BindValue[] | undefined = undefined;
   /** Its statement, or the step itself if nothing is remembered of it. */
   source: RowSource;
   decoder: RowDecoder | undefined = undefined;
   outputChange: OutputChange = undefined;
-  /** The driver's own, whose rows nobody reads. */
-  isCommand = false;
   /** From the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;
   /** Of its last command, and of those before that. */
   result: Result | undefined = undefined;
   earlier: Result[] | undefined = undefined;
-  /** The limit that the rows exceed, and how many bytes of them were dropped since. */
-  exceeded: "rows" | "bytes" | undefined = undefined;
-  droppedBytes = 0;
   /** Made with the first row: most results have one, and a push onto an empty array reserves room for 17. */
   #rows: Row[] | undefined = undefined;
   #isDeferred = false;
-  #size = 0;
 
-  constructor(text: string, params: readonly unknown[], options: RunOptions, limit?: LimitedRead) {
+  constructor(text: string, params: readonly unknown[], options: RunOptions, read?: LimitedRead) {
     this.text = text;
     this.params = params;
     this.options = options;
-    this.limit = limit;
+    this.limit = read && { read, size: 0, exceeded: undefined, droppedBytes: 0 };
     this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
@@ -86,25 +96,25 @@ export class Step implements RowSource {
     return answerOf({ ...result, warning: this.results.findLast((one) => one.warning)?.warning });
   }
 
-  /** Before it is sent, or sent again. */
+  /** When it is written, or written again. */
   begin(source: RowSource = this): void {
     this.source = source;
+    this.values = undefined;
     if (this.types === undefined && !this.isBound && !this.isSimple) return;
     this.types =
       this.result =
       this.earlier =
-      this.exceeded =
       this.#rows =
         undefined;
     this.isBound = this.#isDeferred = false;
-    this.droppedBytes = this.#size = 0;
+    if (this.limit) Object.assign(this.limit, { size: 0, exceeded: undefined, droppedBytes: 0 });
   }
 
   /** Takes a DataRow. Throws what decoding throws. */
   addRow(bytes: Buffer, at: number, end: number): void {
-    const decoder = this.source.decoder;
+    const { limit, source: { decoder } } = this;
     if (decoder === undefined) throw malformed();
-    if (this.exceeded !== undefined) return void (this.droppedBytes += end - at);
+    if (limit?.exceeded !== undefined) return void (limit.droppedBytes += end - at);
     const isRaw = this.options.raw === true;
     if (this.#rows === undefined) this.#isDeferred = !isRaw && !decoder.begin();
     // A caller that asks for raw rows knows that they are arrays.
@@ -115,10 +125,10 @@ export class Step implements RowSource {
       : decoder.decode(bytes, at, end);
     if (this.#rows === undefined) this.#rows = [row];
     else this.#rows.push(row);
-    if (this.limit === undefined) return;
-    this.#size += this.limit.sizeOf(this.#isDeferred ? decoder.decode(bytes, at, end) : row);
-    if (this.#rows.length > this.limit.maxRows) this.exceeded = "rows";
-    else if (this.#size > this.limit.maxBytes) this.exceeded = "bytes";
+    if (limit === undefined) return;
+    limit.size += limit.read.sizeOf(this.#isDeferred ? decoder.decode(bytes, at, end) : row);
+    if (this.#rows.length > limit.read.maxRows) limit.exceeded = "rows";
+    else if (limit.size > limit.read.maxBytes) limit.exceeded = "bytes";
   }
 
   /** Takes the end of a command. */

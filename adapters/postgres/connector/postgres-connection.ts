@@ -23,9 +23,9 @@ import { Pipeline } from "../connection/pipeline.ts";
 import { SessionStatus } from "../connection/session-status.ts";
 import { type Pipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
-import type { Plan } from "../connection/statements/exec-mode.ts";
+import type { Plan } from "../connection/statements/plan.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
-import { Run } from "../connection/statements/run.ts";
+import { type Receiver, Run } from "../connection/statements/run.ts";
 import { StatementSender } from "../connection/statements/statement-sender.ts";
 import { Step } from "../connection/step.ts";
 import { isWorkerd } from "../connection/workerd.ts";
@@ -47,8 +47,6 @@ export interface ConnectionParts {
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
 }
-
-type Receiver<A> = Pick<port.PipelineReceiver<A>, "resolve" | "reject">;
 
 /** One connection. */
 export class PostgresConnection extends HealthChecks implements port.Connection {
@@ -196,11 +194,8 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     // Behind a read-only transaction that fails, the statement would get its error (25P02).
     if ((this.#pipeline.last?.steps.length ?? 1) > 1) return false;
     const step = new Step(text, params, options);
-    const plan = this.#planAmongOthers(step);
-    if (plan === undefined) return false;
-    const settle = (failure?: Failure): void =>
-      failure ? receiver.reject(failure) : receiver.resolve(step.answer);
-    new Run(this.#sender, [step], settle).send([plan], receiver.expectsMore);
+    if (this.#planAmongOthers(step) === undefined) return false;
+    new Run(this.#sender, [step], receiver).send(receiver.expectsMore);
     return true;
   }
 
@@ -221,13 +216,11 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     { resolve, reject, expectsMore }: port.PipelineReceiver<LimitedAnswer>,
   ): boolean {
     const step = new Step(text, params, { prepare: true, raw: read.raw }, read);
-    const plan = this.#planAmongOthers(step);
-    if (plan?.mode !== "prepared") return false;
+    if (this.#planAmongOthers(step)?.mode !== "prepared") return false;
     // Closed by us, to end a result that is too large: no failure of the endpoint.
     const failed = (failure: Failure): void =>
       reject(failure.code === "CONNECTION_DESTROYED" ? notRun("broken") : failure);
-    const run = this.#limitedRun(step, { resolve, reject: failed });
-    run.send(run.steps.map((one) => one === step ? plan : undefined), expectsMore);
+    this.#limitedRun(step, { resolve, reject: failed }).send(expectsMore);
     return true;
   }
 
@@ -263,7 +256,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   #limitedRun(step: Step, { resolve, reject }: Receiver<LimitedAnswer>): Run {
     return readOnlyRun(this.#sender, step, (failure) => {
       const { rows = [], fields = [] } = step.result ?? {};
-      if (failure === undefined) resolve(step.exceeded ?? { rows, fields, rowsAffected: 0 });
+      if (failure === undefined) resolve(step.limit?.exceeded ?? { rows, fields, rowsAffected: 0 });
       else reject(failure);
     });
   }

@@ -35,7 +35,8 @@ export function compileRowReader(
   columns: readonly Column[],
   types: TypeMap,
 ): RowReader | undefined {
-  const names = columns.map(({ name }) => name);
+  // As keys of an object the names are interned; with other strings V8 looks each store up.
+  const names = columns.flatMap(({ name }) => Object.keys({ [name]: 0 }));
   if (!mayCompile || names.length > MAX_COLUMNS || names.includes("__proto__")) return undefined;
   const key = columns.map(({ name, type }) => `${type} ${name}`).join("\0");
   const factory = factories.get(key) ?? compile(columns.length);

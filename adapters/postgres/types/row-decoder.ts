@@ -29,6 +29,11 @@ export interface Decoding {
   readonly transform: Transform | undefined;
 }
 
+/** Keeps the decoder of a statement's rows. Steps that run one prepared statement share it. */
+export interface RowSource {
+  decoder: RowDecoder | undefined;
+}
+
 interface Column extends FieldDescription {
   parser: ((text: string) => unknown) | undefined;
 }

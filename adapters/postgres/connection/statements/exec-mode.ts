@@ -10,55 +10,18 @@ import type { TypeMap } from "../../types/type-map.ts";
 import { BYTEA } from "../../types/type-oids.ts";
 import { typeHint } from "../../types/typed-value.ts";
 import type { SessionStatus } from "../session-status.ts";
-import { factsOf, type TextFacts } from "../sql/text-facts.ts";
+import { factsOf } from "../sql/text-facts.ts";
 import type { Step } from "../step.ts";
 import { type Description, type Descriptions, schemaVersion } from "./descriptions.ts";
 import { areLasting, canBeGuessed, declaredTypes, isGuessWrong } from "./parameter-types.ts";
-import type { Statement, StatementCache } from "./statement-cache.ts";
-
-/**
- * - `prepared`: Bind and Execute of a statement that is prepared on this connection
- * - `prepare`: the same after its Parse
- * - `unnamed`: Parse, Bind and Execute of the unnamed statement
- * - `describe`: Parse and Describe, to learn the types of the parameters. `unnamed` follows in the next round trip
- * - `simple`: a Query message
- */
-export type ExecMode = "prepared" | "prepare" | "unnamed" | "describe" | "simple";
+import { Plan, type Statement } from "./plan.ts";
+import type { StatementCache } from "./statement-cache.ts";
 
 /**
  * What may be risked to save a round trip. `none`: an error would undo a transaction that cannot be begun again.
  * `refusal`: the server may refuse a Bind. `rerun`: the statement may also run with a wrong value, and then again.
  */
 export type Risk = "none" | "refusal" | "rerun";
-
-/** How one step is sent. */
-export class Plan {
-  readonly mode: ExecMode;
-  readonly facts: TextFacts;
-  /** `undefined`: nothing is remembered of it, before or after. */
-  readonly statement: Statement | undefined;
-  /** The parameter types for its Parse, 0 where the server is to decide. */
-  readonly declared: readonly number[];
-  /** What its values were encoded by: types that the server has just told, or told earlier, or none. */
-  basis: "certain" | "remembered" | "guessed" = "certain";
-  values: readonly BindValue[] = NOTHING;
-  /** The statements that were closed ahead of it. */
-  closed: readonly string[] = NOTHING;
-
-  constructor(
-    mode: ExecMode,
-    facts: TextFacts,
-    statement?: Statement,
-    declared?: readonly number[],
-  ) {
-    this.mode = mode;
-    this.facts = facts;
-    this.statement = statement;
-    this.declared = declared ?? NOTHING;
-  }
-}
-
-const NOTHING: readonly never[] = [];
 
 /** What a connection knows when it chooses. */
 export interface Knowledge {
@@ -73,24 +36,27 @@ export interface Knowledge {
   readonly settings: { readonly key: string };
 }
 
-/** Plans a step and encodes its values; `described` is its plan of the last round trip. Throws a `Failure`. */
-export function planStep(step: Step, known: Knowledge, risk: Risk, described?: Plan): Plan {
-  const { statement, facts } = described ?? {};
-  const plan = statement === undefined || facts === undefined
-    ? choose(step, known, risk)
-    // Parsed again: behind a pooler the next round trip may meet another session.
-    : new Plan("unnamed", facts, statement, statement.description.types);
+/** Plans a step and encodes its values. After the mode `describe` it has the plan of that round trip. Throws a `Failure`. */
+export function planStep(step: Step, known: Knowledge, risk: Risk, isDescribed = false): Plan {
+  const statement = isDescribed ? step.plan?.statement : undefined;
+  const plan = statement === undefined ? choose(step, known, risk) : asDescribed(statement);
   if (plan.facts.copiesToClient) throw copyRefused("unsent");
-  if (plan.mode !== "describe") plan.values = encode(step, plan, known.types);
-  return plan;
+  step.values = plan.mode === "describe" ? [] : encode(step, plan, known.types);
+  return step.plan = plan;
+}
+
+/** Parsed again: behind a pooler the next round trip may meet another session. */
+function asDescribed(statement: Statement): Plan {
+  const { facts, types } = statement.description;
+  return new Plan("unnamed", "certain", facts, statement).declaring(types);
 }
 
 function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   const { text, params, options: { prepare, mayStay, protocol, raw = false } } = step;
   const { status, descriptions, settings } = known;
-  if (step.isSimple) return new Plan("simple", factsOf(text));
+  if (step.isSimple) return new Plan("simple", "certain", factsOf(text));
   // As `pg` sends it: its literals, names, types and plan are always those of this moment.
-  if (protocol === "unnamed") return new Plan("unnamed", factsOf(text));
+  if (protocol === "unnamed") return new Plan("unnamed", "certain", factsOf(text));
   // No text contains a NUL.
   const key = settings.key === "" ? text : `${settings.key}\0${text}`;
   const own = known.cache.find(key, params, known.now);
@@ -98,10 +64,12 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   const mayPrepare = prepare && mayStay !== false && known.prepares && keeps;
   if (own !== undefined && mayPrepare && areLasting(own.description, params, raw, status.isUtc)) {
     const { facts, types } = own.description;
-    if (own.name !== "") return remembered(new Plan("prepared", facts, own));
-    if (!facts.hasTimeLiteral) return remembered(new Plan("prepare", facts, own, types));
+    if (own.name !== "") return own.plan ??= new Plan("prepared", "remembered", facts, own);
+    if (!facts.hasTimeLiteral) {
+      return new Plan("prepare", "remembered", facts, own).declaring(types);
+    }
     const declared = declaredTypes(own.description, params, raw) ?? types;
-    return remembered(new Plan("unnamed", facts, own, declared));
+    return new Plan("unnamed", "remembered", facts, own).declaring(declared);
   }
   // What another connection was told may be outdated. Where nothing can be prepared, to ask would cost a round trip for each.
   const told = own?.description ??
@@ -110,8 +78,8 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   if (!declared) {
     return withoutTypes(step, key, known, told && isGuessWrong(told, params, raw) ? "none" : risk);
   }
-  const statement = { key, name: "", description: told, decoder: own?.decoder };
-  return remembered(new Plan("unnamed", told.facts, statement, declared));
+  const statement = { key, name: "", description: told, decoder: own?.decoder, plan: undefined };
+  return new Plan("unnamed", "remembered", told.facts, statement).declaring(declared);
 }
 
 /** For a statement of whose parameters nothing useful is known. */
@@ -131,39 +99,30 @@ function withoutTypes(step: Step, key: string, { types, status }: Knowledge, ris
     at: Date.now(),
     schema: schemaVersion(),
   };
-  const statement = { key, name: "", description, decoder: undefined };
+  const statement = { key, name: "", description, decoder: undefined, plan: undefined };
   const open = params.filter((value, i) =>
     declared[i] === 0 && value !== null && !(raw && typeof value === "string")
   );
   const mayGuess = risk !== "none" && !types.isCustom && status.isUtf8 &&
     open.every((value) => canBeGuessed(value, risk === "rerun"));
-  const plan = new Plan(
-    open.length === 0 || mayGuess ? "unnamed" : "describe",
-    facts,
-    statement,
-    declared,
-  );
-  if (open.length > 0 && mayGuess) plan.basis = "guessed";
-  return plan;
-}
-
-function remembered(plan: Plan): Plan {
-  plan.basis = "remembered";
-  return plan;
+  const mode = open.length === 0 || mayGuess ? "unnamed" : "describe";
+  const basis = open.length > 0 && mayGuess ? "guessed" : "certain";
+  return new Plan(mode, basis, facts, statement).declaring(declared);
 }
 
 /** The texts of a `raw` statement go as they are. So do the bytes of one without a description, whatever their type. */
 function encode({ params, options }: Step, { statement }: Plan, map: TypeMap): BindValue[] {
   const types = statement?.description.types;
-  const values = new Array<BindValue>(params.length);
-  for (let i = 0; i < params.length; i++) {
-    const value = params[i];
-    const isReady = typeof value === "string" ? options.raw : !types && value instanceof Uint8Array;
+  const values = [...params];
+  for (let i = 0; i < values.length; i++) {
+    const value = values[i];
+    if (typeof value === "string" ? options.raw : !types && value instanceof Uint8Array) continue;
     try {
-      values[i] = isReady ? value as BindValue : map.encode(value, types?.[i] ?? 0);
+      const encoded = map.encode(value, types?.[i] ?? 0);
+      if (encoded !== value) values[i] = encoded;
     } catch (error) {
       throw unencodable(i, error);
     }
   }
-  return values;
+  return values as BindValue[]; // each is encoded, or goes as it is
 }

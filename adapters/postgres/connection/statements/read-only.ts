@@ -10,9 +10,8 @@
  */
 
 import type { Failure } from "../../../../src/model/failure.ts";
-import type { RunOptions } from "../../../../src/ports.ts";
 import { notRun } from "../../protocol/failure.ts";
-import { Step } from "../step.ts";
+import { COMMAND, Step } from "../step.ts";
 import { ask, Run } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
@@ -20,8 +19,6 @@ const UNLOCK = "select pg_catalog.pg_advisory_unlock_all()";
 /** In a transaction again: if the release fails, a pooler must not give the session to another client. */
 const CLEAN_UP = `rollback; begin read only; ${UNLOCK}; rollback`;
 const IN_FAILED_TRANSACTION = "25P02";
-/** Unnamed: a function could deallocate a prepared one, or replace it. */
-const COMMAND: RunOptions = { prepare: true, raw: true, protocol: "unnamed", safety: "read" };
 
 /** The run, not yet sent. When it settles, the transaction has ended or the connection is closed. */
 export function readOnlyRun(
@@ -30,13 +27,12 @@ export function readOnlyRun(
   settle: (failure: Failure | undefined) => void,
 ): Run {
   const { pipeline } = sender;
-  const command = (text: string): Step =>
-    Object.assign(new Step(text, [], COMMAND), { isCommand: true });
+  const command = (text: string): Step => new Step(text, [], COMMAND);
   const steps = [command("begin read only"), step, command(UNLOCK), command("rollback")];
   return new Run(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;
     // The end of a connection whose result is too large is no failure.
-    const outcome = hasNotRun ? notRun("usable") : step.exceeded ? undefined : failure;
+    const outcome = hasNotRun ? notRun("usable") : step.limit?.exceeded ? undefined : failure;
     const isLeftOpen = pipeline.inTransaction && pipeline.last === undefined;
     if (!isLeftOpen || pipeline.state === "ended") return settle(outcome);
     ask(sender, CLEAN_UP, (refusal) => {

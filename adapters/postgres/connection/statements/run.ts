@@ -7,7 +7,7 @@
  */
 
 import { Failure } from "../../../../src/model/failure.ts";
-import type { RawRow } from "../../../../src/model/result.ts";
+import type { Answer, RawRow } from "../../../../src/model/result.ts";
 import { uncacheable } from "../../config/hyperdrive.ts";
 import { isUnanswerable, type ServerFields } from "../../protocol/error-fields.ts";
 import {
@@ -19,12 +19,19 @@ import {
 } from "../../protocol/failure.ts";
 import { typeQuery } from "../../types/user-defined-types.ts";
 import type { Request } from "../pipeline.ts";
-import { decodeDeferred, OWN_QUERY, Step } from "../step.ts";
-import type { Plan, Risk } from "./exec-mode.ts";
+import { COMMAND, decodeDeferred, OWN_QUERY, Step } from "../step.ts";
+import type { Risk } from "./exec-mode.ts";
+import type { Plan } from "./plan.ts";
 import type { Doubt, StatementSender } from "./statement-sender.ts";
 
 /** Called once. `completed` steps have their answers; the failure is that of the next one. */
 export type Settle = (failure: Failure | undefined, completed: number) => void;
+
+/** Gets the outcome of a run of one step. Unlike a `Settle`, one serves many runs: a closure for each would cost time. */
+export interface Receiver<A = Answer> {
+  readonly resolve: (answer: A) => void;
+  readonly reject: (failure: Failure) => void;
+}
 
 const COMMITS = /^\s*(?:commit|end)\b/i;
 
@@ -33,36 +40,34 @@ export class Run implements Request {
   readonly steps: readonly Step[];
   next = 0;
   end = 0;
+  follower: Request | undefined = undefined;
   readonly #sender: StatementSender;
-  readonly #settle: Settle;
-  /** Those of the request that is on its way, which begins with the step at `#from`. */
-  #plans: (Plan | undefined)[] | undefined;
+  readonly #caller: Settle | Receiver;
+  /** The first step of the request that is on its way. */
   #from = 0;
   /** It began outside a transaction and has not begun again yet: after a wrong assumption it can start over. */
   #mayRestart: boolean;
 
-  constructor(sender: StatementSender, steps: readonly Step[], settle: Settle) {
+  constructor(sender: StatementSender, steps: readonly Step[], caller: Settle | Receiver) {
     this.steps = steps;
     this.#sender = sender;
-    this.#settle = settle;
+    this.#caller = caller;
     this.#mayRestart = !sender.pipeline.inTransaction;
   }
 
-  /** Sends the next request. `planned`: the plans of its steps that were just made. `moreFollow`: other callers' requests. */
-  send(planned: (Plan | undefined)[] = [], moreFollow = false): void {
+  /** Sends the next request, and plans the steps that have no values yet. `moreFollow`: other callers' requests. */
+  send(moreFollow = false): void {
     const { steps } = this;
     const { pipeline } = this.#sender;
     if (pipeline.state === "ended") return this.lost(lineFailure("CONNECTION_CLOSED", "answering"));
-    this.#plans = planned;
     this.#from = this.end = this.next;
     for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
       const isFirst = this.end === this.next;
-      if (!isFirst && (step.isSimple || (!step.isCommand && this.#mayChangeOutput(this.end - 1)))) {
-        break;
-      }
+      const readsDates = step.options !== COMMAND;
+      if (!isFirst && (step.isSimple || (readsDates && this.#mayChangeOutput(this.end - 1)))) break;
       let plan: Plan;
       try {
-        plan = planned[this.end - this.next] ??= this.#sender.plan(step, this.#risk);
+        plan = (step.values && step.plan) ?? this.#sender.plan(step, this.#risk);
       } catch (failure) {
         if (isFirst) return this.#finish(failure as Failure); // a plan throws nothing else
         break;
@@ -83,7 +88,7 @@ export class Run implements Request {
     sender.settings.answered(error !== undefined, sender.pipeline.inTransaction);
     let doubt: Doubt = "none";
     for (let at = this.#from; at < this.end; at++) {
-      const step = this.steps[at] as Step, plan = this.#plans?.[at - this.#from] as Plan; // both were sent
+      const step = this.steps[at] as Step, plan = step.plan as Plan; // it was sent
       if (plan.mode === "prepared" && error === undefined) continue;
       sender.learn(step, plan, at > this.next);
       if (doubt !== "none" || at > this.next) continue;
@@ -99,8 +104,8 @@ export class Run implements Request {
       const isOutdated = doubt === "outdated";
       return this.#finish(isOutdated ? outdatedFailure(error) : serverFailure(error, "answering"));
     }
-    const last = this.#plans?.[this.next - this.#from];
-    if (last?.mode === "describe") return this.#sendDescribed(last);
+    const last = this.steps[this.next];
+    if (last?.plan?.mode === "describe") return this.#sendDescribed(last);
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
   }
@@ -128,14 +133,13 @@ export class Run implements Request {
     return !isBegin && status.dateStyle?.startsWith("ISO") === false;
   }
 
-  #sendDescribed(described: Plan): void {
-    let plan: Plan;
+  #sendDescribed(step: Step): void {
     try {
-      plan = this.#sender.plan(this.steps[this.next] as Step, "none", described); // it was sent
+      this.#sender.plan(step, "none", true);
     } catch (failure) {
       return this.#finish(failure as Failure); // a plan throws nothing else
     }
-    this.send([plan]);
+    this.send();
   }
 
   #restart(): void {
@@ -184,6 +188,13 @@ export class Run implements Request {
       }
     }
     this.#settle(failure, this.next);
+  }
+
+  #settle(failure: Failure | undefined, completed: number): void {
+    const caller = this.#caller;
+    if (typeof caller === "function") caller(failure, completed);
+    else if (failure !== undefined) caller.reject(failure);
+    else caller.resolve((this.steps[0] as Step).answer); // there is one
   }
 }
 

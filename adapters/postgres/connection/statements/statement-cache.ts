@@ -6,8 +6,8 @@
 
 import { randomBytes } from "node:crypto";
 import { LONGEST_TEXT } from "../sql/text-facts.ts";
-import type { RowSource } from "../step.ts";
-import { type Description, fits, isCurrent } from "./descriptions.ts";
+import { fits, isCurrent } from "./descriptions.ts";
+import type { Statement } from "./plan.ts";
 
 /** Most texts that one connection knows, and most characters in them: each costs memory in the server too. */
 const MAX_TEXTS = 512;
@@ -20,15 +20,6 @@ const MAX_PER_TEXT = 4;
  */
 const MAX_POOLED = 100;
 const MAX_POOLED_LENGTH = 300_000;
-
-/** A statement on one connection. */
-export interface Statement extends RowSource {
-  /** Its text, after the settings that it was parsed under (`parse-settings.ts`). */
-  readonly key: string;
-  /** Empty: it is not prepared. */
-  name: string;
-  description: Description;
-}
 
 /**
  * What the names of one connection's statements begin with, and no other's in any process: a session that others use as
@@ -85,7 +76,8 @@ export class StatementCache {
       if (this.#prepared.size < MAX_POOLED && this.#preparedLength <= MAX_POOLED_LENGTH) break;
       this.close(oldest);
     }
-    statement.name = this.#prefix + (++this.#names).toString(36);
+    // Every Bind reads it by character, which is slower in the two-part string that `+` makes.
+    statement.name = [this.#prefix, (++this.#names).toString(36)].join("");
     this.#prepared.add(statement);
   }
 

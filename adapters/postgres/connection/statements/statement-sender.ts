@@ -12,8 +12,9 @@ import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
 import type { Step } from "../step.ts";
 import type { Descriptions } from "./descriptions.ts";
-import { type Knowledge, type Plan, planStep, type Risk } from "./exec-mode.ts";
+import { type Knowledge, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
+import type { Plan } from "./plan.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 
@@ -70,11 +71,11 @@ export class StatementSender implements Knowledge {
   }
 
   /** As `planStep`. */
-  plan(step: Step, risk: Risk, described?: Plan): Plan {
+  plan(step: Step, risk: Risk, isDescribed?: boolean): Plan {
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
     this.#generation = this.descriptions.generation;
     if (this.pipeline.writes.size === 0 || this.now === 0) this.now = Date.now();
-    return planStep(step, this, risk, described);
+    return planStep(step, this, risk, isDescribed);
   }
 
   /** Writes a step's messages, without a Sync. */
@@ -82,6 +83,7 @@ export class StatementSender implements Knowledge {
     const { writes } = this.pipeline;
     const { mode, statement, facts } = plan;
     const { isPooled } = this.status;
+    const { values = [], limit } = step;
     let { text } = step;
     step.begin(statement);
     step.outputChange = facts.outputChange(step.params);
@@ -100,11 +102,11 @@ export class StatementSender implements Knowledge {
       writes.parse(name, text, plan.declared).describe("S", name);
     }
     if (mode === "describe") return;
-    writes.bind(name, plan.values);
+    writes.bind(name, values);
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     if (mode === "prepared" && isPooled) writes.describe("P");
     // One row more shows that there are too many.
-    writes.execute(step.limit === undefined ? 0 : Math.min(step.limit.maxRows + 1, MAX_ROW_LIMIT));
+    writes.execute(limit === undefined ? 0 : Math.min(limit.read.maxRows + 1, MAX_ROW_LIMIT));
   }
 
   /** After the server was ready. `isSkipped`: an earlier step has failed. */

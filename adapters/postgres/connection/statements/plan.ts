@@ -1,0 +1,59 @@
+/**
+ * How a step is sent, and the statement that it is sent as. `exec-mode.ts` chooses.
+ *
+ * @module
+ */
+
+import type { RowSource } from "../../types/row-decoder.ts";
+import type { TextFacts } from "../sql/text-facts.ts";
+import type { Description } from "./descriptions.ts";
+
+/** A statement on one connection. */
+export interface Statement extends RowSource {
+  /** Its text, after the settings that it was parsed under (`parse-settings.ts`). */
+  readonly key: string;
+  /** Empty: it is not prepared. */
+  name: string;
+  description: Description;
+  /** The one that all its runs in the mode `prepared` share. */
+  plan: Plan | undefined;
+}
+
+/**
+ * - `prepared`: Bind and Execute of a statement that is prepared on this connection
+ * - `prepare`: the same after its Parse
+ * - `unnamed`: Parse, Bind and Execute of the unnamed statement
+ * - `describe`: Parse and Describe, to learn the types of the parameters. `unnamed` follows in the next round trip
+ * - `simple`: a Query message
+ */
+export type ExecMode = "prepared" | "prepare" | "unnamed" | "describe" | "simple";
+
+/** What values are encoded by: types that the server has just told, or told earlier, or none. */
+export type Basis = "certain" | "remembered" | "guessed";
+
+const NOTHING: readonly never[] = [];
+
+/** How one step is sent. */
+export class Plan {
+  readonly mode: ExecMode;
+  readonly basis: Basis;
+  readonly facts: TextFacts;
+  /** `undefined`: nothing is remembered of it, before or after. */
+  readonly statement: Statement | undefined;
+  /** The parameter types for its Parse, 0 where the server is to decide. */
+  declared: readonly number[] = NOTHING;
+  /** The statements that were closed ahead of its Parse. */
+  closed: readonly string[] = NOTHING;
+
+  constructor(mode: ExecMode, basis: Basis, facts: TextFacts, statement?: Statement) {
+    this.mode = mode;
+    this.basis = basis;
+    this.facts = facts;
+    this.statement = statement;
+  }
+
+  declaring(types: readonly number[]): this {
+    this.declared = types;
+    return this;
+  }
+}
