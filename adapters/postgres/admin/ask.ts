@@ -4,6 +4,7 @@
  * @module
  */
 
+import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
 
 /** Runs a statement. Rejects with a `Failure`. */
@@ -29,4 +30,26 @@ export function firstRow({ rows: [row], fields }: Answer): readonly unknown[] {
     if (type === BOOL) return text === "t";
     return typeof type === "number" && NUMBERS.has(type) ? Number(text) : text;
   });
+}
+
+/**
+ * What a question may be refused with: no permission, no such function, not supported, not now; and where the server is an
+ * old one or only speaks like PostgreSQL, no such column, relation or setting.
+ */
+const REFUSALS = ["42501", "42883", "0A000", "55000", "42703", "42P01", "42704"];
+
+/** Whether the server has refused a question with one of the codes, and is ready for the next. */
+export function isRefusal(error: unknown, codes: readonly string[] = REFUSALS): boolean {
+  return error instanceof Failure && error.connection === "usable" &&
+    codes.includes(error.code ?? "");
+}
+
+/** `undefined` in place of such a refusal. */
+export function unlessRefused<T>(
+  asked: Promise<T>,
+  codes?: readonly string[],
+): Promise<T | undefined> {
+  return asked.catch((error: unknown) =>
+    isRefusal(error, codes) ? undefined : Promise.reject(error)
+  );
 }

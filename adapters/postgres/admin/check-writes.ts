@@ -4,8 +4,7 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
-import { type Ask, firstRow } from "./ask.ts";
+import { type Ask, firstRow, isRefusal } from "./ask.ts";
 import { clientFailure } from "../protocol/failure.ts";
 
 /**
@@ -24,9 +23,9 @@ const LOOK = `select (not pg_is_in_recovery()
 const TAKE_ID = "select txid_current()::text as id";
 
 /** What a server says that would refuse a write: read-only, out of transaction ids, disk full. */
-const NO_WRITES: ReadonlySet<string> = new Set(["25006", "54000", "53100"]);
+const NO_WRITES = ["25006", "54000", "53100"];
 /** What it says when it gives no id to look at: no permission, no such function, not supported. */
-const NO_IDS: ReadonlySet<string> = new Set(["42501", "42883", "0A000"]);
+const NO_IDS = ["42501", "42883", "0A000"];
 
 /** What the rehearsal may do to its connection. */
 export interface WriteCheckConnection {
@@ -71,10 +70,8 @@ export class WriteCheck {
       await ask(TAKE_ID, true);
       return true;
     } catch (error) {
-      if (!(error instanceof Failure) || error.connection === "broken") throw error;
-      const code = error.code ?? "";
-      if (NO_WRITES.has(code)) return false;
-      if (!NO_IDS.has(code)) throw error;
+      if (isRefusal(error, NO_WRITES)) return false;
+      if (!isRefusal(error, NO_IDS)) throw error;
       this.#takesIds = false;
       return true;
     }

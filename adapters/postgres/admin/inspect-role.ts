@@ -4,18 +4,20 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { RoleReport } from "../../../src/ports.ts";
-import { type Ask, firstRow } from "./ask.ts";
+import { type Ask, firstRow, isRefusal } from "./ask.ts";
+import { SERVER } from "./server-processes.ts";
 
 /**
  * A primary's timeline: the first eight digits of the current WAL file's name (right after a promotion
- * `pg_control_checkpoint()` still tells the old one). The guard keeps a standby from being
- * asked for what it refuses to tell.
+ * `pg_control_checkpoint()` still tells the old one). A standby refuses to tell.
  */
-const GENERATION = `case when not standby
-  then ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int end`;
+export const OWN_TIMELINE =
+  "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int";
+/** The newest timeline that a WAL file is named after. A folder is read for it. */
+export const NEWEST_FILE = `select max(('x' || substr(name, 1, 8))::bit(32)::int)
+  from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`;
 /**
  * What a switchover sets for the whole server, and managed databases when their disk is full. A role's own default, or a
  * session's, is its owner's wish. All settings are only gone through where there is reason to.
@@ -28,16 +30,12 @@ const REFUSES =
 /** Who may not read all statistics sees only that there is a receiver. */
 const RECEIVED = "(select received_tli from pg_stat_wal_receiver)";
 const RECEIVING = "case when standby then exists (select from pg_stat_wal_receiver) end";
-/** Of a standby that nobody sends anything: what its files are named after. A folder is read for it. */
-const KEPT = `case when standby and not exists (select from pg_stat_wal_receiver) then (
-    select max(('x' || substr(name, 1, 8))::bit(32)::int)
-    from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'
-  ) end`;
+/** Of a standby that nobody sends anything. */
+const KEPT = `case when standby and not exists (select from pg_stat_wal_receiver)
+  then (${NEWEST_FILE}) end`;
 /** A checkpoint that was replayed: open to everybody, but minutes old. */
 const REPLAYED = "case when standby then (select timeline_id from pg_control_checkpoint()) end";
 const SYSTEM = "(select system_identifier::text from pg_control_system())";
-/** No two servers were started in the same microsecond. */
-const SERVER = "extract(epoch from pg_postmaster_start_time())::text";
 /** Who follows a primary: not who takes single tables from it, nor a backup, as far as one may see that. */
 const FOLLOWERS = `case when not standby then (
     select count(*)::int from pg_stat_get_wal_senders() as sender
@@ -58,7 +56,7 @@ const FORKED = `case when not standby and
 
 /** Everything that is asked, by what it is called here. */
 const PARTS = {
-  generation: GENERATION,
+  generation: `case when not standby then ${OWN_TIMELINE} end`,
   system: SYSTEM,
   refuses: REFUSES,
   followers: FOLLOWERS,
@@ -95,19 +93,6 @@ const TEXTS: readonly string[] = QUESTIONS.map((parts) =>
   ].join(",\n  ")
 );
 
-/**
- * The refusals after which less is asked for: no permission, no such function, not now, and where the server only speaks
- * like PostgreSQL, no such relation or column.
- */
-const UNTOLD: ReadonlySet<string> = new Set([
-  "42501",
-  "42883",
-  "0A000",
-  "55000",
-  "42P01",
-  "42703",
-]);
-
 /** Asks one server who it is, and remembers what it does not tell. */
 export class Inspection {
   readonly #ask: Ask;
@@ -124,8 +109,7 @@ export class Inspection {
         const answer = await this.#ask(TEXTS[this.#question] ?? "", true);
         return roleReport(answer, QUESTIONS[this.#question] ?? []);
       } catch (error) {
-        const isLast = this.#question + 1 >= QUESTIONS.length;
-        if (isLast || !(error instanceof Failure) || !UNTOLD.has(error.code ?? "")) throw error;
+        if (this.#question + 1 >= QUESTIONS.length || !isRefusal(error)) throw error;
         this.#question++;
       }
     }

@@ -4,9 +4,8 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
 import type { Vitals } from "../../../src/ports.ts";
-import { type Ask, firstRow } from "./ask.ts";
+import { type Ask, firstRow, unlessRefused } from "./ask.ts";
 import { LAG, type Lags } from "./replication-lag.ts";
 
 /**
@@ -32,20 +31,6 @@ const POSITION = `select json_build_array((case
     else pg_current_wal_lsn()
   end - '0/0'::pg_lsn)::text)::text`;
 
-/**
- * What a part may be refused with: no permission, no such function, not supported, not now; and where
- * the server is an old one or only speaks like PostgreSQL, no such column, relation or setting.
- */
-export const REFUSALS: ReadonlySet<string> = new Set([
-  "42501",
-  "42883",
-  "0A000",
-  "55000",
-  "42703",
-  "42P01",
-  "42704",
-]);
-
 interface Part {
   readonly text: string;
   readonly read: (values: readonly unknown[]) => Vitals;
@@ -67,22 +52,15 @@ export class Measure {
 
   /** Rejects with a `Failure`, but never because something is not told. */
   async take(): Promise<Vitals> {
-    const parts = this.#parts;
-    try {
-      return await this.#takeOf(parts);
-    } catch (error) {
-      if (!isRefusal(error)) throw error;
-    }
+    const all = await unlessRefused(this.#takeOf(this.#parts));
+    if (all !== undefined) return all;
     // A refusal does not say of which part: each is asked for alone, once.
     const told: Part[] = [];
     let vitals: Vitals = {};
-    for (const part of parts) {
-      try {
-        vitals = { ...vitals, ...await this.#takeOf([part]) };
-        told.push(part);
-      } catch (error) {
-        if (!isRefusal(error)) throw error;
-      }
+    for (const part of this.#parts) {
+      const one = await unlessRefused(this.#takeOf([part]));
+      if (one !== undefined) told.push(part);
+      vitals = { ...vitals, ...one };
     }
     this.#parts = told;
     return vitals;
@@ -119,9 +97,4 @@ function parse(text: unknown): readonly unknown[] {
   } catch {
     return [];
   }
-}
-
-function isRefusal(error: unknown): boolean {
-  return error instanceof Failure && error.connection === "usable" &&
-    REFUSALS.has(error.code ?? "");
 }

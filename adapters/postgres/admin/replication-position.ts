@@ -5,10 +5,10 @@
  */
 
 import type { Answer } from "../../../src/model/result.ts";
-import { Failure } from "../../../src/model/failure.ts";
 import type { Place, Reach } from "../../../src/model/place.ts";
-import { type Ask, firstRow } from "./ask.ts";
-import { REFUSALS } from "./measure-load.ts";
+import { type Ask, firstRow, isRefusal, unlessRefused } from "./ask.ts";
+import { OWN_TIMELINE } from "./inspect-role.ts";
+import { SERVER } from "./server-processes.ts";
 
 /** The first nap between two looks, and the longest: a replica is 0.1 ms behind as a rule. */
 const [FIRST_NAP_MS, LONGEST_NAP_MS] = [1, 8];
@@ -27,7 +27,7 @@ const bytes = (lsn: string): string => `(${lsn} - '0/0'::pg_lsn)::text`;
 const stand = (arrived: string): string =>
   `select ${arrived} as arrived,
   pg_is_in_recovery() as recovering,
-  extract(epoch from pg_postmaster_start_time())::text as server,
+  ${SERVER} as server,
   case when pg_is_in_recovery() then ${bytes("pg_last_wal_replay_lsn()")}
     else ${bytes("pg_current_wal_insert_lsn()")} end as position,
   case when pg_is_in_recovery() then coalesce(
@@ -35,7 +35,7 @@ const stand = (arrived: string): string =>
       (select nullif(min_recovery_end_timeline, 0) from pg_control_recovery()),
       (select timeline_id from pg_control_checkpoint())
     )::text
-    else ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int::text
+    else ${OWN_TIMELINE}::text
   end as timeline,
   (select system_identifier::text from pg_control_system()) as system,
   current_setting('server_version_num') as version,
@@ -65,7 +65,7 @@ export class PositionQuery {
       if (this.#waits !== true) return await this.#nap(reach);
       return await this.#wait(reach);
     } catch (error) {
-      if (!isRefusal(error, REFUSALS)) throw error;
+      if (!isRefusal(error)) throw error;
       this.#tells = false;
       return undefined;
     }
@@ -85,14 +85,10 @@ export class PositionQuery {
     const { position, withinMs } = reach;
     if (place === undefined || place.role === "primary" || place.position >= position) return place;
     const timeout = `timeout '${Math.max(1, Math.round(withinMs))}ms'`;
-    try {
-      await this.#ask(`wait for lsn '${lsn(position)}' with (${timeout}, no_throw)`, false);
-    } catch (error) {
-      if (!isRefusal(error, NO_WAITING)) throw error;
-      this.#waits = false;
-      return await this.#nap(reach);
-    }
-    return await this.#look();
+    const waited = this.#ask(`wait for lsn '${lsn(position)}' with (${timeout}, no_throw)`, false);
+    if (await unlessRefused(waited, NO_WAITING)) return await this.#look();
+    this.#waits = false;
+    return await this.#nap(reach);
   }
 
   #read(answer: Answer): Place | undefined {
@@ -103,11 +99,7 @@ export class PositionQuery {
 }
 
 /** What a server says that does not know the statement, or not here. */
-const NO_WAITING: ReadonlySet<string> = new Set(["42601", "0A000", "55000", "42501", "22023"]);
-
-function isRefusal(error: unknown, codes: ReadonlySet<string>): boolean {
-  return error instanceof Failure && error.connection === "usable" && codes.has(error.code ?? "");
-}
+const NO_WAITING = ["42601", "0A000", "55000", "42501", "22023"];
 
 /**
  * Looks, naps, looks again, within one round trip: before 19 PostgreSQL has no other way to wait, and from here each

@@ -4,10 +4,9 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
 import type { ServerView } from "../../../src/model/server-view.ts";
 import type { Replication } from "../../../src/ports.ts";
-import { type Ask, firstRow } from "./ask.ts";
+import { type Ask, firstRow, unlessRefused } from "./ask.ts";
 import { writeConninfo } from "../config/conninfo.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import { readPrimaryConninfo, withMissingPrivileges } from "./privileges.ts";
@@ -62,13 +61,8 @@ export class PgReplication implements Replication {
   #ends = false;
 
   constructor(ask: Ask) {
-    this.#ask = async (text, prepare) => {
-      try {
-        return await ask(text, prepare);
-      } catch (error) {
-        throw withMissingPrivileges(error);
-      }
-    };
+    this.#ask = (text, prepare) =>
+      ask(text, prepare).catch((error: unknown) => Promise.reject(withMissingPrivileges(error)));
     this.#viewing = new ServerViewQuery(this.#ask);
   }
 
@@ -122,11 +116,7 @@ export class PgReplication implements Replication {
    * every 100 ms.
    */
   async #sayPromote(): Promise<void> {
-    try {
-      await this.#ask("select pg_promote(false)", false);
-    } catch (error) {
-      if (!(error instanceof Failure) || error.code !== NO_STANDBY) throw error;
-    }
+    await unlessRefused(this.#ask("select pg_promote(false)", false), [NO_STANDBY]);
   }
 
   synchronise(count: number, names: readonly string[]): Promise<void> {

@@ -5,9 +5,7 @@
  */
 
 import type { Backend } from "../../../src/model/backend.ts";
-import { Failure } from "../../../src/model/failure.ts";
-import { type Ask, firstRow } from "./ask.ts";
-import { REFUSALS } from "./measure-load.ts";
+import { type Ask, firstRow, unlessRefused } from "./ask.ts";
 
 /** One process of one server. */
 export interface ProcessOf {
@@ -16,7 +14,7 @@ export interface ProcessOf {
   readonly server: string;
 }
 
-/** As a login asks it, and the question below. */
+/** Identifies a server: no two were started in the same microsecond. */
 export const SERVER = "extract(epoch from pg_postmaster_start_time())::text";
 
 /**
@@ -55,15 +53,9 @@ export class PgBackend implements Backend {
     );
     if (own.length === 0) return [];
     const ids = own.map((one) => one.#process.processId);
-    try {
-      const [idle] = firstRow(await this.#ask(IDLE, true, [`{${ids.join()}}`, server]));
-      const found = new Set(String(idle).split(",").map(Number));
-      return own.filter((one) => found.has(one.#process.processId));
-    } catch (error) {
-      const isUntold = error instanceof Failure && error.connection === "usable" &&
-        REFUSALS.has(error.code ?? "");
-      if (isUntold) return [];
-      throw error;
-    }
+    const answer = await unlessRefused(this.#ask(IDLE, true, [`{${ids.join()}}`, server]));
+    if (answer === undefined) return [];
+    const found = new Set(String(firstRow(answer)[0]).split(",").map(Number));
+    return own.filter((one) => found.has(one.#process.processId));
   }
 }

@@ -5,16 +5,10 @@
  */
 
 import { type Ask, firstRow } from "./ask.ts";
-
-/** The settings that a failover changes. */
-export type ServerSetting =
-  | "primary_conninfo"
-  | "primary_slot_name"
-  | "synchronous_standby_names"
-  | "default_transaction_read_only";
+import type { PARAMETERS } from "./privileges.ts";
 
 /** `undefined`: what it is without `ALTER SYSTEM`. */
-export type Change = readonly [name: ServerSetting, value: string | undefined];
+export type Change = readonly [name: typeof PARAMETERS[number], value: string | undefined];
 
 /** How often a session looks whether a reload has reached it, a millisecond between two looks. */
 const MAX_LOOKS = 50;

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
 import { FENCED, type ServerView } from "../../../src/model/server-view.ts";
-import { type Ask, firstRow } from "./ask.ts";
+import { type Ask, firstRow, unlessRefused } from "./ask.ts";
 import type { Conninfo } from "../config/conninfo.ts";
+import { NEWEST_FILE, OWN_TIMELINE } from "./inspect-role.ts";
 import { readPrimaryConninfo } from "./privileges.ts";
 import { foldName, readQuorum } from "./standby-names.ts";
 import { followerName, upstreamOf } from "../config/primary-conninfo.ts";
@@ -36,9 +36,7 @@ const ACCOUNT = `select json_build_object(
     'replayed', pg_last_wal_replay_lsn() - '0/0'::pg_lsn || '',
     'block', current_setting('wal_block_size') || '',
     'segment', pg_size_bytes(current_setting('wal_segment_size')) || '',
-    'writes', case when not standby
-      then ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int
-    end,
+    'writes', case when not standby then ${OWN_TIMELINE} end,
     'receives', (select json_build_array(received_tli)
       from pg_stat_get_wal_receiver() where pid is not null),
     'conninfo', case when pg_has_role('pg_read_all_settings', 'usage')
@@ -94,8 +92,7 @@ interface Account {
 const EXTRAS = {
   system: "select system_identifier::text from pg_control_system()",
   checkpoint: "select timeline_id from pg_control_checkpoint()",
-  newest: `select max(('x' || substr(name, 1, 8))::bit(32)::int)
-    from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`,
+  newest: NEWEST_FILE,
 } as const;
 
 type Extra = keyof typeof EXTRAS;
@@ -106,7 +103,7 @@ const IN_FILES = `select (select setting from pg_file_settings
   where name = 'default_transaction_read_only' and error is null order by seqno desc limit 1)`;
 
 /** No permission, no such function. */
-const UNTOLD: ReadonlySet<string> = new Set(["42501", "42883"]);
+const UNTOLD = ["42501", "42883"];
 /** Where a setting comes from that holds for all sessions (`GucSource_Names`, `guc_tables.c`). */
 const FOR_ALL: ReadonlySet<string> = new Set([
   "default",
@@ -139,20 +136,12 @@ export class ServerViewQuery {
   }
 
   async #take(): Promise<readonly [account: Account, told: Told]> {
-    try {
-      return await this.#takeWith(this.#extras);
-    } catch (error) {
-      if (this.#extras.length === 0 || !isUntold(error)) throw error;
-    }
+    const all = await unlessRefused(this.#takeWith(this.#extras), UNTOLD);
+    if (all !== undefined) return all;
     // A refusal does not say of which part: each is asked for alone, once.
     const able: Extra[] = [];
     for (const extra of this.#extras) {
-      try {
-        await this.#ask(EXTRAS[extra], false);
-        able.push(extra);
-      } catch (error) {
-        if (!isUntold(error)) throw error;
-      }
+      if (await unlessRefused(this.#ask(EXTRAS[extra], false), UNTOLD)) able.push(extra);
     }
     this.#extras = able;
     return await this.#takeWith(able);
@@ -172,12 +161,8 @@ export class ServerViewQuery {
 
   async #refusesWrites({ readOnly: [value, source] }: Account): Promise<boolean> {
     if (FOR_ALL.has(source)) return value === "on";
-    try {
-      return firstRow(await this.#ask(IN_FILES, false))[0] === "on";
-    } catch (error) {
-      if (!isUntold(error)) throw error;
-      return false;
-    }
+    const answer = await unlessRefused(this.#ask(IN_FILES, false), UNTOLD);
+    return answer !== undefined && firstRow(answer)[0] === "on";
   }
 }
 
@@ -236,8 +221,4 @@ function numeric(value: unknown): number | undefined {
 
 function big(text: string | null): bigint {
   return text === null ? 0n : BigInt(text);
-}
-
-function isUntold(error: unknown): boolean {
-  return error instanceof Failure && error.connection === "usable" && UNTOLD.has(error.code ?? "");
 }

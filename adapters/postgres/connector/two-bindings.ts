@@ -18,8 +18,7 @@ import type {
   Vitals,
 } from "../../../src/ports.ts";
 import { busy, lineFailure } from "../protocol/failure.ts";
-
-type Connect = (options: ConnectOptions) => Promise<Connection>;
+import type { Connect } from "./open.ts";
 
 /** How to connect by each of them. */
 export interface Bindings {

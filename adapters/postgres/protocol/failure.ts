@@ -74,15 +74,10 @@ export function socketFailure(error: unknown, phase: FailurePhase): Failure {
   if (error instanceof Failure) return error;
   const code = codeOf(error);
   if (code === undefined) {
-    const limit = requestLimit(error);
-    if (limit !== undefined) return limit;
     // Deno and workerd give some errors no code; the text is all there is.
-    return new Failure({
-      origin: "network",
-      phase,
-      message: messageOf(error),
-      connection: "broken",
-    });
+    const message = messageOf(error);
+    return requestLimit(error) ??
+      new Failure({ origin: "network", phase, message, connection: "broken" });
   }
   const isTls = /CERT|TLS|SSL|SELF_SIGNED|ISSUER|EPROTO/.test(code);
   const said = isTls && error instanceof Error ? `: ${error.message}` : "";
