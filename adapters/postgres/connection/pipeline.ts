@@ -98,7 +98,7 @@ export class Pipeline {
   /** Gets the body of each Authentication message, and returns whether the login was accepted. Until then no answer is. */
   authenticate: ((body: Buffer) => boolean) | undefined;
   readonly #parts: PipelineParts;
-  readonly #framer: Framer = new Framer(this.#handle.bind(this));
+  readonly #framer: Framer = new Framer((bytes, at, end) => this.#handle(bytes, at, end));
   /** The request that is being answered, and its step. */
   #request: Request | undefined;
   #step: Step | undefined;

@@ -164,8 +164,9 @@ function putValue(bytes: Buffer, at: number, value: BindValue): number {
   let to = at + 4;
   if (typeof value === "string") to = putText(bytes, to, value);
   else if (typeof value === "number") {
-    for (let rest = value; rest > 0; rest = rest / 10 | 0) to++;
-    for (let rest = value, i = to; rest > 0; rest = rest / 10 | 0) bytes[--i] = 48 + rest % 10;
+    for (let power = 1; power <= value; power *= 10) to++;
+    // `| 0` first: JavaScriptCore may hold the number as a double, whose remainder is a call of `fmod`.
+    for (let rest = value | 0, i = to; rest > 0; rest = rest / 10 | 0) bytes[--i] = 48 + rest % 10;
   } else {
     bytes.set(value, to);
     to += value.length;

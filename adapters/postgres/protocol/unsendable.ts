@@ -57,12 +57,12 @@ function oddInside(array: readonly unknown[]): Oddity {
 
 function oddity(value: unknown): Oddity {
   if (typeof value === "function" || typeof value === "symbol") return "no value";
+  if (typeof value === "string") return LONE_SURROGATE.test(value) ? "half" : undefined;
+  if (typeof value !== "object" || !(value instanceof Object)) return undefined;
+  if (value instanceof String) return oddity(String(value));
   // A promise, or a fragment of postgres.js. Its `sql.json()` and the like have a `catch` too, but also a type.
-  if (value instanceof Object && "catch" in value && !("type" in value)) {
-    if (typeof value.catch === "function") return "no value";
-  }
-  const isText = typeof value === "string" || value instanceof String;
-  return isText && LONE_SURROGATE.test(String(value)) ? "half" : undefined;
+  const hasCatch = "catch" in value && typeof value.catch === "function";
+  return hasCatch && !("type" in value) ? "no value" : undefined;
 }
 
 function notUnicode(what: string): Failure {
