@@ -23,7 +23,7 @@ const LANDING_SIZE = 65_536;
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
   const socket = dial(address);
   // A socket without a listener for `error` ends the process.
-  socket.on("error", ignore);
+  socket.on("error", () => {});
   try {
     await next(socket, "connect", deadline);
     deadline.isReached = true;
@@ -40,8 +40,10 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
     socket.emit("data", copyOf(bytes, size));
     return true;
   };
-  // What is to be wrapped in TLS has to stay an ordinary stream.
-  const reading = tls.on ? {} : { onread: { buffer: landing(), callback: landed } };
+  // What is to be wrapped in TLS has to stay an ordinary stream. Bun would only copy each chunk once more.
+  const reading = tls.on || "Bun" in globalThis
+    ? {}
+    : { onread: { buffer: landing(), callback: landed } };
   const place = host.startsWith("/") ? { path: `${host}/.s.PGSQL.${port}` } : {
     host,
     port,
@@ -143,8 +145,7 @@ function wrap(
     socket,
     ...(protocols === undefined ? {} : { ALPNProtocols: protocols }),
   });
-  secured.on("error", ignore);
-  return secured;
+  return secured.on("error", () => {});
 }
 
 /** Waits for one event of a socket; whatever else ends the wait rejects with a `Failure`. */
@@ -182,8 +183,6 @@ function next<T = void>(
     undo = deadline.whenUp(broke);
   });
 }
-
-function ignore(): void {}
 
 /** How long a goodbye may take before the line is cut. */
 const GOODBYE_MS = 1000;

@@ -82,7 +82,7 @@ export class Step implements RowSource {
   }
 
   get hasDeferred(): boolean {
-    return this.result?.deferred !== undefined || this.earlier?.some(isDeferred) === true;
+    return this.result?.deferred !== undefined || this.earlier?.some((r) => r.deferred) === true;
   }
 
   get results(): readonly Result[] {
@@ -141,10 +141,6 @@ export class Step implements RowSource {
     this.#isDeferred = false;
     this.decoder = undefined;
   }
-}
-
-function isDeferred({ deferred }: Result): boolean {
-  return deferred !== undefined;
 }
 
 /** Decodes the rows that were deferred, by what is known of their types now. Throws what decoding throws. */

@@ -52,10 +52,10 @@ export class WriteBuffer extends MessageWriter {
     if (this.size > 0) this.#socket.write(this.take());
   }
 
-  /** The connection has all its answers, or is lost: what is still pending then is never written. */
+  /** The connection has all its answers, so the server has read all that was written; or it is lost, and writes no more. */
   settle(): void {
     this.#isDue = false;
-    if (this.size > 0) this.take();
+    this.clear();
     if (this.#isBusy) busy--;
     this.#isBusy = false;
   }

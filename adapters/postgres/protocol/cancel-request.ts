@@ -35,7 +35,7 @@ export class Cancels {
     this.#underWay = this.#underWay.filter((begun) => now - begun < CANCEL_LIMIT_MS);
     if (this.#underWay.length >= MAX_UNDER_WAY) return false;
     this.#underWay.push(now);
-    const work = send().catch(ignore).finally(() => {
+    const work = send().catch(() => {}).finally(() => {
       const index = this.#underWay.indexOf(now);
       if (index >= 0) this.#underWay.splice(index, 1);
     });
@@ -54,5 +54,3 @@ export function cancelRequest({ pid, secret }: BackendKey): Uint8Array<ArrayBuff
   [16, 80877102, pid, secret].forEach((word, i) => view.setUint32(4 * i, word));
   return new Uint8Array(view.buffer);
 }
-
-function ignore(): void {}

@@ -19,7 +19,7 @@ const PROTOCOL_3_0 = 0x30000;
 const SSL_REQUEST_CODE = 80_877_103;
 const [TEXT_FORMAT, BINARY_FORMAT] = [0, 1];
 
-/** Encodes messages one after the other. No byte is used twice: a socket may still hold what was taken. */
+/** Encodes messages one after the other. A socket may still hold what was taken, so only `clear` frees its bytes. */
 export class MessageWriter {
   #bytes: Buffer = EMPTY;
   /** What has not been taken lies between these. */
@@ -33,10 +33,15 @@ export class MessageWriter {
   /** Removes and returns the messages. */
   take(): Buffer {
     const messages = this.#bytes.subarray(this.#start, this.#end);
-    // The memory of a large parameter must not stay with an idle connection.
-    if (this.#bytes.length > SLAB_BYTES) [this.#bytes, this.#end] = [EMPTY, 0];
     this.#start = this.#end;
     return messages;
+  }
+
+  /** Drops the messages, and writes the next ones over those that were taken. */
+  clear(): void {
+    // The memory of a large parameter must not stay with an idle connection.
+    if (this.#bytes.length > SLAB_BYTES) this.#bytes = EMPTY;
+    this.#start = this.#end = 0;
   }
 
   /** StartupMessage. A NUL in a name or a value would begin another parameter: the caller refuses it. */
