@@ -33,7 +33,7 @@ export const LAG = `select json_build_array(
     patience > interval '0' and clock_timestamp() - heard > patience / 2 + interval '1 second',
     stream_end - '0/0'::pg_lsn,
     case
-      when pg_last_wal_replay_lsn() >= stream_end or pg_sleep(0.02) is not null
+      when not standby or pg_last_wal_replay_lsn() >= stream_end or pg_sleep(0.02) is not null
         then pg_last_wal_replay_lsn() - '0/0'::pg_lsn
     end,
     extract(epoch from pg_last_xact_replay_timestamp()) * 1000

@@ -287,6 +287,14 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     });
   });
 
+  test("measure() does not wait for replay on a primary", async () => {
+    await primary.query(`create schema sleepless; create function sleepless.pg_sleep(float8)
+      returns void language plpgsql as $$ begin raise 'It slept'; end $$`);
+    const connection = await connect(primary);
+    await connection.run("set search_path = sleepless, pg_catalog", [], { prepare: false });
+    expect(await vitals(connection)).toHaveProperty("position");
+  });
+
   // Last: afterwards there is no primary any more.
   test("measure() tells a growing lag of a replica whose primary has died", async () => {
     const watched = await connect(replicas[0]);
