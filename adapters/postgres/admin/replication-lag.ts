@@ -21,7 +21,7 @@
  *   and hangs up after all of it; what is older than half, and a second for the answer, is overdue.
  * - end: `latest_end_lsn` is where the stream ends by the primary's own word: beyond what was received
  *   where the network is the bottleneck.
- * - replayed: looked at after the end, and 20 ms later if it is not there: something is always under way
+ * - replayed: looked at after the end, and on a standby 20 ms later if it is not there: something is always under way
  *   (for 0.4 ms in the median under load, 10 ms at most).
  * - committed: when the last commit that was replayed was made, on the primary's clock.
  */

@@ -40,7 +40,7 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
     socket.emit("data", copyOf(bytes, size));
     return true;
   };
-  // What is to be wrapped in TLS has to stay an ordinary stream. Bun would only copy each chunk once more.
+  // What is to be wrapped in TLS has to stay an ordinary stream. On Bun `onread` only adds copies.
   const reading = tls.on || "Bun" in globalThis
     ? {}
     : { onread: { buffer: landing(), callback: landed } };
@@ -68,7 +68,7 @@ function copyOf(bytes: Uint8Array, size: number): Buffer {
 let shared: Buffer | undefined;
 
 /**
- * Where every line without TLS is read into: Node would allocate 64 KiB for each answer, however short.
+ * The read buffer of all sockets that use `onread`: Node would allocate 64 KiB for each answer, however short.
  * Measured at 1, 32 and 100 callers: 3–14 % more queries per second, 5–14 % less of the client's CPU.
  * A place that does not know `onread` emits `data` of its own accord.
  *

@@ -19,7 +19,7 @@ const PROTOCOL_3_0 = 0x30000;
 const SSL_REQUEST_CODE = 80_877_103;
 const [TEXT_FORMAT, BINARY_FORMAT] = [0, 1];
 
-/** Encodes messages one after the other. A socket may still hold what was taken, so only `clear` frees its bytes. */
+/** Encodes messages one after the other. A socket may still hold what was taken, so only `clear` lets it be overwritten. */
 export class MessageWriter {
   #bytes: Buffer = EMPTY;
   /** What has not been taken lies between these. */
@@ -170,7 +170,7 @@ function putValue(bytes: Buffer, at: number, value: BindValue): number {
   if (typeof value === "string") to = putText(bytes, to, value);
   else if (typeof value === "number") {
     for (let power = 1; power <= value; power *= 10) to++;
-    // `| 0` first: JavaScriptCore may hold the number as a double, whose remainder is a call of `fmod`.
+    // `| 0` first: Bun may hold the number as a double, and its `%` is much slower then.
     for (let rest = value | 0, i = to; rest > 0; rest = rest / 10 | 0) bytes[--i] = 48 + rest % 10;
   } else {
     bytes.set(value, to);

@@ -36,7 +36,7 @@ export interface Knowledge {
   readonly settings: { readonly key: string };
 }
 
-/** Plans a step and encodes its values. After the mode `describe` it has the plan of that round trip. Throws a `Failure`. */
+/** Plans a step and encodes its values. `isDescribed`: the server has just answered its Describe. Throws a `Failure`. */
 export function planStep(step: Step, known: Knowledge, risk: Risk, isDescribed = false): Plan {
   const statement = isDescribed ? step.plan?.statement : undefined;
   const plan = statement === undefined ? choose(step, known, risk) : asDescribed(statement);

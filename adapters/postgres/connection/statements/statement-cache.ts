@@ -76,7 +76,7 @@ export class StatementCache {
       if (this.#prepared.size < MAX_POOLED && this.#preparedLength <= MAX_POOLED_LENGTH) break;
       this.close(oldest);
     }
-    // Every Bind reads it by character, which is slower in the two-part string that `+` makes.
+    // Every Bind reads it by character, which is slower in the cons string (rope) that `+` makes.
     statement.name = [this.#prefix, (++this.#names).toString(36)].join("");
     this.#prepared.add(statement);
   }
