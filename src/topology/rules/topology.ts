@@ -48,7 +48,8 @@ import type { Member, PrimaryClaim, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../ports.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
 import { areSeenTogether, contestOf, decideContest, isRightful } from "./primary-contest.ts";
-import { asReplica, isForeign, newestOf, withoutDatabase, withSystem } from "./lineage.ts";
+import { asReplica, newestOf } from "./lineage.ts";
+import { isForeign, withoutDatabase, withSystem } from "./system-identifier.ts";
 import { areRivals, findMember, updateMember } from "./members.ts";
 
 /** What can be learned about the endpoints, or done to them. */
