@@ -10,6 +10,7 @@ import { decide, type Decision } from "./rules/retry.ts";
 import { delayBefore } from "./rules/retry-delay.ts";
 import { elsewhere } from "../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
+import { toError } from "./to-error.ts";
 import { remainingMs } from "./operation.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
 import type { CallClient } from "./state.ts";
@@ -21,8 +22,8 @@ const MAX_REROUTES = 3;
 
 export type NextStep =
   | Decision
-  /** The call waits for `until`, such as a new primary. If that gives `false`, the call fails with `because`. */
-  | { readonly action: "await"; readonly until: Promise<boolean>; readonly because: string };
+  /** The call waits for `until`, such as a new primary. */
+  | { readonly action: "await"; readonly until: Promise<void> };
 
 /** What follows a failed attempt. */
 export function decideRetry(
@@ -40,6 +41,8 @@ export function decideRetry(
   if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
     recordLostCopy(endpoint, operation, failed);
   }
+  // An endpoint that fell silent, and answers no probe either, was not brought down by the statement.
+  if (outcome.executed !== "no" && failed.failure !== undefined) operation.lostAttempts++;
   if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
   // The refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
@@ -57,16 +60,19 @@ export function decideRetry(
     budget: balance(client.budget, now) >= 1,
   });
   const isElsewhere = decision.action === "retry" && decision.where === "elsewhere";
-  const { hooks } = client;
-  const until = isElsewhere
-    ? undefined
-    : hooks.afterFailure?.(client, endpoint, operation, outcome);
-  if (until !== undefined) return { action: "await", until, because: "no primary was found" };
-  if (decision.action === "fail") {
-    const recovered = hooks.beforeGivingUp?.(client, endpoint, operation, failed);
-    if (recovered === undefined) return decision;
-    return { action: "await", until: recovered, because: decision.because };
+  const isLast = decision.action === "fail";
+  const because = isLast ? decision.because : "no primary was found";
+  const until = isElsewhere ? undefined : client.hooks.afterFailure(client, operation, {
+    ...failed,
+    endpoint,
+    isLast,
+    toError: () => toError(endpoint, operation, failed, because),
+  });
+  if (until !== undefined) {
+    operation.waits++;
+    return { action: "await", until };
   }
+  if (isLast) return decision;
   if (decision.action === "reroute") {
     if (++operation.reroutes > MAX_REROUTES) {
       return { action: "fail", because: "every endpoint that was asked is read-only" };

@@ -8,7 +8,6 @@
  */
 
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Outcome } from "../model/outcome.ts";
 import type { Answer } from "../model/result.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
@@ -22,8 +21,8 @@ export interface CallHooks {
   begin?(scope: CallScope, operation: Operation): Promise<void> | undefined;
   /** An endpoint is about to be selected: before each attempt. */
   beforeSelection?(client: CallClient, operation: Operation): Promise<void> | undefined;
-  /** No endpoint can take the call. It fails, unless one of these hooks knows of something to wait for. */
-  readonly nowhere: readonly NowhereHook[];
+  /** No endpoint can take the call. It fails, unless this hook knows of something to wait for. */
+  nowhere(client: CallClient, operation: Operation, nowhere: NoEndpoint): Promise<void> | undefined;
   /** Runs hedged reads. */
   readonly hedging?: Hedging;
   /** A connection was found, and a statement with a bookmark is about to be sent on it. */
@@ -42,20 +41,12 @@ export interface CallHooks {
     operation: Operation,
     thrown: unknown,
   ): boolean;
-  /** An attempt failed, and no other endpoint is left. The promise says whether the call may go on. */
-  afterFailure?(
+  /** An attempt failed, and the call has no other endpoint to try at once. A promise takes the place of retry or error. */
+  afterFailure(
     client: CallClient,
-    endpoint: HealthEndpoint,
     operation: Operation,
-    outcome: Outcome,
-  ): Promise<boolean> | undefined;
-  /** A call is about to fail. The promise says whether it may go on after all. */
-  beforeGivingUp?(
-    client: CallClient,
-    endpoint: HealthEndpoint,
-    operation: Operation,
-    failed: ClassifiedFailure,
-  ): Promise<boolean> | undefined;
+    failed: FailedAttempt,
+  ): Promise<void> | undefined;
   /** An endpoint refused a write as read-only. The promise says whether there is another primary, or session, to try. */
   reroute?(client: CallClient, operation: Operation, refused: HealthEndpoint): Promise<boolean>;
   /** A call ended, whether it was answered or failed. */
@@ -71,7 +62,11 @@ export interface Hedging {
   ): Promise<Answer<R>>;
 }
 
-/** Returns what a call without an endpoint waits for; `undefined`: this hook knows of nothing. */
-export interface NowhereHook {
-  wait(client: CallClient, operation: Operation, nowhere: NoEndpoint): Promise<void> | undefined;
+/** An attempt that failed. */
+export interface FailedAttempt extends ClassifiedFailure {
+  readonly endpoint: HealthEndpoint;
+  /** Whether the call fails unless it waits: it has no retry left. */
+  readonly isLast: boolean;
+  /** The call's error, if it waits in vain. */
+  readonly toError: () => Error;
 }

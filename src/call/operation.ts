@@ -119,11 +119,12 @@ export interface Operation {
   attempts: number;
   /** How often a "read-only" refusal sent the call to another primary. */
   reroutes: number;
-  /** How often the call waited for a primary. `ticket`: the one with which the last wait ended, until it is returned. */
+  /** The failed attempts after which the call waited for an endpoint: they use up no retry. */
   waits: number;
+  /** The attempts that failed after the statement was sent. */
+  lostAttempts: number;
+  /** The ticket with which the last wait for a primary ended, until it is returned. */
   ticket: AdmissionTicket | undefined;
-  /** When the call began to wait for a replica that is about to come back. */
-  awaitsReplicaSince?: number;
   /** Whether the call has already searched all endpoints for a primary. */
   searched: boolean;
   /** The endpoints that were tried and failed. */

@@ -153,6 +153,7 @@ class CallOperation implements Operation {
   attempts = 0;
   reroutes = 0;
   waits = 0;
+  lostAttempts = 0;
   ticket = undefined;
   searched = false;
   tried = NONE;

@@ -107,16 +107,11 @@ function retryOrThrow(
     if (first !== undefined) throw toError(first.endpoint, operation, first.failed, next.because);
     throw failed.failure?.passOn ?? toError(endpoint, operation, failed, next.because);
   }
-  const fail = (): never => {
-    throw toError(
-      endpoint,
-      operation,
-      failed,
-      next.action === "await" ? next.because : "it is the primary",
-    );
-  };
-  if (next.action === "await") return { until: next.until, fail };
+  if (next.action === "await") return { until: next.until };
   if (next.action !== "reroute") return { until: pause(client, operation, next.delayMs) };
+  const fail = (): never => {
+    throw toError(endpoint, operation, failed, "it is the primary");
+  };
   return { until: client.hooks.reroute?.(client, operation, endpoint) ?? false, fail };
 }
 
@@ -126,10 +121,8 @@ function awaitEndpoint(
   operation: Operation,
   nowhere: NoEndpoint,
 ): Promise<void> {
-  for (const hook of client.hooks.nowhere) {
-    const until = hook.wait(client, operation, nowhere);
-    if (until !== undefined) return until;
-  }
+  const until = client.hooks.nowhere(client, operation, nowhere);
+  if (until !== undefined) return until;
   if (client.closed) throw closedUnderway(operation);
   throw noEndpointError(client, operation, nowhere);
 }

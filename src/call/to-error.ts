@@ -191,8 +191,17 @@ export function noEndpointError(
     attempts: operation.attempts,
     ...(lastError === undefined ? {} : { kind: lastError.kind, ...saidOf(lastError) }),
   };
-  const map = among.map((member) => described(client, member)).join(", ");
+  const map = describeEndpoints(client, among);
   if (nowhere.because === "circuits") {
+    // The call has waited for an answer, and the failures were too few to open the circuit.
+    if (
+      among.some(({ endpoint: { id } }) => client.endpoints.get(id)?.circuit.phase === "closed")
+    ) {
+      return new UnavailableError(
+        `No endpoint that may serve this ${operation.work} has answered in time: ${map}`,
+        facts,
+      );
+    }
     return new CircuitOpenError(
       `Every endpoint that may serve this ${operation.work} has an open circuit: ${map}. ` +
         (nowhere.retryAfterMs === undefined
@@ -232,6 +241,11 @@ function wantedBy({ work, preference: { mode, tags, maxLagMs } }: Operation): st
 
 function lastErrorOfMember(client: CallClient, { endpoint }: Member): LastError | undefined {
   return lastErrorOf(client.endpoints.get(endpoint.id));
+}
+
+/** Each endpoint with its role and its last failure. */
+export function describeEndpoints(client: CallClient, members: readonly Member[]): string {
+  return members.map((member) => described(client, member)).join(", ");
 }
 
 function described(client: CallClient, member: Member): string {

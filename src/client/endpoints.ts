@@ -27,7 +27,6 @@ import { createReplicationPositions } from "../topology/replication-positions.ts
 import { createPlans } from "../statement/statement-cache.ts";
 import { Pool } from "../pool/pool.ts";
 import type { PoolPlace } from "../pool/pool-limits.ts";
-import { noneAwaitRecovery } from "../health/calls-awaiting-recovery.ts";
 import { handleHandshake, isAlive } from "../health/probe.ts";
 import { applyWithheldReports } from "../topology/split-brain.ts";
 import { RequestWatchdog } from "../async/request-watchdog.ts";
@@ -39,7 +38,7 @@ import { limitsOf, watchPool } from "./create-pool.ts";
 import { createTail } from "../call/hedge-delay.ts";
 import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { wait } from "../async/abortable-wait.ts";
-import { createWaitQueue } from "../failover/waiting/primary-wait-queue.ts";
+import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
 import { cancelAll } from "../async/with-timeout.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { CALL_HOOKS } from "./call-hooks.ts";
@@ -75,12 +74,11 @@ export function createClientState(
     replicationPositions: createReplicationPositions(),
     runningFailover: undefined,
     hooks: CALL_HOOKS,
-    waitQueue: createWaitQueue(settings.buffer, runtime.persistentIO),
+    waitQueue: createWaitQueue(settings.buffer),
     failoverMemory: createFailoverMemory(),
     searchedAt: -Infinity,
     outliers: noOutliers,
     outliersSweptAt: now,
-    callsAwaitingRecovery: noneAwaitRecovery(),
     ejections: 0,
     sleepers: 0,
     panic: false,

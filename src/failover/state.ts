@@ -13,8 +13,8 @@ import type {
   SharingSettings,
 } from "../sharing/state.ts";
 import type { FailoverMemory } from "./failover-state.ts";
-import type { WaitQueue } from "./waiting/primary-wait-queue.ts";
-import type { BufferOptions } from "./rules/primary-wait-queue.ts";
+import type { WaitQueue } from "./waiting/wait-queue.ts";
+import type { BufferingLimits } from "./rules/buffering.ts";
 import type { PromotionAttempts } from "./rules/promotion-attempts.ts";
 
 /** The settings for recovery and failover. */
@@ -62,12 +62,15 @@ export interface DemoteTerms {
 /** Restarts the database that was the primary before a switchover as a replica of the new one. */
 export type DemoteHook = (from: string, terms: DemoteTerms) => Promise<void>;
 
-/** How calls that need a primary wait while there is none. */
-export interface BufferSettings extends BufferOptions {
-  /** Whether `maxWrites` was set by the user. If not, the limit is lower where I/O belongs to a request. */
-  readonly isCounted: boolean;
-  /** Whether the user set `buffer`: another system fails over then, and calls wait whenever the primary is gone. */
-  readonly isGiven: boolean;
+/** How calls wait while no endpoint can take them. */
+export interface BufferSettings extends BufferingLimits {
+  /** The limit of the wait queue: `buffer.maxWrites` and `circuit.maxWaiting` are two names for it. */
+  readonly maxCalls: number;
+  readonly maxBytes: number;
+  /** Whether the options say that a primary will come, so that calls also wait for an address that never answered. */
+  readonly expectsFailover: boolean;
+  /** `false`: the options of retries or of the circuit breaker ask for a quick refusal. */
+  readonly waitsForRecovery: boolean;
 }
 
 /** The settings that this folder reads, and those of the folders below. */
@@ -81,7 +84,7 @@ export interface FailoverClient extends SharingClient {
   readonly settings: FailoverSettings;
   readonly endpoints: ReadonlyMap<string, FailoverEndpoint>;
   readonly scope: FailoverScope;
-  /** The queue of calls that wait for a primary. */
+  /** The calls that no endpoint can take yet. */
   readonly waitQueue: WaitQueue;
   /** When the last search for the primary ended. */
   searchedAt: number;

@@ -12,7 +12,6 @@ import { at, type Circuit, type CircuitEvent, stepCircuit } from "./rules/circui
 import { score, type ScoreInput } from "./rules/score.ts";
 import { slowness } from "../time/pace.ts";
 import { type CallTotals, clear, totals } from "../time/window.ts";
-import { wakeWaitingCalls } from "./calls-awaiting-recovery.ts";
 import { updatePanic } from "./panic-threshold.ts";
 import { beginSlowStart } from "./slow-start.ts";
 import { recordOpenReason } from "./unavailable-reason.ts";
@@ -40,9 +39,6 @@ export function moveCircuit(
   const before: Circuit = endpoint.circuit;
   const now = client.runtime.clock.now();
   endpoint.circuit = stepCircuit(before, event, now, client.settings.circuit);
-  if (endpoint.circuit === before) return;
-  // The end of a trial frees its place for the next.
-  if (event.type !== "trial") wakeWaitingCalls(client);
   if (endpoint.circuit.phase === before.phase) return;
   if (endpoint.circuit.phase === "open" || endpoint.circuit.phase === "isolated") {
     recordOpenReason(endpoint, because);

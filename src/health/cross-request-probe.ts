@@ -12,11 +12,8 @@ import { silenceMs } from "./probe-connection.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
 
-/**
- * The time between two reads of the shared result (our choice): a fiftieth of what a probe may
- * take.
- */
-export const POLL_MS = 20;
+/** The time between two reads of what another request may have changed (our choice). */
+export const POLL_MS = 10;
 /**
  * How much longer than its limit a probe may take: a connector that ignores its timeout is cut this
  * much later.

@@ -25,7 +25,6 @@ import type {
   TopologySettings,
 } from "../topology/state.ts";
 import type { ServiceTimes } from "./adaptive-concurrency.ts";
-import type { CallsAwaitingRecovery } from "./calls-awaiting-recovery.ts";
 import type { Circuit, CircuitOptions } from "./rules/circuit-breaker.ts";
 import type { Limit } from "./rules/concurrency-limit.ts";
 import type { Health, HealthOptions } from "./rules/health-state.ts";
@@ -87,11 +86,11 @@ export interface SharedProbe {
 
 /** An outage of an endpoint, as its callers see it. */
 export interface Outage {
-  readonly since: number;
+  since: number;
   /** When a call last needed the endpoint. */
-  missedAt: number;
-  /** When the next probe for waiting calls is due. */
-  nextProbeAt: number;
+  neededAt: number;
+  /** When it last failed a call that then waited, or a probe as the primary. */
+  failedAt: number;
 }
 
 /** What one endpoint did since the last sweep of outlier detection. Hot counters. */
@@ -133,7 +132,6 @@ export interface HealthClient extends TopologyClient {
   /** The records of outlier detection. */
   outliers: Outliers;
   outliersSweptAt: number;
-  readonly callsAwaitingRecovery: CallsAwaitingRecovery;
   /** The number of ejected endpoints. */
   ejections: number;
   /** Whether so few endpoints are healthy that ejections are ignored. */

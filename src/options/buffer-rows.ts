@@ -1,5 +1,5 @@
 /**
- * The numeric options of `buffer`: calls that wait for a primary during a failover.
+ * The numeric options of `buffer`: the limits of the wait queue.
  *
  * @module
  */
@@ -14,26 +14,29 @@ export type BufferOptionPath =
   | "buffer.minBetweenMs"
   | "buffer.drain";
 
-/** Sources: Vitess' vtgate (buffer_window, buffer_size, buffer_min_time_between_failovers, buffer_drain_concurrency). */
+/**
+ * The options are those of Vitess' vtgate. Its window of 10 s is too short for Patroni and RDS. Ours ends a second before a
+ * call's default timeout, so that a process that relays the call learns that nothing ran.
+ */
 export const BUFFER_ROWS: Readonly<Record<BufferOptionPath, OptionRow>> = {
   "buffer.windowMs": {
-    default: 10_000,
+    default: 29_000,
     unit: "ms",
     range: [0, MAX_MS],
-    says: "how long a call waits for a primary during a failover (Vitess); 0: not at all",
+    says:
+      "how long a call waits for an endpoint, a second less than its default timeout; 0: not at all",
   },
   "buffer.maxWrites": {
-    default: 1_000,
+    default: 1_000_000,
     unit: "count",
     range: [1, 1_000_000],
-    says:
-      "most calls that wait for a primary (Vitess); 100 unless given where connections belong to a request",
+    says: "most calls that wait for an endpoint",
   },
   "buffer.maxBytes": {
-    default: 16_777_216,
+    default: 268_435_456,
     unit: "count",
     range: [1, 1_099_511_627_776],
-    says: "most bytes of the waiting calls' texts and parameters, approximately: 16 MiB",
+    says: "most bytes of the waiting calls' texts and parameters, approximately: 256 MiB",
   },
   "buffer.minBetweenMs": {
     default: 60_000,

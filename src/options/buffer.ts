@@ -4,24 +4,21 @@
  * @module
  */
 
-import type { BufferOptions as Limits } from "../failover/rules/primary-wait-queue.ts";
+import type { BufferingLimits } from "../failover/rules/buffering.ts";
+import { BUFFER_ROWS } from "./buffer-rows.ts";
 import type { Inspector } from "./inspector.ts";
-import type { BufferSettings } from "../failover/state.ts";
+import type { BufferSettings, FailoverSettings } from "../failover/state.ts";
 
 /**
- * Request buffering during a failover (Vitess): calls that need a primary wait while there is none. It is
- * active with `recovery.failover: "automatic"`, during a failover that this process carries out, and whenever
- * `buffer` is given.
+ * The limits of the wait queue, in which calls wait during a restart or a failover (Vitess: request buffering). They do
+ * so without this option. With it they also wait for an address that has never answered.
  */
 export interface BufferOptions {
-  /** How long a call waits for a primary during a failover (Vitess); 0: not at all. @default {10_000} */
+  /** How long a call waits for an endpoint, a second less than its default timeout; 0: not at all. @default {29_000} */
   readonly windowMs?: number;
-  /**
-   * Most calls that wait for a primary (Vitess); 100 unless given where connections belong to a request.
-   * @default {1_000}
-   */
+  /** Most calls that wait for an endpoint. @default {1_000_000} */
   readonly maxWrites?: number;
-  /** Most bytes of the waiting calls' texts and parameters, approximately: 16 MiB. @default {16_777_216} */
+  /** Most bytes of the waiting calls' texts and parameters, approximately: 256 MiB. @default {268_435_456} */
   readonly maxBytes?: number;
   /** After two windows without a primary, no call waits for this long (Vitess). @default {60_000} */
   readonly minBetweenMs?: number;
@@ -31,9 +28,24 @@ export interface BufferOptions {
 
 const KEYS = ["windowMs", "maxWrites", "maxBytes", "minBetweenMs", "drain"];
 
-/** Reads the `buffer` option. */
-export function readBuffer(inspector: Inspector, given: unknown): BufferSettings {
-  const limits = inspector.group("buffer", given, KEYS);
-  const isCounted = typeof given === "object" && given !== null && "maxWrites" in given;
-  return { ...limits as unknown as Limits, isCounted, isGiven: given !== undefined };
+type Limits = BufferingLimits & Readonly<Record<"maxWrites" | "maxBytes", number>>;
+
+/** Reads the `buffer` option, and what other options say about waiting. */
+export function readBuffer(
+  inspector: Inspector,
+  given: unknown,
+  { circuit, execution, recovery }: Pick<FailoverSettings, "circuit" | "execution" | "recovery">,
+): BufferSettings {
+  const { maxWrites, ...limits } = inspector.group("buffer", given, KEYS) as unknown as Limits;
+  // Both have one default. If both were changed, no call is refused that one of them admits.
+  const changed = [maxWrites, circuit.maxWaiting].filter((max) =>
+    max > 0 && max !== BUFFER_ROWS["buffer.maxWrites"].default
+  );
+  return {
+    ...limits,
+    maxCalls: changed.length > 0 ? Math.max(...changed) : maxWrites,
+    expectsFailover: given !== undefined || recovery.failover === "automatic",
+    waitsForRecovery: limits.windowMs > 0 && circuit.maxWaiting > 0 &&
+      execution.retry.maxAttempts > 1,
+  };
 }

@@ -131,11 +131,10 @@ export const CALL_ROWS: Readonly<Record<CallOptionPath, OptionRow>> = {
     says: "a trial without a result counts as lost after this time",
   },
   "circuit.maxWaiting": {
-    default: 1_000,
+    default: 1_000_000,
     unit: "count",
     range: [0, 1_000_000],
-    says:
-      "most calls that wait while all their endpoints are out; 0 if other numbers of `circuit` are given",
+    says: "as `buffer.maxWrites`; 0, a quick refusal, if other numbers of `circuit` are changed",
   },
   "retryBudget.ratio": {
     default: 0.2,

@@ -122,13 +122,15 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   const circuit = readCircuit(inspector, given["circuit"]);
   const outlier = readOutlier(inspector, given["outlier"]);
   const rampMs = inspector.number("rampMs", given["rampMs"]) ?? 0;
+  const strategy = {
+    retry: readRetry(inspector, execution["retry"]) ?? RetryStrategy.exponential(),
+    timeout: timeout as unknown as TimeoutStrategy,
+  };
+  const recovery = readRecovery(inspector, given["recovery"]);
   const settings = {
     readPreference: readPreference(inspector, given["readPreference"]),
     balance: readBalance(inspector, given["balance"]),
-    execution: {
-      retry: readRetry(inspector, execution["retry"]) ?? RetryStrategy.exponential(),
-      timeout: timeout as unknown as TimeoutStrategy,
-    },
+    execution: strategy,
     circuit,
     retryBudget: {
       ...inspector.group("retryBudget", given["retryBudget"], ["ratio", "minRetriesPerSecond"]),
@@ -137,8 +139,8 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     hedge: readHedge(inspector, given["hedge"]),
     pool: { ...pool, connectTimeoutMs: timeout["connectionMs"] } as unknown as Settings["pool"],
     probe: inspector.group("probe", given["probe"], PROBE) as unknown as Settings["probe"],
-    recovery: readRecovery(inspector, given["recovery"]),
-    buffer: readBuffer(inspector, given["buffer"]),
+    recovery,
+    buffer: readBuffer(inspector, given["buffer"], { circuit, execution: strategy, recovery }),
     tokens: has.exactlyOnce?.readOptions(inspector, given["tokens"]) ?? NO_TOKENS,
     outlier,
     rampMs,
@@ -250,10 +252,10 @@ function readWeights(inspector: Inspector, value: unknown): Record<string, numbe
 function readCircuit(inspector: Inspector, value: unknown): CircuitOptions {
   const circuit = inspector.group("circuit", value, CIRCUIT);
   refuseReversed(inspector, "circuit", circuit, ["cooldownMs", "maxCooldownMs"]);
-  // A caller who sets when the circuit opens, and for how long, expects that it refuses calls.
-  const given = typeof value === "object" && value !== null ? { ...value } : {};
-  const isOwn = Object.values(given).some((own) => own !== undefined);
-  const refuses = isOwn && !("maxWaiting" in given);
+  // A caller who changes when the circuit opens, and for how long, expects that it refuses calls.
+  const usual = inspector.group("circuit", undefined, CIRCUIT);
+  const isChanged = CIRCUIT.some((key) => circuit[key] !== usual[key]);
+  const refuses = isChanged && (value as { maxWaiting?: unknown }).maxWaiting === undefined;
   return { ...circuit, ...(refuses ? { maxWaiting: 0 } : {}) } as unknown as CircuitOptions;
 }
 

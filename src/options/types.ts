@@ -107,8 +107,8 @@ export interface CircuitSettings {
   /** A trial without a result counts as lost after this time. @default {30_000} */
   readonly trialTimeoutMs?: number;
   /**
-   * Most calls that wait while the circuits of all their endpoints are open.
-   * @default {1_000}; 0 if other numbers of `circuit` are given, so that the circuit refuses calls as
+   * Most calls that wait for an endpoint, as `buffer.maxWrites`; 0: an open circuit refuses calls at once.
+   * @default {1_000_000}; 0 if other numbers of `circuit` are changed, so that the circuit refuses calls as
    * configured
    */
   readonly maxWaiting?: number;
@@ -334,10 +334,7 @@ export interface HoldfastOptions {
   readonly probe?: ProbeOptions;
   /** Recovery of an endpoint that is down, failover and failback. */
   readonly recovery?: RecoveryOptions;
-  /**
-   * Calls that need a primary wait for one during a failover. If this option is given, they wait whenever there
-   * is no primary.
-   */
+  /** The limits on calls that wait during a restart or a failover. */
   readonly buffer?: BufferOptions;
   /** Exactly-once writes. */
   readonly tokens?: TokenOptions;

@@ -235,7 +235,12 @@ function takeTrialIfDue(client: RoutingClient, endpoint: HealthEndpoint, now: nu
   if (at(endpoint.circuit, now).phase === "halfOpen") takeTrial(client, endpoint);
 }
 
-function whyNoEndpoint(client: RoutingClient, tiers: readonly Tier[], now: number): NoEndpoint {
+/** Why none of the tiers' endpoints takes a call. */
+export function whyNoEndpoint(
+  client: RoutingClient,
+  tiers: readonly Tier[],
+  now: number,
+): NoEndpoint {
   if (tiers.length === 0) return { because: "nobody" };
   let soonest = Infinity;
   for (const tier of tiers) {

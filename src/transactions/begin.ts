@@ -7,7 +7,7 @@
 import { wait } from "../async/abortable-wait.ts";
 import type { PinnedConnection } from "../call/operation.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
-import { isFailoverExpected, isRefusing } from "../failover/waiting/primary-availability.ts";
+import { isRefusing, primaryPolicy } from "../failover/waiting/primary-availability.ts";
 import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
 import { probe } from "../health/probe.ts";
 import type { Dialect } from "../model/statement.ts";
@@ -62,7 +62,7 @@ export async function isBegunOnReadOnly(
   const asked = takesWritesOnNewSession(scope, endpoint);
   if ((await wait(scope, call.signal, leftMs, asked)) === "done" && await asked) return true;
   const isOld = endpoint.refusesWritesSince !== undefined && !isRefusing(client, endpoint);
-  if (lease.onlyReads || isOld || !isFailoverExpected(client)) return false;
+  if (lease.onlyReads || isOld || primaryPolicy(client) === undefined) return false;
   const isJoined = scope.pending.probes.has(endpoint);
   // A probe that was already running may have asked before the server became read-only.
   const probed = probe(scope, endpoint)
@@ -74,6 +74,5 @@ export async function isBegunOnReadOnly(
     lease.onlyReads = endpoint.shared.probedAt > askedAt;
     return false;
   }
-  beginPrimarySearch(client, endpoint);
-  return client.waitQueue.buffer.phase === "buffering";
+  return beginPrimarySearch(client, endpoint);
 }

@@ -1,27 +1,29 @@
 /**
- * Primary availability: whether calls can go to a primary, and whether a failover is expected if they cannot.
+ * Availability: whether an endpoint can take a waiting call, and whether one is expected to if none can.
  *
  * @module
  */
 
 import { admits } from "../../health/rules/circuit-breaker.ts";
-import { endsAt } from "../rules/primary-wait-queue.ts";
+import { endsAt } from "../rules/buffering.ts";
+import { FAILOVER, RECOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
 import { isFenced } from "../../routing/eligible.ts";
-import type { FailoverClient } from "../state.ts";
-import type { HealthEndpoint } from "../../health/state.ts";
+import { isReached } from "../../pool/reached.ts";
+import { answeredAt } from "../../topology/split-brain.ts";
+import type { FailoverClient, FailoverEndpoint } from "../state.ts";
+import type { HealthEndpoint, Outage } from "../../health/state.ts";
 
-/**
- * Whether another primary is expected when this one is gone. That is so if this process fails over, if the options say so
- * (`buffer`), or if the primary has just become a replica. Otherwise a call fails at once, as waiting would not help.
- */
-export function isFailoverExpected(client: FailoverClient): boolean {
-  const { settings: { buffer, recovery }, runningFailover } = client;
-  if (buffer.windowMs === 0) return false;
-  return buffer.isGiven || recovery.failover === "automatic" || runningFailover !== undefined ||
-    isJustLost(client);
+/** How calls wait while there is no primary; `undefined`: none is expected, so waiting would not help. */
+export function primaryPolicy(client: FailoverClient): WaitPolicy | undefined {
+  const { windowMs, expectsFailover, waitsForRecovery } = client.waitQueue.limits;
+  if (windowMs === 0) return undefined;
+  if (expectsFailover || client.runningFailover !== undefined || isJustLost(client)) {
+    return FAILOVER;
+  }
+  return waitsForRecovery && mayHavePrimarySoon(client) ? RECOVERY : undefined;
 }
 
-/** Whether the primary became a replica only recently. After the longest wait of a call it counts as a replica for good. */
+/** Whether the primary became a replica only recently. After the longest buffering it counts as a replica for good. */
 export function isJustLost(
   { waitQueue: { lostPrimary, limits }, runtime }: FailoverClient,
 ): boolean {
@@ -29,20 +31,82 @@ export function isJustLost(
 }
 
 /**
- * The primary, if calls may go to it and it has answered since a call last failed there: its role from before that failure
- * is in doubt.
+ * Whether the lack of a primary looks like an outage and not like a mistake, whose error has to show at once: addresses
+ * that never answered, a wrong password, a replica as the only endpoint, a server that never took writes.
  */
+function mayHavePrimarySoon(client: FailoverClient): boolean {
+  const all = [...client.endpoints.values()];
+  const writers = all.filter(({ member }) =>
+    !member.draining && member.endpoint.access !== "readOnly"
+  );
+  const likely = writers.filter(({ member: { role } }) => role === "primary" || role === "unknown");
+  const isMistaken = (endpoint: HealthEndpoint): boolean =>
+    endpoint.circuit.phase === "isolated" || endpoint.lastError?.kind === "misconfigured" ||
+    (endpoint.refusesWritesSince !== undefined && !client.waitQueue.hadWritablePrimary);
+  if (likely.length > 0 && likely.every(isMistaken)) return false;
+  if (all.length === 1 && all[0]?.member.role === "replica") return false;
+  return writers.length > 0 && all.some(wasReached);
+}
+
+function wasReached(endpoint: HealthEndpoint): boolean {
+  return answeredAt(endpoint) > -Infinity || isReached(endpoint);
+}
+
+/** Whether an endpoint that a call needs is expected back: it has answered before, and is out for less than a window. */
+export function isBackSoon(client: FailoverClient, endpoint: HealthEndpoint): boolean {
+  const { since, neededAt } = outageOf(client, endpoint);
+  return wasReached(endpoint) && neededAt - since < client.waitQueue.limits.windowMs;
+}
+
+/** The outage of an endpoint that is needed now. It is a new one if a call was answered since, or none came for a window. */
+export function outageOf({ runtime, waitQueue }: FailoverClient, endpoint: HealthEndpoint): Outage {
+  const now = runtime.clock.now();
+  const outage = endpoint.outage ??= { since: now, neededAt: -Infinity, failedAt: -Infinity };
+  if (endpoint.answeredAt > outage.since || now - outage.neededAt >= waitQueue.limits.windowMs) {
+    // Health checks may have found the endpoint down long before a call needed it.
+    outage.since = endpoint.health.state === "down" ? Math.min(now, endpoint.healthSince) : now;
+  }
+  outage.neededAt = now;
+  return outage;
+}
+
+/** The primary, if it is available and takes writes. */
 export function availablePrimary(client: FailoverClient): HealthEndpoint | undefined {
-  const now = client.runtime.clock.now();
   for (const endpoint of client.endpoints.values()) {
-    if (isRefusing(client, endpoint)) continue;
     if (
-      isKnownPrimary(endpoint) && hasAnswered(client, endpoint) && isOpen(client, endpoint, now)
+      isKnownPrimary(endpoint) && !isRefusing(client, endpoint) && isAvailable(client, endpoint)
     ) {
       return endpoint;
     }
   }
   return undefined;
+}
+
+/** Whether a waiting call may go there: its circuit admits one, and it has answered since it failed. */
+export function isAvailable(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
+  return (hasAnswered(client, endpoint) || isLeftToStore(client, endpoint)) &&
+    !isFenced(client, endpoint) &&
+    admits(endpoint.circuit, client.runtime.clock.now(), client.settings.circuit);
+}
+
+/**
+ * Whether a shared circuit decides which process tries the endpoint, as all at once could be thousands. This process then
+ * does not probe it for waiting calls, unless a failover is known to come.
+ */
+export function isLeftToStore(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
+  return endpoint.shared.adopted !== undefined && endpoint.circuit.phase !== "closed" &&
+    primaryPolicy(client) !== FAILOVER;
+}
+
+/** Whether the endpoint has answered since a call last failed there; a primary also since the present buffering began. */
+export function hasAnswered(
+  { waitQueue: { buffer } }: FailoverClient,
+  endpoint: HealthEndpoint,
+): boolean {
+  const answered = Math.max(answeredAt(endpoint), endpoint.member.confirmedAt ?? -Infinity);
+  const isInDoubt = buffer.phase === "buffering" && isKnownPrimary(endpoint);
+  return answered >
+    Math.max(endpoint.outage?.failedAt ?? -Infinity, isInDoubt ? buffer.since : -Infinity);
 }
 
 /**
@@ -67,15 +131,4 @@ export function refusingPrimary(client: FailoverClient): HealthEndpoint | undefi
 /** Whether the topology has the endpoint as a primary that takes writes. */
 export function isKnownPrimary({ member: { role, draining, endpoint } }: HealthEndpoint): boolean {
   return role === "primary" && !draining && endpoint.access !== "readOnly";
-}
-
-/** Whether the endpoint has answered, or became the primary, since a call last failed there or the outage began. */
-export function hasAnswered({ waitQueue }: FailoverClient, endpoint: HealthEndpoint): boolean {
-  const { answeredAt, shared, member } = endpoint;
-  const answered = Math.max(answeredAt, shared.probedAt, member.confirmedAt ?? -Infinity);
-  return answered > (waitQueue.failedAt.get(endpoint) ?? waitQueue.buffer.since);
-}
-
-function isOpen(client: FailoverClient, endpoint: HealthEndpoint, now: number): boolean {
-  return !isFenced(client, endpoint) && admits(endpoint.circuit, now, client.settings.circuit);
 }

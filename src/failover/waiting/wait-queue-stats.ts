@@ -1,12 +1,12 @@
 /**
- * Statistics of the wait queue for a primary.
+ * Statistics of the wait queue.
  *
  * @module
  */
 
-import type { WaitQueue } from "./primary-wait-queue.ts";
+import type { WaitQueue } from "./wait-queue.ts";
 
-/** Calls that wait, or waited, for a primary. */
+/** Calls that wait, or waited, for a primary or for an endpoint that is out. */
 export interface BufferStats {
   /** Whether there is no primary at present, or the waiting calls are being sent on. */
   readonly phase: "idle" | "buffering" | "draining";
@@ -14,7 +14,7 @@ export interface BufferStats {
   readonly waiting: number;
   /** Their texts and parameters, approximately. */
   readonly bytes: number;
-  /** Let go to a primary since the start. */
+  /** Sent on since the start. */
   readonly admitted: number;
   /** Not let in since the start: as many as may waited. */
   readonly refused: number;
@@ -25,8 +25,7 @@ export interface BufferStats {
 }
 
 /** The present statistics. */
-export function bufferStats({ buffer, counts }: WaitQueue): BufferStats {
-  const { phase, waiting, bytes } = buffer;
+export function bufferStats({ buffer: { phase }, waiting, bytes, counts }: WaitQueue): BufferStats {
   const { admitted, refused, expired, lastPauseMs } = counts;
   return { phase, waiting, bytes, admitted, refused, expired, lastPauseMs };
 }

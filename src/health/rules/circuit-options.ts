@@ -43,8 +43,7 @@ export interface CircuitOptions {
   readonly trialTimeoutMs: number;
   /**
    * Most calls that wait while all endpoints that could serve them are out, until one of them
-   * answers; 0: an open circuit refuses at once. @default {1000}, as many as may wait for a
-   * connection
+   * answers; 0: an open circuit refuses at once. @default {1_000_000}
    */
   readonly maxWaiting: number;
 }
@@ -62,5 +61,5 @@ export const CIRCUIT_DEFAULTS: CircuitOptions = {
   halfOpenTrials: 1,
   successesToClose: 2,
   trialTimeoutMs: 30_000,
-  maxWaiting: 1_000,
+  maxWaiting: 1_000_000,
 };

@@ -1,0 +1,127 @@
+/**
+ * Buffering (Vitess): for how long calls are held while there is no primary, and how fast they are admitted to the next
+ * one. A pure reducer over readonly JSON.
+ *
+ * ```
+ *           a call finds none                      a primary is there
+ *   idle ─────────────────────────▶ buffering ──────────────────────────▶ draining
+ *    ▲                               │      ▲                              │    │
+ *    │ two windows are over:         │      └──── there is none again ─────┘    │
+ *    │ `minBetweenMs` of rest        │                                          │
+ *    └───────────────────────────────┴───────────── no call waits any more ◀────┘
+ * ```
+ *
+ * Calls are admitted slowly: a new primary has cold caches, and a thousand calls at once would be its next outage. At
+ * first `drain` calls are admitted, and then two for each that was answered (TCP's slow start).
+ *
+ * @module
+ */
+
+/** The numbers of the option `buffer` that the reducer reads. */
+export interface BufferingLimits {
+  readonly windowMs: number;
+  readonly minBetweenMs: number;
+  readonly drain: number;
+}
+
+/** The state of buffering. */
+export interface Buffering {
+  readonly phase: "idle" | "buffering" | "draining";
+  /** When the present buffering began. */
+  readonly since: number;
+  /** Admitted calls that have not ended yet. */
+  readonly admitted: number;
+  /** How many of those there may be at once. Rises by one with each answered call. */
+  readonly maxAdmitted: number;
+  /** No buffering begins before; `undefined`: the last one ended well. */
+  readonly noneBefore: number | undefined;
+}
+
+/** What changes the state of buffering. */
+export type BufferingEvent =
+  /** There is no primary. `prolongsRest`: during a rest, that rest begins anew. */
+  | { readonly type: "lost"; readonly prolongsRest: boolean }
+  /** There is one. */
+  | { readonly type: "found" }
+  /** A call was admitted. Check {@link mayAdmit} first. */
+  | { readonly type: "admitted" }
+  /** An admitted call was answered … */
+  | { readonly type: "answered" }
+  /** … or is slow, or failed: the next call is admitted, but no more at once than before. */
+  | { readonly type: "unanswered" }
+  /** No call waits for a primary any more. */
+  | { readonly type: "emptied" }
+  /** Time may have passed. */
+  | { readonly type: "tick" };
+
+/** There is a primary, as far as is known. */
+export const notBuffering: Buffering = {
+  phase: "idle",
+  since: 0,
+  admitted: 0,
+  maxAdmitted: 0,
+  noneBefore: undefined,
+};
+
+/** A call may wait for one window, and one buffering lasts for so many at most (as in Vitess). */
+const MOST_WINDOWS = 2;
+
+/** The next state. The same reference means that nothing changed. */
+export function stepBuffering(
+  buffer: Buffering,
+  event: BufferingEvent,
+  now: number,
+  limits: BufferingLimits,
+): Buffering {
+  switch (event.type) {
+    case "lost":
+      return lost(buffer, event.prolongsRest, now, limits);
+    case "found":
+      if (buffer.phase !== "buffering") return buffer.phase === "idle" ? notBuffering : buffer;
+      return { ...buffer, phase: "draining", maxAdmitted: limits.drain };
+    case "admitted":
+      return { ...buffer, admitted: buffer.admitted + 1 };
+    case "answered":
+      return back(buffer, 1);
+    case "unanswered":
+      return back(buffer, 0);
+    case "emptied":
+      // Buffering goes on without any call, as the next one would find no primary either.
+      return buffer.phase === "draining" ? notBuffering : buffer;
+    case "tick":
+      if (buffer.phase !== "buffering" || now < endsAt(buffer, limits)) return buffer;
+      return { ...buffer, phase: "idle", noneBefore: endsAt(buffer, limits) + limits.minBetweenMs };
+    default:
+      return event satisfies never;
+  }
+}
+
+/** When the present buffering ends for all calls, with or without a primary. */
+export function endsAt({ since }: Pick<Buffering, "since">, { windowMs }: BufferingLimits): number {
+  return since + MOST_WINDOWS * windowMs;
+}
+
+/** Whether the next call may be admitted. */
+export function mayAdmit({ phase, admitted, maxAdmitted }: Buffering): boolean {
+  return phase === "draining" && admitted < maxAdmitted;
+}
+
+function lost(
+  buffer: Buffering,
+  prolongsRest: boolean,
+  now: number,
+  { minBetweenMs }: BufferingLimits,
+): Buffering {
+  const { phase, noneBefore } = buffer;
+  if (phase === "buffering") return buffer;
+  if (noneBefore !== undefined && now < noneBefore) {
+    return prolongsRest ? { ...buffer, noneBefore: now + minBetweenMs } : buffer;
+  }
+  // Admitted calls and waiting calls are from the same outage, and share its window.
+  return { ...notBuffering, phase: "buffering", since: phase === "draining" ? buffer.since : now };
+}
+
+function back(buffer: Buffering, more: number): Buffering {
+  if (buffer.phase !== "draining" || buffer.admitted === 0) return buffer;
+  return { ...buffer, admitted: buffer.admitted - 1, maxAdmitted: buffer.maxAdmitted + more };
+}

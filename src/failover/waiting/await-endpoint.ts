@@ -1,0 +1,163 @@
+/**
+ * The wait of one call in the wait queue, and the error if it ends in vain.
+ *
+ * @module
+ */
+
+import { AbortedError, DeadlineError, type ErrorFacts, NoPrimaryError } from "../../errors.ts";
+import { wait, type WaitEnd } from "../../async/abortable-wait.ts";
+import { closedUnderway } from "../../call/prepare-operation.ts";
+import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
+import { POLL_MS } from "../../health/cross-request-probe.ts";
+import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
+import { tiersFor } from "../../routing/selection-cache.ts";
+import { endsAt } from "../rules/buffering.ts";
+import { waitEndsAt } from "../rules/wait-policies.ts";
+import { searchPrimary } from "./find-primary.ts";
+import { hasAnswered, refusingPrimary } from "./primary-availability.ts";
+import { ensureRounds, runRoundIfDue } from "./probe-rounds.ts";
+import {
+  admitToPrimary,
+  admitWaiting,
+  isCounted,
+  joinQueue,
+  leaveQueue,
+  returnTicket,
+  type Wait,
+  type WaitingCall,
+} from "./wait-queue.ts";
+import type { FailoverClient, FailoverOperation } from "../state.ts";
+
+/** Requests share no promise, so each reads the queue. After this many in it, the next as many do so less often (our choice). */
+const EAGER_REQUESTS = 100;
+
+/**
+ * Waits until the call may select an endpoint again. Rejects when its time is over, its signal fires or the client is
+ * closed; `cause` makes the error where the policy fails with its cause. `undefined`: the call cannot wait.
+ */
+export function awaitEndpoint(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  how: Wait | undefined,
+  cause: () => Error = () => whyUnserved(client, operation),
+): Promise<void> | undefined {
+  if (how === undefined || operation.pinnedConnection?.lease !== undefined) return undefined;
+  const { waitQueue } = client;
+  const { policy, needsPrimary } = how;
+  const { ticket } = operation;
+  operation.ticket = undefined;
+  if (ticket !== undefined) returnTicket(client, ticket, "unanswered");
+  const { buffer, limits } = waitQueue;
+  const until = Math.min(
+    waitEndsAt(policy, operation, limits.windowMs),
+    needsPrimary && buffer.phase === "buffering" ? endsAt(buffer, limits) : Infinity,
+  );
+  if (!(operation.now < until) || (client.closed && policy.failsWith === "cause")) return undefined;
+  const call = joinQueue(client, operation, how, until);
+  if (call !== undefined) return waitInQueue(client, call, cause);
+  if (policy.failsWith === "cause") return undefined;
+  return Promise.reject(
+    new NoPrimaryError(
+      `There is no primary at present, and ${waitQueue.waiting} calls already wait for one: no more may ` +
+        "(buffer.maxWrites, buffer.maxBytes)",
+      "full",
+      { ...factsOf(operation), retryAfterMs: limits.windowMs },
+    ),
+  );
+}
+
+async function waitInQueue(
+  client: FailoverClient,
+  call: WaitingCall,
+  cause: () => Error,
+): Promise<void> {
+  const { operation, policy } = call;
+  const { runningFailover, requestWatchdog } = client;
+  if (policy.awaits === "endpoint") ensureRounds(client);
+  else if (runningFailover === undefined) void searchPrimary(operation.scope);
+  // A failover that fails may leave the old primary in place, which no event reports.
+  if (requestWatchdog === undefined) {
+    void runningFailover?.over.then(() => admitIfWaiting(client, call));
+  }
+  if (call.needsPrimary) admitToPrimary(client);
+  const end = await (requestWatchdog === undefined ? beWoken(client, call) : poll(client, call));
+  leaveQueue(client, call);
+  operation.now = client.runtime.clock.now();
+  if (end === "closed") throw closedUnderway(operation);
+  if (end === "aborted") {
+    throw new AbortedError("The caller's signal fired while the call waited for an endpoint", {
+      ...factsOf(operation),
+      cause: operation.signal?.reason,
+    });
+  }
+  if (call.state !== "admitted" || operation.now >= operation.deadlineAt) {
+    if (isCounted(policy)) client.waitQueue.counts.expired++;
+    throw policy.failsWith === "cause" ? cause() : noPrimaryError(client, call);
+  }
+  // What the call has found out is from before the change that it waited for.
+  operation.tried = operation.tried.filter((id) => {
+    const endpoint = client.endpoints.get(id);
+    return endpoint !== undefined && !hasAnswered(client, endpoint);
+  });
+  if (policy.awaits === "search") {
+    operation.searched = true;
+    operation.laggingReplicas = [];
+  }
+}
+
+function admitIfWaiting(client: FailoverClient, { state, needsPrimary }: WaitingCall): void {
+  if (state === "waiting") (needsPrimary ? admitToPrimary : admitWaiting)(client);
+}
+
+function beWoken(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {
+  const woken = new Promise<void>((resolve) => call.wake = resolve);
+  if (call.state !== "waiting") call.wake?.();
+  return wait(call.operation.scope, call.operation.signal, leftMs(client, call), woken);
+}
+
+async function poll(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {
+  const { scope, signal } = call.operation;
+  const pauseMs = POLL_MS * Math.max(1, Math.ceil(client.waitQueue.waiting / EAGER_REQUESTS));
+  for (;;) {
+    runRoundIfDue(client, call);
+    if (call.state !== "waiting") return "done";
+    const left = leftMs(client, call);
+    if (left === 0) return "late";
+    const end = await wait(scope, signal, Math.min(pauseMs, left), scope.pending.primarySearch);
+    if (end === "aborted" || end === "closed") return end;
+    client.requestWatchdog?.sweep(client.runtime.clock.now());
+  }
+}
+
+function leftMs({ runtime }: FailoverClient, { until }: WaitingCall): number {
+  return Math.max(0, until - runtime.clock.now());
+}
+
+function whyUnserved(client: FailoverClient, operation: FailoverOperation): Error {
+  const nowhere = whyNoEndpoint(client, tiersFor(client, operation), operation.now);
+  return noEndpointError(client, operation, nowhere);
+}
+
+function noPrimaryError(client: FailoverClient, { operation, until }: WaitingCall): Error {
+  const refusing = refusingPrimary(client);
+  const what = refusing === undefined
+    ? "No primary was found"
+    : `Endpoint "${refusing.id}" is the primary, but refuses writes (default_transaction_read_only is on for its ` +
+      "whole server), and no other one was found";
+  const known = `; known are ${describeEndpoints(client, client.topology.members)}`;
+  const facts = factsOf(operation);
+  if (Math.max(until, operation.now) >= operation.deadlineAt) {
+    const message = `${what} within ${Math.round(operation.timeoutMs)} ms${known}`;
+    return new DeadlineError(message, operation.timeoutMs, facts);
+  }
+  const { windowMs, minBetweenMs } = client.waitQueue.limits;
+  return new NoPrimaryError(
+    `${what} within the ${windowMs} ms that a call may wait for one (buffer.windowMs)${known}`,
+    "window",
+    { ...facts, retryAfterMs: minBetweenMs },
+  );
+}
+
+function factsOf(operation: FailoverOperation): ErrorFacts {
+  return { attempts: operation.attempts, executed: operation.mayHaveRun ? "unknown" : "no" };
+}

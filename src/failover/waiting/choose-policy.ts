@@ -1,0 +1,169 @@
+/**
+ * Whether a call waits, and by which policy (`rules/wait-policies.ts`): before an endpoint is selected, when there is
+ * none, and after an attempt has failed. `undefined`: it does not wait. A call that misses the primary also begins the
+ * buffering, which holds the calls after it.
+ *
+ * @module
+ */
+
+import type { ClassifiedFailure } from "../../call/local-failure.ts";
+import { isRejoining } from "../../health/rejoining.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import type { Role } from "../../model/endpoint.ts";
+import { route } from "../../routing/rules/route.ts";
+import type { NoEndpoint } from "../../routing/select-endpoint.ts";
+import { DISCOVERY, FAILOVER, RECOVERY, REJOIN } from "../rules/wait-policies.ts";
+import { beginPrimarySearch, noteFailure } from "./follow-primary.ts";
+import {
+  availablePrimary,
+  isBackSoon,
+  isJustLost,
+  isKnownPrimary,
+  primaryPolicy,
+  refusingPrimary,
+} from "./primary-availability.ts";
+import { admitToPrimary, type Wait } from "./wait-queue.ts";
+import type { FailoverClient, FailoverOperation } from "../state.ts";
+
+/** Searches of one client are at least this far apart (MongoDB: minHeartbeatFrequencyMS). */
+const MIN_BETWEEN_SEARCHES_MS = 500;
+
+const FOR_SEARCH: Wait = { policy: DISCOVERY, needsPrimary: false };
+const FOR_RECOVERY: Wait = { policy: RECOVERY, needsPrimary: false };
+const FOR_REJOIN: Wait = { policy: REJOIN, needsPrimary: false };
+
+/** A primary that is known to be gone is sent nothing: a statement that a frozen server got cannot be taken back. */
+export function waitBeforeSelection(
+  client: FailoverClient,
+  operation: FailoverOperation,
+): Wait | undefined {
+  if (!needsPrimary(client, operation)) return undefined;
+  admitToPrimary(client);
+  return client.waitQueue.buffer.phase === "buffering"
+    ? waitForPrimary(client, operation)
+    : undefined;
+}
+
+/** No endpoint can take the call. */
+export function waitWithoutEndpoint(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  nowhere: NoEndpoint,
+): Wait | undefined {
+  const { runningFailover, endpoints, waitQueue } = client;
+  const search = maySearch(client, operation) ? FOR_SEARCH : undefined;
+  if (nowhere.because === "circuits") {
+    // An endpoint that a person isolated comes back only when a person releases it.
+    if (nowhere.retryAfterMs === undefined && runningFailover === undefined) return search;
+    const out = nowhere.members.flatMap(({ endpoint }) => endpoints.get(endpoint.id) ?? []);
+    return waitForPrimary(client, operation) ?? search ??
+      (needsPrimary(client, operation) ? undefined : waitForRecovery(client, operation, out));
+  }
+  // Roles that were never asked for are no outage.
+  const isKnown = runningFailover !== undefined || waitQueue.buffer.phase !== "idle" ||
+    isJustLost(client);
+  if (search !== undefined && !isKnown) return search;
+  const all = [...endpoints.values()];
+  const isForPrimary = operation.bookmark !== undefined || couldServe(all, "primary", operation);
+  const rejoining = all.filter((endpoint) => isRejoining(endpoint, operation.now));
+  return (isForPrimary ? waitForPrimary(client, operation) : undefined) ?? search ??
+    (couldServe(rejoining, "replica", operation) ? FOR_REJOIN : undefined);
+}
+
+/** An attempt has failed, and no endpoint is left that the call has not tried. `isLast`: no retry would follow. */
+export function waitAfterFailure(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  failed: ClassifiedFailure & { readonly endpoint: HealthEndpoint; readonly isLast: boolean },
+): Wait | undefined {
+  const { endpoint, outcome: { kind }, isLast } = failed;
+  if (!mayRunAgain(client, operation, failed)) return undefined;
+  // A full server is no lost primary: it serves the calls that have a connection.
+  const isOfPrimary = kind !== "overloaded" &&
+    (operation.work === "write" || isKnownPrimary(endpoint));
+  // Most failures are of one connection, which a retry mends. A failover by this process is quicker than its pause.
+  const isUrgent = isOfPrimary && (client.settings.recovery.failover === "automatic" ||
+    client.runningFailover !== undefined || client.waitQueue.buffer.phase === "buffering");
+  if (!isLast && !isUrgent) return undefined;
+  const forPrimary = isOfPrimary ? waitForPrimary(client, operation, endpoint) : undefined;
+  for (const id of operation.tried) noteFailure(client, client.endpoints.get(id));
+  if (forPrimary !== undefined) return forPrimary;
+  if (!isOfPrimary || !needsPrimary(client, operation)) {
+    return waitForRecovery(client, operation, [endpoint]);
+  }
+  // A process that starts during a failover has not heard from the other endpoints yet.
+  const hasOthers = client.endpoints.size > 1 && client.waitQueue.limits.waitsForRecovery;
+  return hasOthers && maySearch(client, operation) ? FOR_SEARCH : undefined;
+}
+
+/** Waits for the next primary, if that can serve the call. `missed`: the primary on which the call has failed. */
+export function waitForPrimary(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  missed?: HealthEndpoint,
+): Wait | undefined {
+  if (!isServedByPrimary(operation)) return undefined;
+  if (missed === undefined && availablePrimary(client) !== undefined) return undefined;
+  // While the queue drains there is a primary, whose circuit admits one call at a time.
+  const isDraining = missed === undefined && client.waitQueue.buffer.phase === "draining";
+  const policy = isDraining || beginPrimarySearch(client, missed)
+    ? primaryPolicy(client)
+    : undefined;
+  return policy && { policy, needsPrimary: needsPrimary(client, operation) };
+}
+
+function waitForRecovery(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  out: readonly HealthEndpoint[],
+): Wait | undefined {
+  const mayWait = client.waitQueue.limits.waitsForRecovery ||
+    (isServedByPrimary(operation) && primaryPolicy(client) === FAILOVER);
+  return mayWait && out.some((one) => isBackSoon(client, one)) ? FOR_RECOVERY : undefined;
+}
+
+/**
+ * Whether the endpoint is at fault, and the call may run when it is back. Attempts that may have run the statement are
+ * limited as retries are: a statement that crashes the database must not do so again and again.
+ */
+function mayRunAgain(
+  { settings }: FailoverClient,
+  { safety, lostAttempts }: FailoverOperation,
+  { outcome: { kind, executed, relayed, isThere } }: ClassifiedFailure,
+): boolean {
+  // The process that relayed the call has waited already.
+  if (relayed !== undefined) return false;
+  const isOut = kind === "unavailable" || kind === "disconnected" ||
+    (kind === "overloaded" && isThere === true);
+  return isOut && (executed === "no" ||
+    (safety !== "write" && lostAttempts < Math.max(2, settings.execution.retry.maxAttempts)));
+}
+
+/** Whether a failover is under way in this process, or neither this call nor another one has searched just now. */
+function maySearch(client: FailoverClient, operation: FailoverOperation): boolean {
+  const { work, preference, bookmark, scope } = operation;
+  // If no replica has what the session wrote, only the primary can serve the read.
+  if (work === "read" && preference.mode !== "primary" && bookmark === undefined) return false;
+  if (client.runningFailover !== undefined) return true;
+  return !operation.searched && (scope.pending.primarySearch !== undefined ||
+    client.runtime.clock.now() - client.searchedAt >= MIN_BETWEEN_SEARCHES_MS);
+}
+
+/** Whether one of the endpoints could serve the call if it had that role. */
+function couldServe(
+  endpoints: readonly HealthEndpoint[],
+  role: Role,
+  operation: FailoverOperation,
+): boolean {
+  return route(endpoints.map(({ member }) => ({ ...member, role })), operation).length > 0;
+}
+
+function isServedByPrimary({ work, preference, bookmark }: FailoverOperation): boolean {
+  return work === "write" || preference.mode !== "secondary" || bookmark !== undefined;
+}
+
+/** Whether only a primary that takes writes can serve the call. One that refuses them still serves reads. */
+function needsPrimary(client: FailoverClient, { work, preference }: FailoverOperation): boolean {
+  return work === "write" ||
+    (preference.mode === "primary" && refusingPrimary(client) === undefined);
+}

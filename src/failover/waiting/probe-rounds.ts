@@ -1,0 +1,189 @@
+/**
+ * Rounds of probes during an outage: all endpoints while the primary is sought, and otherwise those that are out while calls
+ * wait. All calls share one round. An endpoint that still owes an answer is not probed again, and delays no other one.
+ *
+ * @module
+ */
+
+import { isToBeAsked, storeToAsk } from "./ask-store-for-primary.ts";
+import { mayInvestigate } from "../failover-preconditions.ts";
+import { probeOnNewSession } from "./new-session-probe.ts";
+import { isFailoverServer } from "../server-sessions.ts";
+import { probe } from "../../health/probe.ts";
+import { reportAnswered, reportRecovered } from "../../health/record-attempt.ts";
+import { isRejoining } from "../../health/rejoining.ts";
+import type { SharedState } from "../../sharing/shared-state.ts";
+import { FAILOVER } from "../rules/wait-policies.ts";
+import {
+  availablePrimary,
+  hasAnswered,
+  isKnownPrimary,
+  isLeftToStore,
+  primaryPolicy,
+} from "./primary-availability.ts";
+import {
+  admitWaiting,
+  applyBufferingEvent,
+  releaseSlowTickets,
+  type WaitingCall,
+} from "./wait-queue.ts";
+import type { FailoverClient, FailoverEndpoint, FailoverScope } from "../state.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+
+/** Between two rounds while calls wait, and in the first 30 s of a search: AWS's pace after a failover (failover2). */
+const ROUND_MS = 100;
+const FAST_FOR_MS = 30_000;
+/** A search that no call waits for then goes on at MongoDB's pace for unknown servers. */
+const SLOW_ROUND_MS = 1_000;
+/** After so long only the regular health checks go on (our choice). */
+const MAX_SEARCH_MS = 600_000;
+
+/** Begins the search for the primary at once. Without background timers the waiting calls search instead. */
+export function startSearch(client: FailoverClient): void {
+  const { waitQueue } = client;
+  if (waitQueue.searchingSince === undefined) waitQueue.newPrimaries.clear();
+  waitQueue.searchingSince = client.runtime.clock.now();
+  scheduleSoon(client);
+}
+
+/** A call begins to wait: rounds follow each other at the fast pace from now on. */
+export function ensureRounds(client: FailoverClient): void {
+  const { waitQueue } = client;
+  const isFirst = waitQueue.forPrimary.size + waitQueue.others.size === 1;
+  if (waitQueue.buffer.phase === "buffering" && waitQueue.searchingSince === undefined) {
+    startSearch(client);
+  } else if (isFirst || waitQueue.nextRoundTimer === undefined) scheduleSoon(client);
+}
+
+/** Where I/O belongs to requests, one waiting request runs the round that is due for all. */
+export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
+  const { waitQueue } = client;
+  const { scope } = call.operation;
+  const now = client.runtime.clock.now();
+  if (call.state !== "waiting") return;
+  // A search is the request's own, and ends its wait by itself. The end of another request's failover does not.
+  if (call.policy.awaits === "search") {
+    return scope.pending.primarySearch === undefined ? admitWaiting(client) : undefined;
+  }
+  const sharedState = waitQueue.buffer.phase === "buffering" ? storeToAsk(client, now) : undefined;
+  if (now - waitQueue.roundAt >= ROUND_MS) {
+    waitQueue.searcher = call;
+    round(scope, now);
+  }
+  if (sharedState !== undefined && isToBeAsked(client, sharedState, now)) {
+    waitQueue.searcher = call;
+    scope.keep(hear(scope, sharedState));
+  }
+}
+
+/** Asks the store for the primary, and then probes that endpoint: the store's word alone changes no role. */
+async function hear(scope: FailoverScope, sharedState: SharedState): Promise<void> {
+  const { client } = scope;
+  await sharedState.sync(client, sharedState);
+  const newPrimaries = [...client.waitQueue.newPrimaries].filter((endpoint) =>
+    isKnownPrimary(endpoint) && !hasAnswered(client, endpoint)
+  );
+  // For an endpoint that has reported another role to this process, the store's word counts only after a probe.
+  const doubted = [...sharedState.suspects].filter(({ shared }) => shared.needsProbe);
+  for (const endpoint of doubted) sharedState.suspects.delete(endpoint);
+  await Promise.all([...new Set([...newPrimaries, ...doubted])].map(async (endpoint) => {
+    await probe(scope, endpoint);
+    admitNews(client, endpoint);
+  }));
+}
+
+/** Rounds keep their distance. */
+function scheduleSoon(client: FailoverClient): void {
+  if (client.requestWatchdog !== undefined) return;
+  const delayMs = client.waitQueue.roundAt + ROUND_MS - client.runtime.clock.now();
+  client.waitQueue.nextRoundTimer?.cancel();
+  if (delayMs > 0) schedule(client, delayMs);
+  else nextRound(client);
+}
+
+function schedule(client: FailoverClient, delayMs: number): void {
+  const { waitQueue, runtime } = client;
+  waitQueue.nextRoundTimer?.cancel();
+  waitQueue.nextRoundTimer = runtime.clock.background(delayMs, () => nextRound(client));
+}
+
+function nextRound(client: FailoverClient): void {
+  const now = client.runtime.clock.now();
+  client.waitQueue.nextRoundTimer = undefined;
+  if (client.over) return;
+  round(client.scope, now);
+  const paceMs = nextInMs(client, now);
+  if (paceMs !== undefined) schedule(client, paceMs);
+}
+
+/** The pause before the next round; `undefined`: there is none. */
+function nextInMs(client: FailoverClient, now: number): number | undefined {
+  const { waitQueue, runtime } = client;
+  const { buffer, forPrimary, others, searchingSince, lostPrimary } = waitQueue;
+  if (buffer.phase !== "buffering" && availablePrimary(client) !== undefined) {
+    waitQueue.searchingSince = undefined;
+  }
+  if (forPrimary.size + others.size > 0) return ROUND_MS;
+  const soughtMs = now - (searchingSince ?? -Infinity);
+  const isExpected = lostPrimary !== undefined || primaryPolicy(client) === FAILOVER;
+  if (!isExpected || client.closed || !runtime.background || soughtMs >= MAX_SEARCH_MS) {
+    waitQueue.searchingSince = undefined;
+  }
+  if (waitQueue.searchingSince === undefined) return undefined;
+  return soughtMs < FAST_FOR_MS ? ROUND_MS : SLOW_ROUND_MS;
+}
+
+function round(scope: FailoverScope, now: number): void {
+  const { client } = scope;
+  client.waitQueue.roundAt = now;
+  applyBufferingEvent(client, { type: "tick" });
+  releaseSlowTickets(client, now);
+  admitWaiting(client);
+  // A failover in this process queries all servers itself.
+  if (client.runningFailover !== undefined) return;
+  for (const endpoint of endpointsToProbe(scope, now)) {
+    scope.keep(
+      probeOnNewSession(scope, endpoint).then((found) => {
+        if (found.alive && found.report !== undefined) admitNews(client, endpoint);
+      }),
+    );
+  }
+}
+
+function endpointsToProbe({ client, pending }: FailoverScope, now: number): FailoverEndpoint[] {
+  const { searchingSince, forPrimary, others } = client.waitQueue;
+  const isWaitedFor = forPrimary.size + others.size > 0;
+  const all = [...client.endpoints.values()].filter((endpoint) =>
+    !endpoint.member.draining && !isLeftToStore(client, endpoint) &&
+    // A database that scales to zero is woken only for a call that waits.
+    (isWaitedFor || endpoint.connector.scalesToZero !== true)
+  );
+  if (searchingSince === undefined || availablePrimary(client) !== undefined) {
+    return all.filter((endpoint) =>
+      others.size > 0 && !pending.probes.has(endpoint) &&
+      (endpoint.circuit.phase !== "closed" || !hasAnswered(client, endpoint) ||
+        isRejoining(endpoint, now))
+    );
+  }
+  const primary = all.find(isKnownPrimary);
+  // Failure detection begins by querying all replicas, over the idle connections that a probe would take.
+  const isLookedInto = now - searchingSince < ROUND_MS && primary !== undefined &&
+    mayInvestigate(client, primary);
+  const isTold = storeToAsk(client, now) !== undefined;
+  // A probe of the primary that is under way is joined: its answer ends the wait.
+  return all.filter((endpoint) =>
+    endpoint === primary ||
+    !(isTold || pending.probes.has(endpoint) || (isLookedInto && isFailoverServer(endpoint)))
+  );
+}
+
+/** An endpoint has answered, or has become the primary: calls that it can serve are admitted. */
+export function admitNews(client: FailoverClient, endpoint: HealthEndpoint): void {
+  if (client.over) return;
+  if (hasAnswered(client, endpoint)) {
+    // The failures that opened a new primary's circuit are from before its promotion or its restart.
+    const isNew = isKnownPrimary(endpoint) && client.waitQueue.newPrimaries.has(endpoint);
+    (isNew ? reportRecovered : reportAnswered)(client, endpoint);
+  }
+  admitWaiting(client);
+}

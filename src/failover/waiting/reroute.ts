@@ -1,0 +1,93 @@
+/**
+ * Where a write goes after an endpoint refused it as read-only.
+ *
+ * @module
+ */
+
+import { AbortedError, DeadlineError } from "../../errors.ts";
+import { wait } from "../../async/abortable-wait.ts";
+import { remainingMs } from "../../call/operation.ts";
+import { closedUnderway } from "../../call/prepare-operation.ts";
+import { probe } from "../../health/probe.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { awaitEndpoint } from "./await-endpoint.ts";
+import { waitForPrimary } from "./choose-policy.ts";
+import { searchPrimary } from "./find-primary.ts";
+import { isRefusing } from "./primary-availability.ts";
+import { investigateRefusal } from "./refused-write.ts";
+import type { FailoverClient, FailoverOperation } from "../state.ts";
+
+/**
+ * Decides where a write goes after an endpoint refused it. If another primary is known, the write goes there.
+ *
+ * Otherwise the refusing endpoint is probed, and all others too if it still reports itself the primary:
+ *
+ * - It takes writes on new sessions: only that session was read-only, and the write runs again on another one.
+ * - It refuses writes on all sessions: a switchover is under way elsewhere, and the write waits for its end.
+ * - Neither: the caller gets the refusal, and this function returns `false`.
+ */
+export async function reroute(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  refused: HealthEndpoint,
+): Promise<boolean> {
+  if (refused.member.role === "primary") {
+    await waitFor(client, operation, probe(operation.scope, refused));
+  }
+  if (refused.member.role !== "primary") return selectAnew(client, operation);
+  const inquiry = investigateRefusal(operation.scope, refused, searchPrimary);
+  await waitFor(client, operation, inquiry);
+  if (refused.member.role !== "primary") return selectAnew(client, operation);
+  operation.tried = [];
+  const waited = isRefusing(client, refused)
+    ? awaitEndpoint(client, operation, waitForPrimary(client, operation, refused))
+    : undefined;
+  if (waited === undefined) return operation.reroutes <= 1 && await inquiry;
+  // The topology was right: this was no reroute.
+  operation.reroutes--;
+  operation.waits++;
+  await waited;
+  return true;
+}
+
+/** The topology was wrong. If it has no other primary, the call searches for one, however recent the last search is. */
+function selectAnew(client: FailoverClient, operation: FailoverOperation): true {
+  operation.tried = [];
+  operation.searched = false;
+  client.searchedAt = -Infinity;
+  return true;
+}
+
+/** Throws when the call ends before `work` does. */
+async function waitFor(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  work: Promise<unknown>,
+): Promise<void> {
+  const remaining = remainingMs(operation, client.runtime.clock.now());
+  const how = await wait(operation.scope, operation.signal, remaining, work);
+  operation.now = client.runtime.clock.now();
+  const facts = {
+    attempts: operation.attempts,
+    executed: operation.mayHaveRun ? "unknown" : "no",
+  } as const;
+  switch (how) {
+    case "done":
+      return;
+    case "late":
+      throw new DeadlineError(
+        `No primary was found within ${Math.round(operation.timeoutMs)} ms`,
+        operation.timeoutMs,
+        facts,
+      );
+    case "aborted":
+      throw new AbortedError("The caller's signal fired during the search for the primary", {
+        ...facts,
+        cause: operation.signal?.reason,
+      });
+    case "closed":
+      throw closedUnderway(operation);
+    default:
+      return how satisfies never;
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * The wait queue: every call that no endpoint can take waits here, and is admitted when one can. The queue is plain data
+ * except for `wake`, because requests on edge platforms share no promise and read the queue instead.
+ *
+ * @module
+ */
+
+import type { AdmissionTicket } from "../../call/operation.ts";
+import {
+  type Buffering,
+  type BufferingEvent,
+  mayAdmit,
+  notBuffering,
+  stepBuffering,
+} from "../rules/buffering.ts";
+import type { WaitPolicy } from "../rules/wait-policies.ts";
+import type { Timer } from "../../ports.ts";
+import type { NewSessionProbes, WriteRefusals } from "./new-session-probe.ts";
+import { Queue } from "../../async/queue.ts";
+import type { WatchedWork } from "../../async/request-watchdog.ts";
+import { tiersFor } from "../../routing/selection-cache.ts";
+import { availablePrimary, isAvailable, primaryPolicy } from "./primary-availability.ts";
+import type { BufferSettings, FailoverClient, FailoverOperation } from "../state.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+
+/** Why a call waits. */
+export interface Wait {
+  readonly policy: WaitPolicy;
+  /** Whether only a primary can serve the call. Those calls are admitted little by little, the others together. */
+  readonly needsPrimary: boolean;
+}
+
+/** One call in the queue. */
+export interface WaitingCall extends Wait, WatchedWork {
+  readonly operation: FailoverOperation;
+  readonly bytes: number;
+  state: "waiting" | "admitted" | "left";
+  wake: (() => void) | undefined;
+}
+
+/** A primary that became a replica: a failover is under way, or its address leads to another server for a while. */
+export interface LostPrimary extends NewSessionProbes {
+  readonly endpoint: HealthEndpoint;
+}
+
+/** The wait queue of one client. */
+export interface WaitQueue {
+  readonly limits: BufferSettings;
+  buffer: Buffering;
+  /** The calls in the order in which they came: those that need a primary, and the others. */
+  readonly forPrimary: Queue<WaitingCall>;
+  readonly others: Queue<WaitingCall>;
+  /** The calls that count for the limit, and their size. */
+  waiting: number;
+  bytes: number;
+  /** The request that searches for the primary for all: it is the first to have a connection there. */
+  searcher: WaitingCall | undefined;
+  readonly tickets: Set<AdmissionTicket>;
+  /** Whether a probe has ever found a primary that takes writes. */
+  hadWritablePrimary: boolean;
+  /** The last primary, if it reports itself a replica since and there is no other primary. */
+  lostPrimary: LostPrimary | undefined;
+  /** Endpoints that refused a write as the primary. */
+  readonly refusals: Map<HealthEndpoint, WriteRefusals>;
+  /** Endpoints that became the primary during the search: their circuits' failures are from before. */
+  readonly newPrimaries: Set<HealthEndpoint>;
+  /** When the search for the primary began; `undefined`: there is none. */
+  searchingSince: number | undefined;
+  /** When the last round of probes began. */
+  roundAt: number;
+  nextRoundTimer: Timer | undefined;
+  readonly counts: WaitQueueCounts;
+}
+
+/** Counts since the start, and of the present buffering. */
+export interface WaitQueueCounts {
+  admitted: number;
+  refused: number;
+  expired: number;
+  lastPauseMs: number;
+  /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
+  atBegin: Readonly<Record<"admitted" | "refused" | "expired", number>> | undefined;
+}
+
+/** After so long an admitted call no longer delays the next one (our choice): a slow statement is no slow primary. */
+const SLOW_MS = 100;
+
+/** An empty queue. */
+export function createWaitQueue(limits: BufferSettings): WaitQueue {
+  return {
+    limits,
+    buffer: notBuffering,
+    forPrimary: new Queue(),
+    others: new Queue(),
+    waiting: 0,
+    bytes: 0,
+    searcher: undefined,
+    tickets: new Set(),
+    hadWritablePrimary: false,
+    lostPrimary: undefined,
+    refusals: new Map(),
+    newPrimaries: new Set(),
+    searchingSince: undefined,
+    roundAt: -Infinity,
+    nextRoundTimer: undefined,
+    counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0, atBegin: undefined },
+  };
+}
+
+/** Applies an event to the state of buffering, and reports a buffering that ended. */
+export function applyBufferingEvent(client: FailoverClient, event: BufferingEvent): void {
+  const { waitQueue } = client;
+  const before = waitQueue.buffer;
+  const now = client.runtime.clock.now();
+  waitQueue.buffer = stepBuffering(before, event, now, waitQueue.limits);
+  const { phase } = waitQueue.buffer;
+  if (phase === before.phase) return;
+  if (phase === "buffering") waitQueue.tickets.clear();
+  if (phase === "idle") reportEnded(client, now - before.since);
+}
+
+function reportEnded({ waitQueue, requestWatchdog, bus }: FailoverClient, elapsedMs: number): void {
+  const { counts, buffer } = waitQueue;
+  // Without background timers only waiting calls search for the primary, and none is left.
+  if (requestWatchdog !== undefined) waitQueue.searchingSince = undefined;
+  const { atBegin } = counts;
+  if (atBegin === undefined) return;
+  counts.atBegin = undefined;
+  counts.lastPauseMs = elapsedMs;
+  bus.emit({
+    type: "buffer",
+    phase: "ended",
+    found: buffer.noneBefore === undefined,
+    admitted: counts.admitted - atBegin.admitted,
+    refused: counts.refused - atBegin.refused,
+    // Calls that still wait will not be admitted.
+    expired: counts.expired - atBegin.expired + waitQueue.forPrimary.size,
+    elapsedMs,
+  });
+}
+
+/** Whether calls of this policy count for the queue's limit and in its statistics. */
+export function isCounted({ maxMs }: WaitPolicy): boolean {
+  return maxMs === "window";
+}
+
+/** Adds a call at the end of the queue; `undefined`: the queue is full. */
+export function joinQueue(
+  client: FailoverClient,
+  operation: FailoverOperation,
+  { policy, needsPrimary }: Wait,
+  until: number,
+): WaitingCall | undefined {
+  const { waitQueue } = client;
+  const { limits, counts } = waitQueue;
+  const call: WaitingCall = {
+    policy,
+    needsPrimary,
+    operation,
+    bytes: isCounted(policy) ? sizeOf(operation) : 0,
+    until,
+    state: "waiting",
+    wake: undefined,
+    onAbandoned: () => leaveQueue(client, call),
+  };
+  client.requestWatchdog?.sweep(operation.now);
+  if (isCounted(policy)) {
+    if (waitQueue.waiting >= limits.maxCalls || waitQueue.bytes + call.bytes > limits.maxBytes) {
+      counts.refused++;
+      return undefined;
+    }
+    waitQueue.waiting++;
+    waitQueue.bytes += call.bytes;
+  }
+  (needsPrimary ? waitQueue.forPrimary : waitQueue.others).add(call);
+  client.requestWatchdog?.add(call, operation.now);
+  if (isCounted(policy) && waitQueue.buffer.phase !== "idle" && counts.atBegin === undefined) {
+    counts.atBegin = { ...counts };
+    client.bus.emit({ type: "buffer", phase: "begun", windowMs: limits.windowMs });
+  }
+  return call;
+}
+
+/** Removes a call that waits no longer. Does nothing to an admitted one. */
+export function leaveQueue(client: FailoverClient, call: WaitingCall): void {
+  if (call.state !== "waiting") return;
+  const { forPrimary, others } = client.waitQueue;
+  (call.needsPrimary ? forPrimary : others).delete(call);
+  endWait(client, call, "left");
+  if (forPrimary.size === 0) applyBufferingEvent(client, { type: "emptied" });
+}
+
+function endWait(client: FailoverClient, call: WaitingCall, state: "admitted" | "left"): void {
+  const { waitQueue } = client;
+  call.state = state;
+  client.requestWatchdog?.remove(call);
+  if (waitQueue.searcher === call) waitQueue.searcher = undefined;
+  if (isCounted(call.policy)) {
+    waitQueue.waiting--;
+    waitQueue.bytes -= call.bytes;
+    if (state === "admitted") waitQueue.counts.admitted++;
+  }
+  call.wake?.();
+}
+
+/** Admits the calls that may go on. */
+export function admitWaiting(client: FailoverClient): void {
+  const { others } = client.waitQueue;
+  let held: WaitingCall | undefined;
+  for (const call of others.size === 0 ? [] : others.clear()) {
+    // Most calls wait for the same as the one before them.
+    if (
+      (held === undefined || !isSameWait(held, call)) &&
+      mayGoOn(client, call.policy, call.operation)
+    ) {
+      endWait(client, call, "admitted");
+    } else others.add(held = call);
+  }
+  admitToPrimary(client);
+}
+
+function isSameWait(one: WaitingCall, other: WaitingCall): boolean {
+  const [a, b] = [one.operation, other.operation];
+  return one.policy === other.policy && a.scope === b.scope && a.work === b.work &&
+    a.preference === b.preference && a.bookmark === b.bookmark;
+}
+
+/** Whether what a call waits for has come, if that is not a primary. */
+export function mayGoOn(
+  client: FailoverClient,
+  { awaits }: WaitPolicy,
+  operation: FailoverOperation,
+): boolean {
+  if (awaits === "search") {
+    return client.runningFailover === undefined &&
+      operation.scope.pending.primarySearch === undefined;
+  }
+  return tiersFor(client, operation).some((tier) =>
+    tier.some(({ endpoint: { id } }) => {
+      const endpoint = client.endpoints.get(id);
+      return endpoint !== undefined && isAvailable(client, endpoint);
+    })
+  );
+}
+
+/** Admits as many calls as may go to the primary. If no primary is expected any more, calls are admitted to fail. */
+export function admitToPrimary(client: FailoverClient): void {
+  const { waitQueue } = client;
+  if (waitQueue.buffer === notBuffering) return;
+  const endpoint = availablePrimary(client);
+  if (endpoint === undefined && primaryPolicy(client) !== undefined) return;
+  applyBufferingEvent(client, { type: "found" });
+  // While the circuit is not closed each call is a half-open trial: one at a time.
+  const most = endpoint === undefined || endpoint.circuit.phase === "closed" ? Infinity : 1;
+  while (mayAdmit(waitQueue.buffer) && waitQueue.tickets.size < most) {
+    const call = next(waitQueue);
+    if (call === undefined) break;
+    const ticket = { since: waitQueue.buffer.since, at: client.runtime.clock.now() };
+    waitQueue.tickets.add(call.operation.ticket = ticket);
+    applyBufferingEvent(client, { type: "admitted" });
+    endWait(client, call, "admitted");
+  }
+  if (waitQueue.forPrimary.size === 0) applyBufferingEvent(client, { type: "emptied" });
+}
+
+function next({ forPrimary, searcher }: WaitQueue): WaitingCall | undefined {
+  return searcher?.needsPrimary === true && forPrimary.delete(searcher)
+    ? searcher
+    : forPrimary.take();
+}
+
+/** An admitted call has ended. An answer raises the number of calls admitted at once; no answer leaves it as it is. */
+export function returnTicket(
+  client: FailoverClient,
+  ticket: AdmissionTicket,
+  how: "answered" | "unanswered",
+): void {
+  if (!client.waitQueue.tickets.delete(ticket)) return;
+  if (ticket.since === client.waitQueue.buffer.since) applyBufferingEvent(client, { type: how });
+  admitToPrimary(client);
+}
+
+/** Slow calls no longer delay the next ones. */
+export function releaseSlowTickets(client: FailoverClient, now: number): void {
+  for (const ticket of client.waitQueue.tickets) {
+    if (now - ticket.at >= SLOW_MS) returnTicket(client, ticket, "unanswered");
+  }
+}
+
+/** The approximate size of a call. Only texts and bytes are measured: numbers do not add up to megabytes. */
+function sizeOf({ statement, batch }: FailoverOperation): number {
+  let bytes = 0;
+  for (const { text, params } of batch?.statements ?? [statement]) {
+    bytes += text.length;
+    for (const param of params) bytes += sizeOfParam(param);
+  }
+  return bytes;
+}
+
+function sizeOfParam(param: unknown): number {
+  if (typeof param === "string") return param.length;
+  if (ArrayBuffer.isView(param) || param instanceof ArrayBuffer) return param.byteLength;
+  if (!Array.isArray(param)) return OF_A_VALUE;
+  return param.reduce(
+    (sum: number, one) => sum + (typeof one === "string" ? one.length : OF_A_VALUE),
+    0,
+  );
+}
+
+/** Bytes (our choice): most values are numbers, dates and short objects. */
+const OF_A_VALUE = 16;
