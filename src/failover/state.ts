@@ -64,8 +64,8 @@ export type DemoteHook = (from: string, terms: DemoteTerms) => Promise<void>;
 
 /** How calls wait while no endpoint can take them. */
 export interface BufferSettings extends BufferingLimits {
-  /** The limit of the wait queue: `buffer.maxWrites` and `circuit.maxWaiting` are two names for it. */
-  readonly maxCalls: number;
+  /** The limit of the wait queue: `circuit.maxWaiting` is another name for it. */
+  readonly maxWrites: number;
   readonly maxBytes: number;
   /** Whether the options say that a primary will come, so that calls also wait for an address that never answered. */
   readonly expectsFailover: boolean;

@@ -43,7 +43,7 @@ export function readBuffer(
   );
   return {
     ...limits,
-    maxCalls: changed.length > 0 ? Math.max(...changed) : maxWrites,
+    maxWrites: changed.length > 0 ? Math.max(...changed) : maxWrites,
     expectsFailover: given !== undefined || recovery.failover === "automatic",
     waitsForRecovery: limits.windowMs > 0 && circuit.maxWaiting > 0 &&
       execution.retry.maxAttempts > 1,

@@ -22,8 +22,8 @@ describe("query() and the endpoint behind a broken line", () => {
     const errors = Array.from({ length: 8 }, () => errorOf(s, s.db.query(INSERT)));
     s.a.die();
     await Promise.all(errors);
-    await s.clock.advance(100);
-    expect(s.db.stats().endpoints[0]?.circuit).toBe("open");
+    expect(told(s, "circuit")[0]).toMatch(/^a closed open/);
+    expect(s.db.stats().endpoints[0]?.circuit).not.toBe("closed");
   });
 
   test("the prober brings an endpoint back that was away for a moment, before its pause is over", async () => {

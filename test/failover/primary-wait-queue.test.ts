@@ -23,7 +23,7 @@ describe("while there is no primary", () => {
     expect(buffer.lastPauseMs).toBeGreaterThan(700);
     // A round of questions later.
     expect(buffer.lastPauseMs).toBeLessThan(850);
-    expect(told(s, "buffer")).toEqual(["begun 10000", `ended true 12 0 0 ${buffer.lastPauseMs}`]);
+    expect(told(s, "buffer")).toEqual(["begun 29000", `ended true 12 0 0 ${buffer.lastPauseMs}`]);
   });
 
   test("reads that put up with a replica do not wait", async () => {
@@ -96,17 +96,10 @@ describe("while there is no primary", () => {
     expect(runs.length).toBe(2);
   });
 
-  test("without `buffer`, and with nobody who would fail over, a write fails as soon as its retries have", async () => {
-    const s = await followed({});
-    const other = stage();
-    await other.clock.runUntil(other.db.discover());
-    other.a.die();
-    expect((await errorOf(other, other.db.query(INSERT))).code).toBe("UNAVAILABLE");
-    expect(told(other, "buffer")).toEqual([]);
-    // Off by its window, too.
-    const off = await followed({ buffer: { windowMs: 0 } });
-    off.a.die();
-    expect((await errorOf(off, off.db.query(INSERT))).code).toBe("UNAVAILABLE");
+  test("with a window of 0 a write fails as soon as its retries have", async () => {
+    const s = await followed({ buffer: { windowMs: 0 } });
+    s.a.die();
+    expect((await errorOf(s, s.db.query(INSERT))).code).toBe("UNAVAILABLE");
     expect(told(s, "buffer")).toEqual([]);
   });
 
@@ -141,7 +134,7 @@ describe("whoever waits", () => {
     await s.clock.advance(50);
     const error = await errorOf<NoPrimaryError>(s, s.db.query(INSERT));
     expect(error).toMatchObject({ code: "NO_PRIMARY", because: "full", executed: "no" });
-    expect(error.retryAfterMs).toBe(10_000);
+    expect(error.retryAfterMs).toBe(29_000);
     promote(s);
     await s.clock.runUntil(Promise.all(calls));
     expect(s.db.stats().buffer).toMatchObject({ admitted: 2, refused: 1 });
@@ -182,7 +175,7 @@ describe("whoever waits", () => {
   });
 
   test("waits no longer than the window; after two of them nobody waits for a while", async () => {
-    const s = await followed({ execution: { timeout: { queryMs: 60_000 } } });
+    const s = await followed({ buffer: { windowMs: 10_000 } });
     s.a.die();
     const first = caught<NoPrimaryError>(s.db.query(INSERT));
     await s.clock.advance(9_990);

@@ -49,13 +49,14 @@ test("the room of a request that was cut off is given to others", async () => {
   expect(s.db.stats().buffer).toMatchObject({ waiting: 0, bytes: 0 });
 });
 
-test("no more than a hundred wait unless it is said", async () => {
+test("hundreds of requests wait, and those at the end read the queue less often", async () => {
   s.a.die();
-  const waiting = requests(place, s.db, 110, (session) => session.query(INSERT).catch(() => {}));
-  await place.clock.advance(500);
-  expect(s.db.stats().buffer).toMatchObject({ waiting: 100, refused: 10 });
+  const waiting = requests(place, s.db, 300, (session) => session.query(INSERT));
+  await place.clock.advance(1_000);
+  expect(s.db.stats().buffer).toMatchObject({ waiting: 300, refused: 0 });
   promote(s);
   await all(place, waiting);
+  expect(written(s.b)).toBe(300);
 });
 
 test("a request waits no longer than its deadline", async () => {

@@ -40,10 +40,10 @@ describe("createHoldfast() refuses what cannot be used", () => {
         "pool.maximum: an unknown option",
         "pool.max: 0",
         "circuit.maxCooldownMs: 1000",
-        'readPreference: "somewhere"',
         "execution.retry.maxAttempts: 0",
         "execution.retry.initialDelayMs: undefined",
         "execution.retry.maxDelayMs: undefined",
+        'readPreference: "somewhere"',
       ],
     );
   });

@@ -16,6 +16,7 @@ import { DISCOVERY, FAILOVER, RECOVERY, REJOIN } from "../rules/wait-policies.ts
 import { beginPrimarySearch, noteFailure } from "./follow-primary.ts";
 import {
   availablePrimary,
+  hasAnswered,
   isBackSoon,
   isJustLost,
   isKnownPrimary,
@@ -81,11 +82,13 @@ export function waitAfterFailure(
   // A full server is no lost primary: it serves the calls that have a connection.
   const isOfPrimary = kind !== "overloaded" &&
     (operation.work === "write" || isKnownPrimary(endpoint));
-  // Most failures are of one connection, which a retry mends. A failover by this process is quicker than its pause.
-  const isUrgent = isOfPrimary && (client.settings.recovery.failover === "automatic" ||
-    client.runningFailover !== undefined || client.waitQueue.buffer.phase === "buffering");
+  // A broken connection is mostly the only one, which a retry mends. A failover by this process is quicker than its pause.
+  const isUrgent = isOfPrimary &&
+    (kind === "unavailable" || client.waitQueue.buffer.phase === "buffering" ||
+      client.runningFailover !== undefined || client.settings.recovery.failover === "automatic");
   if (!isLast && !isUrgent) return undefined;
   const forPrimary = isOfPrimary ? waitForPrimary(client, operation, endpoint) : undefined;
+  if (forPrimary === undefined && !isLast) return undefined;
   for (const id of operation.tried) noteFailure(client, client.endpoints.get(id));
   if (forPrimary !== undefined) return forPrimary;
   if (!isOfPrimary || !needsPrimary(client, operation)) {
@@ -104,12 +107,16 @@ export function waitForPrimary(
 ): Wait | undefined {
   if (!isServedByPrimary(operation)) return undefined;
   if (missed === undefined && availablePrimary(client) !== undefined) return undefined;
-  // While the queue drains there is a primary, whose circuit admits one call at a time.
-  const isDraining = missed === undefined && client.waitQueue.buffer.phase === "draining";
-  const policy = isDraining || beginPrimarySearch(client, missed)
+  // The primary is back, and its circuit admits one call at a time.
+  const isOnTrial = missed === undefined &&
+    [...client.endpoints.values()].some((one) =>
+      isKnownPrimary(one) && one.circuit.phase === "halfOpen" && hasAnswered(client, one)
+    );
+  const policy = isOnTrial || beginPrimarySearch(client, missed)
     ? primaryPolicy(client)
     : undefined;
-  return policy && { policy, needsPrimary: needsPrimary(client, operation) };
+  const isBuffered = client.waitQueue.buffer.phase !== "idle";
+  return policy && { policy, needsPrimary: isBuffered && needsPrimary(client, operation) };
 }
 
 function waitForRecovery(

@@ -55,14 +55,18 @@ function wasReached(endpoint: HealthEndpoint): boolean {
 /** Whether an endpoint that a call needs is expected back: it has answered before, and is out for less than a window. */
 export function isBackSoon(client: FailoverClient, endpoint: HealthEndpoint): boolean {
   const { since, neededAt } = outageOf(client, endpoint);
-  return wasReached(endpoint) && neededAt - since < client.waitQueue.limits.windowMs;
+  return endpoint.circuit.phase !== "isolated" && wasReached(endpoint) &&
+    neededAt - since < client.waitQueue.limits.windowMs;
 }
 
-/** The outage of an endpoint that is needed now. It is a new one if a call was answered since, or none came for a window. */
+/** The outage of an endpoint that is needed now. It is a new one if a call was answered since, or none came for two windows. */
 export function outageOf({ runtime, waitQueue }: FailoverClient, endpoint: HealthEndpoint): Outage {
   const now = runtime.clock.now();
   const outage = endpoint.outage ??= { since: now, neededAt: -Infinity, failedAt: -Infinity };
-  if (endpoint.answeredAt > outage.since || now - outage.neededAt >= waitQueue.limits.windowMs) {
+  if (
+    endpoint.answeredAt > outage.since ||
+    now >= endsAt({ since: outage.neededAt }, waitQueue.limits)
+  ) {
     // Health checks may have found the endpoint down long before a call needed it.
     outage.since = endpoint.health.state === "down" ? Math.min(now, endpoint.healthSince) : now;
   }

@@ -165,7 +165,7 @@ export function joinQueue(
   };
   client.requestWatchdog?.sweep(operation.now);
   if (isCounted(policy)) {
-    if (waitQueue.waiting >= limits.maxCalls || waitQueue.bytes + call.bytes > limits.maxBytes) {
+    if (waitQueue.waiting >= limits.maxWrites || waitQueue.bytes + call.bytes > limits.maxBytes) {
       counts.refused++;
       return undefined;
     }

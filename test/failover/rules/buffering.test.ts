@@ -82,7 +82,7 @@ test("whatever happens, no more calls are admitted than allowed, and none is hel
       let buffer = notBuffering;
       for (const [one, afterMs] of events) {
         now += afterMs;
-        if (one !== ADMITTED || mayAdmit(buffer)) buffer = after([one, TICK], now, buffer);
+        buffer = after(one !== ADMITTED || mayAdmit(buffer) ? [one, TICK] : [TICK], now, buffer);
         expect(buffer.admitted).toBeGreaterThanOrEqual(0);
         expect(buffer.admitted).toBeLessThanOrEqual(buffer.maxAdmitted);
         if (buffer.phase === "buffering") expect(now).toBeLessThan(endsAt(buffer, LIMITS));
