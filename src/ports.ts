@@ -364,6 +364,19 @@ export interface ImmediateConnect {
   readonly isImmediate?: boolean;
 }
 
+/**
+ * @internal Marks a `connect` function that chooses among several hosts: a client then uses each host by itself. As with
+ * `ImmediateConnect`, a function that wraps it does not inherit the mark, and so still sees every connect.
+ */
+export interface SeveralHosts {
+  readonly hosts?: {
+    /** The kind of server that is asked for; `undefined`: any, and rather the primary. */
+    readonly wanted: "primary" | "standby" | "preferStandby" | undefined;
+    /** The `connect` to each host, by a name without secrets, in the order of preference. */
+    readonly each: ReadonlyMap<string, Connector["connect"]>;
+  };
+}
+
 /** An invalid option of a connector. It is reported together with all other invalid options. */
 export interface ConnectorProblem {
   readonly path: string;

@@ -261,7 +261,11 @@ export type HoldfastEvent =
     | StoreEventRecord
     | AlertEventRecord
   )
-  & { readonly at: number };
+  & {
+    readonly at: number;
+    /** Which of the endpoint's hosts it is about, if the endpoint has several. */
+    readonly host?: string;
+  };
 
 /** The event types. */
 export type EventType = HoldfastEvent["type"];
