@@ -6,12 +6,20 @@
 
 import type { ClientState, EndpointState } from "./client/client-state.ts";
 import { UsageError } from "./errors.ts";
+import { hostInUse, hostsOf } from "./health/hosts.ts";
+import { declaredId } from "./model/endpoint.ts";
 import { show } from "./options/inspector.ts";
 
-/** The endpoint with this id. Throws a `UsageError` that names the known ones. */
+/** The endpoint with this id; of several hosts, the one in use. Throws a `UsageError` that names the known ones. */
 export function endpointOf(client: ClientState, id: string): EndpointState {
-  const endpoint = client.endpoints.get(id);
+  const endpoint = hostInUse(hostsOf(client, id));
   if (endpoint !== undefined) return endpoint;
-  const known = [...client.endpoints.keys()].join(", ");
+  const known = [...new Set([...client.endpoints.keys()].map(declaredId))].join(", ");
   throw new UsageError(`There is no endpoint with the id ${show(id)}; known are ${known}`);
+}
+
+/** As `endpointOf`, with all its hosts. */
+export function allHostsOf(client: ClientState, id: string): readonly EndpointState[] {
+  endpointOf(client, id);
+  return hostsOf(client, id);
 }

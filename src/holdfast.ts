@@ -5,7 +5,7 @@
  */
 
 import { type Capabilities, required } from "./capabilities.ts";
-import type { EventBus, EventOf } from "./observability/event-bus.ts";
+import type { EventOf } from "./observability/event-bus.ts";
 import type { Commanded, HoldCommand } from "./sharing/operator-isolation.ts";
 import { startBackgroundTasks, startForEndpoint } from "./client/background-tasks.ts";
 import { inScope, scopeOfCluster, scopeOfSession } from "./client/open-scope.ts";
@@ -35,7 +35,10 @@ import type { EndpointOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
 import { Session } from "./session.ts";
 import type { BatchStatement, Sql } from "./options/statement.ts";
-import { endpointOf } from "./find-endpoint.ts";
+import { outward } from "./client/host-events.ts";
+import { declaredId } from "./model/endpoint.ts";
+import type { Observer } from "./ports.ts";
+import { allHostsOf } from "./find-endpoint.ts";
 import type { Tokens } from "./tokens.ts";
 import type { Transaction } from "./transaction.ts";
 import type { ClientState, EndpointState, IoScope } from "./client/client-state.ts";
@@ -180,18 +183,18 @@ export class Holdfast implements AsyncDisposable {
   addEndpoint(options: EndpointOptions): void {
     this.#refuseIfClosed();
     const added = readAddedEndpoint(options, this.#client);
-    startForEndpoint(this.#client, addEndpoint(this.#client, added));
+    for (const host of addEndpoint(this.#client, added)) startForEndpoint(this.#client, host);
   }
 
   /** Removes an endpoint. It gets no new calls, and running ones may finish within `closeTimeoutMs`. */
   async removeEndpoint(id: string): Promise<void> {
     this.#refuseIfClosed();
-    const endpoint = this.#endpoint(id);
+    const hosts = this.#hosts(id);
     const { topology } = this.#client;
-    if (!topology.members.some((m) => m.endpoint.id !== id && !m.draining)) {
+    if (!topology.members.some((m) => declaredId(m.endpoint.id) !== id && !m.draining)) {
       throw new UsageError(`Endpoint "${id}" is the last one: add another one first, or close()`);
     }
-    await removeEndpoint(this.#client, endpoint);
+    await Promise.all(hosts.map((host) => removeEndpoint(this.#client, host)));
   }
 
   /**
@@ -236,23 +239,27 @@ export class Holdfast implements AsyncDisposable {
    */
   async command({ type, endpoint: endpointId }: HoldCommand): Promise<Commanded> {
     this.#refuseIfClosed();
-    const endpoint = this.#endpoint(endpointId);
+    const hosts = this.#hosts(endpointId);
     const { isolateEverywhere } = required(this.#has, "sharing");
-    return await inScope(this.#client, () => isolateEverywhere(this.#client, endpoint, type));
+    return await inScope(
+      this.#client,
+      () => isolateEverywhere(this.#client, endpointId, hosts, type),
+    );
   }
 
   /** Holds an endpoint's circuit open until `release`: this process sends it no calls. */
   isolate(id: string): void {
     this.#refuseIfClosed();
-    isolate(this.#client, this.#endpoint(id), "isolate");
+    for (const host of this.#hosts(id)) isolate(this.#client, host, "isolate");
   }
 
   /** Ends the isolation of an endpoint in this process. */
   release(id: string): void {
     this.#refuseIfClosed();
-    const endpoint = this.#endpoint(id);
-    if (this.#has.sharing === undefined) isolate(this.#client, endpoint, "release");
-    else this.#has.sharing.releaseHere(this.#client, endpoint);
+    for (const host of this.#hosts(id)) {
+      if (this.#has.sharing === undefined) isolate(this.#client, host, "release");
+      else this.#has.sharing.releaseHere(this.#client, host);
+    }
   }
 
   /**
@@ -262,7 +269,7 @@ export class Holdfast implements AsyncDisposable {
   on<T extends EventType>(type: T, listener: (event: EventOf<T>) => void): () => void;
   on(type: "*", listener: (event: HoldfastEvent) => void): () => void;
   on(type: EventType | "*", listener: (event: never) => void): () => void {
-    return listen(this.#client.bus, type, listener);
+    return listen(this.#client, type, listener);
   }
 
   /**
@@ -278,8 +285,8 @@ export class Holdfast implements AsyncDisposable {
     return this.close();
   }
 
-  #endpoint(id: string): EndpointState {
-    return endpointOf(this.#client, id);
+  #hosts(id: string): readonly EndpointState[] {
+    return allHostsOf(this.#client, id);
   }
 
   #refuseIfClosed(): void {
@@ -289,7 +296,7 @@ export class Holdfast implements AsyncDisposable {
 
 /** Adds a listener of a client's events. Throws a `UsageError` for an unknown event. */
 function listen(
-  bus: EventBus,
+  client: ClientState,
   type: EventType | "*",
   listener: (event: never) => void,
 ): () => void {
@@ -302,5 +309,5 @@ function listen(
       `on(${show(type)}, …) needs a function as its listener; got ${show(listener)}`,
     );
   }
-  return bus.listen(type, listener);
+  return client.bus.listen(type, outward(client, listener as Observer)); // it only gets its type
 }

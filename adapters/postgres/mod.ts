@@ -18,11 +18,12 @@
 
 import type { Connector, ConnectorProblem } from "../../src/ports.ts";
 import { directOptions, type PostgresOptions, readOptions, type Target } from "./config/options.ts";
+import { writePlace } from "./config/primary-conninfo.ts";
 import { refuseToConnect } from "./config/raw-options.ts";
 import { forgetServers } from "./connector/known-servers.ts";
 import { Logins } from "./connector/logins.ts";
 import { type Connect, opener } from "./connector/open.ts";
-import { toFirstOf } from "./connector/several-hosts.ts";
+import { toHosts } from "./connection/several-hosts.ts";
 import { connectByTwoBindings } from "./connector/two-bindings.ts";
 
 export type { HyperdriveBinding } from "./config/hyperdrive.ts";
@@ -118,6 +119,9 @@ function connectTo(target: Target, logins: Logins): Connect {
   const { others, sessionType } = target;
   const takesAny = [undefined, "any", "prefer-standby"].includes(sessionType);
   if (others.length === 0 && takesAny) return opener(target, logins);
-  const addresses = [target.address, ...others];
-  return toFirstOf(addresses.map((address) => opener({ ...target, address }, logins)), sessionType);
+  const hosts = [target.address, ...others].map((address) => {
+    const name = writePlace({ host: address.host, port: String(address.port) });
+    return [name, opener({ ...target, address }, logins)] as const;
+  });
+  return toHosts(hosts, sessionType);
 }

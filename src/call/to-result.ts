@@ -27,7 +27,7 @@ export function toResult<R>(
     rows: answer.rows,
     fields: answer.fields,
     rowsAffected: answer.rowsAffected,
-    servedBy: endpoint.id,
+    servedBy: endpoint.member.endpoint.host?.of.id ?? endpoint.id,
     attempts: operation.attempts,
     elapsedMs: operation.now - operation.startedAt,
   };

@@ -45,6 +45,8 @@ import { updateTopology } from "../topology/update-topology.ts";
 import { CALL_HOOKS } from "./call-hooks.ts";
 import { type Capability, combineHooks } from "./capability.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
+import { outward, watchHosts } from "./host-events.ts";
+import { splitHosts } from "./split-hosts.ts";
 
 /** The time span of the quantiles in the statistics. */
 const SKETCH_SPAN_MS = 10_000;
@@ -105,8 +107,8 @@ export function createClientState(
     scope: new ProcessScope(client),
     hooks: combineHooks(CALL_HOOKS, client),
   });
-  if (settings.observer !== undefined) client.bus.on("*", settings.observer);
-  for (const config of configs) addEndpoint(client, config);
+  if (settings.observer !== undefined) client.bus.on("*", outward(client, settings.observer));
+  for (const config of configs) addEndpoint(client, config, configs.length === 1);
   return client;
 }
 
@@ -120,13 +122,27 @@ class NoCuts extends Set<() => void> {
   }
 }
 
-/** Adds an endpoint. */
-export function addEndpoint(client: ClientState, config: ConfiguredEndpoint): EndpointState {
+/** Adds an endpoint, and returns its members: one for each host. `isAlone`: it is the client's only one. */
+export function addEndpoint(
+  client: ClientState,
+  config: ConfiguredEndpoint,
+  isAlone = false,
+): readonly EndpointState[] {
+  const members = splitHosts(config, isAlone).map((one) => addMember(client, one));
+  const [first] = members;
+  if (first?.member.endpoint.host !== undefined) watchHosts(client, config.endpoint.id, first);
+  return members;
+}
+
+function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointState {
   const { endpoint: declared, connector } = config;
   const { clock } = client.runtime;
   const member: Member = {
     endpoint: declared,
-    role: declared.role ?? "unknown",
+    // That one of several hosts is the primary does not say which.
+    role: declared.host !== undefined && declared.role === "primary"
+      ? "unknown"
+      : declared.role ?? "unknown",
     generation: undefined,
     system: undefined,
     timeline: undefined,

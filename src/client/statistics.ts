@@ -20,6 +20,9 @@ import type { PoolStats } from "../pool/pool-counts.ts";
 import type { SharingStats } from "../sharing/sharing-stats.ts";
 import type { AlertStats } from "../observability/alert-state.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
+import { hostsOf, isInUse } from "../health/hosts.ts";
+import { shownRole } from "./host-events.ts";
+import { withAllHosts } from "./host-statistics.ts";
 
 /** The statistics of one endpoint. */
 export interface EndpointStats {
@@ -85,6 +88,13 @@ export interface EndpointStats {
   readonly connectionsMax: number | undefined;
   readonly pool: PoolStats;
   readonly draining: boolean;
+  /**
+   * Of an endpoint with several hosts: the statistics of each, with `host:port` as its `id`. The endpoint's own counters
+   * are their sums; its role, health and times are those of the host in use.
+   */
+  readonly hosts?: readonly EndpointStats[];
+  /** Of an endpoint with several hosts: the one in use. */
+  readonly host?: string;
 }
 
 /** The statistics of all endpoints together. */
@@ -150,12 +160,12 @@ export interface BookmarkStats {
 export function readStats(client: ClientState): Stats {
   const now = client.runtime.clock.now();
   const endpoints = [...client.endpoints.values()];
-  const all = endpoints.map((endpoint) => endpointStats(client, endpoint, now));
+  const all = endpoints.filter((one) => isInUse(client, one)).map((one) => rowOf(client, one, now));
   const stats: Stats = {
     dialect: client.dialect,
     endpoints: all,
     total: totalStats(endpoints, all, now),
-    primary: client.topology.members.find((m) => m.role === "primary")?.endpoint.id,
+    primary: all.find((one) => one.role === "primary")?.id,
     epoch: client.topology.epoch,
     running: client.running,
     failedCalls: client.failedCalls,
@@ -187,6 +197,16 @@ function bookmarkStats({ replicationPositions }: ClientState): BookmarkStats {
 
 const QUANTILES = [0.5, 0.95, 0.99];
 
+/** The row of a declared endpoint. */
+function rowOf(client: ClientState, used: EndpointState, now: number): EndpointStats {
+  const own = endpointStats(client, used, now);
+  const { host } = used.member.endpoint;
+  if (host === undefined) return own;
+  const { id, access } = host.of;
+  const hosts = hostsOf(client, id).map((one) => endpointStats(client, one, now));
+  return { ...withAllHosts(own, hosts), id, access, role: shownRole(used), host: host.name };
+}
+
 function endpointStats(client: ClientState, endpoint: EndpointState, now: number): EndpointStats {
   const { member, vitals } = endpoint;
   const { endpoint: declared, load } = member;
@@ -194,7 +214,7 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
   const signs = scoreInput(endpoint, now);
   const { windowMs } = client.settings.circuit;
   return {
-    id: endpoint.id,
+    id: declared.host?.name ?? endpoint.id,
     role: member.role,
     access: declared.access,
     weight: declared.weight,

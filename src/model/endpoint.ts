@@ -39,6 +39,36 @@ export interface Endpoint {
    * `undefined`: not declared.
    */
   readonly pooler?: "session";
+  /** @internal Set if this is one of the hosts of a declared endpoint. */
+  readonly host?: Host;
+}
+
+/** @internal One of an endpoint's several hosts. */
+export interface Host {
+  /** The endpoint as it was declared. */
+  readonly of: Endpoint;
+  /** Such as `db-2:5432`. */
+  readonly name: string;
+  /** The kind of server that the endpoint stands for; `undefined`: any, and rather the primary. */
+  readonly wanted: "primary" | "standby" | undefined;
+}
+
+/** A host's id contains its endpoint's, so that an error or an event can be renamed without a client. */
+const HOST = / \[host (.+)\]$/;
+
+/** @internal The id of a host in the topology, in the shared state and in messages. */
+export function hostId(endpoint: string, name: string): string {
+  return `${endpoint} [host ${name}]`;
+}
+
+/** @internal The id that the application knows: of a host, its endpoint's. */
+export function declaredId(id: string): string {
+  return id.replace(HOST, "");
+}
+
+/** @internal The name in a host's id; `undefined`: it is an endpoint's id. */
+export function hostNameOf(id: string): string | undefined {
+  return HOST.exec(id)?.[1];
 }
 
 const PRIMARY_WORDS: ReadonlySet<string> = new Set(["primary", "master", "writer"]);

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Endpoint, parseRole, ROLE_WORDS, type Tags } from "../model/endpoint.ts";
+import { declaredId, type Endpoint, parseRole, ROLE_WORDS, type Tags } from "../model/endpoint.ts";
 import type { Connector, ConnectorProblem } from "../ports.ts";
 import type { ConfiguredEndpoint } from "../client/settings.ts";
 import type { Dialect } from "../model/statement.ts";
@@ -194,7 +194,9 @@ export function readAddedEndpoint(
   const inspector = new Inspector();
   const added = readEndpoint(inspector, "endpoint", options);
   const { id } = added.endpoint;
-  if (endpoints.has(id)) inspector.refuse("endpoint.id", id, "an id that no other endpoint has");
+  if ([...endpoints.keys()].map(declaredId).includes(id)) {
+    inspector.refuse("endpoint.id", id, "an id that no other endpoint has");
+  }
   if (added.connector?.dialect !== dialect) {
     inspector.refuse("endpoint.connector", added.connector?.dialect, dialect);
   }

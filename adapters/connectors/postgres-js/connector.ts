@@ -9,16 +9,17 @@ import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import { refuseToConnect } from "../../postgres/config/raw-options.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { toHosts } from "../../postgres/connection/several-hosts.ts";
 import { CANCEL_LIMIT_MS, Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { credentialsFailure, lineFailure } from "../../postgres/protocol/failure.ts";
 import { PostgresJsConnection } from "./connection.ts";
+import { hostsOf } from "./hosts.ts";
 import { endAtOnce, failureOf, newInstance, POOL_OPTIONS, type Target } from "./instance.ts";
 import { MAX_PARAMS } from "./values.ts";
 
 /** The connector over one version of postgres.js. */
 export function connectorOver(target: Target): Connector {
   const problems = problemsOf(target);
-  const shared = { lags: new Lags(), cancels: new Cancels() };
   return {
     name: "postgres-js",
     dialect: "postgres",
@@ -28,10 +29,17 @@ export function connectorOver(target: Target): Connector {
     maxParams: MAX_PARAMS,
     problems,
     renew: () => connectorOver(target),
-    connect: problems.length > 0
-      ? refuseToConnect("postgres-js", problems)
-      : (options) => connect(target, options, shared),
+    connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };
+}
+
+function connectTo(target: Target): Connector["connect"] {
+  const hosts = hostsOf(target);
+  if (hosts !== undefined) {
+    return toHosts(hosts.targets.map(([name, one]) => [name, connectTo(one)]), hosts.type);
+  }
+  const shared = { lags: new Lags(), cancels: new Cancels() };
+  return (options) => connect(target, options, shared);
 }
 
 function problemsOf(target: Target): readonly ConnectorProblem[] {

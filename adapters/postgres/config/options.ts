@@ -71,8 +71,8 @@ export interface PostgresOptions {
    */
   readonly fresh?: HyperdriveBinding;
   /**
-   * A name, an IP or a Unix socket's folder. Of several with commas between, the first is taken that can be reached,
-   * rather a primary; an endpoint for each is better: it has its own health, role and load. @default PGHOST, or "localhost"
+   * A name, an IP or a Unix socket's folder. Of several with commas between, each has its own health checks and
+   * role, and writes go to the one that is the primary. @default PGHOST, or "localhost"
    */
   readonly host?: string;
   /** @default 5432; PGPORT where no host is named */

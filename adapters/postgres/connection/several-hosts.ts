@@ -1,16 +1,42 @@
 /**
- * Several hosts for one endpoint, as libpq's connection strings have them: whoever comes first and is of the kind that
- * is asked for. Several endpoints are the better way: each has its own health, role and load.
+ * Several hosts for one endpoint, as libpq's connection strings have them. A client uses each host by itself
+ * (`src/client/split-hosts.ts`). A caller of `connect` alone gets the first that is of the kind that is asked for.
  *
  * @module
  */
 
-import type { Connection, ConnectOptions } from "../../../src/ports.ts";
+import type { Connection, ConnectOptions, Connector, SeveralHosts } from "../../../src/ports.ts";
 import { firstRow } from "../admin/ask.ts";
 import type { SessionType } from "../config/url.ts";
-import { ConnectDeadline } from "../connection/connect-deadline.ts";
+import { ConnectDeadline } from "./connect-deadline.ts";
 import { afterwards, lineFailure, socketFailure } from "../protocol/failure.ts";
-import type { Connect } from "./open.ts";
+
+type Connect = Connector["connect"];
+
+/** `not read-only`: a standby, or a primary that takes writes. */
+type Kind = SessionType | "not read-only" | undefined;
+
+/** What each `target_session_attrs` asks of a client, and what the host's own `connect` has to check. */
+const KINDS = {
+  primary: ["primary", undefined],
+  // A standby is watched, because it may be promoted.
+  "read-write": ["primary", "not read-only"],
+  standby: ["standby", "standby"],
+  "read-only": ["standby", "read-only"],
+  "prefer-standby": ["preferStandby", undefined],
+} as const;
+
+/** The `connect` to hosts with these names. With `any` they are not offered one by one: no role decides among them. */
+export function toHosts(
+  hosts: readonly (readonly [name: string, connect: Connect])[],
+  type: SessionType | undefined,
+): Connect {
+  const connect = toFirstOf(hosts.map(([, one]) => one), type);
+  const [wanted, kind] = type === undefined || type === "any" ? [] : KINDS[type];
+  const each = new Map(hosts.map(([name, one]) => [name, kind ? toFirstOf([one], kind) : one]));
+  if (each.size === 1 || type === "any") return connect;
+  return Object.assign(connect, { hosts: { wanted, each } } satisfies SeveralHosts);
+}
 
 /** How long a host that did not answer comes last: else each connect would wait for it anew. */
 const AVOIDED_MS = 10_000;
@@ -19,7 +45,7 @@ const AVOIDED_MS = 10_000;
  * Connects to the first of `hosts` that will do. Unless told of which kind it is to be, rather to a primary than to a
  * standby: after a failover the first host may be one.
  */
-export function toFirstOf(hosts: readonly Connect[], wanted: SessionType | undefined): Connect {
+export function toFirstOf(hosts: readonly Connect[], wanted: Kind): Connect {
   const failures = new Map<Connect, { readonly at: number; readonly isSilent: boolean }>();
   return async (given) => {
     // No read is sent to a host that may turn out not to be the one that is wanted.
@@ -29,8 +55,9 @@ export function toFirstOf(hosts: readonly Connect[], wanted: SessionType | undef
       begun - (failures.get(host)?.at ?? -Infinity) < AVOIDED_MS;
     const order = [...hosts.filter((host) => !isAvoided(host)), ...hosts.filter(isAvoided)];
     let fallback: Connection | undefined;
+    const asked = wanted === "not read-only" ? "read-write" : wanted;
     const unfit =
-      `No host is ${wanted}, as target_session_attrs asks: name one that is, or leave that out`;
+      `No host is ${asked}, as target_session_attrs asks: name one that is, or leave that out`;
     let failure = lineFailure("NO_SUCH_HOST", "connecting", unfit);
     for (const [i, host] of order.entries()) {
       // A host that refuses may be back and costs nothing; a silent one would delay each connect.
@@ -66,7 +93,7 @@ export function toFirstOf(hosts: readonly Connect[], wanted: SessionType | undef
 /** `fair`: if nobody is better. Who does not tell its role is taken as it comes. */
 async function fitOf(
   connection: Connection,
-  wanted: SessionType | undefined,
+  wanted: Kind,
   limits: ConnectOptions,
 ): Promise<"good" | "fair" | "no"> {
   if (wanted === "any") return "good";
@@ -83,6 +110,7 @@ async function fitOf(
     standby: isStandby,
     "read-write": writes,
     "read-only": !writes,
+    "not read-only": isStandby || writes,
   };
   return fits[wanted] ? "good" : "no";
 }
