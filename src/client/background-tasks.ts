@@ -39,7 +39,8 @@ export function startForEndpoint(client: ClientState, endpoint: EndpointState): 
 
 /** Opens the pool's minimum of connections, if the runtime may open any between requests. */
 function warm(client: ClientState, endpoint: EndpointState): void {
-  if (!client.runtime.background) return;
+  // Of several hosts, the one in use is not known yet (`host-events.ts`).
+  if (!client.runtime.background || endpoint.member.endpoint.host !== undefined) return;
   const delayMs = coldStartWaitMs(client);
   if (delayMs === 0) return endpoint.pool.warm();
   client.runtime.clock.background(delayMs, () => {

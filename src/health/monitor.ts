@@ -5,6 +5,7 @@
  * @module
  */
 
+import { isInUse } from "./hosts.ts";
 import type { Pool } from "../pool/pool.ts";
 import { admits, at, cooldownMs } from "./rules/circuit-breaker.ts";
 import { isRejoining } from "./rejoining.ts";
@@ -129,7 +130,7 @@ async function probeNow(scope: HealthScope, endpoint: HealthEndpoint): Promise<v
   // An unused client needs neither an open connection nor a fresh result.
   if (since !== undefined) closeIdle(endpoint.pool);
   else if (isDue && isMonitored(client, endpoint) && endpoint.health.state === "alive") {
-    keepReady(client, endpoint.pool);
+    keepReady(client, endpoint.pool, isInUse(client, endpoint));
   }
   scheduleProbe(
     client,
@@ -244,10 +245,10 @@ function delayWhileUnsure(endpoint: HealthEndpoint, usual: number, now: number):
  * driver would not have to connect either. A connection that has just answered a probe is not closed
  * for being idle (`pool/idle-connections.ts`).
  */
-function keepReady({ runtime }: HealthClient, pool: Pool): void {
+function keepReady({ runtime }: HealthClient, pool: Pool, isUsed: boolean): void {
   // An open connection would keep a Durable Object in memory.
   if (!runtime.background) return;
-  pool.warm();
+  pool.warm(isUsed);
   const lease = pool.takeIdle();
   if (lease === undefined) return;
   const now = runtime.clock.now();

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { isInUse } from "./hosts.ts";
 import { at } from "./rules/circuit-breaker.ts";
 import { isPanic } from "./rules/panic-threshold.ts";
 import { isBarred } from "../model/role-event.ts";
@@ -17,6 +18,7 @@ export function updatePanic(client: HealthClient): void {
   let healthy = 0;
   for (const endpoint of client.endpoints.values()) {
     if (endpoint.member.draining || isBarred(endpoint.member.role)) continue;
+    if (!isInUse(client, endpoint)) continue;
     total++;
     if (isHealthy(endpoint, now)) healthy++;
   }

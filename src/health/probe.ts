@@ -9,6 +9,7 @@
  * @module
  */
 
+import { takesTurn } from "./hosts.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Check } from "../model/event.ts";
 import type { RoleReport } from "../model/role-report.ts";
@@ -158,6 +159,8 @@ async function probeAndApply(
   }
   const { report } = found;
   if (report !== undefined) await probeDeclaredPrimary(scope, endpoint, report);
+  const isHost = report !== undefined && endpoint.member.endpoint.host !== undefined;
+  if (isHost && !(await takesTurn(scope, endpoint, report, probe))) return found;
   if (scope.over || isRemoved(client, endpoint)) return found;
   if (
     report !== undefined && !wasConfirmedSince(endpoint, startedAt) &&

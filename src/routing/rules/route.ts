@@ -10,6 +10,7 @@
  * @module
  */
 
+import { amongHosts } from "./hosts.ts";
 import type { ReadPreference } from "../../model/read-preference.ts";
 import type { Member } from "../../model/topology.ts";
 import { byLatency, byTags, standbysLast } from "./tiers.ts";
@@ -38,7 +39,9 @@ export interface Need {
  * - It never serves reads with the preference `primary`: a replica would not refuse them, but answer with old rows.
  */
 export function route(members: readonly Member[], need: Need): readonly Tier[] {
-  const tiers = need.work === "write" ? writeTiers(members) : readTiers(members, need.preference);
+  const tiers = need.work === "write"
+    ? writeTiers(members)
+    : amongHosts(readTiers(members, need.preference), members);
   return standbysLast(tiers.filter((tier) => tier.length > 0));
 }
 
