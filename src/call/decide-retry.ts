@@ -5,6 +5,7 @@
  * @module
  */
 
+import { spareAttempts } from "../health/hosts.ts";
 import { balance, withdraw } from "./rules/retry-budget.ts";
 import { decide, type Decision } from "./rules/retry.ts";
 import { delayBefore } from "./rules/retry-delay.ts";
@@ -48,7 +49,7 @@ export function decideRetry(
   const decision = decide({
     outcome,
     attempt: operation.attempts - operation.reroutes - operation.waits,
-    maxAttempts: retry.maxAttempts,
+    maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
     safe: operation.safety,
     inTransaction: operation.pinnedConnection?.lease !== undefined,
     remainingMs: remainingMs(operation, now),

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { askHostsInTurn, hasUnknownHost } from "../../health/hosts.ts";
 import { AbortedError, DeadlineError } from "../../errors.ts";
 import type { Member } from "../../model/topology.ts";
 import { awaitPrimary, mayAwaitWrites } from "./await-primary.ts";
@@ -30,7 +31,8 @@ const GRACE_MS = 200;
 export function mayFindPrimary(client: FailoverClient, operation: FailoverOperation): boolean {
   const { work, preference, bookmark } = operation;
   // If no replica has what the session wrote, only the primary can serve the read.
-  if (work === "read" && preference.mode !== "primary" && bookmark === undefined) return false;
+  const takesReplica = work === "read" && preference.mode !== "primary" && bookmark === undefined;
+  if (takesReplica && !hasUnknownHost(client)) return false;
   if (client.runningFailover !== undefined) return true;
   if (operation.searched) return false;
   return operation.scope.pending.primarySearch !== undefined ||
@@ -147,11 +149,16 @@ export async function reroute(
 /** Probes all endpoints for the primary, in one search at a time. Never rejects. */
 export function searchPrimary(scope: FailoverScope): Promise<void> {
   const { client, pending } = scope;
-  pending.primarySearch ??= allOrFirst(scope).then(() => {
+  pending.primarySearch ??= inTurnOrAll(scope).then(() => {
     pending.primarySearch = undefined;
     client.searchedAt = client.runtime.clock.now();
   });
   return pending.primarySearch;
+}
+
+function inTurnOrAll(scope: FailoverScope): Promise<void> {
+  const inTurn = askHostsInTurn(scope, probe);
+  return inTurn?.then((isFound) => isFound ? undefined : allOrFirst(scope)) ?? allOrFirst(scope);
 }
 
 function allOrFirst(scope: FailoverScope): Promise<void> {
