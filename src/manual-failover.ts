@@ -4,6 +4,7 @@
  * @module
  */
 
+import { declaredId } from "./model/endpoint.ts";
 import type { FailoverReport } from "./failover/failover-report.ts";
 import { inScope } from "./client/open-scope.ts";
 import { publish } from "./sharing/broadcast-command.ts";
@@ -33,7 +34,7 @@ export async function changePrimary(
   }
   const source = endpointOf(client, from);
   const primary = client.topology.members.find(({ role }) => role === "primary")?.endpoint.id;
-  if (primary !== undefined && primary !== from) {
+  if (primary !== undefined && declaredId(primary) !== from) {
     throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
   }
   return await inScope(client, async (scope) => {
@@ -41,6 +42,6 @@ export async function changePrimary(
     // Other processes see a promotion in the database itself. If only the roles were switched, they learn it
     // from the store.
     if (!report.promoted) await publish(client, { type: "failover", from, to });
-    return report;
+    return { ...report, from, to };
   });
 }

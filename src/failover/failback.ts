@@ -4,6 +4,7 @@
  * @module
  */
 
+import { declaredId } from "../model/endpoint.ts";
 import { UsageError } from "../errors.ts";
 import { changePrimary } from "./switchover.ts";
 import { isProber } from "../sharing/monitor-lease.ts";
@@ -26,7 +27,8 @@ export function failbackEndpoints(
   const home = declaredPrimary(client);
   if (home === undefined) throw new UsageError("No endpoint was declared as the primary");
   const primary = client.topology.members.find(({ role }) => role === "primary")?.endpoint.id;
-  if (primary !== undefined && primary !== home.id) return { from: primary, to: home.id };
+  const [from, to] = [primary && declaredId(primary), declaredId(home.id)];
+  if (from !== undefined && from !== to) return { from, to };
   throw new UsageError(
     `There is nothing to go back from: ${
       primary === undefined ? "no endpoint" : `"${primary}"`

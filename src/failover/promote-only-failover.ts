@@ -4,6 +4,7 @@
  * @module
  */
 
+import { declaredId } from "../model/endpoint.ts";
 import { FailoverError, HoldfastError } from "../errors.ts";
 import { Failure } from "../model/failure.ts";
 import { generationOf } from "../model/topology.ts";
@@ -200,7 +201,8 @@ async function requestPromotion(
   const cut = (): void => controller.abort();
   cancels.add(cut);
   try {
-    await hook(to.id, { from: from.id, epoch: client.topology.epoch, signal: controller.signal });
+    const { epoch } = client.topology;
+    await hook(declaredId(to.id), { from: declaredId(from.id), epoch, signal: controller.signal });
   } finally {
     cancels.delete(cut);
   }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { declaredId } from "./endpoint.ts";
 import type { Executed, OutcomeKind } from "./outcome.ts";
 
 /**
@@ -109,7 +110,7 @@ export class HoldfastError extends Error {
     super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
     this.code = code;
     this.executed = facts.executed ?? "no";
-    this.endpoint = facts.endpoint;
+    this.endpoint = facts.endpoint && declaredId(facts.endpoint);
     this.attempts = facts.attempts ?? 0;
     this.kind = facts.kind;
     this.retryAfterMs = facts.retryAfterMs;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { declaredId } from "../model/endpoint.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type { Trace, TracedCall } from "../model/trace.ts";
 import { summarize, withoutLiterals } from "../statement/summary.ts";
@@ -115,7 +116,9 @@ export function tellAttempt(
   const { trace } = operation;
   if (trace === undefined) return;
   const elapsedMs = Math.max(0, operation.now - operation.attemptBeganAt);
-  quietly(() => trace.attempted({ endpoint: endpoint.id, elapsedMs, outcome, overtaken }));
+  quietly(() =>
+    trace.attempted({ endpoint: declaredId(endpoint.id), elapsedMs, outcome, overtaken })
+  );
 }
 
 function quietly<T>(work: () => T): T | undefined {

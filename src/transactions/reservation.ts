@@ -7,6 +7,7 @@
  * @module
  */
 
+import { declaredId } from "../model/endpoint.ts";
 import { countReserved } from "../pool/rules/permits.ts";
 import { ClosedError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import type { CloseReason } from "../model/connection-event.ts";
@@ -110,7 +111,7 @@ export class Reservation {
   }
 
   get endpoint(): string | undefined {
-    return this.#pinned.endpoint?.id;
+    return this.#pinned.endpoint && declaredId(this.#pinned.endpoint.id);
   }
 
   get processId(): number | undefined {
@@ -225,7 +226,13 @@ export class Reservation {
     this.#statements.begin = { ...call, mayMove };
     this.#setIdle(endpoint, lease);
     const answer = { rows: [], fields: [], rowsAffected: 0, command };
-    return { ...answer, kind: "command", servedBy: endpoint.id, attempts: 1, elapsedMs: 0 };
+    return {
+      ...answer,
+      kind: "command",
+      servedBy: declaredId(endpoint.id),
+      attempts: 1,
+      elapsedMs: 0,
+    };
   }
 
   /** Sends the BEGIN that has waited, by itself. */

@@ -9,6 +9,7 @@
  * @module
  */
 
+import { declaredId } from "../model/endpoint.ts";
 import {
   AbortedError,
   ClosedError,
@@ -65,7 +66,8 @@ export class OpenTransaction {
 
   /** The endpoint that the transaction runs on. */
   get endpoint(): string | undefined {
-    return this.#connection.pinned.endpoint?.id;
+    const { endpoint } = this.#connection.pinned;
+    return endpoint && declaredId(endpoint.id);
   }
 
   /**
