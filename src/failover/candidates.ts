@@ -110,6 +110,7 @@ function mayBecomePrimary(
   const { role, draining, endpoint } = member;
   if (role !== "replica" || draining || circuit.phase === "isolated") return false;
   if (!endpoint.promotable || endpoint.access !== "readWrite") return false;
+  if (endpoint.host?.wanted === "primary") return false;
   return [...client.endpoints.values()].every(({ askedToPromote }) =>
     askedToPromote.every((other) => other === id)
   );

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { hasLivingHost } from "../health/hosts.ts";
 import { generationOf } from "../model/topology.ts";
 import { isReplicated } from "./server-sessions.ts";
 import type { FailoverClient } from "./state.ts";
@@ -24,6 +25,8 @@ export function whyNotReplaced(
   if (endpoint.circuit.phase === "isolated") {
     return `Endpoint "${endpoint.id}" was isolated by an operator`;
   }
+  // Which of an endpoint's hosts is promoted is the platform's decision.
+  if (hasLivingHost(client, endpoint)) return `Endpoint "${endpoint.id}" has another host`;
   const rival = otherPrimaries(client, endpoint)[0];
   return rival && `Endpoint "${rival.id}", which is a primary too, is not down`;
 }
