@@ -5,6 +5,8 @@
  * @module
  */
 
+import { withHosts } from "./host-beliefs.ts";
+import { declaredId } from "../model/endpoint.ts";
 import { adopt, type Adoption } from "./rules/adopt.ts";
 import type { Belief, Beliefs } from "./rules/merge.ts";
 import { isOver, type Ramp } from "../health/rules/slow-start.ts";
@@ -35,7 +37,7 @@ export function applySnapshot(
 
 function applyAll(client: SharingClient, sharedState: SharedState, beliefs: Beliefs): void {
   applyRoles(client, sharedState, beliefs);
-  for (const belief of beliefs.endpoints) {
+  for (const belief of withHosts(client, beliefs.endpoints)) {
     const endpoint = client.endpoints.get(belief.id);
     if (endpoint === undefined) continue;
     applyRemoval(client, endpoint, belief);
@@ -162,7 +164,9 @@ function applyRemoval(
 }
 
 function hasOthers({ topology }: SharingClient, { id }: SharingEndpoint): boolean {
-  return topology.members.some((one) => one.endpoint.id !== id && !one.draining);
+  return topology.members.some((one) =>
+    declaredId(one.endpoint.id) !== declaredId(id) && !one.draining
+  );
 }
 
 /**

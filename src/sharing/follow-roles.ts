@@ -7,6 +7,7 @@
  * @module
  */
 
+import { memberId } from "./host-beliefs.ts";
 import type { Belief, Beliefs } from "./rules/merge.ts";
 import { probeSoon } from "../health/monitor.ts";
 import type { SharedState } from "./shared-state.ts";
@@ -63,7 +64,7 @@ function applyRoleCommand(
   const { lastRoleCommand } = sharedState;
   if (lastRoleCommand?.origin === origin && lastRoleCommand.number >= number) return at;
   sharedState.lastRoleCommand = { origin, number };
-  updateTopology(client, { type: "assigned", from, to }, at);
+  updateTopology(client, { type: "assigned", from, to: memberId(client, to) }, at);
   for (const { member, shared } of client.endpoints.values()) {
     if (member.confirmedAt === at) shared.roleAt = at;
   }

@@ -41,7 +41,8 @@ const LIMIT_MS = 5_000;
  */
 export async function isolateEverywhere(
   client: SharingClient,
-  endpoint: SharingEndpoint,
+  id: string,
+  hosts: readonly SharingEndpoint[],
   type: HoldCommand["type"],
 ): Promise<Commanded> {
   if (type !== "isolate" && type !== "release") {
@@ -51,17 +52,19 @@ export async function isolateEverywhere(
   }
   const share = strongShareOf(client);
   if (share === undefined) {
-    isolate(client, endpoint, type);
+    for (const host of hosts) isolate(client, host, type);
     return { reach: "process" };
   }
-  const snapshot = await broadcastConfirmed(client, share, { type, endpoint: endpoint.id });
-  if (type === "isolate" && !isIsolated(snapshot, endpoint)) {
+  const snapshot = await broadcastConfirmed(client, share, { type, endpoint: id });
+  if (type === "isolate" && !isIsolated(snapshot, id)) {
     throw new StoreError(
-      `The store does not know endpoint "${endpoint.id}", so no process isolates it: db.isolate() does, for one process`,
-      { endpoint: endpoint.id },
+      `The store does not know endpoint "${id}", so no process isolates it: db.isolate() does, for one process`,
+      { endpoint: id },
     );
   }
-  if (type === "release" && endpoint.shared.isIsolatedHere) isolate(client, endpoint, type);
+  for (const host of hosts) {
+    if (type === "release" && host.shared.isIsolatedHere) isolate(client, host, type);
+  }
   return { reach: "all" };
 }
 
@@ -85,7 +88,7 @@ async function broadcastConfirmed(
   }
 }
 
-function isIsolated({ endpoints }: Snapshot, { id }: SharingEndpoint): boolean {
+function isIsolated({ endpoints }: Snapshot, id: string): boolean {
   return endpoints.some((one) => one.id === id && one.phase === "isolated");
 }
 
