@@ -120,7 +120,8 @@ describe("a fault of one host", () => {
   test("a wrong password is reported without a wait for another primary", async () => {
     const stage = play({ main: { role: "primary" } });
     const refusal = { origin: "server", phase: "connecting", code: "28P01" } as const;
-    for (const host of [stage.a, stage.b, stage.c]) {
+    stage.a.die();
+    for (const host of [stage.b, stage.c]) {
       Object.assign(host, { condition: "refusingLogins", loginRefusal: failure(refusal) });
     }
     expect(await errorOf(stage, stage.db.query(WRITE))).toMatchObject({ sqlState: "28P01" });
