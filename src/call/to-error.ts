@@ -183,9 +183,9 @@ export function noEndpointError(
   nowhere: NoEndpoint,
 ): HoldfastError {
   const among = nowhere.because === "circuits" ? nowhere.members : client.topology.members;
-  const lastError = among.map((member) => lastErrorOfMember(client, member)).find((one) =>
-    one !== undefined
-  );
+  const errors = among.flatMap((member) => lastErrorOfMember(client, member) ?? []);
+  // A refused login says more than a host that is down.
+  const lastError = errors.find(({ kind }) => kind === "misconfigured") ?? errors[0];
   const facts: ErrorFacts = {
     executed: operation.mayHaveRun ? "unknown" : "no",
     attempts: operation.attempts,
