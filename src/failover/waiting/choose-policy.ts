@@ -7,6 +7,7 @@
  */
 
 import type { ClassifiedFailure } from "../../call/local-failure.ts";
+import { hasUnknownHost } from "../../health/hosts.ts";
 import { isRejoining } from "../../health/rejoining.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { Role } from "../../model/endpoint.ts";
@@ -150,7 +151,8 @@ function mayRunAgain(
 function maySearch(client: FailoverClient, operation: FailoverOperation): boolean {
   const { work, preference, bookmark, scope } = operation;
   // If no replica has what the session wrote, only the primary can serve the read.
-  if (work === "read" && preference.mode !== "primary" && bookmark === undefined) return false;
+  const takesReplica = work === "read" && preference.mode !== "primary" && bookmark === undefined;
+  if (takesReplica && !hasUnknownHost(client)) return false;
   if (client.runningFailover !== undefined) return true;
   return !operation.searched && (scope.pending.primarySearch !== undefined ||
     client.runtime.clock.now() - client.searchedAt >= MIN_BETWEEN_SEARCHES_MS);

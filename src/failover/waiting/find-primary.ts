@@ -6,6 +6,8 @@
 
 import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/abortable-wait.ts";
+import { askHostsInTurn } from "../../health/hosts.ts";
+import { probe } from "../../health/probe.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
 
@@ -18,12 +20,17 @@ const GRACE_MS = 200;
  */
 export function searchPrimary(scope: FailoverScope): Promise<void> {
   const { client, pending } = scope;
-  pending.primarySearch ??= allOrFirst(scope).then(() => {
+  pending.primarySearch ??= inTurnOrAll(scope).then(() => {
     pending.primarySearch = undefined;
     client.searchedAt = client.runtime.clock.now();
     admitWaiting(client);
   });
   return pending.primarySearch;
+}
+
+function inTurnOrAll(scope: FailoverScope): Promise<void> {
+  const inTurn = askHostsInTurn(scope, probe);
+  return inTurn?.then((isFound) => isFound ? undefined : allOrFirst(scope)) ?? allOrFirst(scope);
 }
 
 function allOrFirst(scope: FailoverScope): Promise<void> {
