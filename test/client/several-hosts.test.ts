@@ -16,7 +16,6 @@ import { type VirtualClock, virtualRuntime } from "../virtual.ts";
 
 const READ = "select * from t";
 const WRITE = "insert into t values (1)";
-const WAITS = { buffer: { windowMs: 30_000 } };
 const REPLICAS = { readPreference: "secondaryPreferred" } as const;
 
 function over(hosts: Record<string, Connector>, type?: SessionType): Connector {
@@ -67,7 +66,7 @@ function promote(host: ScriptedConnector): void {
 
 describe("a fault of one host", () => {
   test("a primary that stalls keeps its role, and writes go on when it does", async () => {
-    const stage = play(WAITS);
+    const stage = play();
     await stage.where(WRITE);
     stage.b.condition = "silent";
     await stage.clock.advance(14_000);
@@ -79,7 +78,7 @@ describe("a fault of one host", () => {
   });
 
   test("a read that hangs on a frozen primary runs on its successor", async () => {
-    const { db, clock, where, b, c } = play(WAITS);
+    const { db, clock, where, b, c } = play();
     await where(WRITE);
     b.condition = "silent";
     const read = db.query(READ);
@@ -90,7 +89,7 @@ describe("a fault of one host", () => {
   });
 
   test("an old primary that comes back gets no writes", async () => {
-    const { db, clock, where, b, c, events } = play(WAITS);
+    const { db, clock, where, b, c, events } = play();
     await where(WRITE);
     b.die();
     promote(c);
@@ -139,7 +138,7 @@ describe("a fault of one host", () => {
 
 describe("hosts that are all a primary", () => {
   function peers(report: object) {
-    const stage = play(WAITS);
+    const stage = play();
     for (const host of [stage.a, stage.b, stage.c]) {
       host.role = "primary";
       host.report = () => ({ role: "primary", ...report });
@@ -254,7 +253,7 @@ describe("the application sees one endpoint", () => {
   });
 
   test("its counters do not fall with a failover", async () => {
-    const { db, where, b, c } = play(WAITS);
+    const { db, where, b, c } = play();
     await where(WRITE, 5);
     b.die();
     promote(c);
@@ -362,7 +361,7 @@ test("a new isolate logs in at no host behind the primary, and follows a failove
   const { clock } = place;
   const { a, b, c } = threeHosts(clock);
   const connector = over({ b: place.bound(b), a: place.bound(a), c: place.bound(c) });
-  const db = createHoldfastOn(place.runtime, { endpoints: [{ id: "main", connector }], ...WAITS });
+  const db = createHoldfastOn(place.runtime, { endpoints: [{ id: "main", connector }] });
   const write = () =>
     clock.runUntil(place.request((ctx) => db.session({ ctx }).query(WRITE)).answer);
   await write();

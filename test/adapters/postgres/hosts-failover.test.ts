@@ -21,7 +21,6 @@ if (missing) console.error(missing);
 
 const WRITE = "insert into t values (1)";
 const PORT = "select current_setting('port')::int as port";
-const WAITS = { buffer: { windowMs: 30_000 } };
 const DRIVERS: readonly (readonly [string, (url: string) => Connector])[] = [
   ["holdfast", (url) => postgres(url)],
   ...VERSIONS.map(({ version, postgresJs }) => [`postgres.js ${version}`, postgresJs] as const),
@@ -32,7 +31,7 @@ function urlOf(hosts: readonly { readonly port: number }[], query = ""): string 
 }
 
 function open(connector: Connector, options: object = {}): Holdfast {
-  return createHoldfast({ endpoints: [{ id: "main", connector }], ...WAITS, ...options });
+  return createHoldfast({ endpoints: [{ id: "main", connector }], ...options });
 }
 
 async function portOf(db: Holdfast): Promise<unknown> {
