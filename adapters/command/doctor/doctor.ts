@@ -9,9 +9,10 @@ import { CommandError, EXIT, type ExitCode } from "../exit-code.ts";
 import { paper, print } from "../terminal.ts";
 import { harmless } from "../text.ts";
 import { findingsOf } from "./checks/all.ts";
-import type { Application, Seen } from "./facts.ts";
-import type { Finding } from "./finding.ts";
+import type { Application, Seen, Server } from "./facts.ts";
+import type { WordedFinding } from "./finding.ts";
 import { look } from "./look/server.ts";
+import { withStalled } from "./look/stalled.ts";
 import { targetsIn } from "./look/targets.ts";
 import { reportOf } from "./report.ts";
 import { Waiting } from "./waiting.ts";
@@ -29,7 +30,7 @@ const MOST_SERVERS = 50;
 /** What came of it. */
 export interface Diagnosis {
   readonly seen: readonly Seen[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly WordedFinding[];
   readonly exitCode: ExitCode;
 }
 
@@ -58,20 +59,21 @@ export async function diagnose(
     );
   }
   const waiting = new Waiting(targets.map(({ place }) => place.name));
-  const seen = await Promise.all(targets.map(async (target) => {
+  const atFirst = await Promise.all(targets.map(async (target) => {
     const one = await look(target);
     waiting.has(target.place.name);
     return one;
   }));
   waiting.end();
+  const seen = await withStalled(atFirst, async (i) => targets[i] && await look(targets[i]));
   const unread = read.flatMap((one) => "code" in one ? [one] : []);
   const findings = findingsOf(seen, unread, application, Date.now());
   return { seen, findings, exitCode: exitCodeOf(seen, findings) };
 }
 
-function exitCodeOf(seen: readonly Seen[], findings: readonly Finding[]): ExitCode {
+function exitCodeOf(seen: readonly Seen[], findings: readonly WordedFinding[]): ExitCode {
   if (!findings.some(({ level }) => level === "problem")) return EXIT.fine;
-  return seen.some((one) => "server" in one) ? EXIT.no : EXIT.unreachable;
+  return seen.some((one) => "servers" in one) ? EXIT.no : EXIT.unreachable;
 }
 
 function urlsOf({ urls }: Examination): readonly string[] {
@@ -86,16 +88,21 @@ function urlOf(given: string): string {
   throw new CommandError(EXIT.usage, `Which database? Give its URL, or set ${given}`);
 }
 
-/** For scripts: what was found, without how the program keeps it. */
+/** For scripts: one entry for each address. A load balancer's is that of its first server, and has all in `behind`. */
 function toldOf(one: Seen): object {
   const { name } = one.place;
-  if (!("server" in one)) return { server: name };
-  const { role, settings, vitals, pooler, roundTripMs, firstMs } = one.server;
+  if (!("servers" in one)) return { server: name };
+  const behind = one.servers.map((server) => factsOf(server.behind ?? name, server));
+  return behind.length === 1 ? { ...behind[0] } : { ...behind[0], server: name, behind };
+}
+
+function factsOf(name: string, server: Server): object {
+  const { role, settings, vitals, pooler, roundTripMs, firstMs } = server;
   return {
     server: name,
     role: role.role,
     version: settings.version,
-    platform: settings.platform,
+    platform: settings.platform?.kind === "unnamed" ? undefined : settings.platform?.name,
     pooler,
     timeline: role.generation ?? role.timeline,
     roundTripMs: Number(roundTripMs.toFixed(2)),

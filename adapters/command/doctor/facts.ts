@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { RoleReport, ServerView, Vitals } from "../../../mod.ts";
+import type { RoleReport, Vitals } from "../../../mod.ts";
 import type { Finding } from "./finding.ts";
 
 /** The address in a URL, without the password. */
@@ -34,7 +34,26 @@ export interface Encryption {
 /** How a pooler lends the server's sessions. */
 export type PoolMode = "session" | "transaction" | "statement" | "unknown";
 
-/** What the server says of its version, its limits, and the role that asks. */
+/** Who owns the servers' configuration, and carries out failovers. */
+export interface Platform {
+  /** `hosted`: a cloud provider. `unnamed`: all that shows is that `allow_alter_system` is off. */
+  readonly kind: "patroni" | "cloudNativePg" | "hosted" | "unnamed";
+  readonly name: string;
+  /** What its commands call the cluster. */
+  readonly cluster: string;
+}
+
+/** A connection that takes the server's WAL. */
+export interface Sender {
+  /** Its `application_name`. */
+  readonly name: string;
+  /** Whether it can confirm commits at present. */
+  readonly streams: boolean;
+  /** Not a backup, nor a logical subscriber. */
+  readonly isReplica: boolean;
+}
+
+/** What the server says of its version, its limits, its replicas, and the role that asks. */
 export interface Settings {
   /** As `server_version` has it: `16.4 (Debian …)`. */
   readonly version: string;
@@ -42,20 +61,41 @@ export interface Settings {
   readonly versionNumber: number;
   readonly database: string;
   readonly user: string;
+  /** Where it took the connection; `null`: at a Unix socket. */
+  readonly ownAddress: { readonly host: string; readonly port: number } | null;
+  readonly clusterName: string;
   /** Of the role and of the database: −1 is none. */
   readonly roleLimit: number;
   readonly databaseLimit: number;
-  readonly isPaused: boolean;
+  /** How many count towards those. */
+  readonly roleConnections: number;
+  readonly databaseConnections: number;
   /** As the server writes it; `0`: none; `null`: it knows no such thing. */
   readonly applyDelay: string | null;
   /** Whether it knows how to log in to a primary; `null`: this role may not look. */
   readonly canFollow: boolean | null;
-  /** Whose platform it runs on, where a role gives it away. */
-  readonly platform: string | undefined;
+  /** Whether the role has `pg_read_all_stats`. */
+  readonly readsAllStats: boolean;
+  /** `synchronous_standby_names` */
+  readonly standbyNames: string;
+  /** For this role, and where it is set (`pg_settings.source`). */
+  readonly synchronousCommit: { readonly value: string; readonly source: string };
+  readonly senders: readonly Sender[];
+  readonly platform: Platform | undefined;
 }
 
-/** A server that answered. */
-export interface Server {
+/** What one server says of itself. */
+export interface Account {
+  readonly role: RoleReport;
+  readonly vitals: Vitals;
+  readonly settings: Settings;
+  readonly isPaused: boolean;
+  /** What the role lacks to carry out a failover, as statements that grant it. */
+  readonly missingGrants: readonly string[];
+}
+
+/** What holds for an address, whichever server answers there. */
+export interface Way {
   readonly place: Place;
   /** The first connection with its login, and the next one, in milliseconds. */
   readonly firstMs: number;
@@ -65,19 +105,32 @@ export interface Server {
   readonly pooler: PoolMode | undefined;
   /** `undefined`: it never leaves this machine. */
   readonly encryption: Encryption | undefined;
-  readonly role: RoleReport;
-  readonly vitals: Vitals;
-  readonly settings: Settings;
-  /** `undefined`: a pooler is in between, or the role may not look. */
-  readonly view: ServerView | undefined;
-  /** What the role lacks to carry out a failover, as statements that grant it. */
-  readonly missingGrants: readonly string[];
+}
+
+/** A server that answered, and the way to it. */
+export interface Server extends Way, Account {
+  /** Its name among the servers of an address that leads to several; `undefined`: it is the only one. */
+  readonly behind: string | undefined;
+  /** It listens on another address than the URL's: a proxy, a pooler or NAT is in between. */
+  readonly isForwarded: boolean;
+  /** On a replica that reports no lag: how much it has not received of what the primary wrote a while before. */
+  readonly missingBytes?: number;
+}
+
+/** An address at which servers answered. */
+export interface Reached {
+  readonly place: Place;
+  readonly servers: readonly [Server, ...Server[]];
+  /** The connections that found no working server there, and the first one's reason. */
+  readonly failed?: { readonly count: number; readonly tried: number; readonly reason: string };
 }
 
 /** One place after it was asked. */
-export type Seen =
-  | { readonly place: Place; readonly trouble: Finding }
-  | { readonly place: Place; readonly server: Server };
+export type Seen = Reached | { readonly place: Place; readonly trouble: Finding };
+
+export function serversIn(seen: Seen): readonly Server[] {
+  return "servers" in seen ? seen.servers : [];
+}
 
 /** What the caller says of the application. */
 export interface Application {

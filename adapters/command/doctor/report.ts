@@ -6,8 +6,8 @@
 
 import { type Cell, type Colour, cut, paint, type Paper, table } from "../text.ts";
 import type { Seen, Server } from "./facts.ts";
-import type { Finding } from "./finding.ts";
-import type { Level } from "./findings.ts";
+import type { WordedFinding } from "./finding.ts";
+import type { Level } from "./findings/all.ts";
 import { count, duration } from "./words.ts";
 
 /** Where no terminal says how wide it is, and the most that is good to read. */
@@ -21,7 +21,7 @@ const MARKS: Readonly<Record<Level, { readonly mark: string; readonly colour: Co
 
 export function reportOf(
   seen: readonly Seen[],
-  findings: readonly Finding[],
+  findings: readonly WordedFinding[],
   paper: Paper,
 ): string {
   const narrow = { ...paper, width: Math.min(paper.width, WIDTH) };
@@ -39,14 +39,17 @@ const HEADINGS = ["server", "role", "version", "round trip", "lag", "connections
 
 function tableOf(seen: readonly Seen[], paper: Paper): string {
   const heading = HEADINGS.map((text): Cell => ({ text: text.toUpperCase(), colour: "dim" }));
-  return table([heading, ...seen.map(rowOf)], paper);
+  return table([heading, ...seen.flatMap(rowsOf)], paper);
 }
 
-function rowOf(one: Seen): readonly Cell[] {
+/** The servers of a load balancer stand indented below it. */
+function rowsOf(one: Seen): readonly (readonly Cell[])[] {
   const name: Cell = { text: one.place.name, colour: "bold" };
-  return "server" in one
-    ? [name, ...cellsOf(one.server)]
-    : [name, { text: "no access", colour: "red" }];
+  if (!("servers" in one)) return [[name, { text: "no access", colour: "red" }]];
+  const { servers } = one;
+  if (servers.length === 1) return [[name, ...cellsOf(servers[0])]];
+  const rows = servers.map((server) => [{ text: `  ${server.behind}` }, ...cellsOf(server)]);
+  return [[name, { text: "balancer" }], ...rows];
 }
 
 function cellsOf({ role, settings, roundTripMs, vitals }: Server): readonly Cell[] {
@@ -60,7 +63,7 @@ function cellsOf({ role, settings, roundTripMs, vitals }: Server): readonly Cell
   ];
 }
 
-function textOf({ level, says, advice, commands = [] }: Finding, paper: Paper): string {
+function textOf({ level, says, advice, commands = [] }: WordedFinding, paper: Paper): string {
   const { mark, colour } = MARKS[level];
   const [first = "", ...rest] = wrapped(says, paper.width - 2);
   const weight = level === "note" ? undefined : "bold";
@@ -84,7 +87,7 @@ function wrapped(text: string, width: number): readonly string[] {
   return lines;
 }
 
-function sumOf(findings: readonly Finding[], paper: Paper): string {
+function sumOf(findings: readonly WordedFinding[], paper: Paper): string {
   const number = (wanted: Level): number => findings.filter(({ level }) => level === wanted).length;
   const [problems, advice] = [number("problem"), number("advice")];
   if (problems + advice === 0) return paint("No problems found.", "green", paper);

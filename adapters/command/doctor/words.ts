@@ -1,8 +1,25 @@
 /**
- * Numbers and lists as people say them.
+ * Numbers, lists and names as people write them.
  *
  * @module
  */
+
+import { writePlace } from "../../postgres/config/primary-conninfo.ts";
+
+/** `host:port`, or the host alone where the port is 5432. */
+export function nameOfAddress(host: string, port: number): string {
+  return writePlace({ host, port: String(port) }).replace(/:5432$/, "");
+}
+
+/** An SQL identifier; `pg_hba.conf` takes it as well. */
+export function quoted(name: string): string {
+  return /^[a-z_][a-z0-9_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
+}
+
+/** `3 kB`, `12 MB`, rounded up. */
+export function size(bytes: number): string {
+  return bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${Math.ceil(bytes / 1e6)} MB`;
+}
 
 /** `0.4 ms`, `84 ms`, `2.1 s`, `3 min`. */
 export function duration(ms: number): string {

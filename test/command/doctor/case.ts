@@ -4,15 +4,19 @@
  * @module
  */
 
-import type { Seen, Server, Settings } from "../../../adapters/command/doctor/facts.ts";
-import type { RoleReport, ServerView } from "../../../mod.ts";
+import type { Reached, Sender, Server, Settings } from "../../../adapters/command/doctor/facts.ts";
+import type { RoleReport } from "../../../mod.ts";
 
 /** What is to be different. */
-export interface Difference extends Partial<Omit<Server, "place" | "role" | "settings" | "view">> {
+export interface Difference extends Partial<Omit<Server, "place" | "role" | "settings">> {
   readonly role?: Partial<RoleReport>;
   readonly settings?: Partial<Settings>;
-  readonly view?: Partial<ServerView>;
   readonly isKnownToSleep?: boolean;
+}
+
+/** Replicas that stream under these names. */
+export function senders(...names: readonly string[]): readonly Sender[] {
+  return names.map((name) => ({ name, streams: true, isReplica: true }));
 }
 
 const SETTINGS: Settings = {
@@ -20,31 +24,22 @@ const SETTINGS: Settings = {
   versionNumber: 180_001,
   database: "shop",
   user: "app",
+  ownAddress: null,
+  clusterName: "",
   roleLimit: -1,
   databaseLimit: -1,
-  isPaused: false,
+  roleConnections: 1,
+  databaseConnections: 1,
   applyDelay: "0",
   canFollow: true,
+  readsAllStats: true,
+  standbyNames: "ANY 1 (b, c)",
+  synchronousCommit: { value: "on", source: "default" },
+  senders: senders("b", "c"),
   platform: undefined,
 };
 
-const VIEW: ServerView = {
-  role: "primary",
-  system: "7",
-  timeline: 3,
-  position: 1n,
-  replayed: 1n,
-  receiving: false,
-  upstream: "",
-  name: "a",
-  standbys: ["b", "c"],
-  synchronous: 1,
-  synchronousNames: ["b", "c"],
-  refusesWrites: false,
-  writers: 0,
-};
-
-function server(host: string, role: RoleReport, difference: Difference): Seen {
+function server(host: string, role: RoleReport, difference: Difference): Reached {
   const { isKnownToSleep = false, ...rest } = difference;
   const place = {
     name: host,
@@ -56,7 +51,7 @@ function server(host: string, role: RoleReport, difference: Difference): Seen {
   };
   return {
     place,
-    server: {
+    servers: [{
       place,
       firstMs: 12,
       nextMs: 8,
@@ -69,22 +64,24 @@ function server(host: string, role: RoleReport, difference: Difference): Seen {
         ...role.role === "replica" ? { lagMs: 0 } : {},
       },
       missingGrants: [],
+      isPaused: false,
+      behind: undefined,
+      isForwarded: false,
       ...rest,
       role: { ...role, ...difference.role },
       settings: { ...SETTINGS, ...difference.settings },
-      view: { ...VIEW, ...difference.view },
-    },
+    }],
   };
 }
 
 /** The primary `db-a`, with two replicas. */
-export function primary(difference: Difference = {}, host = "db-a"): Seen {
+export function primary(difference: Difference = {}, host = "db-a"): Reached {
   const role = { role: "primary", system: "7", server: host, generation: 3, followers: 2 } as const;
   return server(host, role, difference);
 }
 
 /** A replica of `db-a`. */
-export function replica(host: string, difference: Difference = {}): Seen {
+export function replica(host: string, difference: Difference = {}): Reached {
   const role = {
     role: "replica",
     system: "7",
@@ -92,5 +89,16 @@ export function replica(host: string, difference: Difference = {}): Seen {
     timeline: 3,
     receiving: true,
   } as const;
-  return server(host, role, { ...difference, view: { role: "replica", ...difference.view } });
+  return server(host, role, difference);
+}
+
+/** One address that leads to all of these. */
+export function balancer(name: string, first: Reached, ...others: readonly Reached[]): Reached {
+  const place = { ...first.place, name, host: name };
+  const behind = ({ servers: [one] }: Reached): Server => ({
+    ...one,
+    place,
+    behind: one.place.name,
+  });
+  return { place, servers: [behind(first), ...others.map(behind)] };
 }

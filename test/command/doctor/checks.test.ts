@@ -8,7 +8,7 @@ import type { Seen } from "../../../adapters/command/doctor/facts.ts";
 import { finding } from "../../../adapters/command/doctor/finding.ts";
 import { reportOf } from "../../../adapters/command/doctor/report.ts";
 import { ROOT } from "../../../scripts/step.ts";
-import { type Difference, primary, replica } from "./case.ts";
+import { balancer, type Difference, primary, replica, senders } from "./case.ts";
 
 const NOW = Date.UTC(2026, 11, 24);
 const APPLICATION = { processes: undefined, pool: 10 };
@@ -40,20 +40,26 @@ describe("doctor's checks", () => {
     }],
     ["slow-start", { firstMs: 6_200, nextMs: 9 }],
     ["nearly-full", { vitals: { connectionsUsed: 190, connectionsMax: 197 } }],
-    ["commits-wait", { view: { standbys: [], synchronousNames: ["b"] } }],
-    ["same-name", { view: { standbys: ["walreceiver", "walreceiver"], synchronousNames: ["*"] } }],
+    ["commits-wait", { settings: { senders: [], standbyNames: "b" } }],
+    ["same-name", {
+      settings: { senders: senders("walreceiver", "walreceiver"), standbyNames: "*" },
+    }],
+    ["asynchronous", { settings: { standbyNames: "" } }],
+    ["asynchronous", { settings: { standbyNames: "", senders: senders("b") } }],
+    ["asynchronous", { settings: { synchronousCommit: { value: "local", source: "user" } } }],
   ])("find %s", (code, difference) => {
     expect(openIn(primary(difference), b, c)).toEqual([code]);
   });
 
   test.each<readonly [string, Difference]>([
     ["late", { vitals: { lagMs: 5_000 } }],
+    ["late", { missingBytes: 9_000 }],
     ["late-on-purpose", { vitals: { lagMs: 3_600_000 }, settings: { applyDelay: "1h" } }],
     ["old-timeline", { role: { timeline: 2, receiving: false } }],
     ["other-database", { role: { system: "8" } }],
     ["other-name", { settings: { database: "shop_test" } }],
   ])("find %s in a replica", (code, difference) => {
-    expect(openIn(primary({ role: { followers: 1 } }), b, replica("db-c", difference)))
+    expect(openIn(primary({ settings: { senders: senders("b") } }), b, replica("db-c", difference)))
       .toEqual([code]);
   });
 
@@ -83,21 +89,26 @@ describe("doctor's checks", () => {
     expect(openIn(primary(), silent, c)).toEqual(["silent"]);
   });
 
-  test("leave a failover to the platform that carries it out", () => {
-    const settings = { platform: "Amazon RDS", canFollow: false };
-    const seen = [primary({ settings, view: { synchronous: 0 } }), replica("db-b", { settings })];
-    expect(openIn(...seen)).toEqual([]);
-    expect(findingsOf(seen, [], APPLICATION, NOW).map(({ code }) => code)).toContain("platform");
+  test("take no backup for a replica", () => {
+    const backup = { name: "pg_basebackup", streams: true, isReplica: false };
+    expect(openIn(primary({ settings: { standbyNames: "", senders: [backup] } }))).toEqual([]);
+  });
+
+  test("know Aurora's reader endpoint for a load balancer, where it leads to one server", () => {
+    const readers = replica("shop.cluster-ro-abc.eu-west-1.rds.amazonaws.com");
+    expect(openIn(primary(), b, readers)).toEqual(["balancer"]);
+  });
+
+  test("find two primaries behind one address, and do not call that address read-only", () => {
+    expect(openIn(balancer("lb", primary(), primary({}, "db-z")), b, c)).toEqual(["two-primaries"]);
   });
 
   test("docs/command.md shows what it prints", () => {
+    const platform = { kind: "patroni", name: "Patroni", cluster: "shop" } as const;
+    const vitals = { lagMs: 42_000, connectionsUsed: 3, connectionsMax: 197 };
     const seen = [
-      primary({ view: { synchronous: 0 } }),
-      b,
-      replica("db-c", {
-        settings: { isPaused: true },
-        vitals: { lagMs: 42_000, connectionsUsed: 3, connectionsMax: 197 },
-      }),
+      primary({ settings: { platform, standbyNames: "" } }, "lb:5000"),
+      balancer("lb:5001", replica("10.0.0.2"), replica("10.0.0.3", { isPaused: true, vitals })),
     ];
     const report = reportOf(seen, findingsOf(seen, [], APPLICATION, NOW), PAPER);
     expect(Math.max(...report.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(80);

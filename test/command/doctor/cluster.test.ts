@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
 import { run } from "../place.ts";
-import { examined, follow } from "./patient.ts";
+import { asRole, examined, follow } from "./patient.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -15,18 +15,18 @@ describe.skipIf(missing)(`holdfast doctor and a cluster ${missing ?? ""}`, () =>
   let urls: readonly string[];
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 2, auth: "scram-sha-256", password: PASSWORD });
-    urls = cluster.nodes.map((node) => node.url());
+    // What a failover lacks shows only to a role that may carry one out.
+    urls = cluster.nodes.map((node) => asRole("postgres", node.url()));
   });
   afterAll(() => cluster?.stop());
 
   /** As a role that is no superuser. */
-  const urlsOf = (role: string): readonly string[] =>
-    urls.map((url) => url.replace("//postgres:", `//${role}:`));
+  const urlsOf = (role: string): readonly string[] => urls.map((url) => asRole(role, url));
 
   test("says who is who, and what a failover lacks, until it lacks nothing", async () => {
     const before = await examined(urls);
     expect(before.exitCode).toBe(0);
-    const roles = before.seen.map((one) => "server" in one && one.server.role.role);
+    const roles = before.seen.map((one) => "servers" in one && one.servers[0].role.role);
     expect(roles).toEqual(["primary", "replica", "replica"]);
     expect(before.open).toEqual(["asynchronous", "no-way-back"]);
     await follow(before, "asynchronous", cluster.primary);
@@ -46,11 +46,20 @@ describe.skipIf(missing)(`holdfast doctor and a cluster ${missing ?? ""}`, () =>
   test("names the rights that a role lacks for a failover", async () => {
     await cluster.primary.query(`create role "Ann's" login password '${PASSWORD}'`);
     await cluster.waitCaughtUp();
-    const before = await examined(urlsOf(encodeURIComponent("Ann's")));
-    expect(before.open).toEqual(["failover-rights"]);
+    const before = await examined(urlsOf("Ann's"));
+    expect([before.exitCode, before.open]).toEqual([0, []]);
+    expect(before.notes).toEqual([
+      "reads-and-writes",
+      "failover-rights",
+      "statistics-grant",
+      "room",
+    ]);
+    await follow(before, "statistics-grant", cluster.primary);
+    await cluster.waitCaughtUp();
+    expect((await examined(urlsOf("Ann's"))).notes).not.toContain("statistics-grant");
     await follow(before, "failover-rights", cluster.primary);
     await cluster.waitCaughtUp();
-    expect((await examined(urlsOf(encodeURIComponent("Ann's")))).open).toEqual([]);
+    expect((await examined(urlsOf("Ann's"))).notes).toContain("can-fail-over");
   });
 
   test("says when the primary is missing, and which replicas were not named", async () => {
@@ -102,7 +111,7 @@ describe.skipIf(missing)(`holdfast doctor and a cluster ${missing ?? ""}`, () =>
     const role = "\x1b[31mred\u202e";
     await cluster.primary.query(`create role "${role}" login password '${PASSWORD}'`);
     await cluster.waitCaughtUp();
-    const [url = ""] = urlsOf(encodeURIComponent(role));
+    const [url = ""] = urlsOf(role);
     const wrong = url.replace(encodeURIComponent(PASSWORD), "tr0ub4dor");
     for (const option of ["--pool=5", "--json"]) {
       const { stdout, stderr } = await run(["doctor", option, url, ...urls, wrong, `x${url}`]);

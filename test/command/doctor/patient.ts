@@ -6,7 +6,7 @@
 
 import { diagnose, type Diagnosis } from "../../../adapters/command/doctor/doctor.ts";
 import type { Application } from "../../../adapters/command/doctor/facts.ts";
-import type { FindingCode } from "../../../adapters/command/doctor/findings.ts";
+import type { FindingCode } from "../../../adapters/command/doctor/findings/all.ts";
 import type { ClusterNode } from "../../cluster/mod.ts";
 
 /** What came of it, in short. */
@@ -26,6 +26,11 @@ export async function examined(
   const codes = (isNote: boolean): FindingCode[] =>
     diagnosis.findings.filter(({ level }) => (level === "note") === isNote).map(({ code }) => code);
   return { ...diagnosis, open: codes(false), notes: codes(true) };
+}
+
+/** The same URL for another role. */
+export function asRole(role: string, url: string): string {
+  return Object.assign(new URL(url), { username: encodeURIComponent(role) }).href;
 }
 
 /** Runs a finding's commands as they were printed, but for what `fill` puts in place of `…`. */

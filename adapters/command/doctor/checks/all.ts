@@ -4,18 +4,21 @@
  * @module
  */
 
-import type { Application, Seen } from "../facts.ts";
-import type { Finding } from "../finding.ts";
-import { FINDINGS, type Level } from "../findings.ts";
+import { type Application, type Seen, serversIn } from "../facts.ts";
+import { type Finding, worded, type WordedFinding } from "../finding.ts";
+import { ENTRIES, type Level } from "../findings/all.ts";
+import { balancersOf } from "./balancers.ts";
+import { commitsOf } from "./commits.ts";
 import { connectionsOf } from "./connections.ts";
 import { failoverOf } from "./failover.ts";
 import { membersOf } from "./members.ts";
 import { replicasOf } from "./replicas.ts";
 import { rolesOf } from "./roles.ts";
 import { serverFindings } from "./server.ts";
+import { troublesOf } from "./way.ts";
 
 const LEVELS: readonly Level[] = ["problem", "advice", "note"];
-const ORDER = Object.keys(FINDINGS);
+const ORDER = Object.keys(ENTRIES);
 
 /**
  * @param unread what was wrong with the URLs themselves
@@ -26,20 +29,26 @@ export function findingsOf(
   unread: readonly Finding[],
   application: Application,
   now: number,
-): readonly Finding[] {
-  const servers = seen.flatMap((one) => "server" in one ? [one.server] : []);
+): readonly WordedFinding[] {
   const members = membersOf(seen);
   const found = [
     ...unread,
-    ...seen.flatMap((one) => "trouble" in one ? [one.trouble] : []),
-    ...servers.flatMap((server) => serverFindings(server, now)),
-    ...rolesOf(members),
+    ...seen.flatMap(troublesOf),
+    // What is said of an address is said once, however many servers it leads to.
+    ...seen.flatMap((one) => distinct(serversIn(one).flatMap((it) => serverFindings(it, now)))),
+    ...distinct(rolesOf(members)),
+    ...balancersOf(seen, members),
     ...replicasOf(members),
+    ...commitsOf(members),
     ...failoverOf(members),
     ...connectionsOf(members, application),
   ];
-  return found.toSorted((a, b) =>
+  return found.map((one) => worded(one, members.platform)).toSorted((a, b) =>
     LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) ||
     ORDER.indexOf(a.code) - ORDER.indexOf(b.code)
   );
+}
+
+function distinct(found: readonly Finding[]): readonly Finding[] {
+  return [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
 }

@@ -7,7 +7,7 @@
 import type { Application, Server } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
 import { count, list } from "../words.ts";
-import type { Members } from "./members.ts";
+import { addressOf, type Members, nameOf } from "./members.ts";
 
 /** Others want some as well: backups, migrations, a person with psql. */
 const NEARLY = 0.9;
@@ -19,7 +19,7 @@ export function connectionsOf(
   const all = [...primary === undefined ? [] : [primary], ...stale, ...replicas];
   // A pooler has limits of its own, and does not tell them.
   const direct = all.filter(({ pooler }) => pooler === undefined);
-  const pooled = all.filter(({ pooler }) => pooler !== undefined).map(({ place }) => place.name);
+  const pooled = [...new Set(all.filter(({ pooler }) => pooler !== undefined).map(addressOf))];
   const found = direct.flatMap(nearlyFull);
   if (pooled.length > 0) found.push(finding("behind-pooler", pooled, { servers: list(pooled) }));
   // All have the same settings as a rule: the narrowest speaks for the others.
@@ -33,25 +33,25 @@ function limitOf({ vitals, settings: { roleLimit, databaseLimit } }: Server): nu
   return Math.min(...limits.filter((limit) => limit >= 0));
 }
 
-function nearlyFull({ place: { name: server }, vitals }: Server): readonly Finding[] {
-  const { connectionsUsed: used, connectionsMax: most } = vitals;
+function nearlyFull(one: Server): readonly Finding[] {
+  const { connectionsUsed: used, connectionsMax: most } = one.vitals;
   if (used === undefined || most === undefined || used < NEARLY * most) return [];
-  return [finding("nearly-full", [server], { server, used, most })];
+  return [finding("nearly-full", [addressOf(one)], { server: nameOf(one), used, most })];
 }
 
 function room(narrowest: Server, { processes, pool }: Application): readonly Finding[] {
-  const { name: server } = narrowest.place;
+  const [server, about] = [nameOf(narrowest), [addressOf(narrowest)]];
   const most = limitOf(narrowest);
   if (most === Infinity) return [];
   if (processes === undefined) {
     const enough = count(Math.floor(most / pool), "process", "processes");
-    return [finding("room", [server], { server, most, pool, processes: enough })];
+    return [finding("room", about, { server, most, pool, processes: enough })];
   }
   const wanted = processes * pool;
   if (wanted <= most) return [];
   const fits = Math.floor(most / processes);
-  if (fits < 1) return [finding("too-many-processes", [server], { server, processes, most })];
+  if (fits < 1) return [finding("too-many-processes", about, { server, processes, most })];
   return [
-    finding("too-many-connections", [server], { server, processes, pool, wanted, most, fits }),
+    finding("too-many-connections", about, { server, processes, pool, wanted, most, fits }),
   ];
 }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Seen, Server } from "../facts.ts";
+import { type Platform, type Seen, type Server, serversIn } from "../facts.ts";
 
 /** The servers of one database, each once. */
 export interface Members {
@@ -19,10 +19,11 @@ export interface Members {
   readonly unknown: number;
   /** By several addresses: the first is the one that leads to the server itself, if any does. */
   readonly sameAs: ReadonlyMap<Server, readonly Server[]>;
+  readonly platform: Platform | undefined;
 }
 
 export function membersOf(seen: readonly Seen[]): Members {
-  const all = seen.flatMap((one) => "server" in one ? [one.server] : []);
+  const all = seen.flatMap(serversIn);
   const groups = new Map<string, Server[]>();
   for (const [i, server] of all.entries()) {
     const { system = "", server: run = `?${i}` } = server.role;
@@ -31,7 +32,7 @@ export function membersOf(seen: readonly Seen[]): Members {
   }
   const sameAs = new Map(
     [...groups.values()].flatMap((group) => {
-      const [first, ...others] = group.toSorted((a, b) => poolers(a) - poolers(b));
+      const [first, ...others] = group.toSorted((a, b) => detours(a) - detours(b));
       return first === undefined ? [] : [[first, others] as const];
     }),
   );
@@ -46,13 +47,30 @@ export function membersOf(seen: readonly Seen[]): Members {
     stale,
     replicas: servers.filter((one) => one.role.role === "replica" && isOurs(one)),
     foreign: servers.filter((one) => !isOurs(one)),
-    unknown: seen.length - all.length,
+    unknown: seen.filter((one) => "trouble" in one).length,
     sameAs,
+    platform: (primary ?? servers[0])?.settings.platform,
   };
 }
 
-function poolers({ pooler }: Server): number {
-  return pooler === undefined ? 0 : 1;
+/** The address that it was reached by. */
+export function addressOf({ place }: Server): string {
+  return place.name;
+}
+
+/** What a sentence calls it. */
+export function nameOf({ place, behind }: Server): string {
+  return behind === undefined ? place.name : `${behind} behind ${place.name}`;
+}
+
+/** Where another server finds this one: not at a load balancer. */
+export function hostAndPortOf({ place, behind, settings }: Server): { host: string; port: number } {
+  const { host, port } = behind === undefined ? place : settings.ownAddress ?? place;
+  return { host, port };
+}
+
+function detours({ pooler, behind }: Server): number {
+  return (pooler === undefined ? 0 : 1) + (behind === undefined ? 0 : 2);
 }
 
 /** The one that more replicas follow, then the newer timeline. */

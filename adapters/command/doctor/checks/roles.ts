@@ -4,32 +4,26 @@
  * @module
  */
 
-import type { Server } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
 import { list } from "../words.ts";
-import type { Members } from "./members.ts";
+import { addressOf, hostAndPortOf, type Members, nameOf } from "./members.ts";
 
 export function rolesOf(members: Members): readonly Finding[] {
   return [noPrimary, twoPrimaries, foreign, otherNames, readOnly, severalAddresses, readsAndWrites]
     .flatMap((check) => check(members));
 }
 
-export function nameOf({ place }: Server): string {
-  return place.name;
-}
-
 function noPrimary({ primary, replicas, unknown }: Members): readonly Finding[] {
   if (primary !== undefined || replicas.length === 0 || unknown > 0) return [];
-  const servers = replicas.map(nameOf);
+  const servers = [...new Set(replicas.map(addressOf))];
   return [finding("no-primary", servers, { servers: list(servers) })];
 }
 
 function twoPrimaries({ primary, stale }: Members): readonly Finding[] {
   if (primary === undefined) return [];
-  const { name: server, host, port } = primary.place;
   return stale.map((one) => {
-    const values = { server, host, port, stale: nameOf(one) };
-    return finding("two-primaries", [server, nameOf(one)], values);
+    const values = { server: nameOf(primary), ...hostAndPortOf(primary), stale: nameOf(one) };
+    return finding("two-primaries", [primary, one].map(addressOf), values);
   });
 }
 
@@ -37,8 +31,8 @@ function foreign({ primary, replicas, foreign }: Members): readonly Finding[] {
   const other = primary ?? replicas[0];
   if (other === undefined) return [];
   return foreign.map((one) => {
-    const server = nameOf(one);
-    return finding("other-database", [server], { server, other: nameOf(other) });
+    const values = { server: nameOf(one), other: nameOf(other) };
+    return finding("other-database", [addressOf(one)], values);
   });
 }
 
@@ -50,23 +44,24 @@ function otherNames({ primary, replicas, sameAs }: Members): readonly Finding[] 
   const { settings: { database: otherName } } = first;
   return others.filter(({ settings }) => settings.database !== otherName).map((one) => {
     const values = {
-      server: nameOf(one),
+      server: addressOf(one),
       name: one.settings.database,
-      other: nameOf(first),
+      other: addressOf(first),
       otherName,
     };
-    return finding("other-name", [nameOf(one)], values);
+    return finding("other-name", [addressOf(one)], values);
   });
 }
 
 function readOnly({ primary }: Members): readonly Finding[] {
   if (primary?.role.refusesWrites !== true) return [];
-  const server = nameOf(primary);
-  return [finding("read-only", [server], { server })];
+  return [finding("read-only", [addressOf(primary)], { server: nameOf(primary) })];
 }
 
 function severalAddresses({ sameAs }: Members): readonly Finding[] {
-  return [...sameAs].flatMap(([first, others]) => {
+  return [...sameAs].flatMap(([first, all]) => {
+    // A load balancer is not the same as any one of its servers.
+    const others = all.filter(({ behind }) => behind === undefined);
     const [other] = others;
     // By another name it is another database, which is said already.
     const isOneDatabase = others.every((one) => one.settings.database === first.settings.database);
@@ -81,8 +76,8 @@ function severalAddresses({ sameAs }: Members): readonly Finding[] {
 }
 
 function readsAndWrites({ primary, replicas }: Members): readonly Finding[] {
-  if (primary === undefined || replicas.length === 0) return [];
-  const names = replicas.map(nameOf);
+  if (primary === undefined || primary.behind !== undefined || replicas.length === 0) return [];
+  const names = [...new Set(replicas.map(addressOf))];
   const values = { primary: nameOf(primary), replicas: list(names) };
   return [finding("reads-and-writes", [nameOf(primary), ...names], values)];
 }

@@ -7,12 +7,15 @@
 import type { Failure } from "../../../../mod.ts";
 import { poolerRefusal } from "../../../../src/outcomes/pooler.ts";
 import { cut } from "../../text.ts";
-import { duration } from "../words.ts";
-import type { Place } from "../facts.ts";
+import { duration, quoted } from "../words.ts";
+import type { Place, Seen } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
 
 /** The code of a failure whose message names who greeted. */
 export const GREETED = "GREETED";
+
+/** The codes of a connection that the other side has closed. */
+export const HUNG_UP: ReadonlySet<string> = new Set(["CONNECTION_CLOSED", "ECONNRESET", "EPIPE"]);
 
 const AUTHORITY = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/;
 const NO_WAY: ReadonlySet<string> = new Set(["ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH"]);
@@ -31,10 +34,6 @@ export function troubleOf(place: Place, failure: Failure, afterMs: number): Find
     case "ECONNREFUSED":
     case "ENOENT":
       return finding("refused", [server], { server });
-    case "CONNECTION_CLOSED":
-    case "ECONNRESET":
-    case "EPIPE":
-      return finding("hung-up", [server], { server });
     case "ENOTFOUND":
     case "EAI_AGAIN":
       return finding("unknown-host", [server], { host });
@@ -46,6 +45,7 @@ export function troubleOf(place: Place, failure: Failure, afterMs: number): Find
       return finding("certificate-name", [server], { server });
     default:
   }
+  if (HUNG_UP.has(code)) return finding("hung-up", [server], { server });
   if (AUTHORITY.test(code)) return finding("certificate-authority", [server], { server });
   if (judged?.isThere === true) return finding("silent", [server], { server, time });
   if (code === "CONNECT_TIMEOUT" || NO_WAY.has(code)) {
@@ -91,15 +91,19 @@ export function brokenOff({ name: server }: Place, { message }: Failure): Findin
   return finding("broken-off", [server], { server, reason: sentence(message) });
 }
 
+/** What kept all connections to an address from a server, or some of them. */
+export function troublesOf(seen: Seen): readonly Finding[] {
+  if ("trouble" in seen) return [seen.trouble];
+  if (seen.failed === undefined) return [];
+  const { name: server } = seen.place;
+  const reason = sentence(seen.failed.reason);
+  return [finding("partly-reachable", [server], { ...seen.failed, server, reason })];
+}
+
 /** A server's messages are a line as a rule; it may send as much as it likes. */
 const MOST_CHARACTERS = 300;
 
 /** What others wrote, as the end of a sentence of ours. */
 function sentence(text: string): string {
   return cut(text, MOST_CHARACTERS).replace(/\.$/, "").replace(/^The /, "the ");
-}
-
-/** An SQL identifier; `pg_hba.conf` takes it as well. */
-function quoted(name: string): string {
-  return /^[a-z_][a-z0-9_]*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
 }

@@ -6,7 +6,7 @@
 
 import { type Connection, Failure } from "../../../../mod.ts";
 import type { PoolMode } from "../facts.ts";
-import type { AskOne } from "./settings.ts";
+import type { AskOne } from "./questions.ts";
 
 /** How often both clients ask: others may take the session in between. */
 const ROUNDS = 5;

@@ -8,20 +8,23 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Connection, type Connector, Failure } from "../../../../mod.ts";
 import type { Address } from "../../../postgres/config/addresses.ts";
-import { brokenOff, GREETED, troubleOf } from "../checks/way.ts";
-import type { Place, PoolMode, Seen, Server } from "../facts.ts";
+import { brokenOff, GREETED, HUNG_UP, troubleOf } from "../checks/way.ts";
+import type { Account, Place, PoolMode, Seen, Server, Way } from "../facts.ts";
+import { nameOfAddress } from "../words.ts";
+import { accountOf } from "./account.ts";
 import { encryptionOf } from "./encryption.ts";
 import { greeterAt } from "./first-words.ts";
+import { addressesOf, ofOneFamily } from "./host-addresses.ts";
 import { lendingOf } from "./lending.ts";
-import { type AskOne, missingGrants, plainSettingsOf, settingsOf } from "./settings.ts";
-import { within } from "./within.ts";
+import { ANSWER_MS, type AskOne, askOver, failureIn } from "./questions.ts";
+import { spareConnections, survey } from "./survey.ts";
 
 /** How long to wait for somebody to be there (`execution.timeout.connectionMs` of a holdfast), */
 const CONNECT_MS = 5_000;
-/** for one who is there and wakes up or starts, */
+/** and for one who is there and wakes up or starts. */
 const WAKE_MS = 15_000;
-/** and for each answer. */
-const ANSWER_MS = 3_000;
+/** A load balancer hangs up when the server it chose is down; the next one may be up. */
+const MAX_HANG_UPS = 4;
 /** MySQL, SSH and mail servers greet whoever calls, at once. */
 const GREETING_MS = 1_000;
 const PAUSE_MS = 250;
@@ -32,6 +35,8 @@ export interface Target {
   readonly place: Place;
   readonly address: Address;
   readonly connector: Connector;
+  /** Connects to one IP address of the host. */
+  readonly connectAt: (ip: string) => Connector["connect"];
 }
 
 /** Never rejects. */
@@ -47,25 +52,28 @@ export async function look(target: Target): Promise<Seen> {
   }
   const firstMs = passed();
   try {
-    return { place, server: await askAll(target, connection, firstMs) };
+    const [first, way] = await askFirst(target, connection, firstMs).finally(() =>
+      connection.close()
+    );
+    return await askAll(target, first, way);
   } catch (error) {
     return { place, trouble: brokenOff(place, failureIn(error)) };
-  } finally {
-    await connection.close();
   }
 }
 
 /** Waits longer for one who says that it is starting, or took the line and is silent. */
 async function wake({ place, connector }: Target): Promise<Connection> {
   const begun = performance.now();
-  for (;;) {
+  for (let tries = 1;; tries++) {
     try {
       return await connector.connect({ timeoutMs: CONNECT_MS });
     } catch (error) {
       const failure = failureIn(error);
       if (failure.code === "PROTOCOL") throw await strangerAt(place) ?? failure;
       const isLast = performance.now() - begun > WAKE_MS - CONNECT_MS;
-      if (isLast || !isWaking(failure)) throw failure;
+      if (isLast) throw failure;
+      if (HUNG_UP.has(failure.code ?? "") && tries < MAX_HANG_UPS) continue;
+      if (!isWaking(failure)) throw failure;
       await sleep(PAUSE_MS);
     }
   }
@@ -84,37 +92,61 @@ async function strangerAt({ host, port }: Place): Promise<Failure | undefined> {
   return new Failure({ ...facts, code: GREETED, message: name });
 }
 
-async function askAll(target: Target, connection: Connection, firstMs: number): Promise<Server> {
-  const { place, address, connector } = target;
+async function askFirst(
+  { place, address, connector }: Target,
+  connection: Connection,
+  firstMs: number,
+): Promise<readonly [Account, Way]> {
   const ask = askOver(connection);
-  const answer = <T>(work: Promise<T>): Promise<T> =>
-    within(ANSWER_MS, work, () => connection.destroy());
-  const settings = await told(settingsOf(ask)) ?? await plainSettingsOf(ask);
+  const account = await accountOf(connection);
   const roundTripMs = await roundTripOf(ask);
-  const role = await answer(connection.inspect());
-  const vitals = await answer(connection.measure?.() ?? Promise.resolve({}));
   const isPooled = connection.processId === undefined;
-  const view = await told(answer(connection.replication?.view() ?? Promise.resolve(undefined)));
-  const hasRights = !isPooled && settings.versionNumber > 0;
-  const grants = !hasRights ? [] : await told(missingGrants(ask, settings)) ?? [];
+  const encryption = place.isLocal ? undefined : await encryptionOf(address, ANSWER_MS);
+  const way = { place, firstMs, nextMs: firstMs, roundTripMs, pooler: undefined, encryption };
+  if (!isPooled && spareConnections(account) < 1) return [account, way];
   const begun = performance.now();
   const next = await connector.connect({ timeoutMs: ANSWER_MS }).catch(failureIn);
   const nextMs = performance.now() - begun;
   const pooler = isPooled ? await poolerOf(ask, next) : undefined;
   if (!(next instanceof Failure)) await next.close();
-  return {
-    place,
-    firstMs,
-    nextMs,
-    roundTripMs,
-    pooler,
-    encryption: place.isLocal ? undefined : await encryptionOf(address, ANSWER_MS),
-    role,
-    vitals,
-    settings,
-    view,
-    missingGrants: grants,
+  return [account, { ...way, nextMs, pooler }];
+}
+
+/** Every server that the address leads to. */
+async function askAll(target: Target, first: Account, way: Way): Promise<Seen> {
+  const { place, connector } = target;
+  const ips = await addressesOf(place.host);
+  const several = ofOneFamily(ips).map(target.connectAt);
+  const open = (index: number): Promise<Connection> => {
+    const connect = several.length > 1 ? several[index % several.length] : undefined;
+    const options = { timeoutMs: CONNECT_MS };
+    return connect?.(options) ?? connector.connect(options);
   };
+  const { accounts, tried, failures } = await survey(open, first, way.pooler);
+  const isBalanced = accounts.length > 1;
+  const owns = accounts.map(ownNameOf);
+  const serverOf = (account: Account): Server => {
+    const { ownAddress: own } = account.settings;
+    const name = ownNameOf(account);
+    // Containers, and servers with a pooler beside them, may all have the same address.
+    const isTelling = name !== undefined && owns.indexOf(name) === owns.lastIndexOf(name);
+    const behind = isTelling ? name : `server ${accounts.indexOf(account) + 1}`;
+    return {
+      ...way,
+      ...account,
+      behind: isBalanced ? behind : undefined,
+      isForwarded: own !== null && (own.port !== place.port || !ips.includes(own.host)),
+    };
+  };
+  const [one = serverOf(first), ...others] = accounts.map(serverOf)
+    .toSorted((a, b) => (a.behind ?? "").localeCompare(b.behind ?? "", "en", { numeric: true }));
+  const [failure] = failures;
+  const failed = failure && { failed: { count: failures.length, tried, reason: failure.message } };
+  return { place, servers: [one, ...others], ...failed };
+}
+
+function ownNameOf({ settings: { ownAddress: own } }: Account): string | undefined {
+  return own === null ? undefined : nameOfAddress(own.host, own.port);
 }
 
 async function poolerOf(own: AskOne, next: Connection | Failure): Promise<PoolMode> {
@@ -127,14 +159,6 @@ async function poolerOf(own: AskOne, next: Connection | Failure): Promise<PoolMo
   }
 }
 
-function askOver(connection: Connection): AskOne {
-  return async (text) => {
-    const answer = connection.run(text, [], { prepare: false });
-    const { rows: [row] } = await within(ANSWER_MS, answer, () => connection.destroy());
-    return Object.values(row ?? {})[0];
-  };
-}
-
 /** The shortest: the others had to wait for something else as well. */
 async function roundTripOf(ask: AskOne): Promise<number> {
   let shortest = Infinity;
@@ -144,20 +168,4 @@ async function roundTripOf(ask: AskOne): Promise<number> {
     shortest = Math.min(shortest, performance.now() - begun);
   }
   return shortest;
-}
-
-/** `undefined`: the role may not ask, or the server only speaks like PostgreSQL and does not know what is asked. */
-async function told<T>(answer: Promise<T>): Promise<T | undefined> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (error instanceof Failure && error.connection === "usable") return undefined;
-    throw error;
-  }
-}
-
-function failureIn(error: unknown): Failure {
-  if (error instanceof Failure) return error;
-  const message = error instanceof Error ? error.message : String(error);
-  return new Failure({ origin: "client", phase: "sent", message, connection: "broken" });
 }

@@ -7,10 +7,12 @@
 import type { ConnectorProblem } from "../../../../mod.ts";
 import { readOptions } from "../../../postgres/config/options.ts";
 import { isLoopback } from "../../../postgres/config/tls.ts";
-import { writePlace } from "../../../postgres/config/primary-conninfo.ts";
+import { Logins } from "../../../postgres/connector/logins.ts";
+import { opener } from "../../../postgres/connector/open.ts";
 import { postgres } from "../../../postgres/mod.ts";
 import type { Place } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
+import { nameOfAddress } from "../words.ts";
 import type { Target } from "./server.ts";
 
 const MYSQL = /^(?:mysql|mysql2|mariadb):\/\//i;
@@ -25,7 +27,7 @@ export function targetsIn(url: string, number: number): readonly Target[] | Find
   return [address, ...others].map((one) => {
     const { host, port } = one;
     const place: Place = {
-      name: writePlace({ host, port: String(port) }).replace(/:5432$/, ""),
+      name: nameOfAddress(host, port),
       host,
       port,
       database: database ?? (typeof user === "string" ? user : ""),
@@ -33,7 +35,10 @@ export function targetsIn(url: string, number: number): readonly Target[] | Find
       isKnownToSleep: scalesToZero,
     };
     const connector = others.length === 0 ? postgres(url) : postgres({ url, host, port });
-    return { place, address: one, connector };
+    // The certificate is still checked against the name, as with `hostaddr`.
+    const connectAt: Target["connectAt"] = (ip) =>
+      opener({ ...target, address: { ...one, host: ip } }, new Logins());
+    return { place, address: one, connector, connectAt };
   });
 }
 

@@ -1,0 +1,85 @@
+/**
+ * Whether commits wait for replicas: for none, or for more than there are.
+ *
+ * @module
+ */
+
+import { foldName, readQuorum } from "../../../postgres/admin/standby-names.ts";
+import type { Server } from "../facts.ts";
+import { type Finding, finding } from "../finding.ts";
+import { list, quoted } from "../words.ts";
+import { addressOf, type Members, nameOf } from "./members.ts";
+
+/** With these values of `synchronous_commit`, no commit waits for a replica, whatever the server's list says. */
+const LOCAL: ReadonlySet<string> = new Set(["off", "local"]);
+/** Where a setting comes from that the server's configuration does not change (`pg_settings.source`). */
+const OF_THE_ROLE: ReadonlySet<string> = new Set([
+  "global",
+  "database",
+  "user",
+  "database user",
+  "client",
+  "session",
+]);
+
+export function commitsOf({ primary, replicas, platform }: Members): readonly Finding[] {
+  if (primary === undefined) return [];
+  const { senders, standbyNames, synchronousCommit } = primary.settings;
+  const names = senders.filter(({ isReplica }) => isReplica).map(({ name }) => foldName(name));
+  const isHosted = platform?.kind === "hosted";
+  // A replica that has lost its connection is promoted all the same. A provider's may share the primary's storage.
+  const hasReplicas = names.length > 0 || (replicas.length > 0 && !isHosted);
+  const isListed = readQuorum(standbyNames).count > 0;
+  const isLocal = LOCAL.has(synchronousCommit.value);
+  return [
+    ...hasReplicas && !isListed ? [nobodyListed(primary, names)] : [],
+    ...hasReplicas && isLocal ? [localCommits(primary)] : [],
+    ...isListed && !isLocal && !isHosted ? tooFew(primary) : [],
+    ...platform === undefined ? sameName(primary, names) : [],
+  ];
+}
+
+function nobodyListed(primary: Server, names: readonly string[]): Finding {
+  const [server, about] = [nameOf(primary), [addressOf(primary)]];
+  return names.length < 2
+    ? finding("asynchronous/one-replica", about, { server })
+    : finding("asynchronous", about, { server, names: quorum(1, names) });
+}
+
+function localCommits(primary: Server): Finding {
+  const { synchronousCommit: { value, source }, user, database } = primary.settings;
+  const values = { server: nameOf(primary), value, user: quoted(user), database: quoted(database) };
+  const entry = OF_THE_ROLE.has(source)
+    ? "asynchronous/role-setting"
+    : "asynchronous/server-setting";
+  return finding(entry, [addressOf(primary)], values);
+}
+
+function tooFew(primary: Server): readonly Finding[] {
+  const { count: needed, names } = readQuorum(primary.settings.standbyNames);
+  const streaming = primary.settings.senders.filter(({ streams }) => streams);
+  const counted = streaming.filter(({ name }) =>
+    names.includes("*") || names.includes(foldName(name))
+  );
+  if (counted.length >= needed) return [];
+  const left = streaming.filter(({ isReplica }) => isReplica).map(({ name }) => foldName(name));
+  return [finding("commits-wait", [addressOf(primary)], {
+    server: nameOf(primary),
+    needed,
+    names: list(names),
+    there: counted.length === 0 ? "none" : counted.length,
+    streaming: quorum(Math.min(needed, left.length), left),
+  })];
+}
+
+function sameName(primary: Server, names: readonly string[]): readonly Finding[] {
+  const name = names.find((one, i) => names.indexOf(one) !== i);
+  if (name === undefined) return [];
+  return [finding("same-name", [addressOf(primary)], { server: nameOf(primary), name })];
+}
+
+/** As the server reads it; a name in it is an identifier, and all of it is a text. */
+function quorum(count: number, names: readonly string[]): string {
+  const all = [...new Set(names)].toSorted().map(quoted).join(", ");
+  return count === 0 ? "" : `ANY ${count} (${all})`.replaceAll("'", "''");
+}

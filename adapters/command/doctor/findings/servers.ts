@@ -1,0 +1,83 @@
+/**
+ * Findings about one server or its pooler: connection limits, speed, version.
+ *
+ * @module
+ */
+
+export const SERVERS = {
+  "statement-mode": {
+    level: "problem",
+    says: "The pooler at <server> is in statement mode: every transaction fails.",
+    advice: "Change this in its configuration, and reload it:",
+    commands: ["pool_mode = transaction"],
+  },
+  "too-many-connections": {
+    level: "problem",
+    says:
+      "<processes> processes with <pool> connections each want <wanted>, and <server> allows <most>.",
+    advice: "Lower the pool size:",
+    commands: ["pool: { max: <fits> }"],
+  },
+  "too-many-processes": {
+    level: "problem",
+    says: "<processes> processes want a connection each, and <server> allows <most>.",
+    advice: "Put a pooler in between, such as PgBouncer with this setting, and use its address:",
+    commands: ["pool_mode = transaction"],
+  },
+  "nearly-full": {
+    level: "problem",
+    says: "<server> has <used> of its <most> connections in use.",
+    advice: "Lower pool.max. This shows the open connections by application:",
+    commands: [
+      "select usename, application_name, state, count(*)",
+      "  from pg_stat_activity group by 1, 2, 3;",
+    ],
+  },
+  "slow-start": {
+    level: "advice",
+    says: "<server> took <time> to answer at first, and <next> then: it was asleep or starting.",
+    advice: "If the database scales to zero, set these options, so that it has time to wake up:",
+    commands: [
+      "postgres({ url, scalesToZero: true })",
+      "execution: { timeout: { connectionMs: 15_000 } }",
+    ],
+  },
+  "far-away": {
+    level: "advice",
+    says: "<server> is far from here: a round trip takes <time>.",
+    advice: "Run this where the application runs. If it is as far from there, move one of them.",
+  },
+  "old-version": {
+    level: "advice",
+    says: "<server> runs PostgreSQL <version>, which has had no bug fixes since <year>.",
+    advice: "Plan the upgrade to a newer major version (pg_upgrade, or your provider's).",
+  },
+  "transaction-mode": {
+    level: "note",
+    says:
+      "<server> is <pooler> in transaction mode, which needs no option. Session state (listen, advisory locks) needs db.reserve() and the server's own address.",
+  },
+  "session-mode": {
+    level: "note",
+    says:
+      "<server> is <pooler> in session mode: each connection of a process holds one of the server's.",
+  },
+  "rds-proxy": {
+    level: "note",
+    says:
+      "<server> is an RDS Proxy, which needs no option. It cannot cancel a statement that timed out: set statement_timeout for the role.",
+  },
+  "behind-pooler": {
+    level: "note",
+    says:
+      "Connection limits were not checked behind <servers>. Add the servers' own URLs for that.",
+  },
+  "sleeps": {
+    level: "note",
+    says: "<server> scales to zero: health checks do not wake it, and calls wait for it.",
+  },
+  "room": {
+    level: "note",
+    says: "<server> allows <most> connections: enough for <processes> with <pool> each (pool.max).",
+  },
+} as const;

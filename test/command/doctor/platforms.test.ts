@@ -1,0 +1,88 @@
+/** Where a platform owns the configuration, the advice is in its terms. */
+
+import { describe, expect, test } from "vitest";
+import { findingsOf } from "../../../adapters/command/doctor/checks/all.ts";
+import type { Platform, Seen } from "../../../adapters/command/doctor/facts.ts";
+import { finding } from "../../../adapters/command/doctor/finding.ts";
+import { ENTRIES, type EntryName } from "../../../adapters/command/doctor/findings/all.ts";
+import { ON_PLATFORM } from "../../../adapters/command/doctor/findings/platforms.ts";
+import { type Difference, primary, replica, senders } from "./case.ts";
+
+const PLATFORMS: readonly Platform[] = [
+  { kind: "patroni", name: "Patroni", cluster: "shop" },
+  { kind: "cloudNativePg", name: "CloudNativePG", cluster: "shop" },
+  { kind: "hosted", name: "Amazon RDS", cluster: "" },
+  { kind: "unnamed", name: "unknown", cluster: "" },
+];
+
+const found = (...seen: readonly Seen[]) =>
+  findingsOf(seen, [], { processes: undefined, pool: 10 }, Date.UTC(2026, 11, 24));
+
+const holesIn = (words: object): readonly string[] => JSON.stringify(words).match(/<\w+>/g) ?? [];
+
+describe.each(PLATFORMS)("doctor on $kind", (platform) => {
+  const on = (difference: Difference = {}): Difference => ({
+    ...difference,
+    settings: { ...difference.settings, platform },
+  });
+  const replicas = [replica("db-b", on()), replica("db-c", on())];
+
+  test("advises no failover by holdfast, none of its grants, and no option for waiting", () => {
+    const lacking = on({ missingGrants: ["grant …"], settings: { canFollow: false } });
+    const findings = found(primary(lacking), ...replicas);
+    expect(findings.map(({ code }) => code)).toEqual(["reads-and-writes", "platform", "room"]);
+    expect(JSON.stringify(findings)).not.toContain("buffer");
+  });
+
+  test.each<readonly [string, Difference]>([
+    ["asynchronous", { settings: { standbyNames: "" } }],
+    ["asynchronous", { settings: { standbyNames: "", senders: senders("b") } }],
+    ["asynchronous", {
+      settings: { synchronousCommit: { value: "off", source: "configuration file" } },
+    }],
+    ["read-only", { role: { refusesWrites: true } }],
+    ...platform.kind === "hosted" ? [] : [["commits-wait", { settings: { senders: [] } }] as const],
+  ])("finds %s, and does not say alter system", (code, difference) => {
+    const findings = found(primary(on(difference)), ...replicas);
+    expect(findings.map((one) => one.code)).toContain(code);
+    expect(JSON.stringify(findings)).not.toContain("alter system");
+  });
+
+  test("has a value for each name in its words", () => {
+    for (const [name, words] of Object.entries(ON_PLATFORM[platform.kind])) {
+      const known = [...holesIn(ENTRIES[name as EntryName]), "<platform>", "<cluster>"];
+      expect(known, name).toEqual(expect.arrayContaining([...holesIn(words)]));
+    }
+  });
+});
+
+describe("doctor under Patroni", () => {
+  const under = (cluster: string): Difference => ({
+    settings: { platform: { kind: "patroni", name: "Patroni", cluster }, standbyNames: "" },
+  });
+
+  test("names Patroni's commands for a member that is cut off, and one that refuses the login", () => {
+    const { place } = replica("db-c");
+    const line = { user: "app", database: "shop", address: "10.0.0.9/32" };
+    const trouble = finding("not-allowed", ["db-c"], { server: "db-c", reason: "no", ...line });
+    const cut = replica("db-b", { ...under("shop"), role: { receiving: false } });
+    const findings = found(primary(under("shop")), cut, { place, trouble });
+    expect(findings.slice(0, 3).map(({ code, commands }) => [code, commands?.at(-1)])).toEqual([
+      ["not-allowed", "patronictl edit-config shop"],
+      ["no-changes", "patronictl reinit shop MEMBER"],
+      ["asynchronous", "patronictl edit-config shop --set synchronous_mode=true"],
+    ]);
+  });
+
+  test("puts no name into a command that a shell would run", () => {
+    const commands = found(primary(under("a; b"))).flatMap((one) => one.commands ?? []);
+    expect(commands).toEqual(["patronictl edit-config CLUSTER --set synchronous_mode=true"]);
+  });
+
+  test("asks for the other members only where the address cannot follow the primary", () => {
+    const levelOf = (isForwarded: boolean) =>
+      found(primary({ ...under("shop"), isForwarded }))
+        .find(({ code }) => code === "unnamed-replicas")?.level;
+    expect([levelOf(false), levelOf(true)]).toEqual(["advice", "note"]);
+  });
+});
