@@ -67,7 +67,8 @@ describe("doctor under Patroni", () => {
     const trouble = finding("not-allowed", ["db-c"], { server: "db-c", reason: "no", ...line });
     const cut = replica("db-b", { ...under("shop"), role: { receiving: false } });
     const findings = found(primary(under("shop")), cut, { place, trouble });
-    expect(findings.slice(0, 3).map(({ code, commands }) => [code, commands?.at(-1)])).toEqual([
+    const advised = findings.filter(({ level, commands }) => level !== "note" && commands);
+    expect(advised.map(({ code, commands }) => [code, commands?.at(-1)])).toEqual([
       ["not-allowed", "patronictl edit-config shop"],
       ["no-changes", "patronictl reinit shop MEMBER"],
       ["asynchronous", "patronictl edit-config shop --set synchronous_mode=true"],
