@@ -13,9 +13,10 @@ import type { Application, Seen, Server } from "./facts.ts";
 import type { WordedFinding } from "./finding.ts";
 import { look } from "./look/server.ts";
 import { withStalled } from "./look/stalled.ts";
-import { targetsIn } from "./look/targets.ts";
+import { targetsIn, toldApart } from "./look/targets.ts";
 import { reportOf } from "./report.ts";
 import { Waiting } from "./waiting.ts";
+import { nameOfAddress } from "./words.ts";
 
 /** What is asked of it. */
 export interface Examination {
@@ -51,7 +52,7 @@ export async function diagnose(
   application: Application,
 ): Promise<Diagnosis> {
   const read = urls.map((url, i) => targetsIn(url, i + 1));
-  const targets = read.flatMap((one) => "code" in one ? [] : one);
+  const targets = toldApart(read.flatMap((one) => "code" in one ? [] : one));
   if (targets.length > MOST_SERVERS) {
     throw new CommandError(
       EXIT.usage,
@@ -90,7 +91,7 @@ function urlOf(given: string): string {
 
 /** For scripts: one entry for each address. A load balancer's is that of its first server, and has all in `behind`. */
 function toldOf(one: Seen): object {
-  const { name } = one.place;
+  const name = nameOfAddress(one.place.host, one.place.port);
   if (!("servers" in one)) return { server: name };
   const behind = one.servers.map((server) => factsOf(server.behind ?? name, server));
   return behind.length === 1 ? { ...behind[0] } : { ...behind[0], server: name, behind };

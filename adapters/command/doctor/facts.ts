@@ -9,7 +9,7 @@ import type { Finding } from "./finding.ts";
 
 /** The address in a URL, without the password. */
 export interface Place {
-  /** What it is called in all that is printed: `host:port`, or the host alone where the port is 5432. */
+  /** What texts call it: `host:port`, or the host alone where the port is 5432; with `/database` if that tells two apart. */
   readonly name: string;
   readonly host: string;
   readonly port: number;

@@ -112,6 +112,13 @@ describe.skipIf(missing)(`holdfast doctor and a lone server ${missing ?? ""}`, (
     expect((await examined(elsewhere)).exitCode).toBe(0);
   });
 
+  test("tells two URLs of one address apart by their databases", async () => {
+    const { findings: [first] } = await examined([url, cluster.primary.url("template1")]);
+    const address = `127.0.0.1:${cluster.primary.port}`;
+    expect(first).toMatchObject({ code: "other-name", servers: [address] });
+    expect(first?.says).toContain(`${address}/template1 leads`);
+  });
+
   test("says what is wrong with an address", async () => {
     await using http = await openGate((client) =>
       void client.once("data", () => void client.end("HTTP/1.1 400 Bad Request\r\n\r\n"))

@@ -7,6 +7,7 @@
 import { type Application, type Seen, serversIn } from "../facts.ts";
 import { type Finding, worded, type WordedFinding } from "../finding.ts";
 import { ENTRIES, type Level } from "../findings/all.ts";
+import { nameOfAddress } from "../words.ts";
 import { balancersOf } from "./balancers.ts";
 import { commitsOf } from "./commits.ts";
 import { connectionsOf } from "./connections.ts";
@@ -43,7 +44,14 @@ export function findingsOf(
     ...failoverOf(members),
     ...connectionsOf(members, application),
   ];
-  return found.map((one) => worded(one, members.platform)).toSorted((a, b) =>
+  // Scripts get addresses, also where the texts add the database's name.
+  const addresses = new Map(
+    seen.map(({ place }) => [place.name, nameOfAddress(place.host, place.port)]),
+  );
+  return found.map((one) => {
+    const servers = one.servers.map((name) => addresses.get(name) ?? name);
+    return worded({ ...one, servers }, members.platform);
+  }).toSorted((a, b) =>
     LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) ||
     ORDER.indexOf(a.code) - ORDER.indexOf(b.code)
   );

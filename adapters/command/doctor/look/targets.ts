@@ -42,6 +42,19 @@ export function targetsIn(url: string, number: number): readonly Target[] | Find
   });
 }
 
+/** One pooler leads to different servers by the database's name, so that is part of the name where it differs. */
+export function toldApart(targets: readonly Target[]): readonly Target[] {
+  return targets.map((target) => {
+    const { name, database } = target.place;
+    const isShared = targets.some(({ place }) =>
+      place.name === name && place.database !== database
+    );
+    return isShared
+      ? { ...target, place: { ...target.place, name: `${name}/${database}` } }
+      : target;
+  });
+}
+
 function unusable(server: string, { path, value, allowed }: ConnectorProblem): Finding {
   const found = path === "url" ? value : `${path} is ${value}`;
   return finding("no-url", [server], { server, found, allowed });
