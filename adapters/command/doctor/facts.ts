@@ -45,7 +45,7 @@ export interface Platform {
 
 /** A connection that takes the server's WAL. */
 export interface Sender {
-  /** Its `application_name`. */
+  /** Its `application_name`, in lower case. */
   readonly name: string;
   /** Whether it can confirm commits at present. */
   readonly streams: boolean;
@@ -76,8 +76,8 @@ export interface Settings {
   readonly canFollow: boolean | null;
   /** Whether the role has `pg_read_all_stats`. */
   readonly readsAllStats: boolean;
-  /** `synchronous_standby_names` */
-  readonly standbyNames: string;
+  /** `synchronous_standby_names`: how many of which senders a commit waits for; `*`: any. */
+  readonly quorum: { readonly count: number; readonly names: readonly string[] };
   /** For this role, and where it is set (`pg_settings.source`). */
   readonly synchronousCommit: { readonly value: string; readonly source: string };
   readonly senders: readonly Sender[];

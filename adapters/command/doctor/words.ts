@@ -4,11 +4,10 @@
  * @module
  */
 
-import { writePlace } from "../../postgres/config/primary-conninfo.ts";
-
 /** `host:port`, or the host alone where the port is 5432. */
 export function nameOfAddress(host: string, port: number): string {
-  return writePlace({ host, port: String(port) }).replace(/:5432$/, "");
+  const name = host.includes(":") ? `[${host}]` : host;
+  return port === 5432 ? name : `${name}:${port}`;
 }
 
 /** An SQL identifier; `pg_hba.conf` takes it as well. */

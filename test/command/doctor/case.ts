@@ -14,6 +14,9 @@ export interface Difference extends Partial<Omit<Server, "place" | "role" | "set
   readonly isKnownToSleep?: boolean;
 }
 
+/** The quorum of asynchronous replication. */
+export const NOBODY: Settings["quorum"] = { count: 0, names: [] };
+
 /** Replicas that stream under these names. */
 export function senders(...names: readonly string[]): readonly Sender[] {
   return names.map((name) => ({ name, streams: true, isReplica: true }));
@@ -33,7 +36,7 @@ const SETTINGS: Settings = {
   applyDelay: "0",
   canFollow: true,
   readsAllStats: true,
-  standbyNames: "ANY 1 (b, c)",
+  quorum: { count: 1, names: ["b", "c"] },
   synchronousCommit: { value: "on", source: "default" },
   senders: senders("b", "c"),
   platform: undefined,

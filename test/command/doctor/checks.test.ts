@@ -8,7 +8,7 @@ import type { Seen } from "../../../adapters/command/doctor/facts.ts";
 import { finding } from "../../../adapters/command/doctor/finding.ts";
 import { reportOf } from "../../../adapters/command/doctor/report.ts";
 import { ROOT } from "../../../scripts/step.ts";
-import { balancer, type Difference, primary, replica, senders } from "./case.ts";
+import { balancer, type Difference, NOBODY, primary, replica, senders } from "./case.ts";
 
 const NOW = Date.UTC(2026, 11, 24);
 const APPLICATION = { processes: undefined, pool: 10 };
@@ -40,12 +40,15 @@ describe("doctor's checks", () => {
     }],
     ["slow-start", { firstMs: 6_200, nextMs: 9 }],
     ["nearly-full", { vitals: { connectionsUsed: 190, connectionsMax: 197 } }],
-    ["commits-wait", { settings: { senders: [], standbyNames: "b" } }],
+    ["commits-wait", { settings: { senders: [], quorum: { count: 1, names: ["b"] } } }],
     ["same-name", {
-      settings: { senders: senders("walreceiver", "walreceiver"), standbyNames: "*" },
+      settings: {
+        senders: senders("walreceiver", "walreceiver"),
+        quorum: { count: 1, names: ["*"] },
+      },
     }],
-    ["asynchronous", { settings: { standbyNames: "" } }],
-    ["asynchronous", { settings: { standbyNames: "", senders: senders("b") } }],
+    ["asynchronous", { settings: { quorum: NOBODY } }],
+    ["asynchronous", { settings: { quorum: NOBODY, senders: senders("b") } }],
     ["asynchronous", { settings: { synchronousCommit: { value: "local", source: "user" } } }],
   ])("find %s", (code, difference) => {
     expect(openIn(primary(difference), b, c)).toEqual([code]);
@@ -91,7 +94,7 @@ describe("doctor's checks", () => {
 
   test("take no backup for a replica", () => {
     const backup = { name: "pg_basebackup", streams: true, isReplica: false };
-    expect(openIn(primary({ settings: { standbyNames: "", senders: [backup] } }))).toEqual([]);
+    expect(openIn(primary({ settings: { quorum: NOBODY, senders: [backup] } }))).toEqual([]);
   });
 
   test("know Aurora's reader endpoint for a load balancer, where it leads to one server", () => {
@@ -107,7 +110,7 @@ describe("doctor's checks", () => {
     const platform = { kind: "patroni", name: "Patroni", cluster: "shop" } as const;
     const vitals = { lagMs: 42_000, connectionsUsed: 3, connectionsMax: 197 };
     const seen = [
-      primary({ settings: { platform, standbyNames: "" } }, "lb:5000"),
+      primary({ settings: { platform, quorum: NOBODY } }, "lb:5000"),
       balancer("lb:5001", replica("10.0.0.2"), replica("10.0.0.3", { isPaused: true, vitals })),
     ];
     const report = reportOf(seen, findingsOf(seen, [], APPLICATION, NOW), PAPER);

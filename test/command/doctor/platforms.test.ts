@@ -6,7 +6,7 @@ import type { Platform, Seen } from "../../../adapters/command/doctor/facts.ts";
 import { finding } from "../../../adapters/command/doctor/finding.ts";
 import { ENTRIES, type EntryName } from "../../../adapters/command/doctor/findings/all.ts";
 import { ON_PLATFORM } from "../../../adapters/command/doctor/findings/platforms.ts";
-import { type Difference, primary, replica, senders } from "./case.ts";
+import { type Difference, NOBODY, primary, replica, senders } from "./case.ts";
 
 const PLATFORMS: readonly Platform[] = [
   { kind: "patroni", name: "Patroni", cluster: "shop" },
@@ -35,8 +35,8 @@ describe.each(PLATFORMS)("doctor on $kind", (platform) => {
   });
 
   test.each<readonly [string, Difference]>([
-    ["asynchronous", { settings: { standbyNames: "" } }],
-    ["asynchronous", { settings: { standbyNames: "", senders: senders("b") } }],
+    ["asynchronous", { settings: { quorum: NOBODY } }],
+    ["asynchronous", { settings: { quorum: NOBODY, senders: senders("b") } }],
     ["asynchronous", {
       settings: { synchronousCommit: { value: "off", source: "configuration file" } },
     }],
@@ -51,14 +51,14 @@ describe.each(PLATFORMS)("doctor on $kind", (platform) => {
   test("has a value for each name in its words", () => {
     for (const [name, words] of Object.entries(ON_PLATFORM[platform.kind])) {
       const known = [...holesIn(ENTRIES[name as EntryName]), "<platform>", "<cluster>"];
-      expect(known, name).toEqual(expect.arrayContaining([...holesIn(words)]));
+      expect(known).toEqual(expect.arrayContaining([...holesIn(words)]));
     }
   });
 });
 
 describe("doctor under Patroni", () => {
   const under = (cluster: string): Difference => ({
-    settings: { platform: { kind: "patroni", name: "Patroni", cluster }, standbyNames: "" },
+    settings: { platform: { kind: "patroni", name: "Patroni", cluster }, quorum: NOBODY },
   });
 
   test("names Patroni's commands for a member that is cut off, and one that refuses the login", () => {

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { foldName, readQuorum } from "../../../postgres/admin/standby-names.ts";
 import type { Server } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
 import { list, quoted } from "../words.ts";
@@ -24,12 +23,12 @@ const OF_THE_ROLE: ReadonlySet<string> = new Set([
 
 export function commitsOf({ primary, replicas, platform }: Members): readonly Finding[] {
   if (primary === undefined) return [];
-  const { senders, standbyNames, synchronousCommit } = primary.settings;
-  const names = senders.filter(({ isReplica }) => isReplica).map(({ name }) => foldName(name));
+  const { senders, quorum, synchronousCommit } = primary.settings;
+  const names = senders.filter(({ isReplica }) => isReplica).map(({ name }) => name);
   const isHosted = platform?.kind === "hosted";
   // A replica that has lost its connection is promoted all the same. A provider's may share the primary's storage.
   const hasReplicas = names.length > 0 || (replicas.length > 0 && !isHosted);
-  const isListed = readQuorum(standbyNames).count > 0;
+  const isListed = quorum.count > 0;
   const isLocal = LOCAL.has(synchronousCommit.value);
   return [
     ...hasReplicas && !isListed ? [nobodyListed(primary, names)] : [],
@@ -43,7 +42,7 @@ function nobodyListed(primary: Server, names: readonly string[]): Finding {
   const [server, about] = [nameOf(primary), [addressOf(primary)]];
   return names.length < 2
     ? finding("asynchronous/one-replica", about, { server })
-    : finding("asynchronous", about, { server, names: quorum(1, names) });
+    : finding("asynchronous", about, { server, names: written(1, names) });
 }
 
 function localCommits(primary: Server): Finding {
@@ -56,19 +55,17 @@ function localCommits(primary: Server): Finding {
 }
 
 function tooFew(primary: Server): readonly Finding[] {
-  const { count: needed, names } = readQuorum(primary.settings.standbyNames);
+  const { count: needed, names } = primary.settings.quorum;
   const streaming = primary.settings.senders.filter(({ streams }) => streams);
-  const counted = streaming.filter(({ name }) =>
-    names.includes("*") || names.includes(foldName(name))
-  );
+  const counted = streaming.filter(({ name }) => names.includes("*") || names.includes(name));
   if (counted.length >= needed) return [];
-  const left = streaming.filter(({ isReplica }) => isReplica).map(({ name }) => foldName(name));
+  const left = streaming.filter(({ isReplica }) => isReplica).map(({ name }) => name);
   return [finding("commits-wait", [addressOf(primary)], {
     server: nameOf(primary),
     needed,
     names: list(names),
     there: counted.length === 0 ? "none" : counted.length,
-    streaming: quorum(Math.min(needed, left.length), left),
+    streaming: written(Math.min(needed, left.length), left),
   })];
 }
 
@@ -79,7 +76,7 @@ function sameName(primary: Server, names: readonly string[]): readonly Finding[]
 }
 
 /** As the server reads it; a name in it is an identifier, and all of it is a text. */
-function quorum(count: number, names: readonly string[]): string {
+function written(count: number, names: readonly string[]): string {
   const all = [...new Set(names)].toSorted().map(quoted).join(", ");
   return count === 0 ? "" : `ANY ${count} (${all})`.replaceAll("'", "''");
 }

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { foldName, readQuorum } from "../../../postgres/admin/standby-names.ts";
 import type { Server } from "../facts.ts";
 import { type Finding, finding } from "../finding.ts";
 import { list } from "../words.ts";
@@ -48,7 +47,7 @@ function wayBack(
 ): readonly Finding[] {
   if (settings.canFollow !== false || replica === undefined) return [];
   const { host, port } = replica.place;
-  const name = (foldName(settings.clusterName) || server).replaceAll(/\W/g, "_");
+  const name = (settings.clusterName.toLowerCase() || server).replaceAll(/\W/g, "_");
   return [finding("no-way-back", [server], { server, other: host, port, name })];
 }
 
@@ -57,6 +56,6 @@ function canFailOver(primary: Server, replicas: readonly Server[]): Finding {
   return finding("can-fail-over", [nameOf(primary), ...names], {
     primary: nameOf(primary),
     replicas: list(names, "or"),
-    count: readQuorum(primary.settings.standbyNames).count,
+    count: primary.settings.quorum.count,
   });
 }

@@ -57,6 +57,11 @@ export function troubleOf(place: Place, failure: Failure, afterMs: number): Find
 /** How PgBouncer passes on why its own login failed. */
 const NO_SERVER = /server_login_retry|server login fail|cannot connect|connect failed/i;
 
+/** Whether a server or a pooler has refused a login for its limit of connections. */
+export function isFull(failure: Failure): boolean {
+  return failure.code === "53300" || poolerRefusal(failure) === "full";
+}
+
 /** What the server itself says at the login. */
 function refusalOf(place: Place, failure: Failure, time: string): Finding {
   const { code = "", message } = failure;
@@ -64,7 +69,7 @@ function refusalOf(place: Place, failure: Failure, time: string): Finding {
   const { name: server, database } = place;
   const reason = sentence(message);
   if (code === "57P03") return finding("starting", [server], { server, time, reason });
-  if (code === "53300" || refusal === "full") {
+  if (isFull(failure)) {
     return finding("full", [server], { server, reason });
   }
   if (code === "3D000") {

@@ -171,7 +171,7 @@ const UNNAMED: Changes = {
   },
   "asynchronous/one-replica": {
     advice:
-      `Add a second replica first: with one, synchronous commits hang while it is down. Then set this ${IN_FILE}`,
+      `Synchronous replication takes two streaming replicas: with one, commits hang while it is down. Once there are two, set this ${IN_FILE}`,
     commands: ["synchronous_standby_names = 'ANY 1 (*)'"],
   },
   "asynchronous/server-setting": {

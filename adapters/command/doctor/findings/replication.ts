@@ -50,7 +50,7 @@ export const REPLICATION = {
     level: "advice",
     says: "Replication is asynchronous: when <server> dies, its last commits are lost.",
     advice:
-      "Add a second replica first: with one, synchronous commits hang while it is down. Then, as a superuser on <server>:",
+      "Synchronous replication takes two streaming replicas: with one, commits hang while it is down. Once there are two, as a superuser on <server>:",
     commands: [
       "alter system set synchronous_standby_names = 'ANY 1 (*)';",
       "select pg_reload_conf();",
@@ -151,7 +151,7 @@ export const REPLICATION = {
   "statistics-grant": {
     level: "note",
     says:
-      "Optional: with this grant, holdfast's replication lag includes what a replica has not received yet, over a slow or silent connection. It also shows <user> the statements of other roles. On the primary:",
+      "Optional: with this grant, holdfast's replication lag includes what a replica has not received yet, over a slow or silent connection. It also lets the role see other roles' statements. On the primary:",
     commands: ["grant pg_read_all_stats to <user>;"],
   },
 } as const;

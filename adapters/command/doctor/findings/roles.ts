@@ -79,9 +79,4 @@ export const ROLES = {
     says: "Writes and reads go to <primary>. This sends reads to <replicas>:",
     commands: ['readPreference: "secondaryPreferred"'],
   },
-  "by-two-ways": {
-    level: "note",
-    says: "<pooled> is the pooler of <direct>. They make one endpoint:",
-    commands: ["postgres({ url, directUrl })"],
-  },
 } as const;

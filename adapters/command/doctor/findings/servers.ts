@@ -67,6 +67,11 @@ export const SERVERS = {
     says:
       "<server> is an RDS Proxy, which needs no option. It cannot cancel a statement that timed out: set statement_timeout for the role.",
   },
+  "by-two-ways": {
+    level: "note",
+    says: "<pooled> is the pooler of <direct>. They make one endpoint:",
+    commands: ["postgres({ url, directUrl })"],
+  },
   "behind-pooler": {
     level: "note",
     says:

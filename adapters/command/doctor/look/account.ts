@@ -10,8 +10,9 @@ import { missingGrants } from "./grants.ts";
 import { answerOf, askOver, told } from "./questions.ts";
 import { plainSettingsOf, settingsOf } from "./settings.ts";
 
-/** A primary refuses the question. */
-const IS_PAUSED = "select pg_is_wal_replay_paused()::text, random() as uncached";
+/** A primary refuses the function, and a pooler may pass the question to one. */
+const IS_PAUSED = `select case when pg_is_in_recovery() then pg_is_wal_replay_paused()::text end,
+  random() as uncached`;
 
 /** Behind a pooler, the answers are those of one server only within a transaction. Rejects with a `Failure`. */
 export async function accountOf(connection: Connection): Promise<Account> {

@@ -51,14 +51,15 @@ export async function look(target: Target): Promise<Seen> {
     return { place, trouble: troubleOf(place, failureIn(error), passed()) };
   }
   const firstMs = passed();
+  let first: readonly [Account, Way];
   try {
-    const [first, way] = await askFirst(target, connection, firstMs).finally(() =>
-      connection.close()
-    );
-    return await askAll(target, first, way);
+    first = await askFirst(target, connection, firstMs);
   } catch (error) {
     return { place, trouble: brokenOff(place, failureIn(error)) };
+  } finally {
+    await connection.close();
   }
+  return await askAll(target, ...first);
 }
 
 /** Waits longer for one who says that it is starting, or took the line and is silent. */

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { foldName, readQuorum } from "../../../postgres/admin/standby-names.ts";
 import type { Settings } from "../facts.ts";
 import { PLATFORM_SIGNS, platformOf, type Signs } from "./platform.ts";
 import type { AskOne } from "./questions.ts";
@@ -46,11 +47,19 @@ const SETTINGS = `select json_build_object(
 )::text as settings, random() as uncached`;
 
 /** As the question builds it. */
-type Told = Omit<Settings, "platform"> & { readonly signs: Signs };
+type Told = Omit<Settings, "platform" | "quorum"> & {
+  readonly signs: Signs;
+  readonly standbyNames: string;
+};
 
 export async function settingsOf(ask: AskOne): Promise<Settings> {
-  const { signs, ...told } = JSON.parse(String(await ask(SETTINGS))) as Told;
-  return { ...told, platform: platformOf(signs, told.clusterName) };
+  const { signs, standbyNames, senders, ...told } = JSON.parse(String(await ask(SETTINGS))) as Told;
+  return {
+    ...told,
+    quorum: readQuorum(standbyNames),
+    senders: senders.map((one) => ({ ...one, name: foldName(one.name) })),
+    platform: platformOf(signs, told.clusterName),
+  };
 }
 
 /** Of a server that does not know all of that: its version, and nothing that a finding would be made of. */
@@ -70,7 +79,7 @@ export async function plainSettingsOf(ask: AskOne): Promise<Settings> {
     applyDelay: null,
     canFollow: null,
     readsAllStats: true,
-    standbyNames: "",
+    quorum: readQuorum(""),
     synchronousCommit: { value: "on", source: "default" },
     senders: [],
     platform: undefined,

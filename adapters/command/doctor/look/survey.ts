@@ -7,7 +7,7 @@
 
 import type { Connection, Failure } from "../../../../mod.ts";
 import { SERVER } from "../../../postgres/admin/server-processes.ts";
-import { poolerRefusal } from "../../../../src/outcomes/pooler.ts";
+import { isFull } from "../checks/way.ts";
 import type { Account, PoolMode } from "../facts.ts";
 import { accountOf } from "./account.ts";
 import { answerOf, askOver, failureIn } from "./questions.ts";
@@ -144,7 +144,7 @@ class Visits {
 
   /** Not what this many connections cause themselves: a limit that is reached, a wait for a pooler's session. */
   #meansNoServer(failure: Failure): boolean {
-    return !this.#isPooled && failure.code !== "53300" && poolerRefusal(failure) === undefined;
+    return !this.#isPooled && !isFull(failure);
   }
 }
 
