@@ -257,11 +257,14 @@ async function runChecks(
 ): Promise<ProbeResult> {
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
-  const report = await withTimeout(
+  const told = await withTimeout(
     connection.inspect(),
     bound,
     () => noAnswer(endpoint.id, limitMs),
   );
+  const report = told.isAssumed === true
+    ? { ...told, role: endpoint.member.endpoint.role ?? told.role }
+    : told;
   endpoint.pool.pipelines.recordProbe(clock.now() - askedAt);
   probed(endpoint.member.load, clock.now() - askedAt, clock.now());
   const failed = depth === "full"

@@ -9,6 +9,8 @@ import type { Role } from "./endpoint.ts";
 /** What a server reports about itself and its role. */
 export interface RoleReport {
   readonly role: Role;
+  /** The server does not tell its role: `role` holds only if no other one is declared. */
+  readonly isAssumed?: boolean;
   /**
    * On a primary: its generation, if the database has generations (PostgreSQL: the timeline). A lower one than
    * the highest known means that an old primary came back.
@@ -30,6 +32,8 @@ export interface RoleReport {
   readonly timeline?: number;
   /** On a replica: a timeline that it has certainly replayed changes of; perhaps not the newest one. */
   readonly replayedTimeline?: number;
+  /** On a replica: the `position` up to which it has received changes, of whichever primary. */
+  readonly receivedPosition?: number;
   /** On a replica: whether it receives changes at present. */
   readonly receiving?: boolean;
   /** On a primary: the number of replicas that stream from it at present. */

@@ -20,10 +20,9 @@ import type {
   RunOptions,
   Vitals,
 } from "../../../src/ports.ts";
-import { HealthChecks } from "../../postgres/admin/health-checks.ts";
+import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
 import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { afterwards, clientFailure, lineFailure } from "../../postgres/protocol/failure.ts";
-import type { Lags } from "../../postgres/admin/replication-lag.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { encode } from "../../postgres/types/pg-values.ts";
 import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
@@ -42,7 +41,7 @@ export interface ConnectionParts {
   /** A line is opened within its `timeoutMs`. */
   readonly options: ConnectOptions;
   readonly cancels: Cancels;
-  readonly lags: Lags;
+  readonly memory: CheckMemory;
 }
 
 /** A statement under way. */
@@ -98,7 +97,7 @@ export class NeonConnection implements Connection {
       ask: (text, prepare, params = []) => this.#run(text, params, { prepare, isAside: true }),
       isInTransaction: () => this.#session?.isInTransaction ?? false,
       destroy: () => this.destroy(),
-    }, this.#parts.lags);
+    }, this.#parts.memory);
   }
 
   get usable(): boolean {

@@ -33,6 +33,7 @@ import type {
 import { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { lineFailure } from "../../postgres/protocol/failure.ts";
 import { refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { Refusals } from "../../postgres/admin/refusals.ts";
 import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
 import { type NeonOptions, readOptions, type Target } from "./options.ts";
@@ -70,7 +71,7 @@ function connectorTo(target: Target, problems: readonly ConnectorProblem[]): Neo
     batches: true,
     problems,
     scalesToZero: target.scalesToZero,
-    // What a connector remembers (cancels under way, lags) is made in `opener`.
+    // What a connector remembers (cancels under way, lags, refusals) is made in `opener`.
     renew: () => connectorTo(target, problems),
     connect: problems.length > 0 ? refuseToConnect("neon", problems) : opener(target),
   };
@@ -81,11 +82,11 @@ type Connect = (options: ConnectOptions) => Promise<Connection>;
 /** Nothing is sent yet: what there is to connect to is found out by the first statement. */
 function opener(target: Target): Connect {
   const cancels = new Cancels();
-  const lags = new Lags();
+  const memory = { lags: new Lags(), refusals: new Refusals() };
   const fixed = fixedSecrets(target);
   return async (options) => {
     if (options.signal?.aborted === true) throw lineFailure("ABORT_ERR", "connecting");
     const secrets = fixed ?? await askSecrets(target, options);
-    return new NeonConnection({ target, secrets, options, cancels, lags });
+    return new NeonConnection({ target, secrets, options, cancels, memory });
   };
 }

@@ -19,8 +19,8 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports.ts";
-import { HealthChecks } from "../../postgres/admin/health-checks.ts";
-import type { Lags } from "../../postgres/admin/replication-lag.ts";
+import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
+import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import {
   afterwards,
@@ -44,7 +44,7 @@ const MAY_COMMIT = /\b(?:call|do(?!\s+(?:nothing|update)\b))\b/i;
 export interface ConnectionParts {
   readonly target: Target;
   readonly timeoutMs: number;
-  readonly lags: Lags;
+  readonly memory: CheckMemory;
   /** Ends a session from another connection, in the background. */
   readonly endSession: (process: ProcessOf) => void;
 }
@@ -72,7 +72,7 @@ export class PostgresJsConnection implements Connection {
   #warning: ServerWarning | undefined;
 
   constructor(parts: ConnectionParts) {
-    const { target, timeoutMs, lags } = parts;
+    const { target, timeoutMs, memory } = parts;
     const reported = this.#reported;
     this.#parts = parts;
     this.#values = new Values(target.options, {
@@ -102,20 +102,36 @@ export class PostgresJsConnection implements Connection {
       ask: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
       isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
-    }, lags);
+      reportedRole: () => this.#reportedRole,
+    }, memory);
   }
 
   /** Logs in. The query comes first because version 3 cannot open a connection by `reserve()` without `fetch_types`. */
   async open(): Promise<void> {
-    const text = `select pg_catalog.pg_backend_pid(), ${SERVER}`;
-    const result: DriverResult = await this.#instance.unsafe(text).raw();
-    const [processId, server = ""] = Array.from(result[0] ?? [], String);
+    const result = await this.#askWho();
+    const [processId, server = ""] = Array.from(result?.[0] ?? [], String);
     // A pooler answers the login with a process id of its own.
-    if (Number(processId) === result.state?.pid) {
+    if (Number(processId) === result?.state?.pid) {
       this.#process = { processId: Number(processId), server };
     }
     if (this.usable) this.#session = await this.#instance.reserve();
     if (!this.usable) throw afterwards(this.endedBy);
+  }
+
+  /** `undefined`: the server does not tell which of its processes answers. */
+  async #askWho(): Promise<DriverResult | undefined> {
+    const { refusals } = this.#parts.memory;
+    const text = `select pg_catalog.pg_backend_pid(), ${SERVER}`;
+    let refusal: Failure | undefined;
+    try {
+      if (refusals.allows(text)) return await this.#instance.unsafe(text).raw();
+    } catch (error) {
+      refusal = failureOf(error, "sent");
+      if (!mayBeRefusal(refusal) || !this.usable) throw error;
+    }
+    await this.#instance.unsafe("select 1").raw();
+    if (refusal !== undefined) refusals.note(text, refusal);
+    return undefined;
   }
 
   get usable(): boolean {
@@ -132,7 +148,11 @@ export class PostgresJsConnection implements Connection {
 
   /** A pooler may report what another server had said. */
   get toldRole(): Role | undefined {
-    const isStandby = this.#process && this.#reported.get("in_hot_standby");
+    return this.#process && this.#reportedRole;
+  }
+
+  get #reportedRole(): Role | undefined {
+    const isStandby = this.#reported.get("in_hot_standby");
     return isStandby === undefined ? undefined : isStandby === "on" ? "replica" : "primary";
   }
 

@@ -5,6 +5,8 @@
  */
 
 import type { ConnectOptions, Connector, ConnectorProblem } from "../../../src/ports.ts";
+import type { CheckMemory } from "../../postgres/admin/health-checks.ts";
+import { Refusals } from "../../postgres/admin/refusals.ts";
 import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import { refuseToConnect } from "../../postgres/config/raw-options.ts";
@@ -18,7 +20,8 @@ import { MAX_PARAMS } from "./values.ts";
 /** The connector over one version of postgres.js. */
 export function connectorOver(target: Target): Connector {
   const problems = problemsOf(target);
-  const shared = { lags: new Lags(), cancels: new Cancels() };
+  const memory = { lags: new Lags(), refusals: new Refusals() };
+  const shared = { memory, cancels: new Cancels() };
   return {
     name: "postgres-js",
     dialect: "postgres",
@@ -63,7 +66,7 @@ function problemsOf(target: Target): readonly ConnectorProblem[] {
 async function connect(
   given: Target,
   options: ConnectOptions,
-  { lags, cancels }: { readonly lags: Lags; readonly cancels: Cancels },
+  { memory, cancels }: { readonly memory: CheckMemory; readonly cancels: Cancels },
 ): Promise<PostgresJsConnection> {
   if (options.signal?.aborted === true) throw lineFailure("ABORT_ERR", "connecting");
   const deadline = new ConnectDeadline(options);
@@ -73,7 +76,7 @@ async function connect(
     connection = new PostgresJsConnection({
       target,
       timeoutMs: options.timeoutMs,
-      lags,
+      memory,
       endSession: (process) => cancels.begin(() => endSession(target, process), options.waitUntil),
     });
     await deadline.race(connection.open());

@@ -32,11 +32,21 @@ export function firstRow({ rows: [row], fields }: Answer): readonly unknown[] {
   });
 }
 
+/** The values of a JSON array's text. None for anything else, as a server that only speaks like PostgreSQL may answer. */
+export function jsonArray(text: unknown): readonly unknown[] {
+  try {
+    const values: unknown = typeof text === "string" ? JSON.parse(text) : undefined;
+    return Array.isArray(values) ? values : [];
+  } catch {
+    return [];
+  }
+}
+
 /**
  * What a question may be refused with: no permission, no such function, not supported, not now; and where the server is an
- * old one or only speaks like PostgreSQL, no such column, relation or setting.
+ * old one or only speaks like PostgreSQL, no such column, relation, setting or syntax.
  */
-const REFUSALS = ["42501", "42883", "0A000", "55000", "42703", "42P01", "42704"];
+const REFUSALS = ["42501", "42883", "0A000", "55000", "42703", "42P01", "42704", "42601"];
 
 /** Whether the server has refused a question with one of the codes, and is ready for the next. */
 export function isRefusal(error: unknown, codes: readonly string[] = REFUSALS): boolean {

@@ -5,45 +5,65 @@
  * @module
  */
 
+import type { Role } from "../../../src/model/endpoint.ts";
 import type { Place, Reach } from "../../../src/model/place.ts";
 import type { RoleReport, Vitals } from "../../../src/ports.ts";
+import { clientFailure } from "../protocol/failure.ts";
 import type { Ask } from "./ask.ts";
-import { Inspection } from "./inspect-role.ts";
+import { inspectRole } from "./inspect-role.ts";
+import type { Refusals } from "./refusals.ts";
 import type { Lags } from "./replication-lag.ts";
-import { Measure } from "./measure-load.ts";
+import { measureLoad } from "./measure-load.ts";
 import { PositionQuery } from "./replication-position.ts";
-import { WriteCheck, type WriteCheckConnection } from "./check-writes.ts";
+import { checkWrites, type WriteCheckConnection } from "./check-writes.ts";
 
-/** The questions to one server, each with what it learned that the server does not answer. */
+/** The connection that is asked over. */
+export interface CheckedConnection extends WriteCheckConnection {
+  /** `in_hot_standby`, as it was last reported, also by a pooler. Absent: the connector does not hear it. */
+  readonly reportedRole?: () => Role | undefined;
+}
+
+/** What the health checks of all connections of a connector remember. */
+export interface CheckMemory {
+  readonly lags: Lags;
+  readonly refusals: Refusals;
+}
+
+/** The questions to one server. */
 export class HealthChecks {
   /** For what is asked besides. */
   readonly ask: Ask;
-  readonly #inspection: Inspection;
-  readonly #measure: Measure;
-  readonly #rehearsal: WriteCheck;
+  /** The same for a question that one can do without. Whatever it is refused with, it rejects with 0A000. */
+  readonly askOptional: Ask;
+  readonly #connection: CheckedConnection;
+  readonly #memory: CheckMemory;
   readonly #place: PositionQuery;
 
-  constructor(stage: WriteCheckConnection, lags: Lags) {
-    this.ask = stage.ask;
-    this.#inspection = new Inspection(stage.ask);
-    this.#measure = new Measure(stage.ask, lags);
-    this.#rehearsal = new WriteCheck(stage);
-    this.#place = new PositionQuery(stage.ask);
+  constructor(connection: CheckedConnection, memory: CheckMemory) {
+    const ask = this.ask = connection.ask;
+    this.askOptional = async (text, prepare, params) =>
+      await memory.refusals.attempt(ask, text, () => ask(text, prepare, params)) ??
+        Promise.reject(clientFailure(REFUSED, "0A000", "answering", "usable"));
+    this.#connection = connection;
+    this.#memory = memory;
+    this.#place = new PositionQuery(this.askOptional);
   }
 
   inspect(): Promise<RoleReport> {
-    return this.#inspection.report();
+    return inspectRole(this.ask, this.#memory.refusals, this.#connection.reportedRole);
   }
 
   measure(): Promise<Vitals> {
-    return this.#measure.take();
+    return measureLoad(this.ask, this.#memory.refusals, this.#memory.lags);
   }
 
   async rehearse(): Promise<{ readonly writable: boolean }> {
-    return { writable: await this.#rehearsal.run() };
+    return { writable: await checkWrites(this.#connection, this.#memory.refusals) };
   }
 
   place(reach?: Reach): Promise<Place | undefined> {
     return this.#place.put(reach);
   }
 }
+
+const REFUSED = "The server does not answer this question";

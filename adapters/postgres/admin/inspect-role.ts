@@ -4,9 +4,10 @@
  * @module
  */
 
-import type { Answer } from "../../../src/model/result.ts";
+import type { Role } from "../../../src/model/endpoint.ts";
 import type { RoleReport } from "../../../src/ports.ts";
-import { type Ask, firstRow, isRefusal } from "./ask.ts";
+import type { Ask } from "./ask.ts";
+import type { Refusals } from "./refusals.ts";
 import { SERVER } from "./server-processes.ts";
 
 /**
@@ -27,14 +28,20 @@ const REFUSES =
     select from pg_show_all_settings()
     where name = 'default_transaction_read_only' and source in ('configuration file', 'command line')
   )`;
-/** Who may not read all statistics sees only that there is a receiver. */
-const RECEIVED = "(select received_tli from pg_stat_wal_receiver)";
-const RECEIVING = "case when standby then exists (select from pg_stat_wal_receiver) end";
+/** The function, since the view over it has rights of its own. Who may not read all statistics sees only the `pid`. */
+const RECEIVER = "from pg_stat_get_wal_receiver() where pid is not null";
+const RECEIVED = `case when standby then (select received_tli ${RECEIVER}) end`;
+const RECEIVING = `case when standby then exists (select ${RECEIVER}) end`;
+/** Open to everybody. 0: nothing has come since the server started. */
+const RECEIVED_POSITION = `case when standby
+  then coalesce(pg_last_wal_receive_lsn() - '0/0'::pg_lsn, 0)::text end`;
 /** Of a standby that nobody sends anything. */
-const KEPT = `case when standby and not exists (select from pg_stat_wal_receiver)
-  then (${NEWEST_FILE}) end`;
-/** A checkpoint that was replayed: open to everybody, but minutes old. */
+const KEPT = `case when standby and not exists (select ${RECEIVER}) then (${NEWEST_FILE}) end`;
+/** The control file's timelines: open to everybody, but minutes old. That of the last restartpoint, */
 const REPLAYED = "case when standby then (select timeline_id from pg_control_checkpoint()) end";
+/** and that of the last page that was written. */
+const FLUSHED =
+  "case when standby then (select min_recovery_end_timeline from pg_control_recovery()) end";
 const SYSTEM = "(select system_identifier::text from pg_control_system())";
 /** Who follows a primary: not who takes single tables from it, nor a backup, as far as one may see that. */
 const FOLLOWERS = `case when not standby then (
@@ -69,55 +76,86 @@ const PARTS = {
   replayed: REPLAYED,
   kept: KEPT,
   server: SERVER,
+  flushed: FLUSHED,
+  receivedPosition: RECEIVED_POSITION,
 } as const;
 
 type Part = keyof typeof PARTS;
 
 const ALL = Object.keys(PARTS) as Part[]; // its own keys
 
-/** The same question with less and less in it, for who may not call the functions, or has a server without them. */
+/** What every role may ask of a PostgreSQL whose rights nobody has changed. */
+const USUAL = ALL.filter((part) => part !== "kept");
+
+/** The same question with less and less in it, for a server that does not say what it refuses. */
 const QUESTIONS: readonly (readonly Part[])[] = [
   ALL,
-  ALL.filter((part) => part !== "kept"),
-  ["generation", "system", "refuses", "receiving", "received", "replayed", "server"],
-  ["generation"],
+  ["generation", "system", "refuses", "replayed", "server"],
+  ["system", "refuses", "replayed", "server"],
   [],
 ];
 
-/** What calls `random()` no cache on the way answers (Hyperdrive keeps reads for a minute). */
-const TEXTS: readonly string[] = QUESTIONS.map((parts) =>
-  [
-    `select standby as recovering`,
-    ...parts.map((part, i) => `${PARTS[part]} as part${i}`),
-    `random() as uncached from (select pg_is_in_recovery() as standby offset 0) as here`,
-  ].join(",\n  ")
-);
+const IN_RECOVERY = "pg_is_in_recovery()";
+const HERE = `from (select ${IN_RECOVERY} as standby offset 0) as here`;
+/** The same by settings, which need no right. `in_hot_standby` came with 14; a standby's transactions are read-only. */
+const BY_SETTINGS = `(coalesce(current_setting('in_hot_standby', true),
+  current_setting('transaction_read_only')) = 'on')`;
 
-/** Asks one server who it is, and remembers what it does not tell. */
-export class Inspection {
-  readonly #ask: Ask;
-  /** Which of the questions it answers. */
-  #question = 0;
-
-  constructor(ask: Ask) {
-    this.#ask = ask;
-  }
-
-  async report(): Promise<RoleReport> {
-    for (;;) {
-      try {
-        const answer = await this.#ask(TEXTS[this.#question] ?? "", true);
-        return roleReport(answer, QUESTIONS[this.#question] ?? []);
-      } catch (error) {
-        if (this.#question + 1 >= QUESTIONS.length || !isRefusal(error)) throw error;
-        this.#question++;
-      }
-    }
-  }
+/** The text with another test for a standby, if the role may not call the function. */
+export function withStandbyTest(text: string, refusals: Refusals): string {
+  return refusals.allows(IN_RECOVERY) ? text : text.replaceAll(IN_RECOVERY, BY_SETTINGS);
 }
 
-function roleReport(answer: Answer, parts: readonly Part[]): RoleReport {
-  const [recovering, ...values] = firstRow(answer);
+/** Asks a server who it is. Rejects with a `Failure`, but never because something is not told. */
+export async function inspectRole(
+  ask: Ask,
+  refusals: Refusals,
+  reportedRole: (() => Role | undefined) | undefined,
+): Promise<RoleReport> {
+  const columns = ["standby", ...USUAL.map((part) => PARTS[part])].join();
+  const first = await refusals.askFirst(ask, columns, HERE);
+  if (first !== undefined) {
+    const report = roleReport(first, USUAL);
+    if (report.receiving !== false || !refusals.allows(KEPT)) return report;
+  }
+  // It ends: after each refusal one question less is allowed.
+  for (let next = nextQuestion(refusals); next !== undefined; next = nextQuestion(refusals)) {
+    const values = await refusals.row(ask, next.text);
+    if (values !== undefined) return roleReport(values, next.parts);
+  }
+  const setting = await refusals.row(ask, "show transaction_read_only");
+  if (setting === undefined) await ask("select 1", true);
+  return bareReport(setting?.[0], reportedRole?.());
+}
+
+/** Of a server that answers no role query. A pooler may have heard `reported` before a promotion. */
+function bareReport(readOnly: unknown, reported: Role | undefined): RoleReport {
+  if (readOnly === "on") return { role: reported ?? "replica" };
+  if (reported === undefined) return { role: "primary", isAssumed: true };
+  return { role: readOnly === "off" ? "primary" : reported };
+}
+
+/** The fullest question that nothing is known against. */
+function nextQuestion(
+  refusals: Refusals,
+): { readonly text: string; readonly parts: readonly Part[] } | undefined {
+  for (const wanted of QUESTIONS) {
+    const parts = wanted.filter((part) => refusals.allows(PARTS[part]));
+    const columns = parts.map((part, i) => `${PARTS[part]} as part${i}`);
+    // What calls `random()` no cache on the way answers (Hyperdrive keeps reads for a minute).
+    const question = parts.length === 0
+      ? `select ${IN_RECOVERY} as recovering, random() as uncached`
+      : `select standby as recovering, ${columns.join(",\n  ")}, random() as uncached ${HERE}`;
+    const text = withStandbyTest(question, refusals);
+    if (refusals.allows(text)) return { text, parts };
+  }
+  return undefined;
+}
+
+function roleReport(
+  [recovering, ...values]: readonly unknown[],
+  parts: readonly Part[],
+): RoleReport {
   const told: Partial<Record<Part, unknown>> = Object.fromEntries(
     parts.map((part, i) => [part, values[i]]),
   );
@@ -142,7 +180,11 @@ function roleReport(answer: Answer, parts: readonly Part[]): RoleReport {
     role: "replica",
     ...which,
     ...given("timeline", told.received ?? told.kept),
-    ...given("replayedTimeline", told.replayed),
+    ...given(
+      "replayedTimeline",
+      Math.max(Number(told.replayed ?? 0), Number(told.flushed ?? 0)) || undefined,
+    ),
+    ...given("receivedPosition", told.receivedPosition),
     ...(typeof told.receiving === "boolean" ? { receiving: told.receiving } : {}),
   };
 }

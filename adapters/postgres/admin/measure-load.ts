@@ -5,7 +5,9 @@
  */
 
 import type { Vitals } from "../../../src/ports.ts";
-import { type Ask, firstRow, unlessRefused } from "./ask.ts";
+import { type Ask, jsonArray } from "./ask.ts";
+import { withStandbyTest } from "./inspect-role.ts";
+import type { Refusals } from "./refusals.ts";
 import { LAG, type Lags } from "./replication-lag.ts";
 
 /**
@@ -36,44 +38,31 @@ interface Part {
   readonly read: (values: readonly unknown[]) => Vitals;
 }
 
-/** Asks one server how it does, and remembers what it does not tell. */
-export class Measure {
-  readonly #ask: Ask;
-  #parts: readonly Part[];
-
-  constructor(ask: Ask, lags: Lags) {
-    this.#ask = ask;
-    this.#parts = [
-      { text: CONNECTIONS, read: readConnections },
-      { text: LAG, read: (values) => optional("lagMs", lags.read(values)) },
-      { text: POSITION, read: readPosition },
-    ];
-  }
-
-  /** Rejects with a `Failure`, but never because something is not told. */
-  async take(): Promise<Vitals> {
-    const all = await unlessRefused(this.#takeOf(this.#parts));
-    if (all !== undefined) return all;
-    // A refusal does not say of which part: each is asked for alone, once.
-    const told: Part[] = [];
-    let vitals: Vitals = {};
-    for (const part of this.#parts) {
-      const one = await unlessRefused(this.#takeOf([part]));
-      if (one !== undefined) told.push(part);
-      vitals = { ...vitals, ...one };
-    }
-    this.#parts = told;
-    return vitals;
-  }
-
-  async #takeOf(parts: readonly Part[]): Promise<Vitals> {
-    if (parts.length === 0) return {};
+/** Rejects with a `Failure`, but never because something is not told. */
+export async function measureLoad(ask: Ask, refusals: Refusals, lags: Lags): Promise<Vitals> {
+  await refusals.refresh(ask);
+  const all: readonly Part[] = [
+    { text: CONNECTIONS, read: readConnections },
+    { text: LAG, read: (values) => optional("lagMs", lags.read(values)) },
+    { text: POSITION, read: readPosition },
+  ];
+  const textOf = (parts: readonly Part[]): string => {
     const columns = parts.map(({ text }, i) => `(${text}) as part${i}`);
     // What calls `random()` no cache on the way answers (Hyperdrive keeps reads for a minute).
-    const text = `select ${columns.join(", ")}, random() as uncached`;
-    const values = firstRow(await this.#ask(text, true));
-    return Object.assign({}, ...parts.map(({ read }, i) => read(parse(values[i])))) as Vitals;
-  }
+    return withStandbyTest(`select ${columns.join(", ")}, random() as uncached`, refusals);
+  };
+  const take = async (parts: readonly Part[]): Promise<Vitals | undefined> => {
+    const values = await refusals.row(ask, textOf(parts));
+    return values &&
+      Object.assign({}, ...parts.map(({ read }, i) => read(jsonArray(values[i])))) as Vitals;
+  };
+  const allowed = all.filter((part) => refusals.allows(textOf([part])));
+  const together = allowed.length === 0 ? {} : await take(allowed);
+  if (together !== undefined) return together;
+  // A refusal may not say of which part: each is asked for alone, and left out from then on.
+  let vitals: Vitals = {};
+  for (const part of allowed) vitals = { ...vitals, ...await take([part]) };
+  return vitals;
 }
 
 function readConnections([used, most]: readonly unknown[]): Vitals {
@@ -87,14 +76,4 @@ function readPosition([bytes]: readonly unknown[]): Vitals {
 
 function optional<K extends keyof Vitals>(name: K, value: Vitals[K] | undefined): Vitals {
   return value === undefined ? {} : { [name]: value };
-}
-
-/** A server that only speaks like PostgreSQL may answer something else. */
-function parse(text: unknown): readonly unknown[] {
-  try {
-    const values: unknown = typeof text === "string" ? JSON.parse(text) : undefined;
-    return Array.isArray(values) ? values : [];
-  } catch {
-    return [];
-  }
 }

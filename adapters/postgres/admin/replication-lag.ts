@@ -44,7 +44,7 @@ export const LAG = `select json_build_array(
       greatest(pg_last_wal_receive_lsn(), latest_end_lsn) as stream_end,
       coalesce(last_msg_receipt_time, clock_timestamp()) as heard,
       current_setting('wal_receiver_timeout')::interval as patience
-    from (select 1) as one left join pg_stat_wal_receiver on true
+    from (select 1) as one left join pg_stat_get_wal_receiver() on pid is not null
     offset 0
   ) as seen`;
 

@@ -5,6 +5,7 @@
  */
 
 import type { Connection, ConnectOptions } from "../../../src/ports.ts";
+import { Refusals } from "../admin/refusals.ts";
 import { Lags } from "../admin/replication-lag.ts";
 import { accountOf } from "../config/environment.ts";
 import { atBinding } from "../config/hyperdrive.ts";
@@ -26,6 +27,7 @@ export type Connect = (options: ConnectOptions) => Promise<Connection>;
 export function opener(target: Target, logins: Logins): Connect {
   const canceller = new Canceller(target.address);
   const lags = new Lags();
+  const refusals = new Refusals();
   const ownTypes = new UserDefinedTypes();
   const known = knownServer(target);
   // How a type of the caller's is written nobody knows, so each connection asks by itself.
@@ -48,6 +50,7 @@ export function opener(target: Target, logins: Logins): Connect {
           account,
           cancel: (abandoned) => canceller.cancel(abandoned, options.waitUntil),
           lags,
+          refusals,
           descriptions: descriptions ?? new Descriptions(),
           ownTypes,
         });

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { HealthChecks } from "../../../adapters/postgres/admin/health-checks.ts";
+import { Refusals } from "../../../adapters/postgres/admin/refusals.ts";
 import { Lags } from "../../../adapters/postgres/admin/replication-lag.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
@@ -36,13 +37,16 @@ function server(
   let destroyed = 0;
   const account = new HealthChecks({
     ask: (text) => {
+      // Its catalog denies nothing, and gives no answer to a first question.
+      if (text.includes("has_function_privilege")) return Promise.resolve(one(""));
+      if (destroyed > 0) return Promise.reject(refusal("CONNECTION_DESTROYED", "broken"));
       asked.push(text);
       const answer = rules.find(([word]) => text.includes(word))?.[1] ?? one();
       return answer instanceof Failure ? Promise.reject(answer) : Promise.resolve(answer);
     },
     isInTransaction: () => isInTransaction,
     destroy: () => destroyed++,
-  }, new Lags());
+  }, { lags: new Lags(), refusals: new Refusals() });
   return { account, asked, destroyed: () => destroyed };
 }
 
@@ -154,7 +158,7 @@ describe("inspect()", () => {
       ["select", one(true, 0.25)],
     ]);
     for (let n = 0; n < 2; n++) expect(await account.inspect()).toEqual({ role: "replica" });
-    expect(asked).toHaveLength(6);
+    expect(asked).toHaveLength(5);
   });
 
   test("inspect() rejects with what is no refusal", async () => {
@@ -180,7 +184,7 @@ describe("measure()", () => {
 
   test("measure() leaves out what is refused, and does not ask for it again", async () => {
     const { account, asked } = server([
-      ["pg_stat_wal_receiver", refusal("42501")],
+      ["pg_stat_get_wal_receiver", refusal("42501")],
       ["as part1", one("[7, 97]", '["12"]')],
       ["backend_idset", one("[7, 97]")],
       ["pg_current_wal_lsn", one('["12"]')],
@@ -207,5 +211,27 @@ describe("measure()", () => {
     for (const failure of [refusal("57014"), refusal("42501", "broken")]) {
       await expect(server([["select", failure]]).account.measure()).rejects.toBe(failure);
     }
+  });
+});
+
+describe("an error with a code for everything", () => {
+  test.each(["XX000", "P0001", "00000"])(
+    "%s is a refusal if the server answers something else, and repeats it",
+    async (code) => {
+      const { account, asked } = server([["pg_", refusal(code)], ["show", refusal(code)]]);
+      expect(await account.inspect()).toEqual({ role: "primary", isAssumed: true });
+      asked.length = 0;
+      await account.inspect();
+      expect(asked).toEqual(["select 1"]);
+    },
+  );
+
+  test("is a failure if the server answers nothing, and no question is given up for it", async () => {
+    const failure = refusal("XX000");
+    const rules: [string, Answer | Failure][] = [["select", failure]];
+    const { account } = server(rules);
+    await expect(account.inspect()).rejects.toBe(failure);
+    rules[0] = ["pg_ls_waldir", one(false, 7)];
+    expect(await account.inspect()).toEqual({ role: "primary", generation: 7 });
   });
 });

@@ -5,6 +5,7 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { Refusals } from "../../../adapters/postgres/admin/refusals.ts";
 import { Lags } from "../../../adapters/postgres/admin/replication-lag.ts";
 import { readOptions } from "../../../adapters/postgres/config/options.ts";
 import { Descriptions } from "../../../adapters/postgres/connection/statements/descriptions.ts";
@@ -74,6 +75,7 @@ async function play(turns: readonly Buffer[], cuts: readonly number[] = []): Pro
     account: { user: "u", password: "", database: "d" },
     cancel: () => {},
     lags: new Lags(),
+    refusals: new Refusals(),
     descriptions: new Descriptions(),
     ownTypes: new UserDefinedTypes(),
   });

@@ -129,15 +129,17 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     await refuses("off");
   });
 
-  test("inspect() tells the role alone to who may not read the timeline", async () => {
+  test("inspect() tells the rest to who may not read the timeline", async () => {
     await cluster.primary.query("revoke execute on function pg_current_wal_lsn() from public");
     await cluster.primary.query("create role poor login password 'poor'");
     await cluster.waitCaughtUp();
     const url = new URL(cluster.primary.url());
     url.username = url.password = "poor";
     const connection = await postgres(url.href).connect({ timeoutMs: 10_000 });
-    expect(await connection.inspect()).toEqual({ role: "primary" });
-    expect(await connection.inspect()).toEqual({ role: "primary" });
+    for (const report of [await connection.inspect(), await connection.inspect()]) {
+      expect(report).toMatchObject({ role: "primary", followers: 1 });
+      expect(report).not.toHaveProperty("generation");
+    }
     await connection.close();
   });
 
