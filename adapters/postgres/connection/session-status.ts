@@ -31,6 +31,11 @@ export class SessionStatus implements OutputSettings {
     return this.isPooled ? undefined : this.#role;
   }
 
+  /** Also a pooler's word: for a server that answers no question about its role. */
+  get reportedRole(): Role | undefined {
+    return this.#role;
+  }
+
   /** `default_transaction_read_only`, which PostgreSQL reports from 14 on. */
   get onlyReads(): boolean {
     return !this.isPooled && this.#onlyReads;

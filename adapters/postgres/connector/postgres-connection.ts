@@ -13,6 +13,7 @@ import type { Answer, Row } from "../../../src/model/result.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import type * as port from "../../../src/ports.ts";
 import { HealthChecks } from "../admin/health-checks.ts";
+import type { Refusals } from "../admin/refusals.ts";
 import { PgReplication } from "../admin/replication.ts";
 import type { Lags } from "../admin/replication-lag.ts";
 import { PgBackend } from "../admin/server-processes.ts";
@@ -44,6 +45,7 @@ export interface ConnectionParts {
   readonly account: Account;
   readonly cancel: (abandoned: Abandoned) => void;
   readonly lags: Lags;
+  readonly refusals: Refusals;
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
 }
@@ -65,7 +67,8 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       ask: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
       isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
-    }, parts.lags);
+      reportedRole: () => this.#pipeline.status.reportedRole,
+    }, parts);
     const { target, ownTypes } = this.#parts = parts;
     const isHyperdrive = target.hyperdrive !== undefined;
     const status = new SessionStatus(isHyperdrive);
@@ -133,7 +136,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const parts = { ...this.#parts, pooler: this.#parts.descriptions };
     const process = await startUp(pipeline, parts, pipelining);
     if (!pipeline.status.isPooled) this.replication = new PgReplication(this.ask);
-    if (process) this.backend = new PgBackend(this.ask, process, () => pipeline.received);
+    if (process) this.backend = new PgBackend(this.askOptional, process, () => pipeline.received);
   }
 
   run<R = Row>(
