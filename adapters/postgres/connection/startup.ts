@@ -9,12 +9,16 @@
  */
 
 import type { Socket } from "node:net";
+import { Failure } from "../../../src/model/failure.ts";
 import type { RawRow } from "../../../src/model/result.ts";
+import { isRefusal } from "../admin/ask.ts";
+import type { Refusals } from "../admin/refusals.ts";
 import { type ProcessOf, SERVER } from "../admin/server-processes.ts";
 import type { Target } from "../config/options.ts";
 import type { Account } from "../protocol/authentication.ts";
 import { malformed } from "../protocol/backend.ts";
-import { afterwards } from "../protocol/failure.ts";
+import type { ServerFields } from "../protocol/error-fields.ts";
+import { afterwards, serverFailure } from "../protocol/failure.ts";
 import { beginAuthentication } from "./authenticate.ts";
 import type { Pipeline } from "./pipeline.ts";
 import { newStatementPrefix } from "./statements/statement-cache.ts";
@@ -42,6 +46,7 @@ export interface StartupParts {
   readonly target: Target;
   readonly socket: Socket;
   readonly account: Account;
+  readonly refusals: Refusals;
   /** Whether the pooler keeps prepared statements; set here if nobody has looked yet. */
   readonly pooler: { keepsStatements: boolean | undefined };
 }
@@ -56,12 +61,12 @@ export async function startUp(
   const { status } = pipeline;
   const { row, isOpen } = await logIn(pipeline, parts, pipelining);
   const [processId, server] = row ??
-    (isOpen ? [] : (await ask(pipeline, WHICH_PROCESS))?.[0] ?? []);
+    (isOpen ? [] : (await ask(pipeline, WHICH_PROCESS, parts))?.[0] ?? []);
   status.isPooled ||= Number(processId) !== status.key?.pid;
   if (!isOpen) {
     if (status.isPooled && target.prepare) {
       // Cloudflare promises it (blog.cloudflare.com/postgres-named-prepared-statements-supported-hyperdrive).
-      pooler.keepsStatements ??= target.hyperdrive !== undefined || await keeps(pipeline, target);
+      pooler.keepsStatements ??= target.hyperdrive !== undefined || await keeps(pipeline, parts);
     }
     if (pipeline.state !== "startup") throw afterwards(pipeline.endedBy);
     pipeline.state = "open";
@@ -72,7 +77,7 @@ export async function startUp(
 /** `isOpen`: a read was sent behind the login. Further questions would wait for it, so what is in doubt counts as a pooler. */
 function logIn(
   pipeline: Pipeline,
-  { target, socket, account }: StartupParts,
+  { target, socket, account, refusals }: StartupParts,
   pipelining: Pipelining | undefined,
 ): Promise<{ readonly row: RawRow | undefined; readonly isOpen: boolean }> {
   const { writes, status } = pipeline;
@@ -85,9 +90,11 @@ function logIn(
       if (isAsked) throw malformed();
       isAsked = true;
       // An empty text costs nobody anything.
-      const text = status.isPooled ? "" : WHO_ANSWERS;
+      const text = status.isPooled
+        ? ""
+        : [WHO_ANSWERS, WHICH_PROCESS].find((one) => refusals.allows(one)) ?? "";
       writes.query(text);
-      expect(pipeline, text, lost, (rows) => {
+      expect(pipeline, { text, refusals }, lost, (rows) => {
         if (isOpen) pipeline.state = "open";
         resolve({ row: rows && (rows[0] ?? []), isOpen });
       });
@@ -113,34 +120,44 @@ function logIn(
  * each session does so under names of its own. A proxy that only replaces the key, as Neon's does for direct addresses,
  * passes the startup message on, where a pooler sets the application's name in a session that it has opened itself.
  */
-async function keeps(pipeline: Pipeline, { startup }: Target): Promise<boolean> {
+async function keeps(pipeline: Pipeline, parts: StartupParts): Promise<boolean> {
+  const { startup } = parts.target;
   const name = newStatementPrefix();
-  const rows = await ask(pipeline, OWN_NAME, name) ?? [];
+  const rows = await ask(pipeline, OWN_NAME, parts, name) ?? [];
   const own = rows.find(([known]) => known === name);
   return own === undefined ? rows.length > 0 : own[1] === startup["application_name"];
 }
 
 /** Resolves to `undefined` if the server does not understand or allow the question. With a name it is prepared. */
-function ask(pipeline: Pipeline, text: string, name?: string): Promise<RawRow[] | undefined> {
+function ask(
+  pipeline: Pipeline,
+  text: string,
+  { refusals }: StartupParts,
+  name?: string,
+): Promise<RawRow[] | undefined> {
   const { writes } = pipeline;
   return new Promise((resolve, reject) => {
     if (pipeline.state !== "startup") return reject(afterwards(pipeline.endedBy));
+    if (!refusals.allows(text)) return resolve(undefined);
     if (name === undefined) writes.query(text);
     else {writes.parse(name, text, []).describe("S", name).bind(name, []).execute(0).close(name)
         .sync();}
-    expect(pipeline, text, reject, resolve);
+    expect(pipeline, { text, refusals }, reject, resolve);
     writes.flush();
   });
 }
 
 function expect(
   pipeline: Pipeline,
-  text: string,
+  { text, refusals }: { readonly text: string; readonly refusals: Refusals },
   lost: (failure: unknown) => void,
   answered: (rows: RawRow[] | undefined) => void,
 ): void {
   const step = new Step(text, [], OWN_QUERY);
-  const ready = (error: unknown): void =>
+  const ready = (error: ServerFields | Failure | undefined): void => {
+    const failure = error instanceof Failure ? error : error && serverFailure(error, "answering");
+    if (failure !== undefined && isRefusal(failure)) refusals.note(text, failure);
     answered(error === undefined ? step.answer.rows as unknown[] as RawRow[] : undefined);
+  };
   pipeline.add({ steps: [step], next: 0, end: 1, lost, ready });
 }
