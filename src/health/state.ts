@@ -220,6 +220,8 @@ export interface HealthEndpoint extends TopologyEndpoint {
   probeTimer: Timer | undefined;
   /** When the next probe is due; `Infinity`: there is none. */
   nextProbeAt: number;
+  /** When a read last had it probed because it is outdated. Absent: never. */
+  recheckedAt?: number;
   readonly shared: ProbeTimes;
 }
 

@@ -23,6 +23,7 @@ import {
 } from "./eligible.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
 import { tiersFor } from "./selection-cache.ts";
+import { recheckOutdated } from "../health/recheck-outdated.ts";
 import { takeTrial } from "../health/record-attempt.ts";
 import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
@@ -47,6 +48,10 @@ export function selectEndpoint(
   // Only the sweep ends the ejection of an outlier, because it begins slow start. If the time alone ended it, the endpoint
   // would get its full load at once.
   if (client.ejections > 0) sweepIfDue(client, operation.now);
+  const isUnmonitored = client.sleepers > 0 || !probesByClock(client);
+  if (isUnmonitored && operation.work === "read" && operation.preference.mode !== "primary") {
+    recheckOutdated(operation.scope, operation.now);
+  }
   const tiers = tiersFor(client, operation);
   const chosen = dueTrial(client, tiers, operation) ?? pickPreferred(client, tiers, operation);
   if (chosen === undefined) return whyNoEndpoint(client, tiers, operation.now);

@@ -4,25 +4,39 @@
  * An old primary may have written rows that no other server has, and as a replica it serves them
  * (measured). The timeline shows it: such a server cannot follow onto a newer one.
  *
+ * PostgreSQL tells the timeline of a replica's stream only to roles with `pg_read_all_stats`. Others
+ * get the control file's, which is minutes old, and WAL positions. So a replica also counts as
+ * following while it keeps pace with the primary: asked in turn, each of the two is at or beyond the
+ * position that the other has just reported. A server that has diverged stands still, and one that
+ * follows another primary has that one's positions.
+ *
  * @module
  */
 
 import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../ports.ts";
+import { isSameServer } from "./members.ts";
 
 /**
  * The stream of a diverged replica starts and stops. One that still receives after this time is
  * right.
  */
-const FORMER_PRIMARY_SURE_MS = 1_000;
+const SURE_AFTER_MS = 1_000;
+
+/**
+ * How long a change may take from the primary to a replica's disk before that speaks against the
+ * replica (our choice: it takes 10 ms at most under load).
+ */
+const IN_TRANSIT_MS = 100;
 
 /** The role of an endpoint that reports that it is a replica. */
 export function asReplica(
-  { epoch, generations }: Topology,
+  topology: Topology,
   member: Member,
   said: RoleReport,
   now: number,
 ): Member {
+  const { epoch, generations } = topology;
   const heard: Member = {
     ...member,
     timeline: newestOf(member, said),
@@ -33,18 +47,84 @@ export function asReplica(
     absence: undefined,
   };
   if (generations !== true) return { ...heard, role: "replica" };
+  // The timeline is kept, because later reports may tell less.
+  const timeline = heard.timeline && Math.max(heard.timeline, epoch);
+  const proven: Member = { ...heard, role: "replica", timeline };
+  if ((said.replayedTimeline ?? -1) >= epoch) return proven;
   if (member.role !== "outdated") {
     return { ...heard, role: isBehind(heard, epoch) ? "outdated" : "replica" };
   }
-  // A replica that may not report its timeline stays out: it is not known what it serves.
-  if ((said.replayedTimeline ?? -1) >= epoch) return { ...heard, role: "replica" };
-  if (said.receiving !== true || (said.timeline ?? -1) < epoch) return heard;
-  // A replica that never was a primary has written nothing of its own.
-  if (member.generation === undefined) return { ...heard, role: "replica" };
+  if (said.receiving !== true) return heard;
+  if (said.timeline !== undefined) {
+    if (said.timeline < epoch) return heard;
+    // A replica that never was a primary has written nothing of its own.
+    if (member.generation === undefined) return proven;
+  }
+  // The first position has nothing to be compared with.
+  if (isUnproven(heard) && !isUnproven(member)) return { ...heard, rightSince: now };
+  const follows = said.timeline !== undefined || followsByPosition(topology, member, said, now);
+  if (follows === undefined) return { ...heard, rightSince: member.rightSince };
+  if (!follows) return heard;
   const rightSince = member.rightSince ?? now;
-  return now - rightSince >= FORMER_PRIMARY_SURE_MS
-    ? { ...heard, role: "replica" }
-    : { ...heard, rightSince };
+  return now - rightSince >= SURE_AFTER_MS ? proven : { ...heard, rightSince };
+}
+
+/**
+ * The endpoints to probe after this one, because only their positions can show whom it follows:
+ * all that claim to be the primary.
+ */
+export function comparedWith({ members }: Topology, member: Member): readonly Member[] {
+  if (!isUnproven(member)) return [];
+  return members.filter((one) =>
+    one.said?.report.position !== undefined && one.absence === undefined && one.role !== "foreign"
+  );
+}
+
+/** Whether an outdated replica receives changes, and tells their position but not their timeline. */
+function isUnproven({ role, said }: Member): boolean {
+  const { receiving, timeline, receivedPosition } = said?.report ?? {};
+  return role === "outdated" && receiving === true && timeline === undefined &&
+    receivedPosition !== undefined;
+}
+
+/** Whether a replica keeps pace with the primary, and with no other; `undefined`: this report does not show it. */
+function followsByPosition(
+  topology: Topology,
+  member: Member,
+  said: RoleReport,
+  now: number,
+): boolean | undefined {
+  const sources = comparedWith(topology, member).filter((one) => one.said?.report.followers !== 0);
+  const primary = sources.find(({ role, generation }) =>
+    role === "primary" && generation === topology.epoch
+  );
+  // What it showed before this one became the primary is about another.
+  if (primary === undefined || (member.rightSince ?? now) < (primary.claim?.since ?? 0)) {
+    return false;
+  }
+  const follows = keepsPace(member, said, primary, now);
+  const mayFollowOther = sources.some((one) =>
+    !isSameServer(one.said?.report, primary.said?.report) && one !== primary &&
+    keepsPace(member, said, one, now) !== false
+  );
+  return follows === true && mayFollowOther ? undefined : follows;
+}
+
+/**
+ * Whether a primary's position lies between the replica's last one and its new one. `undefined`: the
+ * primary has not reported in between, or only just.
+ */
+function keepsPace(
+  { said: last }: Member,
+  { receivedPosition = 0 }: RoleReport,
+  { said: source }: Member,
+  now: number,
+): boolean | undefined {
+  const [before, position] = [last?.report.receivedPosition, source?.report.position];
+  if (before === undefined || position === undefined) return false;
+  if (last === undefined || source === undefined || source.at < last.at) return undefined;
+  if (before > position) return false;
+  return receivedPosition >= position || (now - source.at < IN_TRANSIT_MS ? undefined : false);
 }
 
 /** Whether a replica's data is known to be of an older timeline. */
@@ -58,10 +138,11 @@ export function isBehind({ timeline }: Pick<Member, "timeline">, epoch: number):
  */
 export function newestOf(
   { timeline }: Member,
-  { role, timeline: told, generation, replayedTimeline }: RoleReport,
+  { role, timeline: told, generation, replayedTimeline, receivedPosition }: RoleReport,
 ): number | undefined {
-  const newest = role === "primary" ? generation : told;
-  // The replayed timeline may not be the newest: alone it proves nothing.
+  // The replayed timeline may not be the newest. Alone it counts only where positions can correct it.
+  const replayed = receivedPosition === undefined ? undefined : replayedTimeline;
+  const newest = role === "primary" ? generation : told ?? replayed;
   if (newest === undefined) return timeline;
   return Math.max(timeline ?? 0, newest, replayedTimeline ?? 0);
 }
