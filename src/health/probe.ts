@@ -15,6 +15,7 @@ import type { RoleReport } from "../model/role-report.ts";
 import type { Connection, Timer } from "../ports.ts";
 import { afterAwake } from "../time/awake.ts";
 import { type OnDone, probeConnection, type ProbeDepth } from "./probe-connection.ts";
+import { probeForComparison } from "./rejoining.ts";
 import { shareProbe } from "./cross-request-probe.ts";
 import {
   applyRoleReport,
@@ -159,8 +160,11 @@ async function probeAndApply(
   const { report } = found;
   if (report !== undefined) await probeDeclaredPrimary(scope, endpoint, report);
   if (scope.over || isRemoved(client, endpoint)) return found;
+  // A handshake that said "replica" meanwhile has not told the timeline.
+  const { role, said } = endpoint.member;
+  const isFirst = said === undefined && role === "replica" && report?.role === role;
   if (
-    report !== undefined && !wasConfirmedSince(endpoint, startedAt) &&
+    report !== undefined && (isFirst || !wasConfirmedSince(endpoint, startedAt)) &&
     !isRepeatedPrimaryClaim(client, endpoint, report)
   ) {
     applyRoleReport(client, endpoint, report);
@@ -169,6 +173,8 @@ async function probeAndApply(
       return other === undefined ? undefined : probe(scope, other);
     });
     updateRejoinStatus(client, endpoint, report);
+    const comparing = probeForComparison(scope, endpoint, (other) => probe(scope, other));
+    if (comparing !== undefined) await comparing;
   }
   return found;
 }
