@@ -63,7 +63,10 @@ function statusOf(
     const about = `${member.generation} ${leader?.endpoint.id} ${leader?.absence === undefined}`;
     return { state: "stillPrimary", because: stillPrimary(topology, member), about };
   }
-  const { timeline, receiving } = report;
+  const { receiving, receivedPosition } = report;
+  // For an ordinary role it is the control file's, until positions show a newer one (`lineage.ts`).
+  const timeline = report.timeline ??
+    (receivedPosition === undefined ? undefined : member.timeline);
   if (timeline === undefined) {
     const because =
       "It is a replica, but may not report its timeline, so it is unknown whether it has rows that " +
