@@ -5,6 +5,8 @@
  */
 
 import type { ConnectOptions, Connector, ConnectorProblem } from "../../../src/ports.ts";
+import type { CheckMemory } from "../../postgres/admin/health-checks.ts";
+import { Refusals } from "../../postgres/admin/refusals.ts";
 import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import { refuseToConnect } from "../../postgres/config/raw-options.ts";
@@ -38,7 +40,8 @@ function connectTo(target: Target): Connector["connect"] {
   if (hosts !== undefined) {
     return toHosts(hosts.targets.map(([name, one]) => [name, connectTo(one)]), hosts.type);
   }
-  const shared = { lags: new Lags(), cancels: new Cancels() };
+  const memory = { lags: new Lags(), refusals: new Refusals() };
+  const shared = { memory, cancels: new Cancels() };
   return (options) => connect(target, options, shared);
 }
 
@@ -71,7 +74,7 @@ function problemsOf(target: Target): readonly ConnectorProblem[] {
 async function connect(
   given: Target,
   options: ConnectOptions,
-  { lags, cancels }: { readonly lags: Lags; readonly cancels: Cancels },
+  { memory, cancels }: { readonly memory: CheckMemory; readonly cancels: Cancels },
 ): Promise<PostgresJsConnection> {
   if (options.signal?.aborted === true) throw lineFailure("ABORT_ERR", "connecting");
   const deadline = new ConnectDeadline(options);
@@ -81,7 +84,7 @@ async function connect(
     connection = new PostgresJsConnection({
       target,
       timeoutMs: options.timeoutMs,
-      lags,
+      memory,
       endSession: (process) => cancels.begin(() => endSession(target, process), options.waitUntil),
     });
     await deadline.race(connection.open());
