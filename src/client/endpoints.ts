@@ -198,6 +198,7 @@ export function addEndpoint(client: ClientState, config: ConfiguredEndpoint): En
     rejoinStatus: undefined,
     wantedAt: -Infinity,
     lastToldRole: undefined,
+    poolerTest: undefined,
     probeTimer: undefined,
     nextProbeAt: Infinity,
     shared: createEndpointSharedState(),

@@ -215,7 +215,8 @@ async function openAndAsk(
   const startedAt = bound.clock.now();
   const keep = scope.connectionBudget && ((work: Promise<unknown>) => scope.keep(work));
   const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
-  const connection = await openConnection(endpoint.connector, { ...bound, limitMs }, keep);
+  const { counts } = endpoint.pool;
+  const connection = await openConnection(endpoint.connector, { ...bound, limitMs, counts }, keep);
   noteConnect(scope.client, endpoint, startedAt);
   try {
     const result = await runChecks(scope.client, endpoint, connection, context);
