@@ -47,7 +47,8 @@ export async function askOverAny<T>(
   }
   const askedAt = clock.now();
   const limitMs = connectPatienceMs(client, endpoint, bound.limitMs);
-  const connection = await openConnection(endpoint.connector, { ...bound, limitMs });
+  const { counts } = pool;
+  const connection = await openConnection(endpoint.connector, { ...bound, limitMs, counts });
   try {
     const answer = await ask(connection, bound.limitMs);
     pool.adopt(connection, askedAt);

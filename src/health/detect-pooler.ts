@@ -28,8 +28,6 @@ import type { HealthEndpoint, HealthScope } from "./state.ts";
 /** `unknown`: neither could be proven. */
 export type Lending = "lent" | "kept" | "unknown";
 
-/** Proven results by connector: a connector that was made anew is tested again. */
-const FOUND = new WeakMap<Connector, Lending>();
 /**
  * How often to try: another client may have cleared the session at that very moment (our choice).
  */
@@ -61,11 +59,12 @@ type Ask = (text: string) => Promise<Seen>;
 
 /** The answer if it is known without a test; `undefined`: it takes one. */
 export function knownLending(
-  { connector, member }: HealthEndpoint,
+  { connector, member, poolerTest }: HealthEndpoint,
   connection: Connection,
 ): Lending | undefined {
   if (member.endpoint.pooler === "session" || !needsTest(connector, connection)) return "kept";
-  return FOUND.get(connector);
+  // A connector that was made anew is tested again.
+  return poolerTest?.connector === connector ? poolerTest.found : undefined;
 }
 
 /** Tests the endpoint, over a connection on which no transaction is open. */
@@ -89,7 +88,7 @@ export async function lendingOf(
     // A broken connection fails the statement that it was wanted for.
     return connection.usable ? "unknown" : "kept";
   }
-  if (found !== "unknown") FOUND.set(connector, found);
+  if (found !== "unknown") endpoint.poolerTest = { connector, found };
   return found;
 }
 

@@ -10,7 +10,6 @@
 
 import { lowerLimit } from "./adaptive-concurrency.ts";
 import { probe } from "./probe.ts";
-import { takeFullReport } from "../pool/reached.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
 /**
@@ -38,7 +37,8 @@ export function watchFullServer(client: HealthClient, endpoint: HealthEndpoint):
   let crowdedUntil = 0;
   endpoint.serviceTimes.onWindow = (now) => {
     const { pool } = endpoint;
-    if (takeFullReport(endpoint.connector)) {
+    if (pool.counts.hasFullReport) {
+      pool.counts.hasFullReport = false;
       tryMs = TRY_MS;
       crowdedUntil = now + CROWDED_MS;
       if (pool.size > 1) lowerLimit(client, endpoint, pool.size);

@@ -11,7 +11,6 @@
 import { due, dueInMs, type LadderStep, noLadder, stepLadder } from "./rules/recovery-ladder.ts";
 import type { RecoveryRung } from "../model/event.ts";
 import type { Connector } from "../ports.ts";
-import { copyReached } from "../pool/reached.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
 /** Begins a recovery when an endpoint is down, and ends it when the endpoint is alive. */
@@ -96,9 +95,7 @@ function carryOut(
 /** If a new client cannot be made, the old one stays, and the next step is due all the same. */
 function renewClient(connector: Connector): Connector {
   try {
-    const next = connector.renew?.() ?? connector;
-    copyReached(connector, next);
-    return next;
+    return connector.renew?.() ?? connector;
   } catch {
     return connector;
   }

@@ -227,16 +227,17 @@ export class ConnectionFactory {
 
   async #connect(because: ConnectReason): Promise<void> {
     const host = this.#host;
-    const { clock, permits, generation } = host;
+    const { clock, permits, generation, counts } = host;
     permits.connecting++;
     const askedAt = clock.now();
     const early = host.earlyReads?.begin();
     try {
-      const bound = { clock, limitMs: this.#limits.connectTimeoutMs, cancels: this.#cancels };
+      const limitMs = this.#limits.connectTimeoutMs;
+      const bound = { clock, limitMs, cancels: this.#cancels, counts };
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);
       early?.end();
       permits.connecting--;
-      host.counts.refusal = undefined;
+      counts.refusal = undefined;
       this.#connectMs += CONNECT_ALPHA * (clock.now() - askedAt - this.#connectMs);
       if (host.isClosed || generation !== host.generation) host.closer.close(connection);
       else host.add(connection, askedAt, because);

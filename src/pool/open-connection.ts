@@ -7,6 +7,7 @@
 
 import { Failure } from "../model/failure.ts";
 import type { Connection, ConnectOptions, Connector, ImmediateConnect } from "../ports.ts";
+import type { PoolCounts } from "./pool-counts.ts";
 import { recordFailedConnect } from "./reached.ts";
 import { type Bound, withTimeout } from "../async/with-timeout.ts";
 
@@ -16,10 +17,15 @@ export const SLOWER = 3;
 /** A connector has to settle within its timeout; after this much more time it is cancelled. */
 const GRACE_MS = 500;
 
+/** The limit of a connect, and where to record what its failure shows of the endpoint. */
+export interface ConnectBound extends Bound {
+  readonly counts?: PoolCounts;
+}
+
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */
 export async function openConnection(
   connector: Connector,
-  bound: Bound,
+  { counts, ...bound }: ConnectBound,
   waitUntil?: (work: Promise<unknown>) => void,
   sendEarly?: ConnectOptions["sendEarly"],
 ): Promise<Connection> {
@@ -36,7 +42,7 @@ export async function openConnection(
       signal: controller.signal,
       ...(sendEarly === undefined ? {} : { sendEarly }),
     });
-    connecting.catch((thrown) => recordFailedConnect(connector, thrown));
+    connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));
     return await withTimeout(
       connecting,
       { ...bound, limitMs: timeoutMs + GRACE_MS },

@@ -55,7 +55,7 @@ export interface PoolStats {
   readonly refused?: string;
 }
 
-/** The counters of one pool. */
+/** The counters of one endpoint's pool. The pools of requests (Workers) share them. */
 export interface PoolCounts {
   created: number;
   pipelined: number;
@@ -66,6 +66,10 @@ export interface PoolCounts {
   refusal: Failure | undefined;
   /** Whether it failed because the server has too many connections. */
   isFull: boolean;
+  /** Whether the last failed connect, a probe's included, reached the server (`reached.ts`). */
+  wasReached: boolean;
+  /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
+  hasFullReport: boolean;
 }
 
 export function createCounts(now: number): PoolCounts {
@@ -77,6 +81,8 @@ export function createCounts(now: number): PoolCounts {
     waits: createSketch(SPAN_MS, now),
     refusal: undefined,
     isFull: false,
+    wasReached: false,
+    hasFullReport: false,
   };
 }
 

@@ -9,28 +9,20 @@
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { Failure } from "../model/failure.ts";
 import type { Connector } from "../ports.ts";
+import type { PoolCounts } from "./pool-counts.ts";
 import type { PoolEndpoint } from "./state.ts";
 
-const REACHED = new WeakSet<Connector>();
-/**
- * The connectors whose server has refused a connection because it is full, since {@link takeFullReport}
- * last read that.
- */
-const FULL = new WeakSet<Connector>();
-
 /** Records from a failed connect whether the server was reached. */
-export function recordFailedConnect(connector: Connector, failure: unknown): void {
+export function recordFailedConnect(
+  counts: PoolCounts,
+  { dialect }: Connector,
+  failure: unknown,
+): void {
   // A connect that was cancelled proves nothing.
   if (!(failure instanceof Failure) || failure.code === "ABORT_ERR") return;
-  const { isThere, kind } = classifyFailure(failure, connector.dialect);
-  if (isThere === true && kind === "overloaded") FULL.add(connector);
-  if (isThere === true) REACHED.add(connector);
-  else REACHED.delete(connector);
-}
-
-/** A connector was made anew: its endpoint is the same. */
-export function copyReached(before: Connector, after: Connector): void {
-  if (REACHED.has(before)) REACHED.add(after);
+  const { isThere = false, kind } = classifyFailure(failure, dialect);
+  counts.wasReached = isThere;
+  counts.hasFullReport ||= isThere && kind === "overloaded";
 }
 
 /**
@@ -38,22 +30,12 @@ export function copyReached(before: Connector, after: Connector): void {
  * answer.
  */
 export function isReached(
-  { connector, lastError }: Pick<PoolEndpoint, "connector"> & {
-    readonly lastError: object | undefined;
-  },
+  { pool, lastError }: Pick<PoolEndpoint, "pool"> & { readonly lastError: object | undefined },
 ): boolean {
-  return REACHED.has(connector) || (lastError !== undefined && isSilence(lastError));
+  return pool.counts.wasReached || (lastError !== undefined && isSilence(lastError));
 }
 
 function isSilence(lastError: object): boolean {
   const said = "said" in lastError ? lastError.said as { readonly networkCode?: string } : {};
   return said.networkCode === "SILENT";
-}
-
-/**
- * Whether the server has refused a connection because it is full, since the last call of this
- * function.
- */
-export function takeFullReport(connector: Connector): boolean {
-  return FULL.delete(connector);
 }

@@ -44,6 +44,8 @@ export interface PoolEndpoint extends ObservabilityEndpoint {
   /** Replaced when the client is rebuilt. */
   connector: Connector;
   readonly pool: Pool;
+  /** What `health/detect-pooler.ts` has proven, and with which connector. */
+  poolerTest: { readonly connector: Connector; readonly found: "lent" | "kept" } | undefined;
 }
 
 /**
