@@ -26,6 +26,8 @@ export interface PinnedConnection {
   lease: Lease | undefined;
   /** A statement changed the state of the session: the connection is closed afterwards, not used again. */
   tainted: boolean;
+  /** It was taken for writes: no statement counts once its server is replaced as the primary. */
+  readonly needsPrimary: boolean;
   /** The call only takes a connection, and sends nothing. */
   isOpening?: boolean;
   /** The statement may commit by itself: no transaction is open, or the text ends it. */

@@ -199,6 +199,8 @@ export function addEndpoint(client: ClientState, config: ConfiguredEndpoint): En
     wantedAt: -Infinity,
     lastToldRole: undefined,
     poolerTest: undefined,
+    lastAsPrimary: undefined,
+    replacement: undefined,
     probeTimer: undefined,
     nextProbeAt: Infinity,
     shared: createEndpointSharedState(),

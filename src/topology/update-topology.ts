@@ -5,6 +5,7 @@
  */
 
 import type { RoleEventRecord } from "../model/role-event.ts";
+import { noteReplacedPrimaries } from "./replaced-primary.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
 import type { TopologyClient } from "./state.ts";
 
@@ -33,6 +34,7 @@ export function updateTopology(
     if (from !== "unknown") endpoint.pool.clear("role changed");
     changes.push({ type: "role", endpoint: endpoint.id, from, to: member.role });
   }
+  noteReplacedPrimaries(client, before, event.type === "assigned");
   // Events come last: between two changes, a listener would see a cluster without a primary and
   // report that to other processes.
   for (const change of changes) client.bus.emit(change);

@@ -42,6 +42,10 @@ export class PgBackend implements Backend {
     this.#received = received;
   }
 
+  get server(): string {
+    return this.#process.server;
+  }
+
   get received(): number {
     return this.#received();
   }
