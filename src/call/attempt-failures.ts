@@ -6,7 +6,7 @@
  */
 
 import { isCold, type Permits } from "../pool/rules/permits.ts";
-import { usageOf } from "../pool/pool-failure.ts";
+import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
 import { redact } from "../outcomes/redact.ts";
 import { isAlive } from "../health/probe.ts";
 import { reportSilence } from "../health/record-attempt.ts";
@@ -14,6 +14,8 @@ import { LocalFailure, unsent } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope } from "./state.ts";
 import type { Operation } from "./operation.ts";
+import type { AttemptError } from "./attempt-callbacks.ts";
+import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import { isTooLate } from "../health/adaptive-concurrency.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -58,8 +60,17 @@ export function waitsUntilDeadline(
   return !elsewhere(client, { ...operation, tried: [...operation.tried, endpoint.id] });
 }
 
-/** As many calls wait for a connection to the endpoint as `pool.maxQueue` allows. */
-export function queueFullAt(scope: CallScope, endpoint: HealthEndpoint): LocalFailure {
+/** The pool gives no connection: its queue is full, it is closed, or a connect has failed. */
+export function refusedByPool(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  failure: Failure,
+): AttemptError {
+  const { scope } = operation;
+  if (failure.code === POOL_CLOSED) {
+    return scope.over ? closedUnderway(operation) : unsent("unavailable", failure.message);
+  }
+  if (failure.code !== QUEUE_FULL) return failure;
   const usage = usageOf(scope.poolOf(endpoint).permits);
   return unsent(
     "exhausted",

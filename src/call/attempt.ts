@@ -11,41 +11,41 @@
 import { type AttemptCallbacks, type AttemptError, Resolvers } from "./attempt-callbacks.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
-import { classifyAttempt, type LocalFailure, unsent } from "./local-failure.ts";
+import { classifyAttempt, type LocalFailure } from "./local-failure.ts";
 import { abandoned, began, ended, overtaken } from "../health/rules/load.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import type { CloseReason } from "../model/connection-event.ts";
 import type { Connection, Timer } from "../ports.ts";
 import { sendEarlyRead, type SentEarly } from "./early-read.ts";
 import { safetyOn } from "../routing/select-endpoint.ts";
-import { closedUnderway } from "./prepare-operation.ts";
 import {
   aborted,
   acquireTimeout,
   connectionEnded,
   deadlinePassed,
-  endpointSilent,
   loginBroke,
   mayJoin,
   pipelineBroke,
-  queueFullAt,
+  refusedByPool,
   waitsUntilDeadline,
   whyNotUsable,
 } from "./attempt-failures.ts";
+import { livenessCheckDelayMs } from "./liveness-check-delay.ts";
+import { type CheckedAttempt, LivenessCheck } from "./liveness-check.ts";
 import {
-  answeredRecently,
-  livenessCheckDelayMs,
-  nextLivenessCheckMs,
-} from "./liveness-check-delay.ts";
+  isAnswerInDoubt,
+  isOnReplaced,
+  primaryReplaced,
+  REPLACEMENT_CHECK_MS,
+} from "./replaced-primary.ts";
 import { closeWindowIfDue } from "../health/adaptive-concurrency.ts";
-import type { Lease } from "../pool/lease.ts";
+import { type Lease, noteStatement } from "../pool/lease.ts";
 import { Pipeline, type PipelineMember } from "../pool/pipeline.ts";
 import type { Lane } from "../pool/rules/pipelining.ts";
 import { isQuick, type StatementCost } from "../time/statement-cost.ts";
 import { laneOf, recordCost, recordFailedCost, sendPipelined } from "./pipelining.ts";
-import { findLost } from "./lost-connection.ts";
 import type { Pool } from "../pool/pool.ts";
-import { asFailure, POOL_CLOSED, QUEUE_FULL } from "../pool/pool-failure.ts";
+import { asFailure } from "../pool/pool-failure.ts";
 import { handleAnswer, isAlive } from "../health/probe.ts";
 import { reportSilence } from "../health/record-attempt.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
@@ -72,7 +72,8 @@ export function attempt<R>(
 }
 
 /** One running attempt. */
-export class Attempt<R> implements PipelineMember, Entry, WatchedWork, StatementStart {
+export class Attempt<R>
+  implements PipelineMember, Entry, WatchedWork, StatementStart, CheckedAttempt {
   dueAt = 0;
   previous: Entry | undefined = undefined;
   next: Entry | undefined = undefined;
@@ -91,17 +92,15 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   #runAt: number;
   /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
   #acquireBy: number | undefined = undefined;
-  #lease: Lease | undefined = undefined;
+  lease: Lease | undefined = undefined;
   /** The pipeline in which the statement was sent. It returns the connection to the pool, not the attempt. */
   #pipeline: Pipeline | undefined = undefined;
   #early: SentEarly<R> | undefined = undefined;
   #copy: PipelineCopy<R> | undefined = undefined;
-  #settled = false;
+  isSettled = false;
   #isForsaken = false;
-  /** Time until the next liveness check. It doubles while the endpoint is alive: a long statement causes few checks. */
-  #checkAfterMs: number;
   #checkAt: number;
-  #isCheckingConnection = false;
+  #liveness: LivenessCheck | undefined = undefined;
   /** When to call `overdue`: a hedged read sends its second attempt then. */
   overdueAt: number | undefined = undefined;
   #onAbort: (() => void) | undefined = undefined;
@@ -120,8 +119,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     this.waitsSince = operation.now;
     this.lane = this.#pool.pipelines.isOn ? laneOf(operation, this.#pool) : "alone";
     this.#runAt = client.deadlineTimers.awake(operation.now);
-    this.#checkAfterMs = livenessCheckDelayMs(client, operation);
-    this.#checkAt = operation.now + this.#checkAfterMs;
+    this.#checkAt = operation.now + livenessCheckDelayMs(client, operation);
   }
 
   get until(): number {
@@ -158,8 +156,8 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     }
     const lease = this.#operation.pinnedConnection?.lease ??
       this.#pool.acquire(this, this.#operation.now);
-    if (this.#settled) return;
-    if (lease !== undefined) this.#lease = lease;
+    if (this.isSettled) return;
+    if (lease !== undefined) this.lease = lease;
     else this.#acquireBy = this.#runAt + this.#client.settings.pool.acquireTimeoutMs;
     this.#arm(this.#operation.now);
     if (lease !== undefined) this.#run(lease);
@@ -224,7 +222,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     this.#copy?.cancel();
     this.#copy = undefined;
     this.lane = "alone";
-    this.#lease = this.#pipeline = undefined;
+    this.lease = this.#pipeline = undefined;
     this.#acquireBy = deadlineTimers.awake(now) + settings.pool.acquireTimeoutMs;
     deadlineTimers.remove(this);
     this.#arm(now);
@@ -236,22 +234,13 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   refused(failure: Failure): void {
-    switch (failure.code) {
-      case QUEUE_FULL:
-        return this.#fail(queueFullAt(this.#operation.scope, this.#endpoint));
-      case POOL_CLOSED:
-        if (this.#operation.scope.over) return this.#fail(closedUnderway(this.#operation));
-        return this.#fail(unsent("unavailable", failure.message));
-      case undefined:
-      default:
-        return this.#fail(failure);
-    }
+    this.#fail(refusedByPool(this.#endpoint, this.#operation, failure));
   }
 
   /** Ends this attempt without a report, because the other one of a hedged read won. Returns whether it was sent. */
   cancel(): boolean {
     const { load } = this.#endpoint.member;
-    const lease = this.#lease;
+    const lease = this.lease;
     const operation = this.#operation;
     this.#settle();
     operation.now = this.#client.runtime.clock.now();
@@ -269,12 +258,15 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   /** One timer serves the hedge, the liveness check, the acquire timeout and the deadline: it is set to the next one. */
   wake(): void {
-    if (this.#settled) return;
+    if (this.isSettled) return;
     const now = this.#client.runtime.clock.now();
     if (now >= this.#operation.deadlineAt) return this.#expire();
+    if (this.lease && isOnReplaced(this.#endpoint, this.#operation, this.lease, now)) {
+      return this.giveUp(primaryReplaced("unknown"));
+    }
     if (this.#acquireDeadline(now) <= now) {
       if (!waitsUntilDeadline(this.#client, this.#endpoint, this.#operation)) {
-        return this.#giveUp(acquireTimeout(this.#operation.scope, this.#endpoint));
+        return this.giveUp(acquireTimeout(this.#operation.scope, this.#endpoint));
       }
       this.#acquireBy = Infinity;
     }
@@ -282,9 +274,8 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
       this.overdueAt = this.#callbacks.overdue?.(now, this.overdueAt);
     }
     if (now >= this.#checkAt) {
-      this.#checkEndpoint(now);
-      this.#checkAfterMs = nextLivenessCheckMs(this.#checkAfterMs, this.#lease);
-      this.#checkAt = now + this.#checkAfterMs;
+      this.#liveness ??= new LivenessCheck(this.#endpoint, this.#operation, this);
+      this.#checkAt = now + this.#liveness.run(now);
     }
     this.#arm(now);
   }
@@ -294,9 +285,9 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     if (this.overdueAt !== undefined) {
       dueAt = Math.min(dueAt, this.overdueAt);
     }
-    if (this.#lease === undefined) {
+    if (this.lease === undefined) {
       dueAt = Math.min(dueAt, this.#acquireDeadline(now));
-    }
+    } else if (this.#liveness !== undefined) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
     this.#client.deadlineTimers.set(this, dueAt, now);
   }
 
@@ -305,12 +296,12 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
    * would wake the attempt again and again without ending it.
    */
   #acquireDeadline(now: number): number {
-    if (this.#lease !== undefined || this.#acquireBy === undefined) return Infinity;
+    if (this.lease !== undefined || this.#acquireBy === undefined) return Infinity;
     return now + this.#acquireBy - this.#client.deadlineTimers.awake(now);
   }
 
   #hold(lease: Lease): void {
-    this.#lease = lease;
+    this.lease = lease;
     if (this.#operation.mayWrite) {
       this.#operation.safety = safetyOn(this.#endpoint, lease.connection);
     }
@@ -318,9 +309,13 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   #run(lease: Lease): void {
     this.#hold(lease);
+    noteStatement(lease, this.#pool.clock);
+    if (isOnReplaced(this.#endpoint, this.#operation, lease, Infinity)) {
+      return this.giveUp(primaryReplaced("no"));
+    }
     if (!lease.connection.usable) {
       return void connectionEnded(lease.connection).then((localFailure) => {
-        if (!this.#settled) this.#destroyConnection(lease, "broken");
+        if (!this.isSettled) this.#destroyConnection(lease, "broken");
         this.#fail(localFailure);
       });
     }
@@ -338,9 +333,12 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   answered(lease: Lease, answer: Answer<R>, now: number): void {
-    if (this.#settled) return;
+    if (this.isSettled) return;
     const operation = this.#operation;
     const endpoint = this.#endpoint;
+    if (isAnswerInDoubt(endpoint, operation, lease, now)) {
+      return this.giveUp(primaryReplaced("unknown"));
+    }
     const awakeAt = this.#client.deadlineTimers.awake(now);
     operation.now = now;
     operation.serviceMs = awakeAt - this.#runAt;
@@ -357,7 +355,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   failed(lease: Lease, thrown: unknown): void {
-    if (this.#settled) return;
+    if (this.isSettled) return;
     const failure = asFailure(thrown);
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.#fail(failure);
@@ -369,39 +367,11 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   #abort(): void {
-    this.#giveUp(aborted(this.#lease !== undefined));
-  }
-
-  /**
-   * Liveness check of a statement without an answer. An endpoint that answered other calls just now is alive: then only
-   * this connection can be lost.
-   */
-  #checkEndpoint(now: number): void {
-    const { scope } = this.#operation;
-    const isBusy = answeredRecently(this.#client, this.#endpoint, this.#operation, now);
-    const asked = isBusy ? Promise.resolve(true) : isAlive(scope, this.#endpoint);
-    scope.keep(asked.then((alive) => {
-      if (alive) return this.#checkConnection();
-      const localFailure = endpointSilent(
-        this.#endpoint,
-        this.#operation,
-        this.#lease !== undefined,
-      );
-      return localFailure === undefined ? undefined : this.#giveUp(localFailure);
-    }));
-  }
-
-  async #checkConnection(): Promise<void> {
-    const lease = this.#lease;
-    if (lease === undefined || this.#settled || this.#isCheckingConnection) return;
-    this.#isCheckingConnection = true;
-    const failure = await findLost(this.#endpoint, this.#operation, lease, () => this.#settled);
-    this.#isCheckingConnection = false;
-    if (failure !== undefined && this.#lease === lease) this.failed(lease, failure);
+    this.giveUp(aborted(this.lease !== undefined));
   }
 
   #expire(): void {
-    const sent = this.#lease !== undefined;
+    const sent = this.lease !== undefined;
     this.#operation.serviceMs = sent ? this.#ranMs(this.#client.runtime.clock.now()) : 0;
     // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
     if (sent) {
@@ -411,24 +381,24 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
         isAlive(this.#operation.scope, this.#endpoint),
       );
     }
-    this.#giveUp(deadlinePassed(this.#operation, sent ? undefined : this.#pool.permits));
+    this.giveUp(deadlinePassed(this.#operation, sent ? undefined : this.#pool.permits));
   }
 
-  #giveUp(localFailure: LocalFailure): void {
-    if (this.#settled) return;
-    if (this.#lease === undefined) this.#pool.forget(this);
-    else this.#destroyConnection(this.#lease, "abandoned");
+  giveUp(localFailure: LocalFailure): void {
+    if (this.isSettled) return;
+    if (this.lease === undefined) this.#pool.forget(this);
+    else this.#destroyConnection(this.lease, "abandoned");
     this.#fail(localFailure);
   }
 
   #fail(reason: AttemptError): void {
-    if (this.#settled) return;
+    if (this.isSettled) return;
     this.#operation.now = this.#client.runtime.clock.now();
     // A server that refuses a login runs nothing of what came with it.
     const isRefused = "origin" in reason && reason.origin === "server";
-    if (this.#lease === undefined && !isRefused) this.#dropEarly();
+    if (this.lease === undefined && !isRefused) this.#dropEarly();
     this.#settle();
-    const sent = this.#lease !== undefined;
+    const sent = this.lease !== undefined;
     const { now } = this.#operation;
     if (sent) recordFailedCost(this.#operation, this.#pool, this.#runAt, this.#ranMs(now));
     recordLoadFailure(this.#endpoint.member.load, reason, {
@@ -466,7 +436,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   #settle(): void {
-    this.#settled = true;
+    this.isSettled = true;
     this.#copy?.cancel();
     this.#client.deadlineTimers.remove(this);
     this.#client.requestWatchdog?.remove(this);

@@ -17,6 +17,7 @@ import { learnWrite } from "../statement/statement-cache.ts";
 import { mayJoin } from "./attempt-failures.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
 import type { Operation } from "./operation.ts";
+import { isAnswerInDoubt } from "./replaced-primary.ts";
 import { runStatement } from "./run-statement.ts";
 import type { CallClient } from "./state.ts";
 
@@ -89,7 +90,9 @@ export class PipelineCopy<R> implements Waiter {
     this.#lease = lease;
     runStatement<R>(this.#endpoint, lease, this.#operation, { begins: noop }).then((answer) => {
       this.#end(lease);
-      this.#onAnswer?.(answer, clock.now() - sentAt);
+      const now = clock.now();
+      if (isAnswerInDoubt(this.#endpoint, this.#operation, lease, now)) return;
+      this.#onAnswer?.(answer, now - sentAt);
     }, (thrown: unknown) => {
       const { kind } = classifyFailure(asFailure(thrown), client.dialect);
       this.isWrite = kind === "readOnly";

@@ -6,6 +6,8 @@
 
 /** The server process behind one session. Other sessions of the same server can ask what it is doing. */
 export interface Backend {
+  /** The server that it belongs to, by the name in `RoleReport.server`. */
+  readonly server?: string;
   /** Changes with every message that arrives from the process. */
   readonly received: number;
   /**

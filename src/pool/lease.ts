@@ -9,7 +9,7 @@ import type { Lane } from "./rules/pipelining.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 import type { CloseReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
-import type { Connection } from "../ports.ts";
+import type { Clock, Connection } from "../ports.ts";
 
 /** A pooled connection and what the pool knows of it. Only the pool changes it. */
 export interface Lease {
@@ -28,6 +28,10 @@ export interface Lease {
   generation: number;
   /** The server behind it; `undefined`: it was not asked. */
   server: string | undefined;
+  /** Since when its statements go to the same server: since its login, or as `noteStatement` says. */
+  boundAt: number;
+  /** Whether a pooler is in between, which may choose another server for each transaction. */
+  readonly isViaPooler: boolean;
   /** Whether a failover, or another task that manages the servers, has sent questions over it. */
   wasLent: boolean;
   /**
@@ -64,10 +68,17 @@ export function createLease(connection: Connection, now: number, lifeMs: number)
     isRef: true,
     generation: 0,
     server: undefined,
+    boundAt: now,
+    isViaPooler: "processId" in connection && connection.processId === undefined,
     wasLent: false,
     onlyReads: false,
     expiresAt: now + lifeMs,
   };
+}
+
+/** A statement is about to be sent on the connection. */
+export function noteStatement(lease: Lease, clock: Clock): void {
+  if (lease.isViaPooler && lease.connection.inTransaction !== true) lease.boundAt = clock.now();
 }
 
 /** Why a connection that is returned is closed and not kept. */

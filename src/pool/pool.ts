@@ -215,6 +215,7 @@ export class Pool {
    */
   renew(lease: Lease): void {
     lease.generation = this.generation;
+    lease.boundAt = this.clock.now();
   }
 
   /** From now on idle connections do not keep the process alive. */

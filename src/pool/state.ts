@@ -10,10 +10,12 @@ import type {
   ObservabilityEndpoint,
   ObservabilitySettings,
 } from "../observability/state.ts";
+import type { OwnWord } from "../model/topology.ts";
 import type { Connector, Runtime } from "../ports.ts";
 import type { ConnectionBudget } from "./connection-budget.ts";
 import type { Pool } from "./pool.ts";
 import type { PoolLimits } from "./pool-limits.ts";
+import type { Replacement } from "./rules/replacement.ts";
 
 /** Keeps the platform awake until the work is done (Workers: `ctx.waitUntil`). */
 export type WaitUntil = (work: Promise<unknown>) => void;
@@ -46,6 +48,10 @@ export interface PoolEndpoint extends ObservabilityEndpoint {
   readonly pool: Pool;
   /** What `health/detect-pooler.ts` has proven, and with which connector. */
   poolerTest: { readonly connector: Connector; readonly found: "lent" | "kept" } | undefined;
+  /** Its last report as the primary, and the last time at which its address led to no newer one. */
+  lastAsPrimary: OwnWord | undefined;
+  /** `undefined`: its server was never replaced as the primary. */
+  replacement: Replacement | undefined;
 }
 
 /**

@@ -80,7 +80,7 @@ export class Reservation {
   idleFailure: Failure | undefined;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
-  readonly #pinned: PinnedConnection = { endpoint: undefined, lease: undefined, tainted: false };
+  readonly #pinned: PinnedConnection;
   readonly #statements: ReservedRun;
   readonly #limits: ReserveLimits;
   #changes: SessionChanges = new SessionChanges();
@@ -104,6 +104,8 @@ export class Reservation {
     this.client = scope.client;
     this.#scope = scope;
     this.#terms = terms;
+    const needsPrimary = terms.onPrimary;
+    this.#pinned = { endpoint: undefined, lease: undefined, tainted: false, needsPrimary };
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     this.#statements = new ReservedRun(scope, terms, this.#pinned);
     this.#limits = new ReserveLimits(scope, terms, (loss) => this.#lose(loss, "abandoned"));

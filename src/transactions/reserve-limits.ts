@@ -35,6 +35,8 @@ export class ReserveLimits {
   #idleSince: number | undefined;
   /** No default idle timeout applies: the connection listens, or holds a lock. */
   #lasts = false;
+  /** Ends the reservation as soon as its running statement has ended. */
+  #dueLoss: Loss | undefined;
   #presence: RunningCall | undefined;
   #isCounted = false;
 
@@ -66,7 +68,10 @@ export class ReserveLimits {
     if (client.runtime.persistentIO) {
       this.#cleanups.push(client.bus.on("role", ({ endpoint: id, to }) => {
         const isOver = isBarred(to) || onPrimary && to === "replica";
-        if (id === endpoint.id && isOver) this.#end(noLongerPrimary(endpoint));
+        if (id !== endpoint.id || !isOver) return;
+        // The answer of a running write may still count: its attempt decides (`call/replaced-primary.ts`).
+        if (onPrimary && this.#idleSince === undefined) this.#dueLoss = noLongerPrimary(endpoint);
+        else this.#end(noLongerPrimary(endpoint));
       }));
     }
   }
@@ -84,6 +89,7 @@ export class ReserveLimits {
    * @param isDispensable no work is in progress on it: `close()` need not wait for it
    */
   setIdle(lasts: boolean, isDispensable: boolean): void {
+    if (this.#dueLoss !== undefined) return this.#end(this.#dueLoss);
     this.#idleSince = this.#scope.client.runtime.clock.now();
     this.#lasts = lasts;
     this.#countAsRunning(isDispensable ? undefined : this.#idleSince + this.#idleMs);
@@ -94,6 +100,7 @@ export class ReserveLimits {
     this.#idle?.cancel();
     this.#idle = undefined;
     this.#idleSince = undefined;
+    this.#dueLoss = undefined;
     for (const undo of this.#cleanups.splice(0)) undo();
   }
 

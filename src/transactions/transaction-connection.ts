@@ -79,7 +79,7 @@ export interface QueuedStatement {
 
 /** One for each run of a transaction. */
 export class TransactionConnection {
-  readonly pinned: PinnedConnection = { endpoint: undefined, lease: undefined, tainted: false };
+  readonly pinned: PinnedConnection;
   state: "open" | "over" | "lost" = "open";
   /** Why the BEGIN failed that was sent with the first statement. It is the error of the whole transaction. */
   beginFailure: { readonly error: unknown } | undefined;
@@ -93,6 +93,8 @@ export class TransactionConnection {
     this.#scope = scope;
     this.#call = call;
     this.#deadlineAt = deadlineAt;
+    const needsPrimary = !call.readOnly;
+    this.pinned = { endpoint: undefined, lease: undefined, tainted: false, needsPrimary };
   }
 
   /** Whether the server knows of the transaction. */
