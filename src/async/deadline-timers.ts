@@ -7,9 +7,10 @@
 
 import type { Clock, Runtime, Timer } from "../ports.ts";
 import { graceMs, PIECE_MS, STALL_MS, Stalls } from "../time/awake.ts";
+import { type Due, DueHeap } from "./due-heap.ts";
 
 /** A deadline, called once. The timers write the fields in between. */
-export interface Entry {
+export interface Entry extends Due {
   wake(): void;
   dueAt: number;
   previous: Entry | undefined;
@@ -35,7 +36,7 @@ export interface DeadlineTimers {
 }
 
 /**
- * Creates one list in the order of time, with one timer for its head. Where a timer belongs to the
+ * Creates one timer for the earliest of all entries. Where a timer belongs to the
  * request that set it (Workers), one request must not wait for another's: there each entry has its
  * own.
  */
@@ -47,8 +48,10 @@ export function createDeadlineTimers(runtime: Runtime): DeadlineTimers {
 
 class SharedDeadlineTimers implements DeadlineTimers {
   readonly #clock: Clock;
+  /** The entries that were set since the timer last fired. Most are removed before it fires again, and are never sorted. */
   #head: Entry | undefined;
   #tail: Entry | undefined;
+  readonly #sorted = new DueHeap<Entry>();
   #timer: Timer | undefined;
   #armedFor = Infinity;
   #stopping = false;
@@ -66,13 +69,10 @@ class SharedDeadlineTimers implements DeadlineTimers {
 
   set(entry: Entry, dueAt: number, now: number): void {
     entry.dueAt = dueAt;
-    // Most entries have the same timeout, so the place is nearly always at the end.
-    let before = this.#tail;
-    if (before !== undefined && this.#head !== undefined && dueAt < this.#head.dueAt) {
-      before = undefined;
-    }
-    while (before !== undefined && before.dueAt > dueAt) before = before.previous;
-    this.#link(entry, before);
+    entry.previous = this.#tail;
+    if (this.#tail === undefined) this.#head = entry;
+    else this.#tail.next = entry;
+    this.#tail = entry;
     // A timer that fires too early only sets the next one: that costs less than to keep it exact.
     if (dueAt < this.#armedFor) this.#arm(dueAt, now);
   }
@@ -88,6 +88,12 @@ class SharedDeadlineTimers implements DeadlineTimers {
   }
 
   remove(entry: Entry): void {
+    if (entry.place < 0) this.#unlink(entry);
+    else this.#sorted.delete(entry);
+    if (this.#stopping) this.stop();
+  }
+
+  #unlink(entry: Entry): void {
     const { previous, next } = entry;
     if (previous === undefined && this.#head !== entry) return;
     if (previous === undefined) this.#head = next;
@@ -96,23 +102,12 @@ class SharedDeadlineTimers implements DeadlineTimers {
     else next.previous = previous;
     entry.previous = undefined;
     entry.next = undefined;
-    if (this.#stopping) this.stop();
   }
 
   stop(): void {
     // An attempt may hang on a connector that ignores `destroy`: then its deadline ends it.
     this.#stopping = true;
-    if (this.#head === undefined) this.#timer?.cancel();
-  }
-
-  #link(entry: Entry, before: Entry | undefined): void {
-    const after = before === undefined ? this.#head : before.next;
-    entry.previous = before;
-    entry.next = after;
-    if (before === undefined) this.#head = entry;
-    else before.next = entry;
-    if (after === undefined) this.#tail = entry;
-    else after.previous = entry;
+    if ((this.#head ?? this.#sorted.first) === undefined) this.#timer?.cancel();
   }
 
   #arm(dueAt: number, now: number): void {
@@ -131,14 +126,17 @@ class SharedDeadlineTimers implements DeadlineTimers {
     this.#stalls.add(now, lateMs - STALL_MS);
     this.#armedFor = Infinity;
     if (!this.#isReading) this.#readUntil = now + graceMs(lateMs);
-    this.#isReading = now < this.#readUntil && this.#head !== undefined;
+    const sorted = this.#sorted;
+    for (let entry = this.#head; entry !== undefined; entry = this.#head) {
+      this.#unlink(entry);
+      sorted.add(entry);
+    }
+    this.#isReading = now < this.#readUntil && sorted.first !== undefined;
     if (this.#isReading) return this.#arm(this.#readUntil, now);
-    for (let first = this.#head; first !== undefined && first.dueAt <= now; first = this.#head) {
+    for (let first = sorted.first; first !== undefined; first = sorted.first) {
+      if (first.dueAt > now) return this.#arm(first.dueAt, now);
       this.remove(first);
       first.wake();
-    }
-    if (this.#head !== undefined && this.#head.dueAt < this.#armedFor) {
-      this.#arm(this.#head.dueAt, now);
     }
   };
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isCold, type Permits } from "../pool/rules/permits.ts";
+import { isCold, type Permits, queued } from "../pool/rules/permits.ts";
 import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
 import { redact } from "../outcomes/redact.ts";
 import { isAlive } from "../health/probe.ts";
@@ -13,7 +13,7 @@ import { reportSilence } from "../health/record-attempt.ts";
 import { LocalFailure, unsent } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope } from "./state.ts";
-import type { Operation } from "./operation.ts";
+import { type Operation, remainingMs } from "./operation.ts";
 import type { AttemptError } from "./attempt-callbacks.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
@@ -46,18 +46,26 @@ export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): Loca
 }
 
 /**
- * Whether a call goes on waiting for a connection although `pool.acquireTimeoutMs` has passed: the pool is busy, and no
- * other endpoint could take the call. The bare driver would wait as well.
+ * Whether a call waits for another `pool.acquireTimeoutMs`, as it would with the bare driver: the queue moves fast enough
+ * for its deadline, or the call has no other endpoint to go to.
+ *
+ * @param served how many callers got a connection from the queue in the last such time
  */
-export function waitsUntilDeadline(
-  client: CallClient,
+export function keepsWaiting(
   endpoint: HealthEndpoint,
   operation: Operation,
+  served: number,
+  now: number,
 ): boolean {
-  if (client.settings.pool.isAcquireTimeoutGiven) return false;
-  const { permits, counts: { refusal } } = operation.scope.poolOf(endpoint);
-  if (isCold(permits) || refusal !== undefined) return false;
-  return !elsewhere(client, { ...operation, tried: [...operation.tried, endpoint.id] });
+  const { scope, tried, attempts, reroutes, waits } = operation;
+  const { client } = scope;
+  const { pool: { isAcquireTimeoutGiven, acquireTimeoutMs }, execution } = client.settings;
+  if (isAcquireTimeoutGiven) return false;
+  const { permits, counts: { refusal } } = scope.poolOf(endpoint);
+  if (served * remainingMs(operation, now) > queued(permits) * acquireTimeoutMs) return true;
+  if (served === 0 && (isCold(permits) || refusal !== undefined)) return false;
+  return attempts - reroutes - waits >= execution.retry.maxAttempts ||
+    !elsewhere(client, { ...operation, now, tried: [...tried, endpoint.id] });
 }
 
 /** The pool gives no connection: its queue is full, it is closed, or a connect has failed. */

@@ -23,11 +23,11 @@ import {
   acquireTimeout,
   connectionEnded,
   deadlinePassed,
+  keepsWaiting,
   loginBroke,
   mayJoin,
   pipelineBroke,
   refusedByPool,
-  waitsUntilDeadline,
   whyNotUsable,
 } from "./attempt-failures.ts";
 import { livenessCheckDelayMs } from "./liveness-check-delay.ts";
@@ -75,6 +75,8 @@ export function attempt<R>(
 export class Attempt<R>
   implements PipelineMember, Entry, WatchedWork, StatementStart, CheckedAttempt {
   dueAt = 0;
+  place = -1;
+  turn = 0;
   previous: Entry | undefined = undefined;
   next: Entry | undefined = undefined;
   timer: Timer | undefined = undefined;
@@ -92,6 +94,8 @@ export class Attempt<R>
   #runAt: number;
   /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
   #acquireBy: number | undefined = undefined;
+  /** How many callers the queue had served when that wait began. */
+  #servedBefore = 0;
   lease: Lease | undefined = undefined;
   /** The pipeline in which the statement was sent. It returns the connection to the pool, not the attempt. */
   #pipeline: Pipeline | undefined = undefined;
@@ -103,7 +107,6 @@ export class Attempt<R>
   #liveness: LivenessCheck | undefined = undefined;
   /** When to call `overdue`: a hedged read sends its second attempt then. */
   overdueAt: number | undefined = undefined;
-  #onAbort: (() => void) | undefined = undefined;
 
   constructor(
     client: CallClient,
@@ -146,9 +149,8 @@ export class Attempt<R>
     this.#client.requestWatchdog?.add(this, this.#operation.now);
     if (this.#operation.signal !== undefined) {
       // A signal that has fired already sends no event.
-      if (this.#operation.signal.aborted) return this.#abort();
-      this.#onAbort = () => this.#abort();
-      this.#operation.signal.addEventListener("abort", this.#onAbort);
+      if (this.#operation.signal.aborted) return this.abort();
+      this.#pool.abortListeners.add(this.#operation.signal, this);
     }
     if (this.#isQuick) this.#pool.bulkhead.quickAt = this.#operation.now;
     if (this.lane === "read" && this.#pool.pipelines.addArrival(this)) {
@@ -158,7 +160,7 @@ export class Attempt<R>
       this.#pool.acquire(this, this.#operation.now);
     if (this.isSettled) return;
     if (lease !== undefined) this.lease = lease;
-    else this.#acquireBy = this.#runAt + this.#client.settings.pool.acquireTimeoutMs;
+    else this.#waitFrom(this.#runAt);
     this.#arm(this.#operation.now);
     if (lease !== undefined) this.#run(lease);
   }
@@ -216,14 +218,14 @@ export class Attempt<R>
   }
 
   requeue(lost?: Failure): void {
-    const { runtime, deadlineTimers, settings } = this.#client;
+    const { runtime, deadlineTimers } = this.#client;
     const now = runtime.clock.now();
     if (lost !== undefined) this.#recordLost(pipelineBroke(lost));
     this.#copy?.cancel();
     this.#copy = undefined;
     this.lane = "alone";
     this.lease = this.#pipeline = undefined;
-    this.#acquireBy = deadlineTimers.awake(now) + settings.pool.acquireTimeoutMs;
+    this.#waitFrom(deadlineTimers.awake(now));
     deadlineTimers.remove(this);
     this.#arm(now);
     this.#pool.requeue(this);
@@ -265,10 +267,11 @@ export class Attempt<R>
       return this.giveUp(primaryReplaced("unknown"));
     }
     if (this.#acquireDeadline(now) <= now) {
-      if (!waitsUntilDeadline(this.#client, this.#endpoint, this.#operation)) {
+      const served = this.#pool.counts.waited - this.#servedBefore;
+      if (!keepsWaiting(this.#endpoint, this.#operation, served, now)) {
         return this.giveUp(acquireTimeout(this.#operation.scope, this.#endpoint));
       }
-      this.#acquireBy = Infinity;
+      this.#waitFrom(this.#client.deadlineTimers.awake(now));
     }
     if (this.overdueAt !== undefined && now >= this.overdueAt) {
       this.overdueAt = this.#callbacks.overdue?.(now, this.overdueAt);
@@ -278,6 +281,11 @@ export class Attempt<R>
       this.#checkAt = now + this.#liveness.run(now);
     }
     this.#arm(now);
+  }
+
+  #waitFrom(awakeAt: number): void {
+    this.#acquireBy = awakeAt + this.#client.settings.pool.acquireTimeoutMs;
+    this.#servedBefore = this.#pool.counts.waited;
   }
 
   #arm(now: number): void {
@@ -366,7 +374,7 @@ export class Attempt<R>
     this.#fail(failure);
   }
 
-  #abort(): void {
+  abort(): void {
     this.giveUp(aborted(this.lease !== undefined));
   }
 
@@ -442,9 +450,8 @@ export class Attempt<R>
     this.#client.requestWatchdog?.remove(this);
     if (this.lane === "slow") this.#pool.bulkhead.leave(this);
     if (this.#isForsaken) began(this.#endpoint.member.load);
-    if (this.#onAbort !== undefined) {
-      this.#operation.signal?.removeEventListener("abort", this.#onAbort);
-    }
+    const { signal } = this.#operation;
+    if (signal !== undefined) this.#pool.abortListeners.delete(signal, this);
   }
 
   #releaseConnection(lease: Lease, failure?: Failure): void {

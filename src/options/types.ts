@@ -129,15 +129,15 @@ export interface PoolOptions {
   readonly min?: number;
   /** Most connections to one endpoint (pg-pool, postgres.js). @default {10} */
   readonly max?: number;
-  /** Most calls that wait for a connection to one endpoint. @default {1_000} */
+  /** Most calls that wait for a connection to one endpoint. @default {250_000} */
   readonly maxQueue?: number;
   /** Most connects to one endpoint at once (MongoDB CMAP). @default {2} */
   readonly maxConnecting?: number;
   /** Most quick statements sent together on one connection; 1: no pipelining. @default {256} */
   readonly maxPipeline?: number;
   /**
-   * How long a call waits for a connection before it tries another endpoint. Without another one it waits until its
-   * deadline, unless this option is set. @default {5_000}
+   * How long a call waits for a connection before it tries another endpoint. Without another one, or in a queue that
+   * moves fast enough, it waits until its deadline, unless this option is set. @default {5_000}
    */
   readonly acquireTimeoutMs?: number;
   /** How long a connection may be idle before it is closed (pg-pool); 0: for ever. @default {10_000} */

@@ -56,8 +56,10 @@ export const UPKEEP_ROWS: Readonly<Record<UpkeepOptionPath, OptionRow>> = {
     range: [1, 10_000],
     says: "most connections to one endpoint (pg-pool, postgres.js)",
   },
+  // `pg` has no limit, and programs start a query for each row of a file. A waiting query takes about 3 kB, so a full queue
+  // of them stays below 1 GB.
   "pool.maxQueue": {
-    default: 1_000,
+    default: 250_000,
     unit: "count",
     range: [0, 1_000_000],
     says: "most calls that wait for a connection to one endpoint",

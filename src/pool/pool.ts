@@ -38,6 +38,7 @@ import {
 } from "./pool-counts.ts";
 import { poolClosed, queueFull } from "./pool-failure.ts";
 import type { PoolLimits, PoolPlace, PoolWatch } from "./pool-limits.ts";
+import { AbortListeners } from "../async/abort-listeners.ts";
 import { Queue } from "../async/queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { SerialExecutor } from "../async/serial-executor.ts";
@@ -66,6 +67,8 @@ export class Pool {
   readonly closer: GracefulClose;
   readonly pipelines: Pipelines;
   readonly bulkhead: Bulkhead = new Bulkhead(this);
+  /** For the calls that use the pool, or wait for it. */
+  readonly abortListeners: AbortListeners = new AbortListeners();
   readonly #placements: SerialExecutor<Lease> = new SerialExecutor(
     (lease) => this.#placeNow(lease),
     () => this.#serveWaiting(),
