@@ -85,7 +85,7 @@ export class Attempt<R>
   readonly #client: CallClient;
   readonly #endpoint: HealthEndpoint;
   readonly #pool: Pool;
-  readonly #operation: Operation;
+  readonly operation: Operation;
   readonly #callbacks: AttemptCallbacks<R>;
   /**
    * When the statement could begin: the wait for a connection is not part of the endpoint's latency. Measured in
@@ -117,7 +117,7 @@ export class Attempt<R>
     this.#client = client;
     this.#endpoint = endpoint;
     this.#pool = operation.scope.poolOf(endpoint);
-    this.#operation = operation;
+    this.operation = operation;
     this.#callbacks = callbacks;
     this.waitsSince = operation.now;
     this.lane = this.#pool.pipelines.isOn ? laneOf(operation, this.#pool) : "alone";
@@ -126,11 +126,11 @@ export class Attempt<R>
   }
 
   get until(): number {
-    return this.#operation.deadlineAt;
+    return this.operation.deadlineAt;
   }
 
   get cost(): StatementCost {
-    return this.#operation.plan.cost;
+    return this.operation.plan.cost;
   }
 
   get hasToStay(): boolean {
@@ -143,32 +143,32 @@ export class Attempt<R>
   }
 
   start(): void {
-    if (this.#operation.trace !== undefined) this.#operation.attemptBeganAt = this.#operation.now;
-    closeWindowIfDue(this.#client, this.#endpoint, this.#operation.now);
+    if (this.operation.trace !== undefined) this.operation.attemptBeganAt = this.operation.now;
+    closeWindowIfDue(this.#client, this.#endpoint, this.operation.now);
     began(this.#endpoint.member.load);
-    this.#client.requestWatchdog?.add(this, this.#operation.now);
-    if (this.#operation.signal !== undefined) {
+    this.#client.requestWatchdog?.add(this, this.operation.now);
+    if (this.operation.signal !== undefined) {
       // A signal that has fired already sends no event.
-      if (this.#operation.signal.aborted) return this.abort();
-      this.#pool.abortListeners.add(this.#operation.signal, this);
+      if (this.operation.signal.aborted) return this.abort();
+      this.#pool.abortListeners.add(this.operation.signal, this);
     }
-    if (this.#isQuick) this.#pool.bulkhead.quickAt = this.#operation.now;
+    if (this.#isQuick) this.#pool.bulkhead.quickAt = this.operation.now;
     if (this.lane === "read" && this.#pool.pipelines.addArrival(this)) {
-      return this.#arm(this.#operation.now);
+      return this.#arm(this.operation.now);
     }
-    const lease = this.#operation.pinnedConnection?.lease ??
-      this.#pool.acquire(this, this.#operation.now);
+    const lease = this.operation.pinnedConnection?.lease ??
+      this.#pool.acquire(this, this.operation.now);
     if (this.isSettled) return;
     if (lease !== undefined) this.lease = lease;
     else this.#waitFrom(this.#runAt);
-    this.#arm(this.#operation.now);
+    this.#arm(this.operation.now);
     if (lease !== undefined) this.#run(lease);
   }
 
   sendEarly(connection: Connection): Promise<unknown> | undefined {
     // Only once: a read that breaks its connection would be sent again and again.
     if (this.#early !== undefined) return undefined;
-    this.#early = sendEarlyRead<R>(this.#endpoint, connection, this.#operation);
+    this.#early = sendEarlyRead<R>(this.#endpoint, connection, this.operation);
     if (this.#early !== undefined) this.begins();
     return this.#early?.answer;
   }
@@ -178,14 +178,14 @@ export class Attempt<R>
       this.#dropEarly();
       this.begins();
     }
-    const localFailure = whyNotUsable(this.#client, this.#endpoint, this.#operation, lease);
+    const localFailure = whyNotUsable(this.#client, this.#endpoint, this.operation, lease);
     if (localFailure === undefined) this.#run(lease);
     else this.#fail(localFailure);
   }
 
   join(pipeline: Pipeline): boolean {
     const { lease } = pipeline;
-    const operation = this.#operation;
+    const operation = this.operation;
     const hasWaited = this.#acquireBy !== undefined;
     if (hasWaited && !(this.#isQuick && mayJoin(this.#client, this.#endpoint, operation, lease))) {
       return false;
@@ -200,7 +200,7 @@ export class Attempt<R>
   stalled(): void {
     if (this.#copy !== undefined) return;
     const { load } = this.#endpoint.member;
-    const operation = this.#operation;
+    const operation = this.operation;
     this.#copy = new PipelineCopy<R>(
       this.#endpoint,
       operation,
@@ -236,14 +236,14 @@ export class Attempt<R>
   }
 
   refused(failure: Failure): void {
-    this.#fail(refusedByPool(this.#endpoint, this.#operation, failure));
+    this.#fail(refusedByPool(this.#endpoint, this.operation, failure));
   }
 
   /** Ends this attempt without a report, because the other one of a hedged read won. Returns whether it was sent. */
   cancel(): boolean {
     const { load } = this.#endpoint.member;
     const lease = this.lease;
-    const operation = this.#operation;
+    const operation = this.operation;
     this.#settle();
     operation.now = this.#client.runtime.clock.now();
     if (lease === undefined) {
@@ -262,14 +262,14 @@ export class Attempt<R>
   wake(): void {
     if (this.isSettled) return;
     const now = this.#client.runtime.clock.now();
-    if (now >= this.#operation.deadlineAt) return this.#expire();
-    if (this.lease && isOnReplaced(this.#endpoint, this.#operation, this.lease, now)) {
+    if (now >= this.operation.deadlineAt) return this.#expire();
+    if (this.lease && isOnReplaced(this.#endpoint, this.operation, this.lease, now)) {
       return this.giveUp(primaryReplaced("unknown"));
     }
     if (this.#acquireDeadline(now) <= now) {
       const served = this.#pool.counts.waited - this.#servedBefore;
-      if (!keepsWaiting(this.#endpoint, this.#operation, served, now)) {
-        return this.giveUp(acquireTimeout(this.#operation.scope, this.#endpoint));
+      if (!keepsWaiting(this.#endpoint, this.operation, served, now)) {
+        return this.giveUp(acquireTimeout(this.operation.scope, this.#endpoint));
       }
       this.#waitFrom(this.#client.deadlineTimers.awake(now));
     }
@@ -277,7 +277,7 @@ export class Attempt<R>
       this.overdueAt = this.#callbacks.overdue?.(now, this.overdueAt);
     }
     if (now >= this.#checkAt) {
-      this.#liveness ??= new LivenessCheck(this.#endpoint, this.#operation, this);
+      this.#liveness ??= new LivenessCheck(this.#endpoint, this.operation, this);
       this.#checkAt = now + this.#liveness.run(now);
     }
     this.#arm(now);
@@ -289,7 +289,7 @@ export class Attempt<R>
   }
 
   #arm(now: number): void {
-    let dueAt = Math.min(this.#operation.deadlineAt, this.#checkAt);
+    let dueAt = Math.min(this.operation.deadlineAt, this.#checkAt);
     if (this.overdueAt !== undefined) {
       dueAt = Math.min(dueAt, this.overdueAt);
     }
@@ -310,15 +310,15 @@ export class Attempt<R>
 
   #hold(lease: Lease): void {
     this.lease = lease;
-    if (this.#operation.mayWrite) {
-      this.#operation.safety = safetyOn(this.#endpoint, lease.connection);
+    if (this.operation.mayWrite) {
+      this.operation.safety = safetyOn(this.#endpoint, lease.connection);
     }
   }
 
   #run(lease: Lease): void {
     this.#hold(lease);
     noteStatement(lease, this.#pool.clock);
-    if (isOnReplaced(this.#endpoint, this.#operation, lease, Infinity)) {
+    if (isOnReplaced(this.#endpoint, this.operation, lease, Infinity)) {
       return this.giveUp(primaryReplaced("no"));
     }
     if (!lease.connection.usable) {
@@ -329,12 +329,12 @@ export class Attempt<R>
     }
     if (this.#isQuick && this.#early === undefined) {
       const pipeline = new Pipeline(this.#pool, lease, this, this.#runAt);
-      if (sendPipelined(this.#endpoint, pipeline, this.#operation)) {
+      if (sendPipelined(this.#endpoint, pipeline, this.operation)) {
         this.#pipeline = pipeline;
         return this.#pool.pipelines.begin(pipeline);
       }
     }
-    (this.#early?.answer ?? runStatement<R>(this.#endpoint, lease, this.#operation, this)).then(
+    (this.#early?.answer ?? runStatement<R>(this.#endpoint, lease, this.operation, this)).then(
       (answer) => this.answered(lease, answer, this.#client.runtime.clock.now()),
       (thrown: unknown) => this.failed(lease, thrown),
     );
@@ -342,7 +342,7 @@ export class Attempt<R>
 
   answered(lease: Lease, answer: Answer<R>, now: number): void {
     if (this.isSettled) return;
-    const operation = this.#operation;
+    const operation = this.operation;
     const endpoint = this.#endpoint;
     if (isAnswerInDoubt(endpoint, operation, lease, now)) {
       return this.giveUp(primaryReplaced("unknown"));
@@ -368,7 +368,7 @@ export class Attempt<R>
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.#fail(failure);
     if (failure.connection === "broken") this.#destroyConnection(lease, "broken");
-    else if (this.#operation.pinnedConnection?.lease === undefined) {
+    else if (this.operation.pinnedConnection?.lease === undefined) {
       this.#releaseConnection(lease, failure);
     }
     this.#fail(failure);
@@ -380,16 +380,16 @@ export class Attempt<R>
 
   #expire(): void {
     const sent = this.lease !== undefined;
-    this.#operation.serviceMs = sent ? this.#ranMs(this.#client.runtime.clock.now()) : 0;
+    this.operation.serviceMs = sent ? this.#ranMs(this.#client.runtime.clock.now()) : 0;
     // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
     if (sent) {
       reportSilence(
-        this.#operation.scope,
+        this.operation.scope,
         this.#endpoint,
-        isAlive(this.#operation.scope, this.#endpoint),
+        isAlive(this.operation.scope, this.#endpoint),
       );
     }
-    this.giveUp(deadlinePassed(this.#operation, sent ? undefined : this.#pool.permits));
+    this.giveUp(deadlinePassed(this.operation, sent ? undefined : this.#pool.permits));
   }
 
   giveUp(localFailure: LocalFailure): void {
@@ -401,14 +401,14 @@ export class Attempt<R>
 
   #fail(reason: AttemptError): void {
     if (this.isSettled) return;
-    this.#operation.now = this.#client.runtime.clock.now();
+    this.operation.now = this.#client.runtime.clock.now();
     // A server that refuses a login runs nothing of what came with it.
     const isRefused = "origin" in reason && reason.origin === "server";
     if (this.lease === undefined && !isRefused) this.#dropEarly();
     this.#settle();
     const sent = this.lease !== undefined;
-    const { now } = this.#operation;
-    if (sent) recordFailedCost(this.#operation, this.#pool, this.#runAt, this.#ranMs(now));
+    const { now } = this.operation;
+    if (sent) recordFailedCost(this.operation, this.#pool, this.#runAt, this.#ranMs(now));
     recordLoadFailure(this.#endpoint.member.load, reason, {
       sent,
       elapsedMs: this.#ranMs(now),
@@ -425,8 +425,8 @@ export class Attempt<R>
   }
 
   #recordLost(failure: LocalFailure): void {
-    const failed = classifyAttempt(failure, this.#endpoint, this.#operation);
-    recordLostCopy(this.#endpoint, this.#operation, failed);
+    const failed = classifyAttempt(failure, this.#endpoint, this.operation);
+    recordLostCopy(this.#endpoint, this.operation, failed);
   }
 
   /** Its request was cut off (Workers): a call that never ends must not count as load for ever. */
@@ -450,21 +450,21 @@ export class Attempt<R>
     this.#client.requestWatchdog?.remove(this);
     if (this.lane === "slow") this.#pool.bulkhead.leave(this);
     if (this.#isForsaken) began(this.#endpoint.member.load);
-    const { signal } = this.#operation;
+    const { signal } = this.operation;
     if (signal !== undefined) this.#pool.abortListeners.delete(signal, this);
   }
 
   #releaseConnection(lease: Lease, failure?: Failure): void {
     if (this.#pipeline !== undefined) return;
-    if (isKeptByCaller(this.#endpoint, this.#operation, lease, failure)) return;
-    const { classification } = this.#operation.statement;
-    this.#pool.release(lease, !classification.leavesState, this.#operation.now);
+    if (isKeptByCaller(this.#endpoint, this.operation, lease, failure)) return;
+    const { classification } = this.operation.statement;
+    this.#pool.release(lease, !classification.leavesState, this.operation.now);
   }
 
   #destroyConnection(lease: Lease, because: CloseReason): void {
     if (this.#pipeline !== undefined) return this.#pipeline.leave(this, because);
-    if (this.#operation.pinnedConnection !== undefined) {
-      this.#operation.pinnedConnection.lease = undefined;
+    if (this.operation.pinnedConnection !== undefined) {
+      this.operation.pinnedConnection.lease = undefined;
     }
     this.#pool.destroy(lease, because);
   }
