@@ -54,7 +54,7 @@ export function decideRetry(
     remainingMs: remainingMs(operation, now),
     elsewhere: elsewhere(client, operation),
     delayMs: delayBefore(retry, operation.attempts, operation.delayMs, random),
-    budget: balance(client.budget, now) >= 1,
+    budget: failed.isMove === true || balance(client.budget, now) >= 1,
   });
   const isElsewhere = decision.action === "retry" && decision.where === "elsewhere";
   const { hooks } = client;
