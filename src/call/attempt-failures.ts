@@ -27,7 +27,7 @@ import type { Connection } from "../ports.ts";
  * single one yet (`unavailable`).
  */
 export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): LocalFailure {
-  const { acquireTimeoutMs } = scope.client.settings.pool;
+  const { acquireTimeoutMs, isAcquireTimeoutGiven } = scope.client.settings.pool;
   const { permits, counts: { refusal } } = scope.poolOf(endpoint);
   const usage = usageOf(permits);
   if (!isCold(permits)) {
@@ -36,7 +36,7 @@ export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): Loca
       : `, and no new one can be opened: ${redact(refusal.message, [])}`;
     const message =
       `No connection to endpoint "${endpoint.id}" came free within ${acquireTimeoutMs} ms (${usage})${why}`;
-    return unsent("exhausted", message, refusal);
+    return Object.assign(unsent("exhausted", message, refusal), { isMove: !isAcquireTimeoutGiven });
   }
   // Connecting may only be slow: the circuit breaker counts it if a probe gets no answer either.
   reportSilence(scope, endpoint, isAlive(scope, endpoint));

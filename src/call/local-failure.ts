@@ -21,6 +21,8 @@ export class LocalFailure extends Error {
   readonly outcome: Outcome;
   /** The earlier failure of the connection, if that is the reason. */
   readonly earlier: Failure | undefined;
+  /** See `ClassifiedFailure`. */
+  isMove = false;
 
   constructor(outcome: Outcome, message: string, earlier?: Failure) {
     super(message);
@@ -43,6 +45,8 @@ export interface ClassifiedFailure {
   readonly failure: Failure | undefined;
   /** The earlier failure of the connection, if the statement was not sent because of it. */
   readonly earlier?: Failure | undefined;
+  /** The call left a queue in which it could have stayed: it goes elsewhere even if the retry budget is empty. */
+  readonly isMove?: boolean;
 }
 
 /** Classifies what an attempt threw. Anything else than these two types is a bug of ours, and is thrown on. */
@@ -57,6 +61,7 @@ export function classifyAttempt(
       message: thrown.message,
       failure: undefined,
       earlier: thrown.earlier,
+      isMove: thrown.isMove,
     };
   }
   if (!(thrown instanceof Failure)) throw thrown;

@@ -63,9 +63,7 @@ export function decide(situation: Situation): Decision {
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
   if (reach === "primary") return REROUTE;
   if (situation.attempt >= situation.maxAttempts) return fail("all attempts are used up");
-  // A call that leaves a full queue for another endpoint was never sent: it adds no load.
-  const isMove = outcome.kind === "exhausted" && outcome.scope === "client" && situation.elsewhere;
-  if (!situation.budget && !isMove) return fail("the retry budget is empty");
+  if (!situation.budget) return fail("the retry budget is empty");
   if (situation.elsewhere) return ELSEWHERE;
   if (reach === "elsewhere") return fail("no other endpoint is left to try");
   const delayMs = Math.max(situation.delayMs, outcome.retryAfterMs ?? 0);
