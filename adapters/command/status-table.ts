@@ -8,7 +8,7 @@ import type { EndpointStats, Stats } from "../../mod.ts";
 import { type Cell, type Colour, harmless, paint, type Paper, table } from "./text.ts";
 
 /** `GET /stats`: what was `undefined` is absent there, and what was endless is `null`. */
-export type ToldStats = Stats & { readonly at?: number };
+export type ToldStats = Stats;
 
 /** Whether all is well, as far as the exit code goes: there is a primary, and everybody gets traffic. */
 export function isWell({ primary, total }: ToldStats): boolean {

@@ -53,6 +53,6 @@ export function isAnswerInDoubt(
 export function primaryReplaced(executed: "no" | "unknown"): LocalFailure {
   return new LocalFailure(
     { kind: "disconnected", scope: "client", executed },
-    "A new primary took over from the server that the connection led to",
+    "The primary was replaced while the call ran",
   );
 }

@@ -52,7 +52,7 @@ describe.each(WRITES)("%s", (_, write, slow) => {
     await replace(s);
     const error = await s.clock.runUntil(done);
     expect(error).toMatchObject({ name: "AmbiguousWriteError", endpoint: "a" });
-    expect(error.message).toContain("A new primary took over");
+    expect(error.message).toContain("The primary was replaced");
     expect(written(s.b)).toBe(0);
   });
 

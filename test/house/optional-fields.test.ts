@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Node, SyntaxKind } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import { API, type Checker, type Symbol, type Type } from "typescript/unstable/sync";
+import { API, type Checker, type Symbol as Field, type Type } from "typescript/unstable/sync";
 import { expect, test } from "vitest";
 import { ROOT } from "../../scripts/step.ts";
 
@@ -29,14 +29,14 @@ class Sources {
   readonly assigned = new Set<string>();
   readonly #from = new Map<string, string[]>();
   readonly #seen = new Set<string>();
-  readonly #fields = new Map<number, readonly Symbol[]>();
+  readonly #fields = new Map<number, readonly Field[]>();
   readonly #checker: Checker;
 
   constructor(checker: Checker) {
     this.#checker = checker;
   }
 
-  fieldsOf(type: Type): readonly Symbol[] {
+  fieldsOf(type: Type): readonly Field[] {
     let fields = this.#fields.get(type.id);
     fields ??= type.isUnionType()
       ? type.getTypes().flatMap((one) => this.fieldsOf(one))
@@ -70,7 +70,7 @@ class Sources {
 }
 
 /** Empty for a field of a library. */
-function placeOf(field: Symbol | undefined): string {
+function placeOf(field: Field | undefined): string {
   const [{ path = "", index = 0 } = {}] = field?.declarations ?? [];
   return path === "" || path.includes("/node_modules/") ? "" : `${path} ${index}`;
 }
