@@ -71,8 +71,8 @@ class Sources {
 
 /** Empty for a field of a library. */
 function placeOf(field: Field | undefined): string {
-  const [{ path = "", index = 0 } = {}] = field?.declarations ?? [];
-  return path === "" || path.includes("/node_modules/") ? "" : `${path} ${index}`;
+  const first = field?.declarations[0];
+  return !first || first.path.includes("/node_modules/") ? "" : `${first.path} ${first.index}`;
 }
 
 function nodesOf(node: Node, all: Node[] = []): Node[] {
