@@ -11,41 +11,41 @@
 import { type AttemptCallbacks, type AttemptError, Resolvers } from "./attempt-callbacks.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
-import { classifyAttempt, type LocalFailure, unsent } from "./local-failure.ts";
+import { classifyAttempt, type LocalFailure } from "./local-failure.ts";
 import { abandoned, began, ended, overtaken } from "../health/rules/load.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import type { CloseReason } from "../model/connection-event.ts";
 import type { Connection, Timer } from "../ports.ts";
 import { sendEarlyRead, type SentEarly } from "./early-read.ts";
 import { safetyOn } from "../routing/select-endpoint.ts";
-import { closedUnderway } from "./prepare-operation.ts";
 import {
   aborted,
   acquireTimeout,
   connectionEnded,
   deadlinePassed,
-  endpointSilent,
+  keepsWaiting,
   loginBroke,
   mayJoin,
   pipelineBroke,
-  queueFullAt,
-  waitsUntilDeadline,
+  refusedByPool,
   whyNotUsable,
 } from "./attempt-failures.ts";
+import { livenessCheckDelayMs } from "./liveness-check-delay.ts";
+import { type CheckedAttempt, LivenessCheck } from "./liveness-check.ts";
 import {
-  answeredRecently,
-  livenessCheckDelayMs,
-  nextLivenessCheckMs,
-} from "./liveness-check-delay.ts";
+  isAnswerInDoubt,
+  isOnReplaced,
+  primaryReplaced,
+  REPLACEMENT_CHECK_MS,
+} from "./replaced-primary.ts";
 import { closeWindowIfDue } from "../health/adaptive-concurrency.ts";
-import type { Lease } from "../pool/lease.ts";
+import { type Lease, noteStatement } from "../pool/lease.ts";
 import { Pipeline, type PipelineMember } from "../pool/pipeline.ts";
 import type { Lane } from "../pool/rules/pipelining.ts";
 import { isQuick, type StatementCost } from "../time/statement-cost.ts";
 import { laneOf, recordCost, recordFailedCost, sendPipelined } from "./pipelining.ts";
-import { findLost } from "./lost-connection.ts";
 import type { Pool } from "../pool/pool.ts";
-import { asFailure, POOL_CLOSED, QUEUE_FULL } from "../pool/pool-failure.ts";
+import { asFailure } from "../pool/pool-failure.ts";
 import { handleAnswer, isAlive } from "../health/probe.ts";
 import { reportSilence } from "../health/record-attempt.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";
@@ -72,8 +72,11 @@ export function attempt<R>(
 }
 
 /** One running attempt. */
-export class Attempt<R> implements PipelineMember, Entry, WatchedWork, StatementStart {
+export class Attempt<R>
+  implements PipelineMember, Entry, WatchedWork, StatementStart, CheckedAttempt {
   dueAt = 0;
+  place = -1;
+  turn = 0;
   previous: Entry | undefined = undefined;
   next: Entry | undefined = undefined;
   timer: Timer | undefined = undefined;
@@ -82,7 +85,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   readonly #client: CallClient;
   readonly #endpoint: HealthEndpoint;
   readonly #pool: Pool;
-  readonly #operation: Operation;
+  readonly operation: Operation;
   readonly #callbacks: AttemptCallbacks<R>;
   /**
    * When the statement could begin: the wait for a connection is not part of the endpoint's latency. Measured in
@@ -91,20 +94,19 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   #runAt: number;
   /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
   #acquireBy: number | undefined = undefined;
-  #lease: Lease | undefined = undefined;
+  /** How many callers the queue had served when that wait began. */
+  #servedBefore = 0;
+  lease: Lease | undefined = undefined;
   /** The pipeline in which the statement was sent. It returns the connection to the pool, not the attempt. */
   #pipeline: Pipeline | undefined = undefined;
   #early: SentEarly<R> | undefined = undefined;
   #copy: PipelineCopy<R> | undefined = undefined;
-  #settled = false;
+  isSettled = false;
   #isForsaken = false;
-  /** Time until the next liveness check. It doubles while the endpoint is alive: a long statement causes few checks. */
-  #checkAfterMs: number;
   #checkAt: number;
-  #isCheckingConnection = false;
+  #liveness: LivenessCheck | undefined = undefined;
   /** When to call `overdue`: a hedged read sends its second attempt then. */
   overdueAt: number | undefined = undefined;
-  #onAbort: (() => void) | undefined = undefined;
 
   constructor(
     client: CallClient,
@@ -115,21 +117,20 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
     this.#client = client;
     this.#endpoint = endpoint;
     this.#pool = operation.scope.poolOf(endpoint);
-    this.#operation = operation;
+    this.operation = operation;
     this.#callbacks = callbacks;
     this.waitsSince = operation.now;
     this.lane = this.#pool.pipelines.isOn ? laneOf(operation, this.#pool) : "alone";
     this.#runAt = client.deadlineTimers.awake(operation.now);
-    this.#checkAfterMs = livenessCheckDelayMs(client, operation);
-    this.#checkAt = operation.now + this.#checkAfterMs;
+    this.#checkAt = operation.now + livenessCheckDelayMs(client, operation);
   }
 
   get until(): number {
-    return this.#operation.deadlineAt;
+    return this.operation.deadlineAt;
   }
 
   get cost(): StatementCost {
-    return this.#operation.plan.cost;
+    return this.operation.plan.cost;
   }
 
   get hasToStay(): boolean {
@@ -142,33 +143,32 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   start(): void {
-    if (this.#operation.trace !== undefined) this.#operation.attemptBeganAt = this.#operation.now;
-    closeWindowIfDue(this.#client, this.#endpoint, this.#operation.now);
+    if (this.operation.trace !== undefined) this.operation.attemptBeganAt = this.operation.now;
+    closeWindowIfDue(this.#client, this.#endpoint, this.operation.now);
     began(this.#endpoint.member.load);
-    this.#client.requestWatchdog?.add(this, this.#operation.now);
-    if (this.#operation.signal !== undefined) {
+    this.#client.requestWatchdog?.add(this, this.operation.now);
+    if (this.operation.signal !== undefined) {
       // A signal that has fired already sends no event.
-      if (this.#operation.signal.aborted) return this.#abort();
-      this.#onAbort = () => this.#abort();
-      this.#operation.signal.addEventListener("abort", this.#onAbort);
+      if (this.operation.signal.aborted) return this.abort();
+      this.#pool.abortListeners.add(this.operation.signal, this);
     }
-    if (this.#isQuick) this.#pool.bulkhead.quickAt = this.#operation.now;
+    if (this.#isQuick) this.#pool.bulkhead.quickAt = this.operation.now;
     if (this.lane === "read" && this.#pool.pipelines.addArrival(this)) {
-      return this.#arm(this.#operation.now);
+      return this.#arm(this.operation.now);
     }
-    const lease = this.#operation.pinnedConnection?.lease ??
-      this.#pool.acquire(this, this.#operation.now);
-    if (this.#settled) return;
-    if (lease !== undefined) this.#lease = lease;
-    else this.#acquireBy = this.#runAt + this.#client.settings.pool.acquireTimeoutMs;
-    this.#arm(this.#operation.now);
+    const lease = this.operation.pinnedConnection?.lease ??
+      this.#pool.acquire(this, this.operation.now);
+    if (this.isSettled) return;
+    if (lease !== undefined) this.lease = lease;
+    else this.#waitFrom(this.#runAt);
+    this.#arm(this.operation.now);
     if (lease !== undefined) this.#run(lease);
   }
 
   sendEarly(connection: Connection): Promise<unknown> | undefined {
     // Only once: a read that breaks its connection would be sent again and again.
     if (this.#early !== undefined) return undefined;
-    this.#early = sendEarlyRead<R>(this.#endpoint, connection, this.#operation);
+    this.#early = sendEarlyRead<R>(this.#endpoint, connection, this.operation);
     if (this.#early !== undefined) this.begins();
     return this.#early?.answer;
   }
@@ -178,14 +178,14 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
       this.#dropEarly();
       this.begins();
     }
-    const localFailure = whyNotUsable(this.#client, this.#endpoint, this.#operation, lease);
+    const localFailure = whyNotUsable(this.#client, this.#endpoint, this.operation, lease);
     if (localFailure === undefined) this.#run(lease);
     else this.#fail(localFailure);
   }
 
   join(pipeline: Pipeline): boolean {
     const { lease } = pipeline;
-    const operation = this.#operation;
+    const operation = this.operation;
     const hasWaited = this.#acquireBy !== undefined;
     if (hasWaited && !(this.#isQuick && mayJoin(this.#client, this.#endpoint, operation, lease))) {
       return false;
@@ -200,7 +200,7 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   stalled(): void {
     if (this.#copy !== undefined) return;
     const { load } = this.#endpoint.member;
-    const operation = this.#operation;
+    const operation = this.operation;
     this.#copy = new PipelineCopy<R>(
       this.#endpoint,
       operation,
@@ -218,14 +218,14 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   requeue(lost?: Failure): void {
-    const { runtime, deadlineTimers, settings } = this.#client;
+    const { runtime, deadlineTimers } = this.#client;
     const now = runtime.clock.now();
     if (lost !== undefined) this.#recordLost(pipelineBroke(lost));
     this.#copy?.cancel();
     this.#copy = undefined;
     this.lane = "alone";
-    this.#lease = this.#pipeline = undefined;
-    this.#acquireBy = deadlineTimers.awake(now) + settings.pool.acquireTimeoutMs;
+    this.lease = this.#pipeline = undefined;
+    this.#waitFrom(deadlineTimers.awake(now));
     deadlineTimers.remove(this);
     this.#arm(now);
     this.#pool.requeue(this);
@@ -236,23 +236,14 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   refused(failure: Failure): void {
-    switch (failure.code) {
-      case QUEUE_FULL:
-        return this.#fail(queueFullAt(this.#operation.scope, this.#endpoint));
-      case POOL_CLOSED:
-        if (this.#operation.scope.over) return this.#fail(closedUnderway(this.#operation));
-        return this.#fail(unsent("unavailable", failure.message));
-      case undefined:
-      default:
-        return this.#fail(failure);
-    }
+    this.#fail(refusedByPool(this.#endpoint, this.operation, failure));
   }
 
   /** Ends this attempt without a report, because the other one of a hedged read won. Returns whether it was sent. */
   cancel(): boolean {
     const { load } = this.#endpoint.member;
-    const lease = this.#lease;
-    const operation = this.#operation;
+    const lease = this.lease;
+    const operation = this.operation;
     this.#settle();
     operation.now = this.#client.runtime.clock.now();
     if (lease === undefined) {
@@ -269,34 +260,42 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
 
   /** One timer serves the hedge, the liveness check, the acquire timeout and the deadline: it is set to the next one. */
   wake(): void {
-    if (this.#settled) return;
+    if (this.isSettled) return;
     const now = this.#client.runtime.clock.now();
-    if (now >= this.#operation.deadlineAt) return this.#expire();
+    if (now >= this.operation.deadlineAt) return this.#expire();
+    if (this.lease && isOnReplaced(this.#endpoint, this.operation, this.lease, now)) {
+      return this.giveUp(primaryReplaced("unknown"));
+    }
     if (this.#acquireDeadline(now) <= now) {
-      if (!waitsUntilDeadline(this.#client, this.#endpoint, this.#operation)) {
-        return this.#giveUp(acquireTimeout(this.#operation.scope, this.#endpoint));
+      const served = this.#pool.counts.waited - this.#servedBefore;
+      if (!keepsWaiting(this.#endpoint, this.operation, served, now)) {
+        return this.giveUp(acquireTimeout(this.operation.scope, this.#endpoint));
       }
-      this.#acquireBy = Infinity;
+      this.#waitFrom(this.#client.deadlineTimers.awake(now));
     }
     if (this.overdueAt !== undefined && now >= this.overdueAt) {
       this.overdueAt = this.#callbacks.overdue?.(now, this.overdueAt);
     }
     if (now >= this.#checkAt) {
-      this.#checkEndpoint(now);
-      this.#checkAfterMs = nextLivenessCheckMs(this.#checkAfterMs, this.#lease);
-      this.#checkAt = now + this.#checkAfterMs;
+      this.#liveness ??= new LivenessCheck(this.#endpoint, this.operation, this);
+      this.#checkAt = now + this.#liveness.run(now);
     }
     this.#arm(now);
   }
 
+  #waitFrom(awakeAt: number): void {
+    this.#acquireBy = awakeAt + this.#client.settings.pool.acquireTimeoutMs;
+    this.#servedBefore = this.#pool.counts.waited;
+  }
+
   #arm(now: number): void {
-    let dueAt = Math.min(this.#operation.deadlineAt, this.#checkAt);
+    let dueAt = Math.min(this.operation.deadlineAt, this.#checkAt);
     if (this.overdueAt !== undefined) {
       dueAt = Math.min(dueAt, this.overdueAt);
     }
-    if (this.#lease === undefined) {
+    if (this.lease === undefined) {
       dueAt = Math.min(dueAt, this.#acquireDeadline(now));
-    }
+    } else if (this.#liveness !== undefined) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
     this.#client.deadlineTimers.set(this, dueAt, now);
   }
 
@@ -305,42 +304,49 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
    * would wake the attempt again and again without ending it.
    */
   #acquireDeadline(now: number): number {
-    if (this.#lease !== undefined || this.#acquireBy === undefined) return Infinity;
+    if (this.lease !== undefined || this.#acquireBy === undefined) return Infinity;
     return now + this.#acquireBy - this.#client.deadlineTimers.awake(now);
   }
 
   #hold(lease: Lease): void {
-    this.#lease = lease;
-    if (this.#operation.mayWrite) {
-      this.#operation.safety = safetyOn(this.#endpoint, lease.connection);
+    this.lease = lease;
+    if (this.operation.mayWrite) {
+      this.operation.safety = safetyOn(this.#endpoint, lease.connection);
     }
   }
 
   #run(lease: Lease): void {
     this.#hold(lease);
+    noteStatement(lease, this.#pool.clock);
+    if (isOnReplaced(this.#endpoint, this.operation, lease, Infinity)) {
+      return this.giveUp(primaryReplaced("no"));
+    }
     if (!lease.connection.usable) {
       return void connectionEnded(lease.connection).then((localFailure) => {
-        if (!this.#settled) this.#destroyConnection(lease, "broken");
+        if (!this.isSettled) this.#destroyConnection(lease, "broken");
         this.#fail(localFailure);
       });
     }
     if (this.#isQuick && this.#early === undefined) {
       const pipeline = new Pipeline(this.#pool, lease, this, this.#runAt);
-      if (sendPipelined(this.#endpoint, pipeline, this.#operation)) {
+      if (sendPipelined(this.#endpoint, pipeline, this.operation)) {
         this.#pipeline = pipeline;
         return this.#pool.pipelines.begin(pipeline);
       }
     }
-    (this.#early?.answer ?? runStatement<R>(this.#endpoint, lease, this.#operation, this)).then(
+    (this.#early?.answer ?? runStatement<R>(this.#endpoint, lease, this.operation, this)).then(
       (answer) => this.answered(lease, answer, this.#client.runtime.clock.now()),
       (thrown: unknown) => this.failed(lease, thrown),
     );
   }
 
   answered(lease: Lease, answer: Answer<R>, now: number): void {
-    if (this.#settled) return;
-    const operation = this.#operation;
+    if (this.isSettled) return;
+    const operation = this.operation;
     const endpoint = this.#endpoint;
+    if (isAnswerInDoubt(endpoint, operation, lease, now)) {
+      return this.giveUp(primaryReplaced("unknown"));
+    }
     const awakeAt = this.#client.deadlineTimers.awake(now);
     operation.now = now;
     operation.serviceMs = awakeAt - this.#runAt;
@@ -357,80 +363,52 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   failed(lease: Lease, thrown: unknown): void {
-    if (this.#settled) return;
+    if (this.isSettled) return;
     const failure = asFailure(thrown);
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.#fail(failure);
     if (failure.connection === "broken") this.#destroyConnection(lease, "broken");
-    else if (this.#operation.pinnedConnection?.lease === undefined) {
+    else if (this.operation.pinnedConnection?.lease === undefined) {
       this.#releaseConnection(lease, failure);
     }
     this.#fail(failure);
   }
 
-  #abort(): void {
-    this.#giveUp(aborted(this.#lease !== undefined));
-  }
-
-  /**
-   * Liveness check of a statement without an answer. An endpoint that answered other calls just now is alive: then only
-   * this connection can be lost.
-   */
-  #checkEndpoint(now: number): void {
-    const { scope } = this.#operation;
-    const isBusy = answeredRecently(this.#client, this.#endpoint, this.#operation, now);
-    const asked = isBusy ? Promise.resolve(true) : isAlive(scope, this.#endpoint);
-    scope.keep(asked.then((alive) => {
-      if (alive) return this.#checkConnection();
-      const localFailure = endpointSilent(
-        this.#endpoint,
-        this.#operation,
-        this.#lease !== undefined,
-      );
-      return localFailure === undefined ? undefined : this.#giveUp(localFailure);
-    }));
-  }
-
-  async #checkConnection(): Promise<void> {
-    const lease = this.#lease;
-    if (lease === undefined || this.#settled || this.#isCheckingConnection) return;
-    this.#isCheckingConnection = true;
-    const failure = await findLost(this.#endpoint, this.#operation, lease, () => this.#settled);
-    this.#isCheckingConnection = false;
-    if (failure !== undefined && this.#lease === lease) this.failed(lease, failure);
+  abort(): void {
+    this.giveUp(aborted(this.lease !== undefined));
   }
 
   #expire(): void {
-    const sent = this.#lease !== undefined;
-    this.#operation.serviceMs = sent ? this.#ranMs(this.#client.runtime.clock.now()) : 0;
+    const sent = this.lease !== undefined;
+    this.operation.serviceMs = sent ? this.#ranMs(this.#client.runtime.clock.now()) : 0;
     // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
     if (sent) {
       reportSilence(
-        this.#operation.scope,
+        this.operation.scope,
         this.#endpoint,
-        isAlive(this.#operation.scope, this.#endpoint),
+        isAlive(this.operation.scope, this.#endpoint),
       );
     }
-    this.#giveUp(deadlinePassed(this.#operation, sent ? undefined : this.#pool.permits));
+    this.giveUp(deadlinePassed(this.operation, sent ? undefined : this.#pool.permits));
   }
 
-  #giveUp(localFailure: LocalFailure): void {
-    if (this.#settled) return;
-    if (this.#lease === undefined) this.#pool.forget(this);
-    else this.#destroyConnection(this.#lease, "abandoned");
+  giveUp(localFailure: LocalFailure): void {
+    if (this.isSettled) return;
+    if (this.lease === undefined) this.#pool.forget(this);
+    else this.#destroyConnection(this.lease, "abandoned");
     this.#fail(localFailure);
   }
 
   #fail(reason: AttemptError): void {
-    if (this.#settled) return;
-    this.#operation.now = this.#client.runtime.clock.now();
+    if (this.isSettled) return;
+    this.operation.now = this.#client.runtime.clock.now();
     // A server that refuses a login runs nothing of what came with it.
     const isRefused = "origin" in reason && reason.origin === "server";
-    if (this.#lease === undefined && !isRefused) this.#dropEarly();
+    if (this.lease === undefined && !isRefused) this.#dropEarly();
     this.#settle();
-    const sent = this.#lease !== undefined;
-    const { now } = this.#operation;
-    if (sent) recordFailedCost(this.#operation, this.#pool, this.#runAt, this.#ranMs(now));
+    const sent = this.lease !== undefined;
+    const { now } = this.operation;
+    if (sent) recordFailedCost(this.operation, this.#pool, this.#runAt, this.#ranMs(now));
     recordLoadFailure(this.#endpoint.member.load, reason, {
       sent,
       elapsedMs: this.#ranMs(now),
@@ -447,8 +425,8 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   #recordLost(failure: LocalFailure): void {
-    const failed = classifyAttempt(failure, this.#endpoint, this.#operation);
-    recordLostCopy(this.#endpoint, this.#operation, failed);
+    const failed = classifyAttempt(failure, this.#endpoint, this.operation);
+    recordLostCopy(this.#endpoint, this.operation, failed);
   }
 
   /** Its request was cut off (Workers): a call that never ends must not count as load for ever. */
@@ -466,28 +444,27 @@ export class Attempt<R> implements PipelineMember, Entry, WatchedWork, Statement
   }
 
   #settle(): void {
-    this.#settled = true;
+    this.isSettled = true;
     this.#copy?.cancel();
     this.#client.deadlineTimers.remove(this);
     this.#client.requestWatchdog?.remove(this);
     if (this.lane === "slow") this.#pool.bulkhead.leave(this);
     if (this.#isForsaken) began(this.#endpoint.member.load);
-    if (this.#onAbort !== undefined) {
-      this.#operation.signal?.removeEventListener("abort", this.#onAbort);
-    }
+    const { signal } = this.operation;
+    if (signal !== undefined) this.#pool.abortListeners.delete(signal, this);
   }
 
   #releaseConnection(lease: Lease, failure?: Failure): void {
     if (this.#pipeline !== undefined) return;
-    if (isKeptByCaller(this.#endpoint, this.#operation, lease, failure)) return;
-    const { classification } = this.#operation.statement;
-    this.#pool.release(lease, !classification.leavesState, this.#operation.now);
+    if (isKeptByCaller(this.#endpoint, this.operation, lease, failure)) return;
+    const { classification } = this.operation.statement;
+    this.#pool.release(lease, !classification.leavesState, this.operation.now);
   }
 
   #destroyConnection(lease: Lease, because: CloseReason): void {
     if (this.#pipeline !== undefined) return this.#pipeline.leave(this, because);
-    if (this.#operation.pinnedConnection !== undefined) {
-      this.#operation.pinnedConnection.lease = undefined;
+    if (this.operation.pinnedConnection !== undefined) {
+      this.operation.pinnedConnection.lease = undefined;
     }
     this.#pool.destroy(lease, because);
   }
