@@ -109,10 +109,17 @@ function admitIfWaiting(client: FailoverClient, { state, needsPrimary }: Waiting
   if (state === "waiting") (needsPrimary ? admitToPrimary : admitWaiting)(client);
 }
 
-function beWoken(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {
+async function beWoken(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {
+  const { abortListeners } = client.waitQueue;
+  const { scope, signal } = call.operation;
   const woken = new Promise<void>((resolve) => call.wake = resolve);
+  const listener = { abort: () => leaveQueue(client, call) };
+  if (signal?.aborted === true) return "aborted";
   if (call.state !== "waiting") call.wake?.();
-  return wait(call.operation.scope, call.operation.signal, leftMs(client, call), woken);
+  if (signal !== undefined) abortListeners.add(signal, listener);
+  const end = await wait(scope, undefined, leftMs(client, call), woken);
+  if (signal !== undefined) abortListeners.delete(signal, listener);
+  return call.state === "left" ? "aborted" : end;
 }
 
 async function poll(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {

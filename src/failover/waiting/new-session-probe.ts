@@ -129,7 +129,7 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
   };
   let connection: Connection | undefined;
   try {
-    connection = await openConnection(endpoint.connector, bound);
+    connection = await openConnection(endpoint.connector, { ...bound, counts: pool.counts });
     const report = await withTimeout(connection.inspect(), bound, late);
     if (refusals !== undefined) refusals.takesWrites = await takesWrites(connection, report, bound);
     if (scope.over || isRemoved(client, endpoint)) throw late();

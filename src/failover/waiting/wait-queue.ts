@@ -16,6 +16,7 @@ import {
 import type { WaitPolicy } from "../rules/wait-policies.ts";
 import type { Timer } from "../../ports.ts";
 import type { NewSessionProbes, WriteRefusals } from "./new-session-probe.ts";
+import { AbortListeners } from "../../async/abort-listeners.ts";
 import { Queue } from "../../async/queue.ts";
 import type { WatchedWork } from "../../async/request-watchdog.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
@@ -56,6 +57,7 @@ export interface WaitQueue {
   /** The request that searches for the primary for all: it is the first to have a connection there. */
   searcher: WaitingCall | undefined;
   readonly tickets: Set<AdmissionTicket>;
+  readonly abortListeners: AbortListeners;
   /** Whether a probe has ever found a primary that takes writes. */
   hadWritablePrimary: boolean;
   /** The last primary, if it reports itself a replica since and there is no other primary. */
@@ -96,6 +98,7 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     bytes: 0,
     searcher: undefined,
     tickets: new Set(),
+    abortListeners: new AbortListeners(),
     hadWritablePrimary: false,
     lostPrimary: undefined,
     refusals: new Map(),
