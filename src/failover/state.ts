@@ -28,6 +28,8 @@ export interface RecoverySettings extends LadderOptions {
   /** Whether the declared primary becomes the primary again without a person, and after how long as a replica. */
   readonly failback: "manual" | "automatic";
   readonly failbackAfterMs: number;
+  /** Whether the only living primary is followed although it has another history. */
+  readonly onHistoryChange: "follow" | "refuse";
   readonly promote: PromoteHook | undefined;
   readonly demote: DemoteHook | undefined;
 }
