@@ -48,4 +48,6 @@ export interface RoleReport {
   readonly position?: number;
   /** On a primary that was a replica: the position up to which its history is its former primary's. */
   readonly forkedAt?: number;
+  /** On a primary: the time of this report by its own clock, in milliseconds since 1970. */
+  readonly reportedAt?: number;
 }

@@ -64,6 +64,7 @@ const PARTS = {
   replicatedAt: REPLICATED,
   position: WRITTEN,
   forkedAt: FORKED,
+  reportedAt: "extract(epoch from clock_timestamp()) * 1000",
   receiving: RECEIVING,
   received: RECEIVED,
   replayed: REPLAYED,
@@ -136,6 +137,7 @@ function roleReport(answer: Answer, parts: readonly Part[]): RoleReport {
       ...given("followers", told.followers),
       ...given("position", told.position),
       ...given("forkedAt", told.forkedAt),
+      ...given("reportedAt", told.reportedAt),
     };
   }
   return {
