@@ -103,7 +103,11 @@ function needsNewSession(
     return true;
   }
   const refusals = waitQueue.refusals.get(endpoint);
-  if (refusals?.isOpen !== true) return false;
+  if (refusals === undefined) return false;
+  // The address may move on while the read-only server stays up (blue/green).
+  const mayMove = endpoint.refusesWritesSince !== undefined &&
+    dueInMs(refusals, now, MOST_LOST_MS) === 0;
+  if (!refusals.isOpen && !mayMove) return false;
   refusals.isOpen = false;
   refusals.askedAt = now;
   return true;
