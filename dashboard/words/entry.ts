@@ -77,6 +77,8 @@ function tellOne(event: HoldfastEvent | { readonly type: "audit" } & Audit): Tel
       return event.phase === "firing"
         ? { tone: "down", says: `Alert ${event.rule}: ${event.says} (${reading(event.value)})` }
         : { tone: "well", says: `Alert ${event.rule} is over (${reading(event.value)})` };
+    case "history":
+      return { tone: "down", says: event.because };
     case "audit":
       return tellAudit(event);
     case "circuit":

@@ -70,6 +70,7 @@ export function inWords(event: HoldfastEvent): string | undefined {
     case "role":
       return `${event.endpoint}: ${event.from} → ${event.to}`;
     case "returned":
+    case "history":
       return `${event.endpoint}: ${event.because}`;
     case "failover":
       return `failover ${event.from}${event.to ? ` → ${event.to}` : ""}: ${

@@ -14,6 +14,12 @@ import { readStats } from "./statistics.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { ClientState } from "./client-state.ts";
 
+/**
+ * How long a change of history is alarming (our choice): several checks of a scheduler that runs
+ * once a minute.
+ */
+const HISTORY_ALERT_MS = 300_000;
+
 /** Starts the timer, if the runtime allows work between requests. */
 export function startAlerting(client: ClientState): void {
   if (client.runtime.background && client.settings.alerts.rules.length > 0) schedule(client);
@@ -39,9 +45,11 @@ export async function checkAlerts(client: ClientState): Promise<void> {
   if (client.closed) return;
   const { alerting, settings } = client;
   const now = client.runtime.clock.now() - alerting.blockedMs;
+  const changedAt = client.topology.historyChange?.at ?? -Infinity;
   const reading = readingOf({
     ...readStats(client),
     secondPrimaries: secondPrimaries(client.topology).length,
+    historyChanges: client.runtime.clock.now() - changedAt < HISTORY_ALERT_MS ? 1 : 0,
   });
   const { state, changes } = stepAlerts(alerting.state, reading, now, settings.alerts.rules);
   alerting.state = state;
@@ -53,13 +61,17 @@ export async function checkAlerts(client: ClientState): Promise<void> {
 }
 
 /**
- * Adds which servers are second primaries, and what to do about each: a rule's text cannot know
- * that.
+ * Adds what a rule's text cannot know: which writes may be gone, or which servers are second
+ * primaries and what to do about each.
  */
 function withAdvice(client: ClientState, change: AlertChange): AlertChange {
   const { settings: { alerts }, topology } = client;
   const rule = alerts.rules.find(({ name }) => name === change.rule);
-  if (rule?.of !== "secondPrimaries" || change.phase !== "firing") return change;
+  if (change.phase !== "firing") return change;
+  if (rule?.of === "historyChanges" && topology.historyChange !== undefined) {
+    return { ...change, says: `${change.says}. ${topology.historyChange.because}` };
+  }
+  if (rule?.of !== "secondPrimaries") return change;
   const told = secondPrimaries(topology).map((member) =>
     `Endpoint "${member.endpoint.id}": ${stillPrimary(topology, member)}`
   );

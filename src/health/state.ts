@@ -58,7 +58,7 @@ export interface HealthSettings extends TopologySettings {
   readonly circuit: CircuitOptions;
   readonly probe: ProbeSettings;
   readonly outlier: OutlierSettings;
-  readonly recovery: LadderOptions;
+  readonly recovery: LadderOptions & TopologySettings["recovery"];
   /**
    * The length of the slow start after which an endpoint that came back gets all of its share; 0:
    * at once.

@@ -6,7 +6,7 @@
 
 import type { ConnectionEventRecord } from "./connection-event.ts";
 import type { OutcomeKind } from "./outcome.ts";
-import type { ReturnedEventRecord, RoleEventRecord } from "./role-event.ts";
+import type { HistoryEventRecord, ReturnedEventRecord, RoleEventRecord } from "./role-event.ts";
 
 /** The states of a circuit breaker. `isolated`: an operator holds the circuit open. */
 export type CircuitPhase = "closed" | "open" | "halfOpen" | "isolated";
@@ -243,6 +243,7 @@ export type HoldfastEvent =
     | CircuitEventRecord
     | RoleEventRecord
     | ReturnedEventRecord
+    | HistoryEventRecord
     | RetryEventRecord
     | FailedEventRecord
     | FailoverEventRecord
@@ -272,6 +273,7 @@ const EVERY_TYPE: Readonly<Record<EventType, true>> = {
   probe: true,
   role: true,
   returned: true,
+  history: true,
   ejection: true,
   panic: true,
   ramp: true,

@@ -44,3 +44,27 @@ export interface ReturnedEventRecord {
   /** The reason, and what to do if the endpoint does not recover by itself. */
   readonly because: string;
 }
+
+/**
+ * The primary in use does not continue the history of the one before, so acknowledged writes may be gone: a
+ * failover lost some, a backup was restored, or the database was replaced.
+ */
+export interface HistoryEventRecord {
+  readonly type: "history";
+  /** The primary from now on. */
+  readonly endpoint: string;
+  /** The primary before. It is the same endpoint if its address leads to another server now. */
+  readonly from: string;
+  /**
+   * - `lostWrites`: the primary lacks the newest changes of the one before
+   * - `olderTimeline`: it is an earlier primary, or a backup from before a failover
+   * - `otherSystem`: it has another system identifier, as after `pg_upgrade` or a blue/green switch
+   */
+  readonly change: "lostWrites" | "olderTimeline" | "otherSystem";
+  /** How many transactions it lacks at least. Absent: unknown. */
+  readonly lostTransactions?: number;
+  /** The time from its last replicated commit to the last write acknowledged to this process. Absent: unknown. */
+  readonly lostMs?: number;
+  /** What changed, and which writes may be gone, with WAL positions and times as far as they are known. */
+  readonly because: string;
+}

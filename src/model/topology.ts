@@ -27,6 +27,8 @@ export interface Load {
   lagMs: number | undefined;
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
+  /** When the endpoint last acknowledged a statement that changed rows; 0: never. */
+  wroteAt: number;
 }
 
 /** The counters of a new endpoint. */
@@ -39,6 +41,7 @@ export function freshLoad(): Load {
     score: 100,
     lagMs: undefined,
     credit: 0,
+    wroteAt: 0,
   };
 }
 
@@ -71,6 +74,35 @@ export interface Absence {
   readonly position: number | undefined;
 }
 
+/** What an endpoint's reports show over time, and a single one does not. */
+export interface Trend {
+  /** Since when it has answered every probe, with one role and one generation. */
+  readonly steadySince: number;
+  /** The servers that have answered at its address, latest first. */
+  readonly servers: readonly string[];
+  /** Whether its address leads to several servers at a time, as a load balancer's does. */
+  readonly isBalanced: boolean;
+  /** The most transactions that it had as a replica since it last received changes. */
+  readonly replicated: number;
+  /** The time of the last report after which its transactions grew. */
+  readonly grewAfter: number | undefined;
+}
+
+/** The endpoint that was the primary last, and its last report in that role. */
+export interface LastPrimary extends OwnWord {
+  readonly id: string;
+  /** When it last reported that it takes writes. */
+  readonly writableAt: number;
+}
+
+/** The primary got its role only because no other one answered. */
+export interface StandIn {
+  readonly id: string;
+  readonly since: number;
+  /** The primary before it; `undefined`: this process has seen none. */
+  readonly former: LastPrimary | undefined;
+}
+
 /** One endpoint with its present role and state. */
 export interface Member {
   readonly endpoint: Endpoint;
@@ -93,6 +125,8 @@ export interface Member {
   readonly absence?: Absence | undefined;
   /** An operator or a failover made this endpoint the primary: its next report is accepted without further checks. */
   readonly appointed?: boolean | undefined;
+  /** What its reports show over time. Absent: there is none yet. */
+  readonly trend?: Trend | undefined;
   /** The endpoint is being removed: it finishes its running calls and gets no new ones. */
   readonly draining: boolean;
   readonly load: Load;
@@ -101,8 +135,8 @@ export interface Member {
 /** All endpoints, and the generation of the present primary. */
 export interface Topology {
   /**
-   * The highest primary generation ever seen; it rises with every change of the primary. Where the database has
-   * no generations, it counts the changes that this process has seen.
+   * The primary's generation. It rises with a failover, and falls when a primary of an older one is followed.
+   * Where the database has no generations, it counts the changes that this process has seen.
    */
   readonly epoch: number;
   /** Whether `epoch` is the database's own generation, and not a count of this process. */
@@ -113,9 +147,17 @@ export interface Topology {
    */
   readonly system?: string;
   readonly members: readonly Member[];
+  readonly lastPrimary?: LastPrimary | undefined;
+  /** Since when no primary answers. Absent: one does, or has not been asked yet. */
+  readonly vacantSince?: number | undefined;
+  readonly standIn?: StandIn | undefined;
+  /** The epoch before it fell: replicas of the generations up to it have changes that the primary lacks. */
+  readonly abandonedEpoch?: number | undefined;
+  /** The last `history` event, for the alert. */
+  readonly historyChange?: { readonly at: number; readonly because: string } | undefined;
 }
 
-/** The highest generation ever seen; 0: the database has none, or none was reported. */
+/** The primary's generation; 0: the database has none, or none was reported. */
 export function generationOf({ epoch, generations }: Topology): number {
   return generations === true ? epoch : 0;
 }

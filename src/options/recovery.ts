@@ -16,16 +16,20 @@ const NUMBERS = [
   "failbackAfterMs",
 ];
 const MODES = ["manual", "automatic"] as const;
+const RESPONSES = ["follow", "refuse"] as const;
 
 /** Reads the `recovery` option. Problems are added to the inspector. */
 export function readRecovery(inspector: Inspector, value: unknown): RecoverySettings {
-  const { failover, failback, promote, demote, ...rest } = inspector.record("recovery", value);
+  const given = inspector.record("recovery", value);
+  const { failover, failback, promote, demote, onHistoryChange = "follow", ...rest } = given;
   const numbers = inspector.group("recovery", rest, NUMBERS);
   refuseReversed(inspector, "recovery", numbers, ["backoffMs", "maxBackoffMs"]);
   return {
     ...numbers as unknown as Omit<RecoverySettings, "failover" | "failback" | "promote" | "demote">,
     failover: readMode(inspector, "recovery.failover", failover),
     failback: readMode(inspector, "recovery.failback", failback),
+    onHistoryChange: inspector.word("recovery.onHistoryChange", onHistoryChange, RESPONSES) ??
+      "follow",
     promote: readHook<PromoteHook>(inspector, "recovery.promote", promote),
     demote: readHook<DemoteHook>(inspector, "recovery.demote", demote),
   };

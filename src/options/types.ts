@@ -211,6 +211,13 @@ export interface RecoveryOptions {
    * @default {0}: as the database is configured
    */
   readonly synchronous?: number;
+  /**
+   * What happens when the only living primary lacks acknowledged writes, has an older timeline, or has another
+   * system identifier. `"follow"`: it gets the calls, with a `history` event and an alert. `"refuse"`: it gets
+   * none until an operator acts (docs/failover.md, "Who decides").
+   * @default {"follow"}
+   */
+  readonly onHistoryChange?: "follow" | "refuse";
   /** How long a primary that is certainly down may still come back before it is replaced. @default {0} */
   readonly failoverAfterMs?: number;
   /**

@@ -154,8 +154,12 @@ function mayStillRead(
  * The role from the connection's handshake is newer than the one in the topology.
  */
 export function safetyOn(endpoint: HealthEndpoint, { toldRole }: Connection): "read" | "write" {
-  const isReplica = endpoint.member.role === "replica" && toldRole !== "primary";
-  return isReplica ? "read" : "write";
+  const { role, said, trend } = endpoint.member;
+  // A reader's address may lead to the primary, and a pooler reports no role.
+  const mayBePrimary = toldRole === undefined
+    ? said?.report.role === "primary" || trend?.isBalanced === true
+    : toldRole === "primary";
+  return role === "replica" && !mayBePrimary ? "read" : "write";
 }
 
 /**

@@ -8,6 +8,7 @@
  */
 
 import type { Belief, Beliefs } from "./rules/merge.ts";
+import { AT_ONCE_MS } from "./rules/state.ts";
 import { probeSoon } from "../health/monitor.ts";
 import type { SharedState } from "./shared-state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
@@ -18,11 +19,6 @@ import type { SharingClient, SharingEndpoint } from "./state.ts";
  * that reports wrong roles would have all others probe for ever.
  */
 const REFUTED_MS = 60_000;
-/**
- * Two primaries whose last reports are less than this apart exist at the same time (our choice:
- * three probe intervals by default).
- */
-const AT_ONCE_MS = 30_000;
 
 /**
  * Applies the reported roles. Where this process has not asked an endpoint itself, the report is a
@@ -73,13 +69,15 @@ function applyRoleCommand(
 /**
  * Of several endpoints that claim to be the primary: the one of the highest generation, then the
  * one with the latest report. Another claim of about the same time is no former primary: there are
- * two.
+ * two. A much older one does not count: after a restore or an upgrade the generation is lower.
  */
 function latestPrimaries(words: readonly Belief[]): readonly string[] {
   const claims = words.flatMap(({ id, role }) => role?.role === "primary" ? [{ id, ...role }] : []);
-  const [latest, ...others] = claims.toSorted((one, other) =>
-    (other.generation ?? 0) - (one.generation ?? 0) || other.at - one.at
-  );
+  const newestAt = Math.max(...claims.map(({ at }) => at));
+  const [latest, ...others] = claims.filter(({ at }) => at > newestAt - AT_ONCE_MS).toSorted((
+    one,
+    other,
+  ) => (other.generation ?? 0) - (one.generation ?? 0) || other.at - one.at);
   if (latest === undefined) return [];
   const rivals = others.filter(({ generation, at }) =>
     generation !== undefined && latest.generation !== undefined && at > latest.at - AT_ONCE_MS

@@ -7,6 +7,7 @@
  */
 
 import type { RoleReport } from "../model/role-report.ts";
+import { isBetterAddress } from "./rules/further-address.ts";
 import { areRivals, isSameServer } from "./rules/members.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
@@ -36,7 +37,10 @@ export function mustWithhold(
   // The server may have been restarted since the primary's last report. A primary that does not
   // answer cannot confirm it.
   const isUnheard = absence === undefined && (said?.at ?? 0) < since;
-  const isSame = isSameServer(said?.report, report) || isUnheard;
+  // In the other cases it is a further address, or the better one (`rules/further-address.ts`).
+  const isSpare = endpoint.member.role === "unknown" && absence === undefined &&
+    !isBetterAddress(endpoint.member, leader.member);
+  const isSame = isSameServer(said?.report, report) ? isSpare : isUnheard;
   if (isSame) endpoint.withheldClaim = { report, since };
   return isSame;
 }

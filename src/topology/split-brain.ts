@@ -7,6 +7,8 @@
 
 import { undecidedBy } from "./rules/primary-claims.ts";
 import { UNDERWAY_MS } from "./rules/primary-contest.ts";
+import { mayHaveMoved } from "./rules/system-identifier.ts";
+import { isBarred } from "../model/role-event.ts";
 import type { RoleReport } from "../ports.ts";
 import { positionAt, withPosition } from "../time/position-history.ts";
 import { mustWithhold, undecidedPrimary, withheldIn } from "./same-server.ts";
@@ -66,9 +68,10 @@ export function applyWithheldReports(client: TopologyClient): void {
 }
 
 function applyNow(client: TopologyClient, endpoint: TopologyEndpoint, report: RoleReport): void {
-  const { role, generation, position } = report;
+  const { role, generation, position, system } = report;
+  const { member } = endpoint;
   // A position from an earlier time may be higher than all that follow.
-  if (role === "replica" || generation !== endpoint.member.generation) {
+  if (role === "replica" || generation !== member.generation || system !== member.system) {
     endpoint.positionHistory = [];
   }
   if (role === "primary" && position !== undefined) {
@@ -79,12 +82,17 @@ function applyNow(client: TopologyClient, endpoint: TopologyEndpoint, report: Ro
     );
   }
   updateTopology(client, { type: "reported", id: endpoint.id, report });
+  // The primary's address may move on, or back, and only a new connection shows that.
+  if (isBarred(endpoint.member.role) && client.topology.lastPrimary?.id === endpoint.id) {
+    endpoint.pool.clear("role changed");
+  }
 }
 
 /** Records that the endpoint did not answer. */
 export function applySilence(client: TopologyClient, endpoint: TopologyEndpoint): void {
-  const position = positionAt(endpoint.positionHistory, answeredAt(endpoint) - UNDERWAY_MS);
-  updateTopology(client, { type: "missed", id: endpoint.id, position });
+  const at = answeredAt(endpoint);
+  const position = positionAt(endpoint.positionHistory, at - UNDERWAY_MS);
+  updateTopology(client, { type: "missed", id: endpoint.id, position, answeredAt: at });
   applyWithheldReports(client);
 }
 
@@ -97,6 +105,9 @@ export function askRivals(
   const { client } = scope;
   const awaited = undecidedPrimary(client, endpoint);
   if (awaited !== undefined) scope.keep(probe(awaited.id) ?? Promise.resolve());
+  for (const id of mayHaveMoved(client.topology, endpoint.member)) {
+    scope.keep(probe(id) ?? Promise.resolve());
+  }
   for (const id of undecidedBy(client.topology, endpoint.id)) {
     const other = client.endpoints.get(id);
     const probing = probe(id);

@@ -13,6 +13,7 @@ import type { PoolClient, PoolEndpoint, PoolScope, PoolSettings } from "../pool/
 import type { PositionHistory } from "../time/position-history.ts";
 import type { MissedBookmark, ReplicationPositions } from "./replication-positions.ts";
 import type { RejoinStatus } from "./rules/rejoin-status.ts";
+import type { PrimaryPolicy } from "./rules/sole-primary.ts";
 import type { WithheldClaim } from "./same-server.ts";
 
 /** The settings that this folder reads, and those of the folders below. */
@@ -21,6 +22,7 @@ export interface TopologySettings extends PoolSettings {
     /** The time between two probes of one endpoint; 0: no probes at intervals. */
     readonly intervalMs: number;
   };
+  readonly recovery: PrimaryPolicy;
 }
 
 /** An endpoint's last error, in words that errors may contain. */

@@ -5,6 +5,8 @@
  */
 
 import type { RoleEventRecord } from "../model/role-event.ts";
+import type { Member } from "../model/topology.ts";
+import { historyChange } from "./rules/history.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
 import type { TopologyClient } from "./state.ts";
 
@@ -14,18 +16,25 @@ export function updateTopology(
   at: number = client.runtime.clock.now(),
 ): void {
   const before = client.topology;
-  client.topology = stepTopology(before, event, at);
+  client.topology = stepTopology(before, event, at, client.settings.recovery);
   if (client.topology === before) return;
   // The primary has an older timeline than was believed: bookmarks of the newer one are not valid.
   if (client.topology.epoch < before.epoch) {
     client.replicationPositions.timeline = client.topology.epoch;
+  }
+  const history = historyChange(before, client.topology);
+  if (history !== undefined) {
+    client.topology = { ...client.topology, historyChange: { at, because: history.because } };
   }
   const changes: RoleEventRecord[] = [];
   for (const member of client.topology.members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
     if (endpoint === undefined || endpoint.member === member) continue;
     const from = endpoint.member.role;
+    const isMoved = from === member.role && hasMoved(endpoint.member, member);
     endpoint.member = member;
+    // Open sessions still lead to the server before.
+    if (isMoved) endpoint.pool.clear("role changed");
     if (from === member.role) continue;
     // Its lag from before the promotion must not keep reads away from it.
     if (member.role !== "replica") member.load.lagMs = undefined;
@@ -36,4 +45,11 @@ export function updateTopology(
   // Events come last: between two changes, a listener would see a cluster without a primary and
   // report that to other processes.
   for (const change of changes) client.bus.emit(change);
+  if (history !== undefined) client.bus.emit(history);
+}
+
+/** Whether the address leads to another database, or to the primary of another generation. */
+function hasMoved(before: Member, { role, system, generation }: Member): boolean {
+  if (before.system !== undefined && before.system !== system) return true;
+  return role === "primary" && before.generation !== undefined && before.generation !== generation;
 }

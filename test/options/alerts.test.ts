@@ -43,6 +43,7 @@ describe("HoldfastOptions.alerts", () => {
       "lowScore",
       "noPrimary",
       "secondPrimary",
+      "historyChanged",
     ]);
     expect({ deliver, intervalMs }).toEqual({ deliver: [], intervalMs: 5_000 });
   });

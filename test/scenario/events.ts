@@ -13,6 +13,8 @@ export function inWords(event: HoldfastEvent): string | undefined {
       return `${event.endpoint} is ${event.to}, was ${event.from}`;
     case "returned":
       return `${event.endpoint}, ${event.state}: ${event.because}`;
+    case "history":
+      return event.because;
     case "retry":
       return `${event.endpoint}: ${event.kind}, attempt ${event.attempt + 1}`;
     case "failover":

@@ -153,6 +153,7 @@ export class Watch {
       case "vitals":
       case "role":
       case "returned":
+      case "history":
         return;
       default:
         event satisfies never;

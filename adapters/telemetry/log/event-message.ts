@@ -25,6 +25,8 @@ export function sentenceOf(event: HoldfastEvent): string {
       return `${event.endpoint} is now ${event.to}, and was ${event.from}`;
     case "returned":
       return `${event.endpoint} ${RETURNS[event.state]}: ${event.because}`;
+    case "history":
+      return event.because;
     case "ejection":
       return event.change === "ejected"
         ? `${event.endpoint} is ejected for a while: ${event.because}`

@@ -9,7 +9,7 @@ import type { HoldfastEvent } from "../../../mod.ts";
 /**
  * The log levels.
  *
- * `error`: a failed call, an alert, panic, a failed failover, no primary found.
+ * `error`: a failed call, an alert, panic, a failed failover, no primary found, writes that may be gone.
  *
  * `warn`: an endpoint is down, unhealthy, isolated or ejected; a failover began; calls wait for a primary; the store
  * is lost.
@@ -63,6 +63,7 @@ export function levelOf(event: HoldfastEvent): LogLevel {
       return event.found ? "info" : "error";
     case "alert":
       return event.phase === "firing" ? "error" : "info";
+    case "history":
     case "failed":
       return "error";
     default:

@@ -39,7 +39,7 @@ export const ALERT_DEFAULTS: Readonly<Required<Pick<AlertRule, "forMs" | "clearF
 };
 
 /**
- * The default rules: the three of the availability guide, and two more. To add yours:
+ * The default rules: the three of the availability guide, and three more. To add yours:
  * `[...DEFAULT_ALERTS, mine]`.
  */
 export const DEFAULT_ALERTS: readonly AlertRule[] = [
@@ -79,6 +79,14 @@ export const DEFAULT_ALERTS: readonly AlertRule[] = [
     name: "secondPrimary",
     says: "a second server takes writes as a primary",
     of: "secondPrimaries",
+    when: "above",
+    threshold: 0,
+    forMs: 0,
+  },
+  {
+    name: "historyChanged",
+    says: "the primary has another history than before: acknowledged writes may be gone",
+    of: "historyChanges",
     when: "above",
     threshold: 0,
     forMs: 0,

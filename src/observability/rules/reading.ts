@@ -22,6 +22,8 @@ export interface Reading {
   readonly availablePrimaries: number;
   /** Servers that take writes as a primary, besides the one in use (split brain). */
   readonly secondPrimaries?: number | undefined;
+  /** 1 for five minutes after a `history` event, else 0. */
+  readonly historyChanges?: number | undefined;
   /**
    * Mean of the smoothed answer times of the available endpoints that have answered in the last 10 to 20
    * seconds, in milliseconds; absent: none has.
@@ -62,6 +64,7 @@ const EVERY_NAME: Readonly<Record<ReadingName, true>> = {
   availableRatio: true,
   availablePrimaries: true,
   secondPrimaries: true,
+  historyChanges: true,
   avgResponseMs: true,
   avgScore: true,
   lowestScore: true,
@@ -113,11 +116,12 @@ export interface Observation {
   readonly running: number;
   readonly retryBudget: number;
   readonly secondPrimaries?: number;
+  readonly historyChanges?: number;
 }
 
 /** Computes the metrics. */
 export function readingOf(
-  { endpoints, running, retryBudget, secondPrimaries }: Observation,
+  { endpoints, running, retryBudget, secondPrimaries, historyChanges }: Observation,
 ): Reading {
   const available = endpoints.filter(isAvailable);
   // The smoothed answer time does not expire: an endpoint that was slow and gets no calls any more
@@ -132,6 +136,7 @@ export function readingOf(
     ...(some ? { availableRatio: available.length / endpoints.length } : {}),
     availablePrimaries: available.filter((e) => e.role === "primary").length,
     secondPrimaries,
+    historyChanges,
     ...(answering.length > 0 ? { avgResponseMs: mean(answering.map((e) => e.latencyMs)) } : {}),
     ...(some ? { avgScore: mean(endpoints.map((e) => e.score)) } : {}),
     ...(some ? { lowestScore: Math.min(...endpoints.map((e) => e.score)) } : {}),

@@ -13,7 +13,7 @@ import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { evidenceValidMs, findDown, recentAccusers } from "./evidence.ts";
 import { COVER_MS } from "./fleet.ts";
 import { hold, open, type StepContext } from "./shared-circuit.ts";
-import type { Cluster, SharedEndpoint } from "./state.ts";
+import { AT_ONCE_MS, type Cluster, type SharedEndpoint } from "./state.ts";
 
 /**
  * An endpoint that answered within this time can replace another one: a minute, as long as its
@@ -158,5 +158,6 @@ function couldReplace(one: SharedEndpoint, endpoint: SharedEndpoint): boolean {
   // A former primary of an older generation claimed the role too, and has not been heard from
   // since.
   return one.role?.role === "primary" &&
-    (one.role.generation ?? 0) >= (endpoint.role.generation ?? 0);
+    ((one.role.generation ?? 0) >= (endpoint.role.generation ?? 0) ||
+      one.role.at - endpoint.role.at >= AT_ONCE_MS);
 }

@@ -10,7 +10,7 @@ import { addAccuser, removeAccuser, withinBounds } from "./evidence.ts";
 import { addReport, noReporters } from "./fleet.ts";
 import { isId } from "./read-json.ts";
 import { bringTrialForward, recover, settle, type StepContext } from "./shared-circuit.ts";
-import { type Cluster, MAX_ENDPOINTS, type SharedEndpoint } from "./state.ts";
+import { AT_ONCE_MS, type Cluster, MAX_ENDPOINTS, type SharedEndpoint } from "./state.ts";
 
 /**
  * An answer after none for this time means that the endpoint is back (our choice: longer than two
@@ -147,9 +147,9 @@ function withRole(
     return { ...endpoint, role: { ...said, at } };
   }
   // Two processes that use one address may reach two servers there. Of two primaries the one of the
-  // older generation is not the primary any more.
+  // older generation is not the primary any more, unless the other is gone, as after an upgrade.
   const [told = known.generation, before = 0] = [said.generation, known.generation];
-  if (told !== undefined && told < before) return endpoint;
+  if (told !== undefined && told < before && at - known.at < AT_ONCE_MS) return endpoint;
   return {
     ...endpoint,
     role: { role: "primary", ...(told === undefined ? {} : { generation: told }), at },

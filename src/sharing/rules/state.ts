@@ -34,6 +34,12 @@ export const MAX_REPORTER_LENGTH = 64;
 /** A longer reason is cut. */
 export const MAX_REASON_LENGTH = 200;
 
+/**
+ * Two primaries whose last reports are less than this apart exist at the same time (our choice:
+ * three probe intervals by default).
+ */
+export const AT_ONCE_MS = 30_000;
+
 /** A reporter that finds the endpoint down. */
 export interface Accuser {
   readonly reporter: string;

@@ -18,6 +18,24 @@ export function isSameServer(one: RoleReport | undefined, other: RoleReport | un
   return one?.server !== undefined && one.server === other?.server && one.system === other.system;
 }
 
+/** The endpoints that can be the primary: `readOnly` ones only if there are no others. */
+export function writersOf({ members }: Topology): readonly Member[] {
+  const staying = members.filter(({ draining }) => !draining);
+  const writers = staying.filter(({ endpoint }) => endpoint.access !== "readOnly");
+  return writers.length > 0 ? writers : staying;
+}
+
+/** The member as a replica, without what is known of one server's past. */
+export function asPlainReplica(member: Member): Member {
+  return {
+    ...member,
+    role: "replica",
+    generation: undefined,
+    timeline: undefined,
+    claim: undefined,
+  };
+}
+
 export function findMember(topology: Topology, id: string): Member | undefined {
   return topology.members.find((m) => m.endpoint.id === id);
 }
@@ -44,10 +62,10 @@ export function isSame(one: Member, other: Member): boolean {
     one.system === other.system && one.timeline === other.timeline &&
     one.rightSince === other.rightSince && one.appointed === other.appointed &&
     isAlike(one.said, other.said) && isAlike(one.claim, other.claim) &&
-    isAlike(one.absence, other.absence);
+    isAlike(one.absence, other.absence) && isAlike(one.trend, other.trend);
 }
 
 /** Whether two records have the same content. */
-function isAlike(one: object | undefined, other: object | undefined): boolean {
+export function isAlike(one: object | undefined, other: object | undefined): boolean {
   return one === other || JSON.stringify(one) === JSON.stringify(other);
 }

@@ -9,7 +9,15 @@ import { isBarred } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import { areSeenTogether, contestOf, decideContest, unanswered } from "./primary-contest.ts";
 import { isBehind } from "./lineage.ts";
-import { areRivals, findMember, isSame, isSameServer, updateMember } from "./members.ts";
+import {
+  areRivals,
+  asPlainReplica,
+  findMember,
+  isSame,
+  isSameServer,
+  updateMember,
+} from "./members.ts";
+import { mayTakeWrites } from "./system-identifier.ts";
 
 /** Makes an endpoint the primary, and its generation the epoch. */
 export function startEpoch(topology: Topology, primary: Member): Topology {
@@ -45,7 +53,7 @@ function decideFirst(topology: Topology, now: number): Topology {
     if (isOlderGenerationRight(topology, member, leader, now)) {
       return startEpoch(topology, { ...member, role: "primary" });
     }
-    if (!isClaimant(topology, member, leader)) continue;
+    if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
     const ruling = decideContest(contestOf(topology, member, leader), now);
     if (ruling === "newer") return startEpoch(topology, { ...member, role: "primary" });
     if (ruling === "older" && member.role !== "outdated") {
@@ -93,10 +101,12 @@ function isOlderGenerationRight(
  */
 function isClaimant(
   { generations, epoch }: Topology,
-  { role, said, claim, appointed, draining }: Member,
+  { role, said, claim, appointed, draining, absence }: Member,
   leader: Member | undefined,
 ): boolean {
   if (role === "foreign" || appointed === true || draining) return false;
+  // A primary that was given up is not taken back for what it reported before it died.
+  if (role === "outdated" && absence !== undefined) return false;
   if (said?.report.role !== "primary" || claim === undefined) return false;
   if (generations !== true || claim.generation > epoch) return true;
   return claim.generation === epoch && leader === undefined && role !== "primary";
@@ -128,7 +138,7 @@ export function undecidedBy(topology: Topology, id: string): readonly string[] {
 
 /**
  * Makes a member the primary. Every other primary for which `loses` is true becomes outdated, and
- * so does a replica behind the epoch.
+ * so does a replica behind the epoch. Another address of the same server becomes a replica.
  */
 export function makePrimary(
   topology: Topology,
@@ -140,7 +150,10 @@ export function makePrimary(
   const members = topology.members.map((m): Member => {
     if (m.endpoint.id === id) return isSame(m, primary) ? m : primary;
     // An endpoint that is being removed may finish its statements: its server is still the primary.
-    if (m.draining && isSameServer(m.said?.report, primary.said?.report)) return m;
+    if (m.role === "primary" && isSameServer(m.said?.report, primary.said?.report)) {
+      if (m.draining) return m;
+      if (areRivals(m, primary)) return asPlainReplica(m);
+    }
     const isOut = (m.role === "primary" && loses(m)) ||
       (m.role === "replica" && generations === true && isBehind(m, epoch));
     return isOut ? { ...m, role: "outdated" } : m;

@@ -10,7 +10,7 @@
  * 2. The newer one has every transaction that the rest is known to have. If the older one was gone
  *    before the newer one appeared, the last second does not count: asynchronous replication loses
  *    that much.
- * 3. Else it is the older one, even while that does not answer.
+ * 3. Else it is the older one. If that does not answer, `sole-primary.ts` decides for how long.
  *
  * Of two with one generation the older one stays, unless it refuses all writes, and the newer one
  * takes them and lacks nothing.
@@ -46,12 +46,12 @@ const FAR_MORE = 100;
  * An idle primary still writes: checkpoints, pages that were only read (Patroni's
  * `maximum_lag_on_failover`).
  */
-const IDLE_BYTES = 1_048_576;
+export const IDLE_BYTES = 1_048_576;
 /**
  * At the end of a page, the next record starts behind the next page's header. No replica gets there
  * before that is written.
  */
-const HEADER_BYTES = 40;
+export const HEADER_BYTES = 40;
 /**
  * What asynchronous replicas may lack when their primary dies (our choice): a healthy one's lag is
  * milliseconds.
@@ -61,7 +61,7 @@ export const UNDERWAY_MS = 1_000;
  * An endpoint that did not answer this recently is not asked again: a frozen server takes as long
  * not to answer.
  */
-const RECENT_MS = 1_000;
+export const RECENT_MS = 1_000;
 
 /** The contest between a server that claims to be the primary and the rest. */
 export function contestOf({ members }: Topology, newer: Member, older?: Member): Contest {
@@ -96,11 +96,14 @@ export function unanswered({ newer, older, replicas }: Contest): readonly Member
   if (since === undefined || !hasEvidence(newer)) return [];
   const changedAt = Math.max(since, older?.absence?.since ?? since);
   const missedAt = older?.absence?.at ?? since;
+  // Without a rival, a replica that may not tell its timeline cannot outweigh a follower.
+  const isFollowed = older?.said === undefined && (newer.said?.report.followers ?? 0) > 0;
+  const voters = replicas.filter(({ said }) => !isFollowed || said?.report.timeline !== undefined);
   return [
     ...(older !== undefined && (isOutOfDate(older, since) || since - missedAt > RECENT_MS)
       ? [older]
       : []),
-    ...replicas.filter((one) => isOutOfDate(one, changedAt) && mayFollowOlder(one, newer, older)),
+    ...voters.filter((one) => isOutOfDate(one, changedAt) && mayFollowOlder(one, newer, older)),
   ];
 }
 

@@ -8,6 +8,7 @@
 import { isBarred, type ReturnState } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../ports.ts";
+import { isAbandoned } from "./history.ts";
 import { contestOf, missingTransactions } from "./primary-contest.ts";
 
 /** A replica that recovers by itself does so within a second or two (13 to 100 ms measured). */
@@ -63,6 +64,11 @@ function statusOf(
     const about = `${member.generation} ${leader?.endpoint.id} ${leader?.absence === undefined}`;
     return { state: "stillPrimary", because: stillPrimary(topology, member), about };
   }
+  if (isAbandoned(topology, report)) {
+    const because = `It is a replica of a timeline that was given up: the primary's is ${epoch}. ` +
+      "Make it from a new base backup";
+    return { state: "diverged", because };
+  }
   const { timeline, receiving } = report;
   if (timeline === undefined) {
     const because =
@@ -86,8 +92,7 @@ function statusOf(
 
 function explainForeign({ system }: Topology, member: Member): string {
   return `It is another database than the rest: its system identifier is ${member.system}, and not ${system}. ` +
-    "Nothing is sent there: correct its address, or remove the endpoint. If all were replaced by a new database, " +
-    "start anew";
+    "Nothing is sent there: correct its address, make it a replica of the primary, or remove the endpoint";
 }
 
 /**

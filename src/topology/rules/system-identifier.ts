@@ -26,8 +26,9 @@ export function withSystem(
   role: Role,
 ): Topology {
   if (told === undefined) return topology;
-  const noted = topology.members.map((m) => {
-    return m.endpoint.id === id && m.system !== told ? { ...m, system: told } : m;
+  const noted = topology.members.map((m): Member => {
+    if (m.endpoint.id !== id || m.system === told) return m;
+    return { ...m, ...(m.system === undefined ? {} : NO_PAST), system: told };
   });
   const system = topology.system ?? established(noted, id, told, role);
   const members = noted.map((m): Member => {
@@ -37,13 +38,29 @@ export function withSystem(
   const isSame = system === topology.system &&
     members.every((m, i) => m === topology.members[i]);
   if (isSame) return topology;
-  return { ...topology, members, ...(system === undefined ? {} : { system }) };
+  // The primary so far belongs to another database, whose generations mean nothing here.
+  const isMistaken = isForeign({ system }, { system: topology.lastPrimary?.report.system });
+  return {
+    ...topology,
+    ...(isMistaken ? { epoch: 0, generations: false } : {}),
+    ...(system === undefined ? {} : { system }),
+    members,
+  };
 }
 
+/** Timelines and transactions of one database say nothing about another. */
+const NO_PAST = {
+  generation: undefined,
+  timeline: undefined,
+  said: undefined,
+  claim: undefined,
+  trend: undefined,
+} as const;
+
 /**
- * The system identifier that counts as the cluster's. It is the first primary's, if that was
- * declared as the primary or none was: a wrong address for a replica may well lead to another
- * cluster's primary. Else it is one that two endpoints report, and no other two.
+ * The system identifier that counts as the cluster's. It is that of the first primary whose
+ * endpoint has a say, or that was seen as a replica before. Until then it is one that two endpoints
+ * report, and no other two.
  */
 function established(
   members: readonly Member[],
@@ -51,15 +68,81 @@ function established(
   told: string,
   role: Role,
 ): string | undefined {
-  const declared = members.filter(({ endpoint }) => endpoint.role === "primary");
-  const isDeclared = declared.length === 0 || declared.some(({ endpoint }) => endpoint.id === id);
-  if (role === "primary" && isDeclared) return told;
+  const isTrusted = decidersOf(members).some(({ endpoint }) => endpoint.id === id) ||
+    members.some((m) => m.endpoint.id === id && m.said?.report.role === "replica");
+  if (role === "primary" && isTrusted) return told;
   const votes = (system: string | undefined): number =>
     members.filter((m) => m.system === system).length;
   const isMost = members.every((m) =>
     m.system === told || m.system === undefined || votes(m.system) < votes(told)
   );
   return votes(told) >= 2 && isMost ? told : undefined;
+}
+
+/**
+ * The endpoints that say which database is meant: those declared as the primary, else the
+ * undeclared ones, else all. A replica's address may lead to a logical subscriber, or by mistake to
+ * another cluster.
+ */
+function decidersOf(members: readonly Member[]): readonly Member[] {
+  const declaredAs = (role: Role | undefined): readonly Member[] =>
+    members.filter(({ endpoint }) => endpoint.role === role);
+  return [declaredAs("primary"), declaredAs(undefined)].find(({ length }) => length > 0) ?? members;
+}
+
+/**
+ * How long a server on an endpoint declared as a replica waits for the others to say which database
+ * is meant. One that refuses logins never does (our choice).
+ */
+const DECIDERS_MS = 3_000;
+
+/**
+ * Whether a server that reports that it is a primary may get writes. On an endpoint declared as a
+ * replica it must belong to the database of the others: a logical subscriber is a primary too.
+ */
+export function mayTakeWrites({ members, lastPrimary }: Topology, member: Member): boolean {
+  const { endpoint, system, said, claim, trend, appointed } = member;
+  const others = members.filter((m) => m.endpoint.role !== "replica");
+  if (endpoint.role !== "replica" || system === undefined || others.length === 0) return true;
+  if (appointed === true || lastPrimary?.id === endpoint.id) return true;
+  const known = [lastPrimary?.report, ...others].flatMap((one) => one?.system ?? []);
+  if (known.length > 0) return known.includes(system);
+  // No other endpoint has answered. A server on its first timeline never was a standby.
+  if (said?.report.generation === 1) return false;
+  return claim?.wasReplica === true || others.every(({ absence }) => absence !== undefined) ||
+    (said?.at ?? 0) - (trend?.steadySince ?? 0) >= DECIDERS_MS;
+}
+
+/**
+ * The endpoints that may have moved to this one's database too: servers are upgraded one after the
+ * other, and these have not answered since this one was.
+ */
+export function mayHaveMoved({ members }: Topology, { role, trend }: Member): readonly string[] {
+  if (role !== "primary" && role !== "foreign") return [];
+  const wanted = role === "primary" ? "foreign" : "primary";
+  return members.filter((m) =>
+    m.role === wanted && m.absence === undefined &&
+    (m.said?.at ?? Infinity) < (trend?.steadySince ?? 0)
+  ).map(({ endpoint }) => endpoint.id);
+}
+
+/**
+ * Follows replicas to another database, in a client that has never had a primary: all that answer
+ * belong to that one.
+ */
+export function withReplicasOnly(topology: Topology): Topology {
+  const answering = topology.members.filter(({ absence }) => absence === undefined);
+  const system = answering[0]?.system;
+  const isMoved = topology.lastPrimary === undefined && system !== undefined &&
+    answering.every((m) =>
+      m.role === "foreign" && m.system === system && m.said?.report.role === "replica"
+    );
+  if (!isMoved) return topology;
+  const members = topology.members.map((m): Member => {
+    if (m.system === undefined) return m;
+    return { ...m, role: m.system === system ? "replica" : "foreign" };
+  });
+  return { ...topology, system, members };
 }
 
 /**

@@ -37,7 +37,8 @@
  * endpoint of another database than the rest is `foreign`.
  *
  * `writeOnly` and `readOnly` endpoints are further addresses, not rivals: rule 4 does not apply to
- * them.
+ * them. `further-address.ts` says which endpoints have no part in all this, and `sole-primary.ts`
+ * when an `outdated` or `foreign` one is followed because no other primary lives.
  *
  * @module
  */
@@ -49,8 +50,20 @@ import type { RoleReport } from "../../ports.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
 import { areSeenTogether, contestOf, decideContest, isRightful } from "./primary-contest.ts";
 import { asReplica, newestOf } from "./lineage.ts";
-import { isForeign, withoutDatabase, withSystem } from "./system-identifier.ts";
-import { areRivals, findMember, updateMember } from "./members.ts";
+import {
+  isForeign,
+  mayTakeWrites,
+  withoutDatabase,
+  withReplicasOnly,
+  withSystem,
+} from "./system-identifier.ts";
+import { areRivals, asPlainReplica, findMember, isSameServer, updateMember } from "./members.ts";
+import { asFurtherAddress, isFurtherAddress } from "./further-address.ts";
+import { isAbandoned, withLastPrimary } from "./history.ts";
+import { followSolePrimary, type PrimaryPolicy } from "./sole-primary.ts";
+import { nextTrend } from "./trend.ts";
+
+const PLATFORM_DECIDES: PrimaryPolicy = { failover: "manual", onHistoryChange: "follow" };
 
 /** What can be learned about the endpoints, or done to them. */
 export type TopologyEvent =
@@ -58,9 +71,14 @@ export type TopologyEvent =
   | { readonly type: "reported"; readonly id: string; readonly report: RoleReport }
   /**
    * The endpoint did not answer an inspection. `position`: one that it had reached a second before
-   * its last answer.
+   * its last answer, which came at `answeredAt`.
    */
-  | { readonly type: "missed"; readonly id: string; readonly position?: number | undefined }
+  | {
+    readonly type: "missed";
+    readonly id: string;
+    readonly position?: number | undefined;
+    readonly answeredAt?: number;
+  }
   /** A handshake or a status message reported a role. */
   | { readonly type: "told"; readonly id: string; readonly role: Role }
   /** The endpoint refused a write because it is read-only (SQLSTATE 25006, MySQL 1290). */
@@ -82,7 +100,22 @@ export type TopologyEvent =
  * Applies one event to the topology. The same reference means that nothing changed. Members that
  * did not change keep their reference, and so does every `load`. An unknown id changes nothing.
  */
-export function stepTopology(topology: Topology, event: TopologyEvent, now: number): Topology {
+export function stepTopology(
+  topology: Topology,
+  event: TopologyEvent,
+  now: number,
+  policy: PrimaryPolicy = PLATFORM_DECIDES,
+): Topology {
+  const applied = applyEvent(topology, event, now);
+  if (applied === topology) return topology;
+  const noted = withLastPrimary(applied, now);
+  if (event.type !== "reported" && event.type !== "missed") return noted;
+  const followed = followSolePrimary(noted, policy, now);
+  if (followed !== noted) return withLastPrimary(decideClaims(followed, now), now);
+  return policy.onHistoryChange === "follow" ? withReplicasOnly(noted) : noted;
+}
+
+function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topology {
   switch (event.type) {
     case "reported": {
       const { id, report: said } = event;
@@ -93,7 +126,7 @@ export function stepTopology(topology: Topology, event: TopologyEvent, now: numb
     }
     case "missed":
       return decideClaims(
-        updateMember(topology, event.id, (m) => markAbsent(m, event.position, now)),
+        updateMember(topology, event.id, (m) => markAbsent(m, event, now)),
         now,
       );
     case "told":
@@ -118,27 +151,52 @@ export function stepTopology(topology: Topology, event: TopologyEvent, now: numb
 }
 
 function applyReport(topology: Topology, id: string, said: RoleReport, now: number): Topology {
-  const { role, generation } = said;
-  const member = findMember(topology, id);
-  if (member === undefined) return topology;
-  if (isForeign(topology, member)) {
-    return updateMember(topology, id, (m) => ({ ...m, confirmedAt: now }));
-  }
-  if (role === "replica") {
-    return updateMember(topology, id, (m) => asReplica(topology, m, said, now));
+  const before = findMember(topology, id);
+  if (before === undefined) return topology;
+  const member: Member = { ...before, trend: nextTrend(before, said, now) };
+  const isOther = isForeign(topology, member);
+  if (said.role === "replica" && !isOther) {
+    return updateMember(topology, id, () => applyReplicaReport(topology, member, said, now));
   }
   const heard: Member = {
     ...member,
-    role: member.role === "foreign" ? "unknown" : member.role,
-    generation: generation ?? member.generation,
+    role: member.role === "foreign" && !isOther ? "unknown" : member.role,
+    generation: said.generation ?? member.generation,
     timeline: newestOf(member, said),
     rightSince: undefined,
     confirmedAt: now,
     said: { report: said, at: now },
-    claim: claimOf(member, said, now),
+    claim: said.role === "primary" ? claimOf(before, said, now) : undefined,
     absence: undefined,
-    appointed: undefined,
   };
+  if (isOther) return updateMember(topology, id, () => ({ ...heard, appointed: undefined }));
+  if (isFurtherAddress(topology, member, said)) {
+    return updateMember(topology, id, () => asFurtherAddress(topology, heard, said));
+  }
+  // Its claim is decided when the other endpoints have said which database is meant.
+  if (!mayTakeWrites(topology, heard)) {
+    return updateMember(topology, id, () => ({ ...heard, role: "replica" }));
+  }
+  return applyClaim(topology, member, { ...heard, appointed: undefined }, now);
+}
+
+function applyReplicaReport(
+  topology: Topology,
+  member: Member,
+  said: RoleReport,
+  now: number,
+): Member {
+  // What one server behind a load balancer has written says nothing about the next.
+  const isOtherServer = member.trend?.isBalanced === true && member.generation !== undefined;
+  const heard = asReplica(topology, isOtherServer ? asPlainReplica(member) : member, said, now);
+  return isAbandoned(topology, said) ? { ...heard, role: "outdated" } : heard;
+}
+
+/** Applies an endpoint's claim to be the primary; `heard` is `member` with the report in it. */
+function applyClaim(topology: Topology, member: Member, heard: Member, now: number): Topology {
+  const { id } = member.endpoint;
+  const report = heard.said?.report;
+  const generation = report?.generation;
   const accepted: Member = { ...heard, role: "primary" };
   const outdated: Member = { ...heard, role: "outdated" };
   const rival = topology.members.find((m) => m.role === "primary" && areRivals(m, member));
@@ -150,7 +208,7 @@ function applyReport(topology: Topology, id: string, said: RoleReport, now: numb
     (isCurrent(topology, generation) && (isItself || rival !== undefined))
   ) {
     const isBarred = rival !== undefined && keepsPrimary(rival, member, generation) &&
-      !winsContest(topology, heard, rival, now);
+      !isSameServer(rival.said?.report, report) && !winsContest(topology, heard, rival, now);
     if (isBarred) return updateMember(topology, id, () => outdated);
     return makePrimary(topology, accepted, (m) => areRivals(m, member));
   }
@@ -164,14 +222,15 @@ function applyReport(topology: Topology, id: string, said: RoleReport, now: numb
 }
 
 function claimOf(
-  { claim, said: before }: Member,
+  { claim, said: before, trend }: Member,
   { generation, transactions, replicatedAt, forkedAt }: RoleReport,
   now: number,
 ): PrimaryClaim | undefined {
   if (generation === undefined || claim?.generation === generation) return claim;
   const last = before?.report;
   const wasReplica = last?.role === "replica";
-  const hadMore = wasReplica && (last.replicatedAt ?? 0) > (replicatedAt ?? Infinity);
+  const hadMore = wasReplica && ((last.replicatedAt ?? 0) > (replicatedAt ?? Infinity) ||
+    (trend?.replicated ?? 0) > (transactions ?? Infinity));
   return { generation, since: now, wasReplica, transactions, replicatedAt, forkedAt, hadMore };
 }
 
@@ -239,8 +298,15 @@ function applyHandshake(
   return { ...member, role, confirmedAt: now };
 }
 
-function markAbsent(member: Member, position: number | undefined, now: number): Member {
-  return { ...member, absence: { since: member.absence?.since ?? now, at: now, position } };
+function markAbsent(
+  member: Member,
+  { position, answeredAt = -Infinity }: Extract<TopologyEvent, { type: "missed" }>,
+  now: number,
+): Member {
+  const { absence } = member;
+  // Calls may have been answered between two probes.
+  const since = absence === undefined || answeredAt > absence.at ? now : absence.since;
+  return { ...member, absence: { since, at: now, position } };
 }
 
 function applyRefusedWrite(member: Member, now: number): Member {

@@ -150,7 +150,7 @@ describe("another database", () => {
     expect(roles(early)["c"]).toBe("foreign");
   });
 
-  test("is what the others are not, where two agree", () => {
+  test("is that of two replicas that agree, once the declared primary has another one", () => {
     const two = after(
       declared,
       1,
@@ -158,9 +158,9 @@ describe("another database", () => {
       replica("c", 1, { system: "X" }),
     );
     expect(roles(stepTopology(two, primary("a", 1, "Y"), 3))).toEqual({
-      a: "foreign",
-      b: "replica",
-      c: "replica",
+      a: "primary",
+      b: "foreign",
+      c: "foreign",
     });
   });
 

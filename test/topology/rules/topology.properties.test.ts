@@ -47,6 +47,7 @@ const anyHistory = fc.array(fc.tuple(anyEvent, fc.nat(3)), { maxLength: 40 });
 function everyStep(
   history: readonly (readonly [TopologyEvent, number])[],
   check: (before: Topology, event: TopologyEvent, after: Topology) => void,
+  onHistoryChange: "follow" | "refuse" = "follow",
 ): void {
   let topology: Topology = {
     epoch: 0,
@@ -55,7 +56,7 @@ function everyStep(
   let now = 0;
   for (const [event, pause] of history) {
     now += pause;
-    const next = stepTopology(topology, event, now);
+    const next = stepTopology(topology, event, now, { failover: "manual", onHistoryChange });
     check(topology, event, next);
     topology = next;
   }
@@ -121,7 +122,7 @@ test("step() settles who is the primary: to decide once more changes nothing", (
   );
 });
 
-test("step() never lowers the epoch, and only a primary's claim raises it", () => {
+test("step() with 'refuse' never lowers the epoch, and only a primary's claim raises it", () => {
   fc.assert(
     fc.property(anyHistory, (history) => {
       everyStep(history, (before, event, after) => {
@@ -130,7 +131,7 @@ test("step() never lowers the epoch, and only a primary's claim raises it", () =
         expect(after.epoch).toBeGreaterThanOrEqual(before.epoch);
         const raising = before.generations === true ? ["reported"] : ["reported", "assigned"];
         if (after.epoch > before.epoch) expect(raising).toContain(event.type);
-      });
+      }, "refuse");
     }),
   );
 });
@@ -179,7 +180,7 @@ test("step() makes a primary only on an inspection's or a person's word", () => 
   );
 });
 
-test("step() believes nobody whose generation is below the epoch, and sends it nothing", () => {
+test("step() with 'refuse' believes nobody whose generation is below the epoch, and sends it nothing", () => {
   fc.assert(
     fc.property(anyHistory, (history) => {
       everyStep(history, (before, event, after) => {
@@ -195,7 +196,7 @@ test("step() believes nobody whose generation is below the epoch, and sends it n
             expect(route(after.members, { work, preference }).flat()).not.toContain(claimant);
           }
         }
-      });
+      }, "refuse");
     }),
     MANY,
   );

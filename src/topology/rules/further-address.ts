@@ -1,0 +1,76 @@
+/**
+ * Endpoints that reach a primary without being the primary's endpoint: a `readOnly` one, a load
+ * balancer for the replicas, a second address. A pure part of `topology.ts`.
+ *
+ * The next connection of such an address may lead to a replica. So it keeps the role `replica`,
+ * serves the reads that a replica may serve, and has no say in who the primary is.
+ *
+ * @module
+ */
+
+import type { RoleReport } from "../../model/role-report.ts";
+import { generationOf, type Member, type Topology } from "../../model/topology.ts";
+import { areRivals, asPlainReplica, isSameServer } from "./members.ts";
+
+/** Whether an endpoint that reports a primary is only a further address of it. */
+export function isFurtherAddress(topology: Topology, member: Member, report: RoleReport): boolean {
+  const { id, access, role: declared } = member.endpoint;
+  const isBalanced = member.trend?.isBalanced === true;
+  const writers = topology.members.filter(({ endpoint, draining }) =>
+    endpoint.id !== id && endpoint.access !== "readOnly" && !draining
+  );
+  if (access === "readOnly") return isBalanced || !readsForPrimary(topology, writers, report);
+  if (member.role === "primary") return false;
+  const twin = writers.find((m) =>
+    m.role === "primary" && areRivals(m, member) && isSameServer(m.said?.report, report)
+  );
+  if (twin !== undefined) return !isBetterAddress(member, twin);
+  if (!isBalanced || declared === "primary") return false;
+  // A writer's address may lead to a replica and back while it moves.
+  return declared === "replica" ||
+    (topology.lastPrimary?.id !== id && writers.some((m) => rankOf(m) === WRITER));
+}
+
+/** Whether reads that need the primary have no other way there than a `readOnly` endpoint. */
+function readsForPrimary(
+  topology: Topology,
+  writers: readonly Member[],
+  { generation = 0 }: RoleReport,
+): boolean {
+  if (writers.length === 0) return true;
+  if (topology.generations === true && generation > topology.epoch) return false;
+  return writers.some(({ endpoint }) => endpoint.access === "writeOnly") &&
+    !writers.some(({ endpoint, role }) => endpoint.access === "readWrite" && role === "primary");
+}
+
+/**
+ * Whether, of two addresses of the primary, the newcomer is the one for writes. One that was
+ * `outdated` has just moved from the old primary to the new one, and will move again.
+ */
+export function isBetterAddress(newcomer: Member, present: Member): boolean {
+  const lead = rankOf(newcomer) - rankOf(present);
+  return lead > 0 || (lead === 0 && newcomer.role === "outdated");
+}
+
+const BALANCER = 0;
+const REPLICA = 1;
+const WRITER = 2;
+
+function rankOf({ endpoint: { role }, trend }: Member): number {
+  if (trend?.isBalanced === true && role !== "primary") return BALANCER;
+  return role === "replica" ? REPLICA : WRITER;
+}
+
+/** The member after its report. It gets no reads from an old primary or a restored backup. */
+export function asFurtherAddress(topology: Topology, heard: Member, report: RoleReport): Member {
+  const { generation, followers = 0, transactions = 0 } = report;
+  const epoch = generationOf(topology);
+  const { lastPrimary } = topology;
+  const isOutdone = lastPrimary !== undefined &&
+    lastPrimary.writableAt > (heard.trend?.steadySince ?? Infinity) &&
+    (followers - (lastPrimary.report.followers ?? 0) ||
+        transactions - (lastPrimary.report.transactions ?? 0)) < 0;
+  const isOut = generation !== undefined &&
+    (generation < epoch || (generation > epoch && isOutdone));
+  return isOut ? { ...heard, role: "outdated", claim: undefined } : asPlainReplica(heard);
+}

@@ -1,0 +1,158 @@
+/**
+ * The history of the database as this process knows it: the last primary, and what follows when
+ * the next one does not continue it. A pure part of `topology.ts`.
+ *
+ * @module
+ */
+
+import type { HistoryEventRecord } from "../../model/role-event.ts";
+import type { RoleReport } from "../../model/role-report.ts";
+import type { LastPrimary, Member, StandIn, Topology } from "../../model/topology.ts";
+import { asPlainReplica, isAlike, isSameServer, writersOf } from "./members.ts";
+import { makePrimary } from "./primary-claims.ts";
+import { HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
+import { isForeign } from "./system-identifier.ts";
+
+/** A write that began this long after the last replicated commit was not merely open (our choice). */
+const LOST_AFTER_MS = 500;
+
+/** Records the primary's latest report, and since when no primary answers. */
+export function withLastPrimary(topology: Topology, now: number): Topology {
+  const primaries = writersOf(topology).filter(({ role }) => role === "primary");
+  const isVacant = primaries.every(({ absence }) => absence !== undefined);
+  const vacantSince = isVacant ? topology.vacantSince ?? now : undefined;
+  const leader = primaries.find(({ endpoint }) => endpoint.access === "readWrite") ?? primaries[0];
+  const lastPrimary = lastPrimaryOf(leader, topology.lastPrimary);
+  if (vacantSince === topology.vacantSince && lastPrimary === topology.lastPrimary) return topology;
+  const standIn = topology.standIn?.id === lastPrimary?.id ? topology.standIn : undefined;
+  return { ...topology, vacantSince, lastPrimary, standIn };
+}
+
+function lastPrimaryOf(
+  leader: Member | undefined,
+  last: LastPrimary | undefined,
+): LastPrimary | undefined {
+  if (leader?.said?.report.role !== "primary") return last;
+  const { report, at } = leader.said;
+  const writableAt = report.refusesWrites === true ? last?.writableAt ?? -Infinity : at;
+  const next = { id: leader.endpoint.id, report, at, writableAt };
+  return last?.at === at && isAlike(last, next) ? last : next;
+}
+
+/** Makes a member the primary, and its system identifier and generation the cluster's. */
+export function adoptHistory(
+  topology: Topology,
+  primary: Member,
+  standIn: StandIn | undefined,
+): Topology {
+  const report = primary.said?.report;
+  const { generation, transactions = Infinity } = report ?? {};
+  const isOther = primary.role === "foreign";
+  const system = isOther ? primary.system : topology.system;
+  const epoch = generation ?? 0;
+  const abandonedEpoch = isOther
+    ? undefined
+    : Math.max(topology.abandonedEpoch ?? 0, topology.epoch);
+  const members = topology.members.map((m): Member => {
+    const told = m.said?.report;
+    if (isForeign({ system }, m)) return m.role === "foreign" ? m : { ...m, role: "foreign" };
+    if (m.role === "foreign") {
+      const isRival = told?.role === "primary" && !isSameServer(told, report);
+      return isRival ? { ...m, role: "outdated" } : { ...m, role: "replica" };
+    }
+    if (m.role !== "replica") return m;
+    // It has rows that the primary lacks, and cannot follow it.
+    const hasMore = told?.receiving === false && (told.transactions ?? 0) > transactions;
+    const isAhead = hasMore || (m.timeline ?? 0) > epoch;
+    return isAhead ? { ...asPlainReplica(m), role: "outdated" } : m;
+  });
+  return makePrimary(
+    {
+      ...topology,
+      ...(system === undefined ? {} : { system }),
+      generations: generation !== undefined,
+      epoch,
+      abandonedEpoch,
+      standIn,
+      members,
+    },
+    { ...primary, role: "primary", generation, timeline: generation },
+    () => true,
+  );
+}
+
+/** Whether a replica is on a timeline that was given up for an older one. */
+export function isAbandoned(
+  { epoch, abandonedEpoch = 0 }: Topology,
+  { timeline = 0, replayedTimeline = 0 }: RoleReport,
+): boolean {
+  const newest = Math.max(timeline, replayedTimeline);
+  return newest > epoch && newest <= abandonedEpoch;
+}
+
+/** What the new primary lacks of the former one, if anything is known. */
+export function historyChange(
+  before: Topology,
+  { lastPrimary: next }: Topology,
+): HistoryEventRecord | undefined {
+  const { lastPrimary: former } = before;
+  if (former === undefined || next === undefined) return undefined;
+  const [old, now] = [former.report, next.report];
+  const who = { type: "history", endpoint: next.id, from: former.id } as const;
+  const is = `Endpoint "${next.id}" is the primary`;
+  if (isForeign(old, { system: now.system })) {
+    const because = `${is} with the system identifier ${now.system}; that of "${former.id}" was ` +
+      `${old.system}. An upgrade or a blue/green switch does that. Whatever was not copied to the ` +
+      `new database is gone: the old one was last seen at ${placeOf(old)}`;
+    return { ...who, change: "otherSystem", because };
+  }
+  if (old.generation === undefined || now.generation === undefined) return undefined;
+  if (old.generation === now.generation && old.server === now.server) return undefined;
+  const isOlder = now.generation < old.generation;
+  const lost = lossOf(before, former, now);
+  if (!isOlder && lost === undefined) return undefined;
+  const { lostTransactions, lostMs } = lost ?? {};
+  const amounts = [
+    ...(lostTransactions === undefined ? [] : [`transactions: ${lostTransactions} or more`]),
+    ...(lostMs === undefined ? [] : [`the last ${(lostMs / 1_000).toFixed(1)} s`]),
+  ];
+  const from = now.generation > old.generation ? now.forkedAt : undefined;
+  const because = `${is} from ${placeOf({ ...now, position: from ?? now.position ?? 0 })}; ` +
+    `"${former.id}" was last seen at ${placeOf(old)}. Writes that it acknowledged may be gone` +
+    `${amounts.length === 0 ? "" : ` (${amounts.join(", ")})`}: save what is needed from the ` +
+    "former server before it is rewound";
+  return { ...who, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
+}
+
+/** `undefined`: nothing shows that the new primary lacks a write. */
+function lossOf(
+  { members, vacantSince = -Infinity }: Topology,
+  former: LastPrimary,
+  { generation = 0, transactions = Infinity, forkedAt, position, replicatedAt }: RoleReport,
+): Pick<HistoryEventRecord, "lostTransactions" | "lostMs"> | undefined {
+  const { report: old, at } = former;
+  const member = members.find(({ endpoint }) => endpoint.id === former.id);
+  const isPromoted = generation > (old.generation ?? 0);
+  const lostTransactions = (old.transactions ?? 0) - transactions;
+  const has = (isPromoted ? forkedAt : undefined) ?? position ?? Infinity;
+  // Later writes may have gone through the same address to the new primary.
+  const { wroteAt = 0 } = member?.load ?? {};
+  const isTimed = isPromoted && wroteAt > 0 && wroteAt <= vacantSince;
+  // Both times are by the former primary's clock.
+  const lastWriteAt = (old.reportedAt ?? NaN) + wroteAt - at;
+  const lostMs = isTimed ? Math.round(lastWriteAt - (replicatedAt ?? NaN)) : 0;
+  const lost = {
+    ...(lostTransactions > 0 ? { lostTransactions } : {}),
+    ...(lostMs > LOST_AFTER_MS ? { lostMs } : {}),
+  };
+  const isShort = (old.position ?? 0) - has > IDLE_BYTES ||
+    (member?.absence?.position ?? 0) - has > HEADER_BYTES;
+  return isShort || Object.keys(lost).length > 0 ? lost : undefined;
+}
+
+/** A WAL position as PostgreSQL writes it, with its timeline. */
+function placeOf({ generation = 0, position = 0 }: RoleReport): string {
+  const halves = [Math.floor(position / 2 ** 32), position % 2 ** 32];
+  const text = halves.map((half) => half.toString(16).toUpperCase()).join("/");
+  return `${position === 0 ? "" : `${text} on `}timeline ${generation}`;
+}

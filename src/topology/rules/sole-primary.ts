@@ -1,0 +1,215 @@
+/**
+ * The platform decides who is the primary: a server that is the only living primary is followed,
+ * whatever its history. A pure part of `topology.ts`; `primary-contest.ts` chooses between living
+ * rivals.
+ *
+ * What is known of the server decides how long the former primary may still come back:
+ *
+ * - A replica that was promoted while the primary was gone is followed at once, and so is another
+ *   cluster at the primary's own address.
+ * - An older timeline at the primary's own address is followed once the address has settled.
+ * - Any other one (an old primary, a restored backup, another cluster) has to wait, and is not
+ *   followed as long as a replica receives changes from the primary. It is a stand-in then: for a
+ *   while the former primary can take the role back.
+ *
+ * @module
+ */
+
+import { generationOf, type Member, type Topology } from "../../model/topology.ts";
+import type { RoleReport } from "../../model/role-report.ts";
+import { adoptHistory } from "./history.ts";
+import { isSameServer, writersOf } from "./members.ts";
+import { RECENT_MS } from "./primary-contest.ts";
+import { mayTakeWrites } from "./system-identifier.ts";
+
+/** The options that decide whether, and how soon, the only living primary is followed. */
+export interface PrimaryPolicy {
+  readonly failover: "manual" | "automatic";
+  readonly onHistoryChange: "follow" | "refuse";
+}
+
+/** An address that moves may lead to the old server and the new one in turn (our choice). */
+export const SETTLE_MS = 2_000;
+/** A primary that is restarted, or a switchover, is usually back within this time (our choice). */
+const BRIEF_MS = 10_000;
+/**
+ * While the platform can still promote a replica that has more: Patroni does after its `ttl` and
+ * `loop_wait`, 30 and 10 s.
+ */
+const PROMOTION_MS = 40_000;
+/** An automatic failover has succeeded by then, or needs an operator (our choice). */
+const AUTOMATIC_MS = 60_000;
+/** After this time a stand-in has too many writes to give them up (our choice). */
+const STAND_IN_MS = 600_000;
+
+/** Follows the only living primary if its time has come, or ends the time of a stand-in. */
+export function followSolePrimary(
+  topology: Topology,
+  policy: PrimaryPolicy,
+  now: number,
+): Topology {
+  const writers = writersOf(topology);
+  const claimants = writers.filter(isUnusedPrimary);
+  if (claimants.length === 0) return topology;
+  const primaries = writers.filter(({ role }) => role === "primary");
+  const leader = primaries.find(({ absence }) => absence === undefined);
+  if (leader !== undefined) {
+    const next = claimants.find((m) =>
+      replacesStandIn(topology, m, leader, now) || replacesFenced(topology, m, policy)
+    );
+    return next === undefined ? topology : adoptHistory(topology, next, undefined);
+  }
+  const [best] = claimants.filter((m) => mayTakeWrites(topology, m)).toSorted((one, other) =>
+    rankOf(topology, other) - rankOf(topology, one) || transactionsOf(other) - transactionsOf(one)
+  );
+  if (best === undefined) return topology;
+  const waitMs = patienceMs(topology, best, policy);
+  if (!hasWaited(topology, best, primaries, waitMs) || isPrimaryStreaming(topology, best, now)) {
+    return topology;
+  }
+  const { lastPrimary: former } = topology;
+  const isChosen = best.role !== "foreign" && rankOf(topology, best) >= OWN_ADDRESS;
+  const standIn = isChosen ? undefined : { id: best.endpoint.id, since: now, former };
+  return adoptHistory(topology, best, standIn);
+}
+
+/** Whether the endpoint's latest answer was that of a primary, and it does not have that role. */
+function isUnusedPrimary({ role, said, absence, confirmedAt }: Member): boolean {
+  if (role === "primary" || absence !== undefined || said?.report.role !== "primary") return false;
+  // Without generations `topology.ts` follows a repeated claim by itself.
+  return said.at === confirmedAt && (said.report.generation !== undefined || role === "foreign");
+}
+
+const OTHER_SYSTEM = 0;
+const SAME_SYSTEM = 1;
+const OWN_ADDRESS = 2;
+const PROMOTED = 3;
+
+/** How clearly the platform has chosen this server. */
+function rankOf({ lastPrimary }: Topology, member: Member): number {
+  const isForeign = member.role === "foreign";
+  if (!isForeign && isPromoted(member, lastPrimary?.writableAt)) return PROMOTED;
+  if (lastPrimary?.id === member.endpoint.id) return OWN_ADDRESS;
+  return isForeign ? OTHER_SYSTEM : SAME_SYSTEM;
+}
+
+/** Whether it was seen as a replica, and became a primary after that time with all it had. */
+function isPromoted({ claim }: Member, after = -Infinity): boolean {
+  return claim !== undefined && claim.wasReplica && !claim.hadMore && claim.since > after;
+}
+
+/** How long it must have been the only living primary. */
+function patienceMs(topology: Topology, member: Member, policy: PrimaryPolicy): number {
+  const { lastPrimary } = topology;
+  if (isSameServer(lastPrimary?.report, reportOf(member))) {
+    return member.trend?.isBalanced === true ? BRIEF_MS : SETTLE_MS;
+  }
+  if (policy.onHistoryChange === "refuse") return Infinity;
+  // Only replicas have said which database is meant.
+  if (lastPrimary === undefined && member.role === "foreign") return 0;
+  const isAlone = rankOf(topology, member) === OWN_ADDRESS && replicasOf(topology).length === 0;
+  return policy.failover === "automatic" && !isAlone ? AUTOMATIC_MS : platformMs(topology, member);
+}
+
+function platformMs(topology: Topology, member: Member): number {
+  const { generation = 0, followers = 0, refusesWrites } = reportOf(member);
+  const { lastPrimary, members } = topology;
+  const rank = rankOf(topology, member);
+  const epoch = generationOf(topology);
+  if (refusesWrites === true) return BRIEF_MS;
+  if (rank === PROMOTED) return 0;
+  if (rank === OWN_ADDRESS) return member.role !== "foreign" && generation < epoch ? SETTLE_MS : 0;
+  const hasBetter = followers === 0 &&
+    replicasOf(topology).some((m) =>
+      rank === OTHER_SYSTEM || transactionsOf(m) > transactionsOf(member)
+    );
+  // A process that has just started did not see the promotion.
+  const { claim } = member;
+  const isFirstSeen = rank === SAME_SYSTEM && generation > epoch && claim?.hadMore === false &&
+    claim.since > (lastPrimary?.writableAt ?? -Infinity);
+  if (!isFirstSeen) return hasBetter ? PROMOTION_MS : BRIEF_MS;
+  const isAnyUnheard = members.some((m) => m.said === undefined && m.absence === undefined);
+  return hasBetter || isAnyUnheard ? BRIEF_MS / 2 : 0;
+}
+
+/** Whether probes show that it was alone for so long. Time in which nobody asked proves nothing. */
+function hasWaited(
+  { vacantSince = Infinity }: Topology,
+  { said, trend }: Member,
+  primaries: readonly Member[],
+  waitMs: number,
+): boolean {
+  const steadySince = trend?.steadySince ?? Infinity;
+  if (waitMs === 0) return primaries.every((m) => (m.absence?.at ?? 0) >= steadySince - RECENT_MS);
+  const absences = primaries.flatMap(({ absence }) => absence ?? []);
+  const dueAt = Math.max(vacantSince, steadySince, ...absences.map(({ since }) => since)) + waitMs;
+  return (said?.at ?? 0) >= dueAt && absences.every(({ at }) => at >= dueAt - RECENT_MS);
+}
+
+/** Whether a replica shows that the primary lives, and only this process does not reach it. */
+function isPrimaryStreaming(topology: Topology, member: Member, now: number): boolean {
+  const { lastPrimary, vacantSince = now } = topology;
+  const rank = rankOf(topology, member);
+  const own = reportOf(member);
+  if (rank === OWN_ADDRESS || isSameServer(lastPrimary?.report, own)) return false;
+  const isOwn = rank !== OTHER_SYSTEM;
+  if (lastPrimary === undefined && !isOwn) return false;
+  const receivers = replicasOf(topology).filter((m) => reportOf(m).receiving === true);
+  return receivers.some((replica) => {
+    const { timeline } = reportOf(replica);
+    const mayFollowIt = isOwn && (own.followers ?? 0) > 0 &&
+      (timeline === undefined || timeline === own.generation);
+    if (mayFollowIt) return false;
+    // The replicas of a frozen primary report that they receive for a minute, but get nothing.
+    const grewAfter = replica.trend?.grewAfter ?? -Infinity;
+    if (rank === PROMOTED) return grewAfter > Math.max(vacantSince, now - SETTLE_MS);
+    return lastPrimary !== undefined || transactionsOf(replica) > transactionsOf(member);
+  });
+}
+
+/** Whether the former primary is back, or its replica was promoted, and is the better one. */
+function replacesStandIn(
+  { standIn }: Topology,
+  member: Member,
+  leader: Member,
+  now: number,
+): boolean {
+  if (standIn?.id !== leader.endpoint.id || now - standIn.since > STAND_IN_MS) return false;
+  const { former, since } = standIn;
+  const [own, other] = [reportOf(member), reportOf(leader)];
+  if (member.said?.at !== now || own.refusesWrites === true || isSameServer(own, other)) {
+    return false;
+  }
+  if (own.system !== (former?.report ?? other).system) return false;
+  if (former !== undefined && former.id !== member.endpoint.id && !isPromoted(member, since)) {
+    return false;
+  }
+  // A process that meets both chooses the same way, so all agree.
+  const lead = (own.followers ?? 0) - (other.followers ?? 0);
+  if (lead !== 0) return lead > 0;
+  return own.system !== other.system || transactionsOf(member) > transactionsOf(leader);
+}
+
+/** Whether the platform made the primary read-only, and then promoted this replica. */
+function replacesFenced(topology: Topology, member: Member, policy: PrimaryPolicy): boolean {
+  const { lastPrimary } = topology;
+  return policy.onHistoryChange === "follow" && policy.failover === "manual" &&
+    lastPrimary?.report.refusesWrites === true && reportOf(member).refusesWrites !== true &&
+    lastPrimary.at >= (member.claim?.since ?? Infinity) && rankOf(topology, member) === PROMOTED &&
+    (member.generation ?? 0) > topology.epoch;
+}
+
+/** The replicas of the present database that answer. */
+function replicasOf({ members }: Topology): readonly Member[] {
+  return members.filter(({ role, said, absence }) =>
+    role !== "foreign" && absence === undefined && said?.report.role === "replica"
+  );
+}
+
+function reportOf({ said }: Member): RoleReport {
+  return said?.report ?? { role: "replica" };
+}
+
+function transactionsOf(member: Member): number {
+  return reportOf(member).transactions ?? 0;
+}
