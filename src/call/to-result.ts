@@ -22,6 +22,10 @@ export function toResult<R>(
     if (outcome !== undefined) throw new LocalFailure(outcome, answer.warning.message);
   }
   const { lastInsertId, command } = answer;
+  // After a failover this shows whether the new primary lacks writes (`topology/rules/history.ts`).
+  if (operation.work === "write" && answer.rowsAffected > 0 && command !== "SELECT") {
+    endpoint.member.load.wroteAt = operation.startedAt;
+  }
   const result: Result<R> = {
     kind: answer.fields.length > 0 ? "rows" : "command",
     rows: answer.rows,
