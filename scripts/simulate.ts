@@ -1,17 +1,21 @@
 /**
- * `npm run simulate -- [--failovers n] [--seed s] [--seconds t] [--restores]`: plays incidents of clusters on virtual time
- * (`test/simulation/failover/`) until there were so many failovers, for so long at most, and says what came of them. With
+ * `npm run simulate -- [--failovers n] [--seed s] [--seconds t] [--restores | --platform]`: plays incidents of clusters on
+ * virtual time (`test/simulation/failover/`) until there were so many failovers, for so long at most, and says what came of them. With
  * `--restores` backups are restored beside the primary, and applications have to find the right one. Exits 1 if a
  * promise was broken.
  *
  * A run has three to five servers, clients that write, and one to three processes that may fail over and die between
  * any two messages. At every moment the next primary has every acknowledged write, no two servers acknowledge on one
  * timeline, and no timeline begins twice. At the end there is one primary, and all other servers follow it.
+ *
+ * With `--platform` holdfast promotes nothing: a platform loses writes, upgrades and restores, and applications have to
+ * follow in time (`test/simulation/platform/`).
  */
 
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { type Ended, play } from "../test/simulation/failover/play.ts";
+import { playPlatform } from "../test/simulation/platform/play.ts";
 
 const PROGRESS_EVERY_MS = 30_000;
 /** More broken runs than these are counted, not listed. */
@@ -23,6 +27,7 @@ const { values } = parseArgs({
     seed: { type: "string", default: "1" },
     seconds: { type: "string", default: "3600" },
     restores: { type: "boolean", default: false },
+    platform: { type: "boolean", default: false },
   },
 });
 const wanted = Number(values.failovers);
@@ -46,7 +51,7 @@ let failovers = 0;
 let seed = first;
 
 for (; failovers < wanted && performance.now() - begun < limitMs; seed++) {
-  const ended = play(seed, { restores: values.restores });
+  const ended = values.platform ? playPlatform(seed) : play(seed, { restores: values.restores });
   failovers += ended.promotions;
   add(`${ended.servers} servers, ANY ${ended.synchronous}`, ended);
   if (ended.breach !== undefined) {

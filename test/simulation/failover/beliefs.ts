@@ -20,6 +20,9 @@ const SLOWER = 100;
 /** A commit's bytes. */
 const BYTES = 100;
 
+/** holdfast itself fails over here; `../platform/` plays the default. */
+const POLICY = { failover: "automatic", onHistoryChange: "follow" } as const;
+
 /** A server's whole word. */
 export interface Told {
   readonly view: ServerView;
@@ -96,7 +99,7 @@ export class Beliefs {
   }
 
   #believe(event: TopologyEvent): void {
-    this.#topology = stepTopology(this.#topology, event, this.#now());
+    this.#topology = stepTopology(this.#topology, event, this.#now(), POLICY);
   }
 
   #reportOf({ view, commits, replicated }: Told): RoleReport {

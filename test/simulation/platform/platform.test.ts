@@ -1,0 +1,16 @@
+/** `npm run simulate -- --platform --failovers n` plays very many of these runs. */
+
+import { expect, test } from "vitest";
+import { playPlatform } from "./play.ts";
+
+const seeds = (count: number): number[] => Array.from({ length: count }, (_, n) => n + 1);
+
+test("processes write to the platform's primary in time, and never to another one", () => {
+  const broken = seeds(100).map((seed) => playPlatform(seed)).filter(({ breach }) => breach);
+  expect(broken).toEqual([]);
+}, 120_000);
+
+test("a run notices processes that refuse the platform's primary", () => {
+  const breaches = seeds(5).map((seed) => playPlatform(seed, { onHistoryChange: "refuse" }).breach);
+  expect(breaches).toContainEqual(expect.stringMatching(/^no write to s\d in/));
+});
