@@ -152,7 +152,8 @@ describe("the only address leads to another server", () => {
     blue.die();
     address.to = [green];
     await p.clock.runUntil(db.discover());
-    expect((await p.write(db, 3_000)).by).toBe("main");
+    await p.clock.advance(12_000);
+    expect((await p.write(db, 100)).by).toBe("main");
     expect(p.of("history")).toMatchObject([{ endpoint: "main", from: "main", change }]);
     expect(db.stats()).toMatchObject({ primary: "main", epoch });
   });
@@ -198,6 +199,14 @@ describe("an upgrade with a replica", () => {
     await p.clock.advance(12_000);
     expect(rolesOf(db)).toEqual(["primary", "replica"]);
     expect(p.of("history")).toHaveLength(1);
+  });
+
+  test("that leads afterwards", async () => {
+    const { p, a, b, db } = await pair();
+    Object.assign(a, { system: "2", role: "replica" });
+    Object.assign(b, { system: "2", role: "primary", generation: 1 });
+    await p.clock.runUntil(db.discover());
+    expect(rolesOf(db)).toEqual(["replica", "primary"]);
   });
 
   test("a client of replicas alone follows them", async () => {

@@ -17,7 +17,9 @@ import { type VirtualClock, virtualRuntime } from "../virtual.ts";
 export const INSERT = "insert into t values (1)";
 
 /** A server, and what it reports besides its role, generation and system. */
-export type Node = ScriptedConnector & { facts: Partial<RoleReport> };
+export type Node = ScriptedConnector & {
+  facts: { -readonly [K in keyof RoleReport]?: RoleReport[K] };
+};
 
 /** An address whose new connections go to each of `to` in turn. */
 export type Address = Connector & { to: readonly Node[] };
@@ -51,6 +53,8 @@ export class Platform {
     let turn = 0;
     const address: Address = {
       to,
+      name: "address",
+      transactions: (to[0] as Node).transactions,
       dialect: "postgres",
       transport: "socket",
       connect: (options) => (address.to[turn++ % address.to.length] as Node).connect(options),

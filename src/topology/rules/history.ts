@@ -8,7 +8,7 @@
 import type { HistoryEventRecord } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import type { LastPrimary, Member, StandIn, Topology } from "../../model/topology.ts";
-import { asPlainReplica, isAlike, isSameServer, writersOf } from "./members.ts";
+import { isAlike, isSameServer, writersOf } from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
 import { HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
@@ -64,7 +64,7 @@ export function adoptHistory(
     // It has rows that the primary lacks, and cannot follow it.
     const hasMore = told?.receiving === false && (told.transactions ?? 0) > transactions;
     const isAhead = hasMore || (m.timeline ?? 0) > epoch;
-    return isAhead ? { ...asPlainReplica(m), role: "outdated" } : m;
+    return isAhead ? { ...m, role: "outdated", timeline: undefined } : m;
   });
   return makePrimary(
     {

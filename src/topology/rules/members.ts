@@ -25,15 +25,9 @@ export function writersOf({ members }: Topology): readonly Member[] {
   return writers.length > 0 ? writers : staying;
 }
 
-/** The member as a replica, without what is known of one server's past. */
+/** The member as a replica that never was a primary: its address leads to other servers too. */
 export function asPlainReplica(member: Member): Member {
-  return {
-    ...member,
-    role: "replica",
-    generation: undefined,
-    timeline: undefined,
-    claim: undefined,
-  };
+  return { ...member, role: "replica", generation: undefined, claim: undefined };
 }
 
 export function findMember(topology: Topology, id: string): Member | undefined {

@@ -86,11 +86,14 @@ const OWN_ADDRESS = 2;
 const PROMOTED = 3;
 
 /** How clearly the platform has chosen this server. */
-function rankOf({ lastPrimary }: Topology, member: Member): number {
+function rankOf({ lastPrimary, members }: Topology, member: Member): number {
   const isForeign = member.role === "foreign";
   if (!isForeign && isPromoted(member, lastPrimary?.writableAt)) return PROMOTED;
   if (lastPrimary?.id === member.endpoint.id) return OWN_ADDRESS;
-  return isForeign ? OTHER_SYSTEM : SAME_SYSTEM;
+  if (!isForeign) return SAME_SYSTEM;
+  // After an upgrade another server may lead, and the former primary be its replica.
+  const former = members.find(({ endpoint }) => endpoint.id === lastPrimary?.id);
+  return former?.system === member.system ? OWN_ADDRESS : OTHER_SYSTEM;
 }
 
 /** Whether it was seen as a replica, and became a primary after that time with all it had. */

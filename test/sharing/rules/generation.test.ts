@@ -6,7 +6,7 @@ function primary(generation?: number) {
   return { primary: { role: generation === undefined ? role : { ...role, generation } } };
 }
 
-test("a lower generation never replaces a higher one, whoever says it and when", () => {
+test("a lower generation does not replace a higher one that is still reported", () => {
   const stage = new Stage();
   stage.report("a0", primary(2));
   stage.at(1_000).report("a1", primary(1));
