@@ -17,6 +17,7 @@ import { learnWrite } from "../statement/statement-cache.ts";
 import { mayJoin } from "./attempt-failures.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
 import type { Operation } from "./operation.ts";
+import { isOnlyReplica } from "../model/topology.ts";
 import { runStatement } from "./run-statement.ts";
 import type { CallClient } from "./state.ts";
 
@@ -31,7 +32,7 @@ export function recordLostCopy(
 ): void {
   operation.mayHaveRun = true;
   if (operation.safety !== "read" || operation.isIdempotent) return;
-  if (endpoint.member.role === "replica" || operation.batch !== undefined) return;
+  if (isOnlyReplica(endpoint.member) || operation.batch !== undefined) return;
   operation.isSecondCopy = true;
   operation.firstCopy ??= { endpoint, failed };
 }

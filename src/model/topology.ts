@@ -82,6 +82,8 @@ export interface Trend {
   readonly servers: readonly string[];
   /** Whether its address leads to several servers at a time, as a load balancer's does. */
   readonly isBalanced: boolean;
+  /** Whether the next connection may lead to a primary: the last one did, or one of its several servers is one. */
+  readonly reachesPrimary: boolean;
   /** The most transactions that it had as a replica since it last received changes. */
   readonly replicated: number;
   /** The time of the last report after which its transactions grew. */
@@ -160,4 +162,9 @@ export interface Topology {
 /** The primary's generation; 0: the database has none, or none was reported. */
 export function generationOf({ epoch, generations }: Topology): number {
   return generations === true ? epoch : 0;
+}
+
+/** Whether nothing can be written there. A reader's address has the role of a replica even if it reaches the primary. */
+export function isOnlyReplica({ role, trend }: Member): boolean {
+  return role === "replica" && trend?.reachesPrimary !== true;
 }

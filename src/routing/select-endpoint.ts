@@ -8,7 +8,7 @@
 import { at, cooldownMs } from "../health/rules/circuit-breaker.ts";
 import { UsageError } from "../errors.ts";
 import type { Role } from "../model/endpoint.ts";
-import { generationOf } from "../model/topology.ts";
+import { generationOf, isOnlyReplica } from "../model/topology.ts";
 import type { Connection } from "../ports.ts";
 import type { Tier } from "./rules/route.ts";
 import {
@@ -54,7 +54,7 @@ export function selectEndpoint(
   takeTrialIfDue(client, chosen, operation.now);
   operation.circuitRound = chosen.circuit.round;
   operation.epoch = client.topology.epoch;
-  if (operation.mayWrite) operation.safety = chosen.member.role === "replica" ? "read" : "write";
+  if (operation.mayWrite) operation.safety = isOnlyReplica(chosen.member) ? "read" : "write";
   return chosen;
 }
 
@@ -89,7 +89,7 @@ function waitingCalls({ scope }: RoutingOperation, endpoint: HealthEndpoint): nu
 }
 
 function idsOfNonReplicas({ topology }: RoutingClient): readonly string[] {
-  return topology.members.filter((m) => m.role !== "replica").map((m) => m.endpoint.id);
+  return topology.members.filter((m) => !isOnlyReplica(m)).map((m) => m.endpoint.id);
 }
 
 /** Whether there is another endpoint that the call may use and has not tried. */
@@ -154,12 +154,11 @@ function mayStillRead(
  * The role from the connection's handshake is newer than the one in the topology.
  */
 export function safetyOn(endpoint: HealthEndpoint, { toldRole }: Connection): "read" | "write" {
-  const { role, said, trend } = endpoint.member;
-  // A reader's address may lead to the primary, and a pooler reports no role.
-  const mayBePrimary = toldRole === undefined
-    ? said?.report.role === "primary" || trend?.isBalanced === true
-    : toldRole === "primary";
-  return role === "replica" && !mayBePrimary ? "read" : "write";
+  const { member } = endpoint;
+  const isReplica = toldRole === undefined
+    ? isOnlyReplica(member)
+    : member.role === "replica" && toldRole === "replica";
+  return isReplica ? "read" : "write";
 }
 
 /**

@@ -31,7 +31,11 @@ export function applyRoles(
   beliefs: Beliefs,
 ): void {
   const commandedAt = applyRoleCommand(client, sharedState, beliefs);
-  const words = beliefs.endpoints.filter(({ role }) => role !== undefined && role.at > commandedAt);
+  const words = beliefs.endpoints.filter(({ id, role }) => {
+    // Earlier versions report a reader that reaches the primary as a primary.
+    const isReader = client.endpoints.get(id)?.member.endpoint.access === "readOnly";
+    return role !== undefined && role.at > commandedAt && !(isReader && role.role === "primary");
+  });
   const primaries = latestPrimaries(words);
   for (const { id, role } of words) {
     const endpoint = client.endpoints.get(id);

@@ -3,6 +3,8 @@
 import { describe, expect, test } from "vitest";
 import type { Holdfast } from "../../src/holdfast.ts";
 import { undecidedBy } from "../../src/topology/rules/primary-claims.ts";
+import { isOnlyReplica, type Topology } from "../../src/model/topology.ts";
+import { ids, member } from "../model/member.ts";
 import { Platform, promote, rolesOf, writesOn } from "./platform.ts";
 import { after, cluster, primary, replica, roles } from "./rules/words.ts";
 
@@ -141,4 +143,15 @@ test("the first round of probes decides, though the replica answers first and te
   );
   expect(undecidedBy(heard, "c")).toEqual([]);
   expect(roles(heard)).toEqual({ b: "replica", c: "primary" });
+});
+
+test("a reader that reaches the primary does not count as a server on which nothing can be written", () => {
+  const start = {
+    epoch: 0,
+    members: [member("a", { role: "primary" }), member("r", { access: "readOnly" })],
+  };
+  const onlyReplicas = ({ members }: Topology) => ids(members.filter(isOnlyReplica));
+  const fallenBack = after(start, [0, "a", primary(1, 500)], [0, "r", primary(1, 500)]);
+  expect(onlyReplicas(fallenBack)).toEqual([]);
+  expect(onlyReplicas(after(fallenBack, [10, "r", replica(1, 500)]))).toEqual(["r"]);
 });

@@ -59,15 +59,15 @@ function statusOf(
   if (member.role === "foreign") {
     return { state: "foreign", because: explainForeign(topology, member) };
   }
-  if (report.role === "primary") {
-    const leader = primaryOf(topology);
-    const about = `${member.generation} ${leader?.endpoint.id} ${leader?.absence === undefined}`;
-    return { state: "stillPrimary", because: stillPrimary(topology, member), about };
-  }
   if (isAbandoned(topology, report)) {
     const because = `It is a replica of a timeline that was given up: the primary's is ${epoch}. ` +
       "Make it from a new base backup";
     return { state: "diverged", because };
+  }
+  if (report.role === "primary") {
+    const leader = primaryOf(topology);
+    const about = `${member.generation} ${leader?.endpoint.id} ${leader?.absence === undefined}`;
+    return { state: "stillPrimary", because: stillPrimary(topology, member), about };
   }
   const { timeline, receiving } = report;
   if (timeline === undefined) {

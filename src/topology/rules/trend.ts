@@ -17,15 +17,18 @@ export function nextTrend(
   now: number,
 ): Trend {
   const last = said?.report;
-  const { servers = [], steadySince = now, isBalanced = false, replicated = 0 } = trend ?? {};
+  const { servers = [], steadySince = now, replicated = 0 } = trend ?? {};
   const isSteady = absence === undefined && last?.role === role && last.generation === generation;
   // A restart gives a server a new id. One that answers again after another one ran all the time.
   const isBack = server !== undefined && servers.indexOf(server) > 0;
+  const isBalanced = trend?.isBalanced === true ||
+    (isBack && (role === "replica" || last?.role === "replica"));
   const isIdle = last?.role === "replica" && receiving !== true;
   return {
     steadySince: isSteady ? steadySince : now,
     servers: [...new Set([server ?? [], servers].flat())].slice(0, MAX_SERVERS),
-    isBalanced: isBalanced || (isBack && (role === "replica" || last?.role === "replica")),
+    isBalanced,
+    reachesPrimary: role === "primary" || (isBalanced && trend?.reachesPrimary === true),
     replicated: Math.max(transactions, isIdle ? replicated : 0),
     grewAfter: transactions > (last?.transactions ?? Infinity) ? said?.at : trend?.grewAfter,
   };
