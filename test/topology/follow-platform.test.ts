@@ -51,8 +51,10 @@ describe("a promoted replica that lacks writes", () => {
       Object.assign(b.facts, { transactions: 530, replicatedAt: p.clock.now() });
       await p.clock.advance(afterMs);
       await p.write(db);
-      a.die();
+      // Its silence is the last thing that the decision waits for.
+      a.condition = "silent";
       promote(b);
+      await p.clock.runUntil(db.discover());
       expect((await p.write(db)).by).toBe("b");
       expect(p.of("history").map(({ lostMs }) => lostMs)).toEqual(
         Array.from({ length: events }, () => expect.closeTo(afterMs, -2)),
@@ -156,6 +158,7 @@ describe("the only address leads to another server", () => {
     expect((await p.write(db, 100)).by).toBe("main");
     expect(p.of("history")).toMatchObject([{ endpoint: "main", from: "main", change }]);
     expect(db.stats()).toMatchObject({ primary: "main", epoch });
+    expect(p.of("returned").map(({ because }) => because).join()).not.toContain("Stop it");
   });
 
   test("the old one stays up and read-only: writes go on when the name has moved", async () => {

@@ -93,7 +93,7 @@ export function isAbandoned(
 /** What the new primary lacks of the former one, if anything is known. */
 export function historyChange(
   before: Topology,
-  { lastPrimary: next }: Topology,
+  { lastPrimary: next, members }: Topology,
 ): HistoryEventRecord | undefined {
   const { lastPrimary: former } = before;
   if (former === undefined || next === undefined) return undefined;
@@ -109,7 +109,11 @@ export function historyChange(
   if (old.generation === undefined || now.generation === undefined) return undefined;
   if (old.generation === now.generation && old.server === now.server) return undefined;
   const isOlder = now.generation < old.generation;
-  const lost = lossOf(before, former, now);
+  // Later writes may have gone through the same address to the new primary.
+  const untilAt = former.id === next.id ? before.vacantSince ?? -Infinity : Infinity;
+  const member = (former.id === next.id ? before.members : members)
+    .find(({ endpoint }) => endpoint.id === former.id);
+  const lost = lossOf(former, member, untilAt, now);
   if (!isOlder && lost === undefined) return undefined;
   const { lostTransactions, lostMs } = lost ?? {};
   const amounts = [
@@ -124,20 +128,21 @@ export function historyChange(
   return { ...who, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
 }
 
-/** `undefined`: nothing shows that the new primary lacks a write. */
+/**
+ * `undefined`: nothing shows that the new primary lacks a write. The writes of `member` up to
+ * `untilAt` went to the former one.
+ */
 function lossOf(
-  { members, vacantSince = -Infinity }: Topology,
-  former: LastPrimary,
+  { report: old, at }: LastPrimary,
+  member: Member | undefined,
+  untilAt: number,
   { generation = 0, transactions = Infinity, forkedAt, position, replicatedAt }: RoleReport,
 ): Pick<HistoryEventRecord, "lostTransactions" | "lostMs"> | undefined {
-  const { report: old, at } = former;
-  const member = members.find(({ endpoint }) => endpoint.id === former.id);
   const isPromoted = generation > (old.generation ?? 0);
   const lostTransactions = (old.transactions ?? 0) - transactions;
   const has = (isPromoted ? forkedAt : undefined) ?? position ?? Infinity;
-  // Later writes may have gone through the same address to the new primary.
   const { wroteAt = 0 } = member?.load ?? {};
-  const isTimed = isPromoted && wroteAt > 0 && wroteAt <= vacantSince;
+  const isTimed = isPromoted && wroteAt > 0 && wroteAt <= untilAt;
   // Both times are by the former primary's clock.
   const lastWriteAt = (old.reportedAt ?? NaN) + wroteAt - at;
   const lostMs = isTimed ? Math.round(lastWriteAt - (replicatedAt ?? NaN)) : 0;

@@ -127,6 +127,10 @@ export function stillPrimary(topology: Topology, member: Member): string {
   const claim = generations === true && generation !== undefined && generation < epoch
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
+  if (topology.vacantSince !== undefined) {
+    return `${claim}. No other primary answers: if that lasts, it gets the calls, unless ` +
+      'recovery.onHistoryChange is "refuse"';
+  }
   const more = leader === undefined
     ? 0
     : missingTransactions({ newer: leader, older: member, replicas: [] });
