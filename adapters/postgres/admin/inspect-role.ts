@@ -71,6 +71,7 @@ const PARTS = {
   replicatedAt: REPLICATED,
   position: WRITTEN,
   forkedAt: FORKED,
+  reportedAt: "extract(epoch from clock_timestamp()) * 1000",
   receiving: RECEIVING,
   received: RECEIVED,
   replayed: REPLAYED,
@@ -174,6 +175,7 @@ function roleReport(
       ...given("followers", told.followers),
       ...given("position", told.position),
       ...given("forkedAt", told.forkedAt),
+      ...given("reportedAt", told.reportedAt),
     };
   }
   return {

@@ -8,6 +8,7 @@
 import { isBarred, type ReturnState } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../ports.ts";
+import { isAbandoned } from "./history.ts";
 import { contestOf, missingTransactions } from "./primary-contest.ts";
 
 /** A replica that recovers by itself does so within a second or two (13 to 100 ms measured). */
@@ -58,6 +59,11 @@ function statusOf(
   if (member.role === "foreign") {
     return { state: "foreign", because: explainForeign(topology, member) };
   }
+  if (isAbandoned(topology, report)) {
+    const because = `It is a replica of a timeline that was given up: the primary's is ${epoch}. ` +
+      "Make it from a new base backup";
+    return { state: "diverged", because };
+  }
   if (report.role === "primary") {
     const leader = primaryOf(topology);
     const about = `${member.generation} ${leader?.endpoint.id} ${leader?.absence === undefined}`;
@@ -89,8 +95,7 @@ function statusOf(
 
 function explainForeign({ system }: Topology, member: Member): string {
   return `It is another database than the rest: its system identifier is ${member.system}, and not ${system}. ` +
-    "Nothing is sent there: correct its address, or remove the endpoint. If all were replaced by a new database, " +
-    "start anew";
+    "Nothing is sent there: correct its address, make it a replica of the primary, or remove the endpoint";
 }
 
 /**
@@ -125,6 +130,10 @@ export function stillPrimary(topology: Topology, member: Member): string {
   const claim = generations === true && generation !== undefined && generation < epoch
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
+  if (topology.vacantSince !== undefined) {
+    return `${claim}. No other primary answers: if that lasts, it gets the calls, unless ` +
+      'recovery.onHistoryChange is "refuse"';
+  }
   const more = leader === undefined
     ? 0
     : missingTransactions({ newer: leader, older: member, replicas: [] });
