@@ -52,6 +52,8 @@ export interface TopologyEndpoint extends PoolEndpoint {
    * The positions of its servers, by the name that each reports: one address may lead to several.
    */
   readonly positions: Map<string, Place>;
+  /** The role in which it was asked for its position and reported none. */
+  reportsNoPosition: Member["role"] | false;
   /** The last bookmark that it did not reach in time. */
   missedBookmark: MissedBookmark | undefined;
   /**

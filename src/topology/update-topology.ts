@@ -5,6 +5,8 @@
  */
 
 import type { RoleEventRecord } from "../model/role-event.ts";
+import { generationOf } from "../model/topology.ts";
+import { followTopology } from "./replication-positions.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
 import type { TopologyClient } from "./state.ts";
 
@@ -16,10 +18,7 @@ export function updateTopology(
   const before = client.topology;
   client.topology = stepTopology(before, event, at);
   if (client.topology === before) return;
-  // The primary has an older timeline than was believed: bookmarks of the newer one are not valid.
-  if (client.topology.epoch < before.epoch) {
-    client.replicationPositions.timeline = client.topology.epoch;
-  }
+  followTopology(client, generationOf(before));
   const changes: RoleEventRecord[] = [];
   for (const member of client.topology.members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
