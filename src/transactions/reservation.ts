@@ -43,6 +43,8 @@ import { statementOf, traced } from "../observability/trace.ts";
 import type { PinnedConnection } from "../call/operation.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import { isBehind } from "../sessions/wait-for-position.ts";
+import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** How often the first statement may get another connection (our choice). */
@@ -151,9 +153,9 @@ export class Reservation {
   }
 
   /** Takes a connection. */
-  async open(timeoutMs: number): Promise<void> {
+  async open(timeoutMs: number, terms: ReserveTerms = this.#terms): Promise<void> {
     const pinned = this.#pinned;
-    await takeConnection(this.#scope, this.#terms, pinned, timeoutMs);
+    await takeConnection(this.#scope, terms, pinned, timeoutMs);
     const { endpoint, lease } = pinned;
     if (endpoint === undefined || lease === undefined) return;
     if (!endpoint.connector.transactions) {
@@ -270,6 +272,10 @@ export class Reservation {
           if (!this.#isUnused || !(await this.#isBegunOnReadOnly(left()))) return result;
           await this.#runOnce({ text: "rollback", params: [], timeoutMs: left() });
         } catch (error) {
+          if (isBehind(error) && exchanges < MAX_EXCHANGES) {
+            await this.#replaceConnection(left, true);
+            continue;
+          }
           if (!isHoldfastError(error)) throw error;
           if (lost !== undefined && error.kind === "readOnly") throw wroteAfterAll(lost);
           if (exchanges === MAX_EXCHANGES) throw error;
@@ -378,14 +384,16 @@ export class Reservation {
     return await isBegunOnReadOnly(this.#scope, { readOnly: false, signal }, this.#pinned, leftMs);
   }
 
-  async #replaceConnection(left: () => number): Promise<void> {
+  /** `isLate`: a pooler has lent it a replica without the session's writes. So it has no session of its own to lose. */
+  async #replaceConnection(left: () => number, isLate = false): Promise<void> {
     const { endpoint, lease } = this.#pinned;
     this.#limits.stop();
     this.#changes = new SessionChanges();
     this.replacements++;
     this.#detach();
     if (endpoint !== undefined && lease !== undefined) {
-      this.#scope.poolOf(endpoint).release(lease, false, this.client.runtime.clock.now());
+      this.#scope.poolOf(endpoint).release(lease, isLate, this.client.runtime.clock.now());
+      if (isLate) return await this.open(left(), { ...this.#terms, preference: FROM_PRIMARY });
       await wait(this.#scope, this.#terms.signal, left(), findPrimaryAgain(this.#scope, endpoint));
     }
     await this.open(left());

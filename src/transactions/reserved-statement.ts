@@ -17,6 +17,7 @@ import { beginTrace, endTrace, statementOf } from "../observability/trace.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
 import type { PinnedConnection } from "../call/operation.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import { isBehind } from "../sessions/wait-for-position.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** A statement for a reserved connection. */
@@ -78,6 +79,8 @@ export class ReservedRun {
         ...call,
         pinnedConnection,
         isControl: true,
+        // Behind a pooler each transaction may reach another replica.
+        bookmark: pinnedConnection.lease?.connection.isPooled ? this.#terms.bookmark : undefined,
         idempotent: !mayCommit && (isInside || isControl),
         signal: call.signal ?? this.#terms.signal,
         readOnly: !this.#terms.onPrimary,
@@ -109,7 +112,9 @@ export class ReservedRun {
     }
     let failure: { readonly error: unknown } | undefined;
     try {
-      const { results, failed } = judgeSteps(scope, await sendSteps(scope, endpoint, calls));
+      const sent = await sendSteps(scope, endpoint, calls);
+      if (isBehind(sent.failed?.thrown)) throw sent.failed.thrown;
+      const { results, failed } = judgeSteps(scope, sent);
       if (failed?.at !== 0) this.begin = undefined;
       if (failed !== undefined) throw failed.error;
       const result = results[calls.length - 1] as PinnedResult<R> | undefined;

@@ -19,6 +19,7 @@ import {
   UnavailableError,
 } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { isBehind } from "../sessions/wait-for-position.ts";
 import type { Bookmark } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Row } from "../model/result.ts";
@@ -391,7 +392,7 @@ export class TransactionConnection {
       const sent = await sendSteps(this.#scope, endpoint, [this.#beginCall(begin), ...calls]);
       const { failed, steps: [first] } = sent;
       if (failed?.at === 0 && first !== undefined && this.state === "open") {
-        this.#giveBack("destroy");
+        this.#giveBack(isBehind(failed.thrown) ? "release" : "destroy");
         await this.#route(begin, () => retryQuery(first.operation, endpoint, failed.thrown));
       } else {
         const isOver = group[(failed?.at ?? sent.steps.length - 1) - 1]?.isCommit === true;
