@@ -6,7 +6,8 @@
  */
 
 import { OwnWrites, type ReadNeed } from "./sessions/causal-session.ts";
-import { checkBookmark, verify } from "./sessions/check-bookmark.ts";
+import { checkBookmark, verify, writtenBy } from "./sessions/check-bookmark.ts";
+import type { WritesState } from "./sessions/rules/lost-writes.ts";
 import { BookmarkError, UsageError } from "./errors.ts";
 import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "./options/bookmark.ts";
 import type { Signer } from "./model/signer.ts";
@@ -21,8 +22,6 @@ export class Bookmarks {
   /** The caller's bookmark, until it is checked. */
   #handed: HandedBookmark | undefined;
   #isSigned = false;
-  /** The bookmark's position cannot be compared with any endpoint's. Only the primary is certain to have it. */
-  #isBeyondCompare = false;
 
   /** Throws a `BookmarkError` for a bookmark that is invalid whatever the database says. */
   constructor(scope: IoScope, handed: HandedBookmark | undefined) {
@@ -42,7 +41,7 @@ export class Bookmarks {
 
   /** What a read needs that a replica may serve. */
   need(): ReadNeed {
-    return this.#isBeyondCompare ? "primary" : this.own.need();
+    return this.own.need();
   }
 
   /** Whether the session's calls may begin, because the caller's bookmark is checked. */
@@ -64,21 +63,23 @@ export class Bookmarks {
     return signer === undefined ? text : `${text}.${await signer.sign(text)}`;
   }
 
+  /** Whether the primary has the session's writes, and those of the caller's bookmark. */
+  async check(): Promise<WritesState> {
+    await this.ready();
+    return await this.own.check();
+  }
+
   async #takeIn(handed: HandedBookmark): Promise<void> {
     const { says, text, signature } = handed;
     if (this.#signers.length > 0 && !this.#isSigned) {
       await verify(this.#signers, text, signature ?? "");
       this.#isSigned = true;
     }
-    if (says === JUST_WRITTEN) this.own.pin();
-    else {
-      this.#isBeyondCompare = !(await checkBookmark(this.#scope, says));
-      this.own.take(says);
-      // The id of this database is not known yet: the next call checks the bookmark again.
-      if (this.#scope.client.replicationPositions.system === undefined && !this.#isBeyondCompare) {
-        return;
-      }
-    }
+    const hasPositions = says !== JUST_WRITTEN && await checkBookmark(this.#scope, says);
+    if (says !== JUST_WRITTEN) this.own.take(says, writtenBy(this.#scope, says));
+    if (!hasPositions) this.own.takeUnplaced();
+    // The id of this database is not known yet: the next call checks the bookmark again.
+    else if (this.#scope.client.replicationPositions.history.system === undefined) return;
     this.#handed = undefined;
   }
 }

@@ -11,7 +11,7 @@ import type { ServerReport } from "./model/failure.ts";
 import type { Instances } from "./model/instances.ts";
 import type { Failure } from "./model/failure.ts";
 import type { LimitedAnswer, LimitedRead } from "./model/limited-read.ts";
-import type { Place, Reach } from "./model/place.ts";
+import type { Place, PositionCheck, Reach } from "./model/place.ts";
 import type { Answer, Row } from "./model/result.ts";
 import type { Dialect, Safety } from "./model/statement.ts";
 import type { Signer } from "./model/signer.ts";
@@ -315,6 +315,13 @@ export interface Connection {
    * the position. Absent: the connector cannot do this.
    */
   place?(reach?: Reach): Promise<Place | undefined>;
+  /** @internal Whether each transaction may reach another server, as behind a pooler. It then heeds `positionCheck`. */
+  readonly isPooled?: boolean;
+  /**
+   * @internal Taken and cleared by the next `run…` call. If that begins outside a transaction, the server that it reaches
+   * is asked for its position first. If the check fails, so does the call, and no transaction stays open.
+   */
+  positionCheck?: PositionCheck | undefined;
   /** Asks a replica to become the primary. Settles when the request was sent, not when the replica is promoted. */
   promote?(): Promise<void>;
   /** The commands for a failover without data loss. Absent: the connector can only promote. */

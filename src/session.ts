@@ -258,9 +258,19 @@ export class Session implements AsyncDisposable {
    * @throws an {@link UnavailableError} while there is no primary; the writes are not affected
    */
   async bookmark(): Promise<string | undefined> {
-    this.#refuseIfClosed();
-    const { timeoutMs = this.#client.settings.execution.timeout.queryMs, signal } = this.#defaults;
-    return await withDeadline(this.#scope, { timeoutMs, signal }, this.#text());
+    return await this.#askBookmarks((bookmarks) => bookmarks.text());
+  }
+
+  /**
+   * Whether the primary has what the session wrote, and what its bookmark stands for. With asynchronous replication a
+   * failover may lose writes that were acknowledged.
+   *
+   * @returns `kept`, also if nothing was written; `lost`: the primary lacks changes that its predecessor had made by the
+   * time of the session's last write there; or `unknown`
+   * @throws an {@link UnavailableError} while there is no primary
+   */
+  async checkWrites(): Promise<"kept" | "lost" | "unknown"> {
+    return await this.#askBookmarks((bookmarks) => bookmarks.check()) ?? "unknown";
   }
 
   /**
@@ -277,8 +287,11 @@ export class Session implements AsyncDisposable {
     return this.close();
   }
 
-  async #text(): Promise<string | undefined> {
-    return await this.#bookmarks?.text();
+  async #askBookmarks<T>(ask: (bookmarks: Bookmarks) => Promise<T>): Promise<T | undefined> {
+    this.#refuseIfClosed();
+    if (this.#bookmarks === undefined) return undefined;
+    const { timeoutMs = this.#client.settings.execution.timeout.queryMs, signal } = this.#defaults;
+    return await withDeadline(this.#scope, { timeoutMs, signal }, ask(this.#bookmarks));
   }
 
   #refuseIfClosed(): void {

@@ -68,11 +68,17 @@ function runWhenReady<R>(
   start: StatementStart,
 ): Promise<Answer<R>> {
   const { client } = operation.scope;
-  const ready = operation.bookmark &&
-    client.hooks.beforeStatement?.(client, endpoint, lease, operation);
-  if (ready === undefined) return runOn<R>(lease.connection, operation);
-  return ready.then(() => {
-    start.begins();
-    return runOn<R>(lease.connection, operation);
-  });
+  const { connection } = lease;
+  if (operation.bookmark === undefined) return runOn<R>(connection, operation);
+  const ready = client.hooks.beforeStatement?.(client, endpoint, lease, operation);
+  if (ready !== undefined) {
+    return ready.then(() => {
+      start.begins();
+      return runOn<R>(connection, operation);
+    });
+  }
+  const answer = runOn<R>(connection, operation);
+  // A statement that was refused unsent must not leave its check to the next caller.
+  if (connection.isPooled === true) connection.positionCheck = undefined;
+  return answer;
 }

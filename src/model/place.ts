@@ -6,6 +6,7 @@
  */
 
 import type { Role } from "./endpoint.ts";
+import type { Failure } from "./failure.ts";
 
 /** One server's replication position, as it reports it. */
 export interface Place {
@@ -18,6 +19,13 @@ export interface Place {
   readonly timeline: number;
   /** On a primary: the end of its stream. On a replica: the position up to which its readers see. */
   readonly position: bigint;
+  /** @internal On a primary: a time at which it wrote this timeline already, in milliseconds by its clock. */
+  readonly timelineSince?: number | undefined;
+  /**
+   * @internal On a replica that receives changes and may not say of which timeline: when the last transaction that it
+   * has replayed was committed, in milliseconds by its primary's clock.
+   */
+  readonly lastCommitAt?: number | undefined;
 }
 
 /** A position to wait for, and for how long. */
@@ -26,20 +34,30 @@ export interface Reach {
   readonly withinMs: number;
 }
 
+/** @internal What the server that runs a statement is asked first. */
+export interface PositionCheck extends Reach {
+  /** Takes the server's position, `undefined` if it reports none. Returns the statement's failure, if it must not count. */
+  judge(place: Place | undefined): Failure | undefined;
+}
+
 /** A session's bookmark: a read must see everything up to this position. */
 export interface Bookmark {
   readonly system: string;
   readonly timeline: number;
   readonly position: bigint;
+  /** Until when a replica that reports no position must not serve the read. Absent: it never may. */
+  readonly pinnedUntil?: number;
 }
 
 /**
- * Whether readers of that server see everything up to the bookmark. A server with an older timeline never
- * counts: its position may be higher, but in a history that was abandoned.
+ * Whether readers of that server see everything up to the bookmark. Only the bookmark's timeline and the primary's count:
+ * in any other the position may be higher, but in a history that was abandoned.
  */
-export function hasReached(place: Place, bookmark: Bookmark): boolean {
-  return place.system === bookmark.system && place.timeline >= bookmark.timeline &&
-    place.position >= bookmark.position;
+export function hasReached(place: Place, bookmark: Bookmark, primaryTimeline: number): boolean {
+  const { system, timeline, position } = place;
+  return system === bookmark.system && position >= bookmark.position &&
+    (timeline === bookmark.timeline ||
+      (timeline > bookmark.timeline && timeline === primaryTimeline));
 }
 
 /** The later of two bookmarks. The one with the newer timeline is later, because the old timeline continues in it. */

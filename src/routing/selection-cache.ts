@@ -7,7 +7,11 @@
 import type { Bookmark } from "../model/place.ts";
 import { bookmarked } from "./rules/bookmarked-routes.ts";
 import { type Need, route, type Tier } from "./rules/route.ts";
-import { mayHaveReplayed, missedRecently } from "../topology/replication-positions.ts";
+import {
+  hasNoPosition,
+  mayHaveReplayed,
+  missedRecently,
+} from "../topology/replication-positions.ts";
 import type { Routes, RoutingClient } from "./state.ts";
 
 /** An empty cache. */
@@ -17,20 +21,22 @@ export function createRoutes(): Routes {
 
 /** What a call needs of an endpoint, with the bookmark that it has to have replayed. */
 export interface RoutingRequest extends Need {
-  readonly bookmark?: Bookmark | undefined;
-  readonly laggingReplicas?: readonly string[];
+  readonly bookmark: Bookmark | undefined;
+  readonly laggingReplicas: readonly string[];
 }
 
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
-  const { bookmark, laggingReplicas = [], work } = need;
+  const { bookmark, laggingReplicas, work } = need;
   const tiers = usualTiers(client, need);
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, ({ endpoint: { id } }) => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint !== undefined && mayHaveReplayed(endpoint, bookmark)) return "has";
+    // Also if another server at its address has the bookmark: the call may well reach the late one again.
     if (endpoint === undefined || laggingReplicas.includes(id)) return "lacks";
+    if (hasNoPosition(endpoint)) return now >= (bookmark.pinnedUntil ?? Infinity) ? "has" : "lacks";
+    if (mayHaveReplayed(client, endpoint, bookmark)) return "has";
     return missedRecently(endpoint, bookmark, now) ? "late" : "may";
   });
 }

@@ -6,13 +6,23 @@
 
 import type { Place } from "../model/place.ts";
 import { generationOf } from "../model/topology.ts";
+import { searchPrimary } from "../failover/waiting/find-primary.ts";
+import { learnTimelines } from "./replica-timeline.ts";
 import { silenceMs } from "../health/probe-connection.ts";
 import type { Lease, Waiter } from "../pool/lease.ts";
-import { recordPosition } from "../topology/replication-positions.ts";
+import {
+  forgetCluster,
+  hasNoPosition,
+  isWriter,
+  recordPosition,
+} from "../topology/replication-positions.ts";
 import { probe } from "../health/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { withTimeout } from "../async/with-timeout.ts";
-import type { SessionEndpoint, SessionScope } from "./state.ts";
+import type { SessionClient, SessionEndpoint, SessionScope } from "./state.ts";
+
+/** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */
+const MAX_PASSED = 8;
 
 /** The position; or `untold`, if the database reports none; or `unreachable`, if no primary answered. */
 export type PositionAnswer = Place | "untold" | "unreachable";
@@ -41,12 +51,20 @@ export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
   return positionQueries.next;
 }
 
+/** As `askPrimary`. If none answers, the primary is searched for and asked once more. */
+export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer> {
+  const told = await askPrimary(scope);
+  if (told !== "unreachable") return told;
+  await searchPrimary(scope);
+  return await askPrimary(scope);
+}
+
 async function ask(scope: SessionScope): Promise<PositionAnswer> {
   const { client } = scope;
-  const id = client.topology.members.find((m) => m.role === "primary" && !m.draining)?.endpoint.id;
+  const id = client.topology.members.find((m) => isWriter(m) && !m.draining)?.endpoint.id;
   const endpoint = id === undefined ? undefined : client.endpoints.get(id);
   if (endpoint === undefined || scope.over) return "unreachable";
-  if (endpoint.connector.places !== true || endpoint.reportsNoPosition) return "untold";
+  if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
   try {
     return await askOn(scope, endpoint, await takeLease(scope, endpoint));
   } catch {
@@ -82,17 +100,45 @@ async function askOn(
   }
   pool.release(lease, true, clock.now());
   if (place === undefined) return untold(endpoint);
+  const { topology, replicationPositions } = client;
+  const { system = place.system, timeline } = replicationPositions.history;
+  // Which cluster counts is for the topology to say, where health checks report system identifiers.
+  const isKnown = system === place.system;
+  const isRight = isKnown ? place.timeline >= timeline : topology.system === undefined;
+  const isPrimary = place.role === "primary" && isRight;
+  // A replica, an old primary that came back, or a primary that the topology does not know yet.
+  if (!isPrimary || (topology.generations === true && place.timeline !== generationOf(topology))) {
+    scope.keep(probe(scope, endpoint));
+  }
+  if (!isPrimary) return "unreachable";
+  if (!isKnown) forgetCluster(client);
   recordPosition(client, endpoint, lease, place);
-  const isNewest =
-    place.timeline >= Math.max(generationOf(client.topology), client.replicationPositions.timeline);
-  if (place.role === "primary" && isNewest) return place;
-  // The endpoint is no longer the primary, or an old primary that came back: its position is of another timeline.
-  scope.keep(probe(scope, endpoint));
-  return "unreachable";
+  recordPrimary(client, place);
+  return place;
+}
+
+function recordPrimary(client: SessionClient, place: Place): void {
+  const { history } = client.replicationPositions;
+  const { system, timeline, position, timelineSince = Infinity } = place;
+  const before = history.primary?.timeline === timeline ? history.primary : undefined;
+  history.system = system;
+  history.timeline = timeline;
+  history.primary = {
+    ...place,
+    timelineSince: Math.min(timelineSince, before?.timelineSince ?? Infinity),
+  };
+  if (before === undefined) history.passed = [];
+  const at = client.runtime.clock.now();
+  const last = history.passed.at(-1);
+  const apartMs = 2 * client.settings.session.pinAfterWriteMs / MAX_PASSED;
+  if (last === undefined || (position > last.position && at - last.at >= apartMs)) {
+    history.passed = [...history.passed.slice(1 - MAX_PASSED), { position, at }];
+  }
+  learnTimelines(client);
 }
 
 function untold(endpoint: SessionEndpoint): PositionAnswer {
-  endpoint.reportsNoPosition = true;
+  endpoint.reportsNoPosition = endpoint.member.role;
   return "untold";
 }
 

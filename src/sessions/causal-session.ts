@@ -11,29 +11,46 @@
 import { UnavailableError } from "../errors.ts";
 import { type Bookmark, later } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import { askPrimary, type PositionAnswer } from "./ask-primary.ts";
+import { type ClusterHistory, isWriter } from "../topology/replication-positions.ts";
+import { askAnyPrimary, askPrimary, type PositionAnswer } from "./ask-primary.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
+import { stateOfWrites, worse, type WritesState, type Written } from "./rules/lost-writes.ts";
 import type { SessionScope } from "./state.ts";
 
 /** What a read of the session needs: an endpoint that has replayed this bookmark, the primary, or any endpoint. */
 export type ReadNeed = Bookmark | "primary" | undefined;
 
+/** Of how many former primaries a session remembers its writes (our choice). */
+const MAX_EARLIER = 8;
+
+/** No primary is replaced in less time (our choice). */
+const FAILOVER_MS = 100;
+
 /** The writes of one session. */
 export class OwnWrites {
   readonly #scope: SessionScope;
   readonly #pinMs: number;
+  /** The cluster that the positions below are of. */
+  #history: ClusterHistory;
   #bookmark: Bookmark | undefined;
   #pinnedUntil = -Infinity;
   /** The number of writes, and how many of them the bookmark covers. */
   #written = 0;
   #covered = 0;
+  #writtenAt = -Infinity;
   #running = 0;
   /** The database reports no replication positions. */
   #hasNoPositions = false;
+  /** Where the primary was last seen before the last write, while the bookmark does not cover that. */
+  #uncovered: Written | undefined;
+  /** The writes on former primaries, and what is settled of those that are no longer among them. */
+  readonly #earlier: Written[] = [];
+  #settled: WritesState = "kept";
 
   constructor(scope: SessionScope) {
     this.#scope = scope;
     this.#pinMs = scope.client.settings.session.pinAfterWriteMs;
+    this.#history = scope.client.replicationPositions.history;
   }
 
   /** Whether the session has written nothing and has no bookmark. */
@@ -41,14 +58,20 @@ export class OwnWrites {
     return this.#written === 0 && this.#bookmark === undefined && !this.#isPinned();
   }
 
-  /** Adds a bookmark of another session, whose writes have to be visible as well. */
-  take(bookmark: Bookmark): void {
-    this.#bookmark = later(this.#bookmark, bookmark);
+  /** Adds a bookmark whose writes have to be visible as well. They had been made at `writtenAt`. */
+  take(bookmark: Bookmark, writtenAt: number): void {
+    this.#followCluster();
+    const before = this.#bookmark;
+    if (before !== undefined && before.timeline < bookmark.timeline) this.#addEarlier(before);
+    const { system, timeline, position } = later(before, bookmark);
+    const pinnedUntil = Math.max(before?.pinnedUntil ?? -Infinity, writtenAt + this.#pinMs);
+    this.#bookmark = { system, timeline, position, pinnedUntil };
   }
 
-  /** Reads from the primary for `session.pinAfterWriteMs`. */
-  pin(): void {
-    this.#pinnedUntil = this.#scope.client.runtime.clock.now() + this.#pinMs;
+  /** Adds writes of another session whose position cannot be compared. */
+  takeUnplaced(): void {
+    this.#settled = worse(this.#settled, "unknown");
+    this.#pin();
   }
 
   /**
@@ -56,50 +79,123 @@ export class OwnWrites {
    * would not cover that, so the session reads from the primary for a while as well.
    */
   note(isDoubtful: boolean, usual: ReadPreference): void {
+    this.#followCluster();
     this.#written++;
+    this.#noteUncovered();
+    this.#writtenAt = this.#scope.client.runtime.clock.now();
     if (this.#pinMs === 0) return;
-    if (isDoubtful || this.#hasNoPositions) this.pin();
+    if (isDoubtful || this.#hasNoPositions) this.#pin();
     // Without reads from replicas no position is needed.
     const isOfUse = usual.mode !== "primary" && this.#scope.client.endpoints.size > 1;
-    if (isOfUse && !this.#hasNoPositions) void this.#updateBookmark();
+    if (isOfUse && !this.#hasNoPositions) void this.#updateBookmark(askPrimary);
   }
 
   /** What the next read needs, if its preference allows a replica. */
   need(): ReadNeed {
+    this.#followCluster();
     if (this.#isPinned()) return "primary";
     if (this.#covered === this.#written || this.#hasNoPositions || this.#pinMs === 0) {
       return this.#bookmark;
     }
-    if (this.#running === 0) void this.#updateBookmark();
+    if (this.#running === 0) void this.#updateBookmark(askPrimary);
     return "primary";
   }
 
   /** The bookmark that covers all writes of the session; `undefined`: the database reports no positions. */
   async bookmark(): Promise<Bookmark | undefined> {
+    this.#followCluster();
     if (this.#covered === this.#written || this.#hasNoPositions) return this.#bookmark;
-    if ((await this.#updateBookmark()) === "unreachable") {
-      await searchPrimary(this.#scope);
-      if ((await this.#updateBookmark()) === "unreachable") throw new UnavailableError(NO_PRIMARY);
+    if ((await this.#updateBookmark(askAnyPrimary)) === "unreachable") {
+      throw new UnavailableError(`No bookmark could be taken, ${NO_PRIMARY}`);
     }
     return this.#bookmark;
+  }
+
+  /** Whether the present primary has the session's writes. */
+  async check(): Promise<WritesState> {
+    if (this.#written === 0 && this.#bookmark === undefined) return this.#settled;
+    const isCovered = this.#covered === this.#written;
+    const primary =
+      await (isCovered ? askAnyPrimary(this.#scope) : this.#updateBookmark(askAnyPrimary));
+    if (primary === "unreachable") {
+      throw new UnavailableError(`The session's writes could not be checked, ${NO_PRIMARY}`);
+    }
+    this.#followCluster();
+    if (primary === "untold") return worse(this.#settled, "unknown");
+    const all = [...this.#earlier, ...this.#bookmark === undefined ? [] : [this.#bookmark]];
+    const { forks } = this.#history;
+    // A health check tells where the primary's timeline has forked.
+    if (all.some(({ timeline }) => timeline < primary.timeline) && !forks.has(primary.timeline)) {
+      await searchPrimary(this.#scope);
+    }
+    return all.map((one) => stateOfWrites(one, primary, forks)).reduce(worse, this.#settled);
+  }
+
+  #pin(): void {
+    this.#pinnedUntil = this.#scope.client.runtime.clock.now() + this.#pinMs;
   }
 
   #isPinned(): boolean {
     return this.#scope.client.runtime.clock.now() < this.#pinnedUntil;
   }
 
-  #updateBookmark(): Promise<PositionAnswer> {
+  /** After an upgrade or a restore the session reads from the new primary, until it has a bookmark of that one. */
+  #followCluster(): void {
+    const { history } = this.#scope.client.replicationPositions;
+    if (history === this.#history) return;
+    const last = this.#uncovered ?? this.#bookmark;
+    const isRestored = (history.system ?? this.#history.system) === this.#history.system;
+    this.#history = history;
+    this.#hasNoPositions = false;
+    if (last === undefined) return;
+    const isLost = isRestored && history.timeline > 0 && last.timeline > history.timeline;
+    this.#settled = worse(this.#settled, isLost ? "lost" : "unknown");
+    this.#bookmark = this.#uncovered = undefined;
+    this.#earlier.length = 0;
+    this.#written++;
+    this.#writtenAt = this.#scope.client.runtime.clock.now();
+  }
+
+  #noteUncovered(): void {
+    const { timeline } = this.#history;
+    let position = 0;
+    for (const { member, positionHistory } of this.#scope.client.endpoints.values()) {
+      if (isWriter(member)) position = positionHistory[0]?.value ?? 0;
+    }
+    this.#coverUpTo(timeline);
+    this.#uncovered = { timeline, position, isBefore: true };
+  }
+
+  /** A position on this timeline says nothing of a write on an earlier one. */
+  #coverUpTo(timeline: number): void {
+    const write = this.#uncovered;
+    if (write === undefined || write.timeline >= timeline || timeline === 1) return;
+    // Before the first health check no timeline is known. A failover takes longer than this.
+    const isJustNow = this.#scope.client.runtime.clock.now() - this.#writtenAt < FAILOVER_MS;
+    if (write.timeline > 0 || !isJustNow) this.#addEarlier(write);
+    this.#uncovered = undefined;
+  }
+
+  #addEarlier(write: Written): void {
+    if (this.#earlier.length < MAX_EARLIER) this.#earlier.push(write);
+    else this.#settled = worse(this.#settled, "unknown");
+  }
+
+  #updateBookmark(ask: typeof askPrimary): Promise<PositionAnswer> {
     const upTo = this.#written;
-    const since = this.#scope.client.runtime.clock.now();
+    const writtenAt = this.#writtenAt;
     this.#running++;
-    const asked = askPrimary(this.#scope).then((told) => {
+    const asked = ask(this.#scope).then((told) => {
       this.#running--;
+      const isLast = upTo === this.#written;
       if (told === "untold") {
         this.#hasNoPositions = true;
-        this.#pinnedUntil = Math.max(this.#pinnedUntil, since + this.#pinMs);
+        this.#pinnedUntil = Math.max(this.#pinnedUntil, this.#writtenAt + this.#pinMs);
       } else if (told !== "unreachable") {
-        this.#covered = Math.max(this.#covered, upTo);
-        this.take(told);
+        this.take(told, writtenAt);
+        this.#coverUpTo(told.timeline);
+        this.#covered = isLast ? this.#written : Math.max(this.#covered, upTo);
+        if (isLast) this.#uncovered = undefined;
       }
       return told;
     });
@@ -109,4 +205,4 @@ export class OwnWrites {
 }
 
 const NO_PRIMARY =
-  "No bookmark could be taken, because no primary reported its replication position. What the session wrote is not affected";
+  "because no primary reported its replication position. What the session wrote is not affected";

@@ -8,7 +8,7 @@
 import { BookmarkError, UnavailableError } from "../errors.ts";
 import type { Bookmark } from "../model/place.ts";
 import type { Signer } from "../model/signer.ts";
-import { generationOf } from "../model/topology.ts";
+import { hasNoPosition } from "../topology/replication-positions.ts";
 import { askPrimary } from "./ask-primary.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import type { SessionScope } from "./state.ts";
@@ -27,44 +27,63 @@ export async function verify(
 }
 
 /**
- * Resolves to whether bookmarks can be used: not if the database reports no positions. Throws a `BookmarkError` if the
- * bookmark is of another database, and an `UnavailableError` while only an older primary is found: that may be an old
- * primary that came back, and the session must neither write to it nor read from it.
+ * Resolves to whether the primary reports positions. Throws a `BookmarkError` if the bookmark is of another database or of
+ * a former cluster, and an `UnavailableError` while only an older primary is found: that may be an old primary that came
+ * back, and the session must neither write to it nor read from it.
  */
 export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Promise<boolean> {
-  const { client } = scope;
-  if (client.replicationPositions.system === undefined || isOlder(scope, bookmark)) {
-    let told = await askPrimary(scope);
-    if (told === "unreachable" || (told !== "untold" && told.timeline < bookmark.timeline)) {
-      await searchPrimary(scope);
-      told = await askPrimary(scope);
-    }
-    if (told === "untold") return false;
-    if (told !== "unreachable" && told.system === bookmark.system) {
-      if (told.timeline >= bookmark.timeline) return true;
-      throw new UnavailableError(
-        `The bookmark is of a newer primary (${bookmark.timeline}) than any that is found here ` +
-          `(${told.timeline}): nothing is read or written there`,
-        { kind: "unavailable" },
-      );
-    }
+  const { replicationPositions } = scope.client;
+  const isCurrent = (): boolean => {
+    const { system, timeline } = replicationPositions.history;
+    return system === bookmark.system && timeline >= bookmark.timeline;
+  };
+  if (isCurrent()) return true;
+  // Another process may have seen an upgrade or a failover first.
+  let told = await askPrimary(scope);
+  if (
+    told === "unreachable" ||
+    (told !== "untold" && !isCurrent() && whyInvalid(scope, bookmark) === undefined)
+  ) {
+    await searchPrimary(scope);
+    told = await askPrimary(scope);
   }
-  const { system } = client.replicationPositions;
-  if (system !== undefined && system !== bookmark.system) {
-    throw new BookmarkError("options.bookmark is of another database than this one");
-  }
-  // The known primary is older than the bookmark's, also if it did not report a position.
-  if (isOlder(scope, bookmark)) {
-    throw new UnavailableError(
-      `The bookmark is of a newer primary (${bookmark.timeline}) than any that is known here, and none was found: ` +
-        "nothing is read or written",
-      { kind: "unavailable" },
-    );
-  }
-  return true;
+  const refusal = whyInvalid(scope, bookmark);
+  if (refusal !== undefined) throw new BookmarkError(refusal);
+  if (told === "untold") return false;
+  const { timeline } = replicationPositions.history;
+  if (timeline >= bookmark.timeline) return true;
+  throw new UnavailableError(
+    `The bookmark is of a newer primary (${bookmark.timeline}) than any that is ` +
+      (told === "unreachable"
+        ? "known here, and none was found: nothing is read or written"
+        : `found here (${timeline}): nothing is read or written there`),
+    { kind: "unavailable" },
+  );
 }
 
-/** Whether the newest known timeline is older than the bookmark's. */
-function isOlder({ client }: SessionScope, { timeline }: Bookmark): boolean {
-  return Math.max(generationOf(client.topology), client.replicationPositions.timeline) < timeline;
+/** Why the bookmark will never be valid here; `undefined`: it may be. */
+function whyInvalid({ client }: SessionScope, bookmark: Bookmark): string | undefined {
+  const { system = bookmark.system, timeline, former } = client.replicationPositions.history;
+  const isOther = system !== bookmark.system;
+  const isFormer = former?.system === bookmark.system &&
+    (isOther || (timeline < bookmark.timeline && bookmark.timeline <= former.timeline));
+  if (!isFormer && !isOther) return undefined;
+  const cluster = "former cluster, which an upgrade or a restore has replaced";
+  return `options.bookmark is of ${isFormer ? "the" : "another database than this one, or of a"} ` +
+    `${cluster}. Drop it and go on without it`;
+}
+
+/** A time at which the writes of a checked bookmark had been made: the earliest that is known. */
+export function writtenBy(scope: SessionScope, bookmark: Bookmark): number {
+  const { replicationPositions: { history }, endpoints, runtime } = scope.client;
+  const timeline = history.primary?.timeline ?? 0;
+  const passed = history.passed.find(({ position }) =>
+    timeline > bookmark.timeline ||
+    (timeline === bookmark.timeline && position >= bookmark.position)
+  );
+  // For the next session with this bookmark.
+  if (passed === undefined && [...endpoints.values()].some(hasNoPosition)) {
+    scope.keep(askPrimary(scope));
+  }
+  return passed?.at ?? runtime.clock.now();
 }

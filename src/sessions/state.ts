@@ -36,10 +36,7 @@ export interface SessionClient extends FailoverClient {
 }
 
 /** The parts of an endpoint that sessions use. */
-export interface SessionEndpoint extends FailoverEndpoint {
-  /** The endpoint was asked for its replication position, and does not report any. */
-  reportsNoPosition: boolean;
-}
+export type SessionEndpoint = FailoverEndpoint;
 
 /** The owner of connections: the process, or one request in Workers. */
 export interface SessionScope extends FailoverScope {

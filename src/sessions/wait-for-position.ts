@@ -2,84 +2,144 @@
  * A read with a bookmark on a replica: unless the replica is known to have replayed the bookmark, it is asked for its
  * position first, on the read's own connection, and may take some time to catch up.
  *
+ * Behind a pooler the next transaction of that connection may reach another server. There nothing that is known counts,
+ * and the question goes with the read itself (`Connection.positionCheck`).
+ *
  * Only the first replica gets that time. If it is late, it is skipped for 100 ms, and the read goes to a replica that
- * has the position, or else to the primary.
+ * has the position, or else to the primary. One that reports no position is not asked again, and serves the session
+ * `session.pinAfterWriteMs` after its last write.
  *
  * @module
  */
 
 import { Failure } from "../model/failure.ts";
-import { type Bookmark, hasReached } from "../model/place.ts";
+import { type Bookmark, hasReached, type PositionCheck } from "../model/place.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
 import type { Lease } from "../pool/lease.ts";
 import {
+  hasNoPosition,
   hasReplayed,
+  isWriter,
   recordMissedBookmark,
   recordPosition,
 } from "../topology/replication-positions.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
 import { remainingMs } from "../call/operation.ts";
+import { askPrimary } from "./ask-primary.ts";
+import { learnTimelines } from "./replica-timeline.ts";
 import type { SessionClient, SessionOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 const BEHIND = "BEHIND";
 
-/** Waits until the replica has replayed the call's bookmark. `undefined`: no wait is needed. */
+/** Waits until the replica has replayed the call's bookmark. `undefined`: the statement may be sent at once. */
 export function awaitPosition(
-  client: SessionClient,
+  _client: SessionClient,
   endpoint: HealthEndpoint,
   lease: Lease,
   operation: SessionOperation,
 ): Promise<void> | undefined {
   const { bookmark } = operation;
   if (bookmark === undefined || !isToAsk(endpoint, lease, operation)) return undefined;
-  return catchUp(client, endpoint, lease, { operation, bookmark });
+  const check = checkOf(endpoint, lease, operation, bookmark);
+  operation.isPositionChecked = true;
+  // On a pinned connection a transaction may be open, which only its connector knows.
+  if (hasNoPosition(endpoint) && operation.pinnedConnection?.lease === undefined) {
+    return Promise.reject(behind(endpoint));
+  }
+  if (!isLent(endpoint, lease)) return catchUp(lease, check);
+  lease.connection.positionCheck = check;
+  return undefined;
 }
 
-/** Whether the endpoint has to be asked. A primary has everything, and in a transaction the BEGIN has asked already. */
+/**
+ * Whether the endpoint has to be asked. A primary has everything. A pinned connection with a server of its own is asked
+ * when it is taken, one to a pooler whenever a transaction begins on it.
+ */
 export function isToAsk(
   endpoint: HealthEndpoint,
   lease: Lease,
-  { work, pinnedConnection, bookmark }: SessionOperation,
+  { scope: { client }, work, pinnedConnection, bookmark }: SessionOperation,
 ): boolean {
-  return bookmark !== undefined && work === "read" && endpoint.member.role !== "primary" &&
-    pinnedConnection?.lease === undefined &&
-    !hasReplayed(endpoint, lease, bookmark);
+  if (bookmark === undefined || isWriter(endpoint.member)) return false;
+  const isPinned = pinnedConnection?.lease !== undefined;
+  if (isPinned ? !isLent(endpoint, lease) : work !== "read") return false;
+  if (hasNoPosition(endpoint)) {
+    return client.runtime.clock.now() < (bookmark.pinnedUntil ?? Infinity);
+  }
+  return isLent(endpoint, lease)
+    ? pinnedConnection?.isOpening !== true
+    : !hasReplayed(client, endpoint, lease, bookmark);
 }
 
-async function catchUp(
-  client: SessionClient,
+/** Whether the connection's next transaction may reach another server than its last one. */
+function isLent({ member }: HealthEndpoint, { connection }: Lease): boolean {
+  return connection.isPooled === true && member.endpoint.pooler !== "session";
+}
+
+async function catchUp({ connection }: Lease, check: PositionCheck): Promise<void> {
+  const { position, withinMs } = check;
+  const failure = check.judge(await connection.place?.({ position, withinMs }));
+  if (failure !== undefined) throw failure;
+}
+
+function checkOf(
   endpoint: HealthEndpoint,
   lease: Lease,
-  { operation, bookmark }: { readonly operation: SessionOperation; readonly bookmark: Bookmark },
-): Promise<void> {
-  const { clock } = client.runtime;
+  operation: SessionOperation,
+  bookmark: Bookmark,
+): PositionCheck {
+  const { scope } = operation;
+  const { client } = scope;
   // Only the first replica gets time to catch up: the others have had the same time by then.
   const patienceMs = operation.laggingReplicas.length > 0 ? 0 : client.settings.session.catchUpMs;
-  const withinMs = Math.min(patienceMs, remainingMs(operation, clock.now()) / 2);
-  operation.isPositionChecked = true;
-  const place = await lease.connection.place?.({ position: bookmark.position, withinMs });
-  if (place !== undefined) {
-    recordPosition(client, endpoint, lease, place);
-    if (hasReached(place, bookmark)) return;
-  }
-  throw clientFailure(BEHIND, `Endpoint "${endpoint.id}" does not have what its session wrote yet`);
+  return {
+    position: bookmark.position,
+    withinMs: Math.min(patienceMs, remainingMs(operation, client.runtime.clock.now()) / 2),
+    judge: (told) => {
+      if (told === undefined) {
+        endpoint.reportsNoPosition = endpoint.member.role;
+        return behind(endpoint);
+      }
+      const { timeline } = client.replicationPositions.history;
+      let place = recordPosition(client, endpoint, lease, told);
+      const mayBeNewer = place.lastCommitAt !== undefined && place.timeline < timeline;
+      if (mayBeNewer) {
+        learnTimelines(client);
+        place = recordPosition(client, endpoint, lease, told);
+      }
+      if (hasReached(place, bookmark, timeline)) return undefined;
+      // If the primary stands where the replica stands, the next read knows the replica's timeline.
+      if (mayBeNewer && place.position >= bookmark.position) scope.keep(askPrimary(scope));
+      recordMissedBookmark(client, endpoint, bookmark);
+      return behind(endpoint);
+    },
+  };
 }
 
-/** The replica is behind: the call goes to another endpoint. Neither a failure nor an attempt counts, because nothing was sent. */
+function behind({ id }: HealthEndpoint): Failure {
+  return clientFailure(BEHIND, `Endpoint "${id}" does not have what its session wrote yet`);
+}
+
+/** Whether a statement failed only because its server lacks the session's writes. */
+export function isBehind(thrown: unknown): thrown is Failure {
+  return thrown instanceof Failure && thrown.origin === "client" && thrown.code === BEHIND;
+}
+
+/** The replica is behind: the call goes to another endpoint. Neither a failure nor an attempt counts. */
 export function passBy(
   client: SessionClient,
   endpoint: HealthEndpoint,
   operation: SessionOperation,
   thrown: unknown,
 ): boolean {
-  if (!(thrown instanceof Failure) || thrown.origin !== "client" || thrown.code !== BEHIND) {
-    return false;
+  if (!isBehind(thrown)) return false;
+  // Whether one without positions may serve the call is a matter of time alone, and it is not asked again.
+  if (!hasNoPosition(endpoint)) {
+    operation.laggingReplicas = [...operation.laggingReplicas, endpoint.id];
   }
-  operation.laggingReplicas = [...operation.laggingReplicas, endpoint.id];
   operation.isPositionChecked = false;
   operation.attempts--;
-  if (operation.bookmark !== undefined) recordMissedBookmark(client, endpoint, operation.bookmark);
   moveCircuit(client, endpoint, { type: "neutral", round: operation.circuitRound }, "");
   return true;
 }

@@ -7,7 +7,8 @@
 
 import { type Bookmark, hasReached, type Place } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import { withPosition } from "../time/position-history.ts";
+import { generationOf, type Member } from "../model/topology.ts";
+import { NO_HISTORY, withPosition } from "../time/position-history.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { TopologyClient, TopologyEndpoint, TopologyOperation } from "./state.ts";
 
@@ -16,12 +17,28 @@ import type { TopologyClient, TopologyEndpoint, TopologyOperation } from "./stat
  */
 const MAX_SERVERS = 16;
 
-/** What this process knows of bookmarks. */
-export interface ReplicationPositions {
+/** The most failovers whose forks are remembered (our choice). */
+const MAX_FORKS = 16;
+
+/** What is known of the history of one cluster. Another object takes its place when positions no longer compare. */
+export interface ClusterHistory {
   /** The system identifier of the database; `undefined`: not reported yet. */
   system: string | undefined;
-  /** The newest timeline that a primary reported. */
+  /** The primary's last report of its position, with the earliest `timelineSince` of that timeline. */
+  primary: Place | undefined;
+  /** Positions on its timeline that the primary had passed, and by when; the earliest first. */
+  passed: readonly { readonly position: bigint; readonly at: number }[];
+  /** For each timeline, the position up to which it is the one before it. */
+  readonly forks: Map<number, number>;
+  /** The newest timeline that a primary is known to have written. */
   timeline: number;
+  /** The cluster that this one has replaced, by an upgrade or a restore. */
+  readonly former: Pick<ClusterHistory, "system" | "timeline"> | undefined;
+}
+
+/** What this process knows of bookmarks. */
+export interface ReplicationPositions {
+  history: ClusterHistory;
   /**
    * Reads with a bookmark that a replica answered, and how many of those replicas were first asked
    * for their position.
@@ -42,14 +59,64 @@ export interface ReplicationPositions {
 /** The state of a new client. */
 export function createReplicationPositions(): ReplicationPositions {
   return {
-    system: undefined,
-    timeline: 0,
+    history: createHistory(undefined),
     byReplica: 0,
     asked: 0,
     behind: 0,
     byPrimary: 0,
     pinned: 0,
   };
+}
+
+function createHistory(former: ClusterHistory["former"]): ClusterHistory {
+  return {
+    system: undefined,
+    primary: undefined,
+    passed: [],
+    forks: new Map(),
+    timeline: 0,
+    former,
+  };
+}
+
+/** Follows a change of the topology. `timelineBefore`: its generation until now. */
+export function followTopology(client: TopologyClient, timelineBefore: number): void {
+  const { topology, replicationPositions } = client;
+  const timeline = generationOf(topology);
+  const known = replicationPositions.history.system;
+  const { system = known } = topology;
+  if (timeline < timelineBefore || (known !== undefined && known !== system)) forgetCluster(client);
+  const { history } = replicationPositions;
+  history.system = topology.system ?? history.system;
+  history.timeline = Math.max(history.timeline, timeline);
+  const { claim } = topology.members.find(isWriter) ?? {};
+  if (claim?.forkedAt === undefined) return;
+  history.forks.set(claim.generation, claim.forkedAt);
+  history.forks.delete(claim.generation - MAX_FORKS);
+}
+
+/** Another cluster has taken the place of the known one: no position of that one says anything of this one. */
+export function forgetCluster({ replicationPositions, endpoints }: TopologyClient): void {
+  const { system, timeline, former } = replicationPositions.history;
+  replicationPositions.history = createHistory(
+    system === undefined ? former : { system, timeline },
+  );
+  for (const endpoint of endpoints.values()) {
+    endpoint.positions.clear();
+    endpoint.positionHistory = NO_HISTORY;
+    endpoint.missedBookmark = undefined;
+    endpoint.reportsNoPosition = false;
+  }
+}
+
+/** Whether the endpoint has all writes. A reader's address that led to the primary once may lead to a replica next. */
+export function isWriter({ role, endpoint }: Member): boolean {
+  return role === "primary" && endpoint.access !== "readOnly";
+}
+
+/** Whether the endpoint was asked for its position in its present role, and reported none. */
+export function hasNoPosition({ reportsNoPosition, member }: TopologyEndpoint): boolean {
+  return reportsNoPosition === member.role;
 }
 
 /**
@@ -63,56 +130,56 @@ export const FROM_PRIMARY: ReadPreference = {
   maxLagMs: undefined,
 };
 
-/** Records the position that a server reported. */
+/** Records the position that a server reported. Returns it with the newest timeline that the server is known to have. */
 export function recordPosition(
   client: TopologyClient,
   endpoint: TopologyEndpoint,
   lease: Lease,
-  place: Place,
-): void {
-  lease.server = place.server;
-  if (place.role === "primary") {
-    client.replicationPositions.system ??= place.system;
-    client.replicationPositions.timeline = Math.max(
-      client.replicationPositions.timeline,
-      place.timeline,
-    );
-    const { positionHistory, member } = endpoint;
-    if (member.role === "primary") {
-      endpoint.positionHistory = withPosition(
-        positionHistory,
-        Number(place.position),
-        client.runtime.clock.now(),
-      );
-    }
+  told: Place,
+): Place {
+  const { positions, positionHistory, member } = endpoint;
+  lease.server = told.server;
+  if (told.role === "primary" && isWriter(member)) {
+    const now = client.runtime.clock.now();
+    endpoint.positionHistory = withPosition(positionHistory, Number(told.position), now);
   }
-  const known = endpoint.positions.get(place.server);
-  if (known !== undefined && known.timeline >= place.timeline && known.position >= place.position) {
-    return;
+  const known = positions.get(told.server);
+  const isSame = known?.system === told.system;
+  const place = isSame && known.timeline > told.timeline
+    ? { ...told, timeline: known.timeline }
+    : told;
+  if (isSame && known.timeline === place.timeline && known.position > place.position) return place;
+  if (known === undefined && positions.size === MAX_SERVERS) {
+    const [oldest = ""] = positions.keys();
+    positions.delete(oldest);
   }
-  if (known === undefined && endpoint.positions.size === MAX_SERVERS) {
-    const [oldest = ""] = endpoint.positions.keys();
-    endpoint.positions.delete(oldest);
-  }
-  endpoint.positions.set(place.server, place);
+  positions.set(place.server, place);
+  return place;
 }
 
 /**
  * Whether the server behind this connection is known to have reached the bookmark. One address may
- * lead to several servers.
+ * lead to several servers. Not for a connection to a pooler, whose next server may be another one.
  */
 export function hasReplayed(
+  { replicationPositions }: TopologyClient,
   endpoint: TopologyEndpoint,
   { server }: Lease,
   bookmark: Bookmark,
 ): boolean {
   const place = server === undefined ? undefined : endpoint.positions.get(server);
-  return place !== undefined && hasReached(place, bookmark);
+  return place !== undefined && hasReached(place, bookmark, replicationPositions.history.timeline);
 }
 
 /** Whether any server at this address is known to have reached the bookmark. */
-export function mayHaveReplayed({ positions }: TopologyEndpoint, bookmark: Bookmark): boolean {
-  for (const place of positions.values()) if (hasReached(place, bookmark)) return true;
+export function mayHaveReplayed(
+  { replicationPositions: { history } }: TopologyClient,
+  { positions }: TopologyEndpoint,
+  bookmark: Bookmark,
+): boolean {
+  for (const place of positions.values()) {
+    if (hasReached(place, bookmark, history.timeline)) return true;
+  }
   return false;
 }
 

@@ -6,7 +6,7 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
-import type { Place, Reach } from "../../../src/model/place.ts";
+import type { Place, PositionCheck, Reach } from "../../../src/model/place.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import {
   type BoundText,
@@ -20,6 +20,7 @@ import type {
   RunOptions,
   Vitals,
 } from "../../../src/ports.ts";
+import { runChecked } from "../../postgres/admin/checked-statement.ts";
 import { HealthChecks } from "../../postgres/admin/health-checks.ts";
 import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { afterwards, clientFailure, lineFailure } from "../../postgres/protocol/failure.ts";
@@ -28,6 +29,7 @@ import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { encode } from "../../postgres/types/pg-values.ts";
 import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
 import { sendCancel } from "./cancel.ts";
+import { runCheckedBatch } from "./checked-batch.ts";
 import { openWebSocketSession, webSocketOf, type WebSocketSession } from "./websocket-session.ts";
 import type { Target } from "./options.ts";
 import { type Posted, runHttpBatch, runHttpQuery } from "./http-query.ts";
@@ -69,6 +71,10 @@ interface Statement extends Posted {
 /** What begins a transaction. Where it is not seen for what it is, `http-query.ts` refuses the answer. */
 const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
 
+function needsSession(text: string, params: readonly unknown[], { prepare }: RunOptions): boolean {
+  return BEGINS.test(text) || (!prepare && params.length === 0);
+}
+
 /** Refused, because a transaction was begun for the settings of `options`; in a session of its own it may run. */
 function mustBeAlone(error: unknown, { startup }: Target): boolean {
   return startup !== undefined && error instanceof Failure && error.phase === "answering" &&
@@ -80,6 +86,9 @@ export class NeonConnection implements Connection {
   onLost: (() => void) | undefined;
   /** Neither an answer nor a handshake tells. */
   readonly toldRole: undefined;
+  /** No two requests share a session, and a line may lead to a pooler. */
+  readonly isPooled = true;
+  positionCheck: PositionCheck | undefined;
   readonly #parts: ConnectionParts;
   #checks: HealthChecks | undefined;
   #session: WebSocketSession | undefined;
@@ -110,8 +119,12 @@ export class NeonConnection implements Connection {
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer<R>> {
+    const check = this.#takeCheck();
+    const answer = check === undefined
+      ? this.#run(text, params, options)
+      : this.#runChecked(check, text, params, options);
     // The caller says what its rows look like; nobody can check it.
-    return this.#run(text, params, options) as Promise<Answer<R>>;
+    return answer as Promise<Answer<R>>;
   }
 
   runBatch(
@@ -119,17 +132,7 @@ export class NeonConnection implements Connection {
     terms: TransactionTerms,
     { raw = false }: Pick<RunOptions, "raw"> = {},
   ): Promise<readonly Answer[]> {
-    return this.#start(() => {
-      const read = statements.map(({ text, params }) =>
-        this.#read(text, params, { prepare: true, raw })
-      );
-      const { target, secrets } = this.#parts;
-      return async ({ abort }) => {
-        const batch = { statements: read, terms };
-        const answers = await runHttpBatch(target, secrets, batch, abort.signal);
-        return raw ? answers : answers.map((answer) => withValues(answer, target.types));
-      };
-    });
+    return this.#runBatch(statements, terms, raw, this.#takeCheck());
   }
 
   inspect(): Promise<RoleReport> {
@@ -177,6 +180,60 @@ export class NeonConnection implements Connection {
     if (this.#session !== undefined) await this.#session.close();
   }
 
+  #takeCheck(): PositionCheck | undefined {
+    const check = this.positionCheck;
+    this.positionCheck = undefined;
+    return this.#session?.isInTransaction === true ? undefined : check;
+  }
+
+  async #runChecked(
+    check: PositionCheck,
+    text: string,
+    params: readonly unknown[],
+    options: RunOptions,
+  ): Promise<Answer> {
+    if (this.#session !== undefined || needsSession(text, params, options)) {
+      const run = (own: string, how: RunOptions): Promise<Answer> => this.#run(own, params, how);
+      const { ask } = this.#healthChecks;
+      return await runChecked(check, {
+        text,
+        params,
+        options,
+        run,
+        ask,
+        destroy: () => this.destroy(),
+      });
+    }
+    const { readOnly = false, raw = false } = options;
+    const terms = { readOnly, isolation: "read committed", deferrable: false } as const;
+    const [answer] = await this.#runBatch([{ text, params }], terms, raw, check);
+    return answer as Answer; // one for each statement
+  }
+
+  #runBatch(
+    statements: readonly BoundText[],
+    terms: TransactionTerms,
+    raw: boolean,
+    check: PositionCheck | undefined,
+  ): Promise<readonly Answer[]> {
+    const { target, secrets } = this.#parts;
+    const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
+      this.#start(() => {
+        const read = [...ahead, ...statements].map(({ text, params }) =>
+          this.#read(text, params, { prepare: true })
+        );
+        return async ({ abort }) => {
+          const batch = { statements: read, terms };
+          const answers = await runHttpBatch(target, secrets, batch, abort.signal);
+          return answers.map((one, at) =>
+            raw || at < ahead.length ? one : withValues(one, target.types)
+          );
+        };
+      });
+    if (check === undefined) return send([]);
+    return runCheckedBatch(check, { terms, send, place: (reach) => this.place(reach) });
+  }
+
   #run(text: string, params: readonly unknown[], options: How): Promise<Answer> {
     return this.#start(() => {
       const statement = this.#read(text, params, options);
@@ -191,7 +248,7 @@ export class NeonConnection implements Connection {
 
   /** Throws the `Failure` of what cannot be run. */
   #read(text: string, params: readonly unknown[], how: How): Statement {
-    const { prepare, raw = false, isAside = false, readOnly = false } = how;
+    const { raw = false, isAside = false, readOnly = false } = how;
     if (this.#isOver) throw afterwards(this.#death);
     if (this.#running !== undefined) {
       const message = "A connection runs one statement at a time";
@@ -199,13 +256,12 @@ export class NeonConnection implements Connection {
     }
     const problem = textProblem(text) ?? parameterProblem(params);
     if (problem !== undefined) throw problem;
-    const needsSession = BEGINS.test(text) || (!prepare && params.length === 0);
     try {
       return {
         text,
         params: params.map(encode),
         isAside,
-        needsSession,
+        needsSession: needsSession(text, params, how),
         readOnly,
         wantsValues: !raw,
       };

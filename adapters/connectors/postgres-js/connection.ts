@@ -8,7 +8,7 @@
 import type postgres from "postgres";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { Place, Reach } from "../../../src/model/place.ts";
+import type { Place, PositionCheck, Reach } from "../../../src/model/place.ts";
 import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
 import type {
   Connection,
@@ -19,6 +19,7 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports.ts";
+import { runChecked } from "../../postgres/admin/checked-statement.ts";
 import { HealthChecks } from "../../postgres/admin/health-checks.ts";
 import type { Lags } from "../../postgres/admin/replication-lag.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
@@ -56,6 +57,7 @@ export class PostgresJsConnection implements Connection {
   onNotification: ((notification: Notification) => void) | undefined;
   transactionState: TransactionState = "idle";
   endedBy: Failure | undefined;
+  positionCheck: PositionCheck | undefined;
   readonly #parts: ConnectionParts;
   readonly #instance: postgres.Sql;
   readonly #values: Values;
@@ -130,6 +132,10 @@ export class PostgresJsConnection implements Connection {
     return this.#process?.processId;
   }
 
+  get isPooled(): boolean {
+    return this.#process === undefined;
+  }
+
   /** A pooler may report what another server had said. */
   get toldRole(): Role | undefined {
     const isStandby = this.#process && this.#reported.get("in_hot_standby");
@@ -141,6 +147,8 @@ export class PostgresJsConnection implements Connection {
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer<R>> {
+    const check = this.positionCheck;
+    this.positionCheck = undefined;
     if (!this.usable) throw afterwards(this.endedBy);
     if (this.#isBusy) {
       const message = "A connection runs one statement at a time";
@@ -148,6 +156,16 @@ export class PostgresJsConnection implements Connection {
     }
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
+    if (check !== undefined && !this.inTransaction) {
+      return await runChecked(check, {
+        text,
+        params,
+        options,
+        run: (own, how) => this.run<R>(own, params, how),
+        ask: this.#checks.ask,
+        destroy: () => this.destroy(),
+      });
+    }
     const isCopy = options.readOnly === true;
     this.#isBusy = true;
     try {

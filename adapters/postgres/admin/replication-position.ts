@@ -17,12 +17,20 @@ const [FIRST_NAP_MS, LONGEST_NAP_MS] = [1, 8];
 const bytes = (lsn: string): string => `(${lsn} - '0/0'::pg_lsn)::text`;
 
 /**
- * `[arrived, recovering, server, position, timeline, system, version]`, looked at in this order.
+ * When a promoted primary wrote its timeline already: at its last checkpoint on it, whose time is cut to seconds, and at
+ * the write that this question follows (our choice: 250 ms ago).
+ */
+const TIMELINE_SINCE = `least(clock_timestamp() - interval '250 ms', (
+      select checkpoint_time + interval '1 s' from pg_control_checkpoint() where timeline_id = ${OWN_TIMELINE}))`;
+
+/**
+ * `[arrived, recovering, server, position, timeline, system, version, at]`, looked at in this order.
  *
  * - position: the end of what was *inserted* is beyond the commit of whoever was answered before; what was written or
  *   flushed is not, with `synchronous_commit = off`.
  * - timeline: a replica's is that of the stream it receives. Who may not see that, or receives none, gets the one of the
  *   control file, which is written now and then: too low for a while, never too high.
+ * - at: what the core needs to correct that (`src/sessions/replica-timeline.ts`).
  */
 const stand = (arrived: string): string =>
   `select ${arrived} as arrived,
@@ -39,9 +47,20 @@ const stand = (arrived: string): string =>
   end as timeline,
   (select system_identifier::text from pg_control_system()) as system,
   current_setting('server_version_num') as version,
+  (extract(epoch from case
+    when pg_is_in_recovery() then (select pg_last_xact_replay_timestamp() from pg_stat_wal_receiver where status is null)
+    when ${OWN_TIMELINE} > 1 then ${TIMELINE_SINCE}
+  end) * 1000)::text as at,
   random() as uncached`;
 
 const NOW: string = stand("true");
+
+/** The question as one statement, which waits for the position. */
+export function positionQuery(
+  { position, withinMs }: Reach,
+): { readonly text: string; readonly params: readonly string[] } {
+  return { text: stand(waiting(withinMs)), params: [lsn(position)] };
+}
 
 /** The first version that can be told to wait (`WAIT FOR LSN`). */
 const WAITS_SINCE = 190_000;
@@ -75,8 +94,9 @@ export class PositionQuery {
     return this.#read(await this.#ask(NOW, true));
   }
 
-  async #nap({ position, withinMs }: Reach): Promise<Place | undefined> {
-    return this.#read(await this.#ask(stand(waiting(withinMs)), true, [lsn(position)]));
+  async #nap(reach: Reach): Promise<Place | undefined> {
+    const { text, params } = positionQuery(reach);
+    return this.#read(await this.#ask(text, true, params));
   }
 
   /** Mostly it is there: whoever is not is told to wait, in a statement of its own, as the server wants it. */
@@ -92,9 +112,8 @@ export class PositionQuery {
   }
 
   #read(answer: Answer): Place | undefined {
-    const values = firstRow(answer);
-    this.#waits ??= Number(values[6]) >= WAITS_SINCE;
-    return read(values);
+    this.#waits ??= Number(firstRow(answer)[6]) >= WAITS_SINCE;
+    return placeOf(answer);
   }
 }
 
@@ -121,8 +140,9 @@ function lsn(position: bigint): string {
   return `${(position >> 32n).toString(16)}/${low.toString(16)}`;
 }
 
-function read(values: readonly unknown[]): Place | undefined {
-  const [, recovering, server, position, timeline, system] = values;
+/** Reads the answer. `undefined`: the server has no position. */
+export function placeOf(answer: Answer): Place | undefined {
+  const [, recovering, server, position, timeline, system, , at] = firstRow(answer);
   if (typeof server !== "string" || typeof position !== "string") return undefined;
   if (typeof timeline !== "string" || typeof system !== "string") return undefined;
   return {
@@ -131,5 +151,7 @@ function read(values: readonly unknown[]): Place | undefined {
     system,
     timeline: Number(timeline),
     position: BigInt(position),
+    ...(typeof at === "string" &&
+      { [recovering === true ? "lastCommitAt" : "timelineSince"]: Number(at) }),
   };
 }

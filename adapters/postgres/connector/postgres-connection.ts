@@ -9,9 +9,11 @@ import type { Backend } from "../../../src/model/backend.ts";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import type { LimitedAnswer, LimitedRead } from "../../../src/model/limited-read.ts";
+import type { PositionCheck } from "../../../src/model/place.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import type * as port from "../../../src/ports.ts";
+import { type CheckedStatement, runChecked } from "../admin/checked-statement.ts";
 import { HealthChecks } from "../admin/health-checks.ts";
 import { PgReplication } from "../admin/replication.ts";
 import type { Lags } from "../admin/replication-lag.ts";
@@ -24,6 +26,7 @@ import { SessionStatus } from "../connection/session-status.ts";
 import { type Pipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
+import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
 import { type Receiver, Run } from "../connection/statements/run.ts";
 import { StatementSender } from "../connection/statements/statement-sender.ts";
@@ -53,6 +56,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   onLost: (() => void) | undefined;
   onNotification: port.Connection["onNotification"];
   onNotice: port.Connection["onNotice"];
+  positionCheck: PositionCheck | undefined;
   /** Both are absent behind a pooler: the next statement may be another session's. */
   replication?: port.Replication;
   backend?: Backend;
@@ -121,6 +125,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return isPooled ? undefined : key?.pid;
   }
 
+  get isPooled(): boolean {
+    return this.#pipeline.status.isPooled;
+  }
+
   /** A pooler may give the session to another client after the first answer. In workerd no write can wait for more. */
   get pipelines(): boolean {
     return !this.#pipeline.status.isPooled && !isWorkerd;
@@ -141,22 +149,31 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     params: readonly unknown[],
     options: port.RunOptions,
   ): Promise<Answer<R>> {
+    const check = this.#takeCheck();
+    const { readOnly, prepare, protocol } = options;
+    if (check !== undefined && !prepare && params.length === 0) {
+      return this.#checkScript(check, text, options, (own, how) => this.run<R>(own, [], how));
+    }
     const answer = new Promise<Answer>((resolve, reject) => {
-      const { readOnly, prepare, protocol } = options;
       // A simple query would need a round trip of its own.
-      const isOne = readOnly === true && prepare && protocol === "simple";
+      const isOne = (readOnly === true || check !== undefined) && prepare && protocol === "simple";
       const step = this.#step(text, params, isOne ? { ...options, protocol: "unnamed" } : options);
       const problem = this.#refusal(step);
       if (problem !== undefined) return reject(problem);
       const settle = (failure?: Failure): void => failure ? reject(failure) : resolve(step.answer);
-      if (readOnly === true) readOnlyRun(this.#sender, step, settle).send();
-      else new Run(this.#sender, [step], settle).send();
+      if (readOnly === true) readOnlyRun(this.#sender, step, settle, check).send();
+      else checkedRun(this.#sender, [step], settle, check).send();
     });
     // The caller says what its rows look like; nobody can check it.
     return answer as Promise<Answer<R>>;
   }
 
   runScript(text: string, { raw = false }: { raw?: boolean } = {}): Promise<readonly Answer[]> {
+    const check = this.#takeCheck();
+    if (check !== undefined) {
+      const run = (own: string): Promise<readonly Answer[]> => this.runScript(own, { raw });
+      return this.#checkScript(check, text, { prepare: false }, run).then((all) => all.slice(1));
+    }
     return new Promise((resolve, reject) => {
       const step = this.#step(text, [], { prepare: false, raw });
       const settle = (failure?: Failure): void =>
@@ -168,6 +185,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   runSteps(given: readonly port.Step[]): Promise<port.StepsOutcome> {
+    const check = this.#takeCheck();
     const steps: Step[] = [];
     let problem: Failure | undefined;
     for (const { text, params, options } of given) {
@@ -181,7 +199,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
         resolve({ answers, failure: failure ?? problem });
       };
       if (steps.length === 0) settle(undefined, 0);
-      else new Run(this.#sender, steps, settle).send();
+      else checkedRun(this.#sender, steps, settle, check).send();
     });
   }
 
@@ -200,12 +218,13 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   runReadOnly({ text, params }: BoundText, read: LimitedRead): Promise<LimitedAnswer> {
+    const check = this.#takeCheck();
     return new Promise((resolve, reject) => {
       const step = new Step(text, params, { prepare: true, raw: read.raw }, read);
       // A transaction that somebody left open may be one that writes.
       if (this.inTransaction) this.destroy();
       const problem = this.#refusal(step);
-      if (problem === undefined) this.#limitedRun(step, { resolve, reject }).send();
+      if (problem === undefined) this.#limitedRun(step, { resolve, reject }, check).send();
       else reject(problem);
     });
   }
@@ -253,12 +272,34 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return new Step(uncacheable(text), params, { ...options, mayStay: false });
   }
 
-  #limitedRun(step: Step, { resolve, reject }: Receiver<LimitedAnswer>): Run {
+  #limitedRun(
+    step: Step,
+    { resolve, reject }: Receiver<LimitedAnswer>,
+    check?: PositionCheck,
+  ): Run {
     return readOnlyRun(this.#sender, step, (failure) => {
       const { rows = [], fields = [] } = step.result ?? {};
       if (failure === undefined) resolve(step.limit?.exceeded ?? { rows, fields, rowsAffected: 0 });
       else reject(failure);
-    });
+    }, check);
+  }
+
+  #takeCheck(): PositionCheck | undefined {
+    const check = this.positionCheck;
+    if (check === undefined) return undefined;
+    this.positionCheck = undefined;
+    return this.inTransaction ? undefined : check;
+  }
+
+  /** A simple query cannot share a request with the check. */
+  #checkScript<T>(
+    check: PositionCheck,
+    text: string,
+    options: port.RunOptions,
+    run: CheckedStatement<T>["run"],
+  ): Promise<T> {
+    const destroy = (): void => this.destroy();
+    return runChecked(check, { text, params: [], options, run, ask: this.ask, destroy });
   }
 
   /** The plan of a step that needs no second round trip, and changes nothing for the steps of other callers. */

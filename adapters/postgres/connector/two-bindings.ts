@@ -7,7 +7,7 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
-import type { Place, Reach } from "../../../src/model/place.ts";
+import type { Place, PositionCheck, Reach } from "../../../src/model/place.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
   Connection,
@@ -40,6 +40,8 @@ class BesideCache implements Connection {
   onLost: (() => void) | undefined;
   /** Hyperdrive answers logins itself. */
   readonly toldRole = undefined;
+  readonly isPooled = true;
+  positionCheck: PositionCheck | undefined;
   readonly #bindings: Bindings;
   readonly #options: ConnectOptions;
   readonly #given = new AbortController();
@@ -70,12 +72,16 @@ class BesideCache implements Connection {
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer<R>> {
+    const check = this.positionCheck;
     const line = await this.#lineBy(options.mayBeOld === true ? "cached" : "fresh");
+    line.positionCheck = check;
     return await line.run<R>(text, params, options);
   }
 
   async runScript(text: string, options?: Pick<RunOptions, "raw">): Promise<readonly Answer[]> {
+    const check = this.positionCheck;
     const line = await this.#lineBy("fresh");
+    line.positionCheck = check;
     // Both are of one connector, which has it.
     return await line.runScript?.(text, options) ?? [];
   }

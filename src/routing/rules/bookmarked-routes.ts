@@ -21,15 +21,16 @@ export function bookmarked(
   members: readonly Member[],
   standingOf: (replica: Member) => Standing,
 ): readonly Tier[] {
-  const only = (tier: Tier, standing: Standing): Tier =>
-    tier.filter((m) => m.role === "replica" && standingOf(m) === standing);
+  const is = (m: Member, standing: Standing): boolean => {
+    // A reader's address that led to the primary once may lead to a replica next.
+    if (m.role === "primary" && m.endpoint.access !== "readOnly") return standing === "has";
+    return (m.role === "replica" || m.role === "primary") && standingOf(m) === standing;
+  };
+  const only = (tier: Tier, standing: Standing): Tier => tier.filter((m) => is(m, standing));
   const listed = tiers.flat();
-  const split = tiers.flatMap((tier) => [
-    tier.filter((m) => m.role === "primary" || (m.role === "replica" && standingOf(m) === "has")),
-    only(tier, "may"),
-  ]);
+  const split = tiers.flatMap((tier) => [only(tier, "has"), only(tier, "may")]);
   const primaries = members.filter((m) =>
-    m.role === "primary" && !m.draining && m.endpoint.access !== "writeOnly" && !listed.includes(m)
+    m.role === "primary" && !m.draining && m.endpoint.access === "readWrite" && !listed.includes(m)
   );
   // A member of unknown role has no known position either: it is in none of the tiers.
   return [...split, primaries, only(listed, "late")].filter((tier) => tier.length > 0);

@@ -10,9 +10,11 @@
  */
 
 import type { Failure } from "../../../../src/model/failure.ts";
+import type { PositionCheck } from "../../../../src/model/place.ts";
 import { notRun } from "../../protocol/failure.ts";
 import { COMMAND, Step } from "../step.ts";
-import { ask, Run } from "./run.ts";
+import { checkedRun } from "./position-check.ts";
+import { ask, type Run } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
 const UNLOCK = "select pg_catalog.pg_advisory_unlock_all()";
@@ -25,19 +27,21 @@ export function readOnlyRun(
   sender: StatementSender,
   step: Step,
   settle: (failure: Failure | undefined) => void,
+  check?: PositionCheck,
 ): Run {
   const { pipeline } = sender;
   const command = (text: string): Step => new Step(text, [], COMMAND);
   const steps = [command("begin read only"), step, command(UNLOCK), command("rollback")];
-  return new Run(sender, steps, (failure, completed) => {
+  return checkedRun(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;
     // The end of a connection whose result is too large is no failure.
-    const outcome = hasNotRun ? notRun("usable") : step.limit?.exceeded ? undefined : failure;
+    const isTooLarge = step.limit?.exceeded !== undefined && (check === undefined || completed > 0);
+    const outcome = hasNotRun ? notRun("usable") : isTooLarge ? undefined : failure;
     const isLeftOpen = pipeline.inTransaction && pipeline.last === undefined;
     if (!isLeftOpen || pipeline.state === "ended") return settle(outcome);
     ask(sender, CLEAN_UP, (refusal) => {
       if (refusal !== undefined) pipeline.destroy();
       settle(outcome);
     });
-  });
+  }, check);
 }

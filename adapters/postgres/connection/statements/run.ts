@@ -1,7 +1,7 @@
 /**
  * Runs a list of steps to its end or its first failure. All go in one request, unless a step has to be described first, is
  * a simple query, or may change how the next one's dates are written. More than one step means a transaction block, which
- * is open or which the first step begins.
+ * is open or which the first step begins; or steps that have to reach one server (`position-check.ts`).
  *
  * @module
  */
@@ -130,7 +130,8 @@ export class Run implements Request {
     const change = this.steps[at]?.outputChange;
     if (change === "style" || change === "perhaps") return true;
     const isBegin = at === 0 && !pipeline.inTransaction;
-    return !isBegin && status.dateStyle?.startsWith("ISO") === false;
+    return !isBegin && this.steps[at]?.options !== COMMAND &&
+      status.dateStyle?.startsWith("ISO") === false;
   }
 
   #sendDescribed(step: Step): void {
@@ -139,6 +140,8 @@ export class Run implements Request {
     } catch (failure) {
       return this.#finish(failure as Failure); // a plan throws nothing else
     }
+    // Outside a transaction a pooler may lend another server now, which has not seen the steps before this one.
+    if (!this.#sender.pipeline.inTransaction) this.next = 0;
     this.send();
   }
 

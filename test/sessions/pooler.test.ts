@@ -1,0 +1,265 @@
+/**
+ * Read your writes behind PgBouncer and a balancer: each transaction reaches the next of two replicas, one of which is
+ * paused. And after a failover. The role is an ordinary one.
+ */
+
+import { type AddressInfo, connect, createServer, type Server } from "node:net";
+import { Kysely, sql } from "kysely";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { neon } from "../../adapters/connectors/neon/mod.ts";
+import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
+import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
+import { Pool } from "../../adapters/pg/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
+import { type Connector, createHoldfast, type Holdfast, type Session } from "../../mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  type Pooler,
+  startCluster,
+  startPooler,
+  until,
+  whyNoCluster,
+  whyNoPooler,
+} from "../cluster/mod.ts";
+import { type Double, startDouble } from "../neon/double.ts";
+
+const READ = "select id from t where id = $1";
+
+function urlOf(port: number): string {
+  return `postgres://visitor@127.0.0.1:${port}/postgres`;
+}
+
+/** Gives each new connection to the next server. */
+async function startBalancer(ports: readonly number[]): Promise<Server> {
+  let turn = 0;
+  const server = createServer({ noDelay: true }, (client) => {
+    const upstream = connect({
+      port: ports[turn++ % ports.length] ?? 0,
+      host: "127.0.0.1",
+      noDelay: true,
+    });
+    client.pipe(upstream).pipe(client);
+    client.on("error", () => upstream.destroy());
+    upstream.on("error", () => client.destroy());
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  return server;
+}
+
+describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", () => {
+  let cluster: Cluster;
+  let b: ClusterNode;
+  let c: ClusterNode;
+  let balancer: Server;
+  let poolers: Record<"transaction" | "statement", Pooler>;
+  let double: Double;
+  let lastId = 0;
+
+  beforeAll(async () => {
+    cluster = await startCluster({ replicas: 2, auth: "trust" });
+    [b, c] = cluster.replicas as [ClusterNode, ClusterNode];
+    await cluster.primary.query(`create role visitor login; create table t (id int primary key);
+      grant all on t to visitor; grant create on schema public to visitor`);
+    await cluster.waitCaughtUp();
+    await c.query("select pg_wal_replay_pause()");
+    balancer = await startBalancer([b.port, c.port]);
+    const { port } = balancer.address() as AddressInfo;
+    const start = async (mode: "transaction" | "statement"): Promise<Pooler> => {
+      const node = { port, url: () => urlOf(port) } as ClusterNode; // all that a pooler needs of it
+      const settings = { server_round_robin: 1 };
+      const pooler = await startPooler(cluster, { mode, size: 2, node, settings });
+      await using db = createHoldfast({
+        endpoints: [{ id: "r", connector: postgres(pooler.url()) }],
+      });
+      await until(async () => {
+        const ask = () =>
+          db.query("select inet_server_port() as port, pg_sleep(0.02)", [], {
+            intent: "read",
+            readPreference: "nearest",
+          });
+        const [one, other] = await Promise.all([ask(), ask()]);
+        return one.rows[0]?.["port"] !== other.rows[0]?.["port"];
+      }, { what: "a session of the pooler on each replica" });
+      return pooler;
+    };
+    poolers = { transaction: await start("transaction"), statement: await start("statement") };
+    double = await startDouble(poolers.transaction.port);
+  });
+  afterAll(async () => {
+    await double?.[Symbol.asyncDispose]();
+    for (const pooler of Object.values(poolers ?? {})) await pooler[Symbol.asyncDispose]();
+    balancer?.close();
+    await cluster?.stop();
+  });
+
+  const over = (
+    reader: Connector,
+    writer: Connector = postgres(urlOf(cluster.primary.port)),
+  ): Holdfast =>
+    createHoldfast({
+      endpoints: [
+        { id: "writer", connector: writer },
+        { id: "reader", role: "readOnly", connector: reader },
+      ],
+      readPreference: "secondaryPreferred",
+    });
+
+  /** Reads a fresh write until the reader has served it twice and was late once. Each read has to see it. */
+  async function expectFresh(
+    db: Holdfast,
+    read: (session: Session, id: number) => Promise<readonly unknown[]>,
+  ) {
+    const id = ++lastId;
+    const session = db.session();
+    await session.query("insert into t values ($1)", [id]);
+    await session.bookmark();
+    const before = db.stats().bookmarks;
+    let stale = 0;
+    await until(async () => {
+      const rows = await read(session, id);
+      if (rows.length !== 1) stale++;
+      const { byReplica, behind } = db.stats().bookmarks;
+      return stale > 0 || (byReplica >= before.byReplica + 2 && behind > before.behind);
+    }, { what: "reads on both replicas", detail: () => JSON.stringify(db.stats().bookmarks) });
+    expect(stale).toBe(0);
+  }
+
+  const WAYS: Record<string, Parameters<typeof expectFresh>[1]> = {
+    "a read": async (session, id) => (await session.query(READ, [id])).rows,
+    "a read whose parameter has to be described": async (session, id) => {
+      const text = `${READ} and $2::jsonb is not null /* ${Math.random()} */`;
+      return (await session.query(text, [id, { a: 1 }])).rows;
+    },
+    "a script": async (session, id) =>
+      (await session.query(`select 1; select from t where id = ${id}`)).rows,
+    "a transaction": (session, id) =>
+      session.transaction(async (tx) => {
+        await tx.query("select 1");
+        return (await tx.query(READ, [id])).rows;
+      }, { readOnly: true, isolation: "repeatable read" }),
+    "a batch": async (session, id) =>
+      (await session.batch([{ text: READ, params: [id] }], { readOnly: true }))[0]?.rows ?? [],
+    "a reserved connection": (session, id) =>
+      session.reserve(async (connection) => {
+        const first = await connection.query(READ, [id]);
+        return first.rows.length === 0 ? [] : (await connection.query(READ, [id])).rows;
+      }, { readOnly: true }),
+    "a transaction of Kysely's": (session, id) =>
+      new Kysely({ dialect: new HoldfastDialect(session) }).transaction()
+        .setAccessMode("read only")
+        .execute(async (tx) => (await sql`select from t where id = ${id}`.execute(tx)).rows),
+  };
+
+  describe.each([
+    ["holdfast/postgres", () => postgres(poolers.transaction.url())],
+    ["postgres.js", () => postgresJs(poolers.transaction.url(), { prepare: false })],
+    [
+      "Neon",
+      () => neon(double.options("visitor")),
+    ],
+  ])("behind a pooler and a balancer, with %s", (_, reader) => {
+    test.each(Object.entries(WAYS))("sees its write in %s", async (_way, read) => {
+      await using db = over(reader());
+      await expectFresh(db, read);
+    });
+
+    test("is not told that its new table is missing, and gets its own errors", async () => {
+      await using db = over(reader());
+      const session = db.session();
+      const table = `made_${++lastId}`;
+      await session.query(`create table ${table} as select 1 as id`);
+      await expectFresh(db, async (own) => (await own.query(`select id from ${table}`)).rows);
+      await session.bookmark();
+      await expect(session.query("select 1 / 0")).rejects.toMatchObject({ sqlState: "22012" });
+    });
+  });
+
+  test.each(["read committed", "repeatable read"] as const)(
+    "sees its write in one request of Neon's, at %s",
+    async (isolation) => {
+      await using writer = await startDouble(cluster.primary.port);
+      await using db = over(neon(double.options("visitor")), neon(writer.options("visitor")));
+      await expectFresh(db, async (session, id) => {
+        const [result] = await session.batch([{ text: READ, params: [id] }], {
+          readOnly: true,
+          isolation,
+        });
+        return result?.rows ?? [];
+      });
+    },
+  );
+
+  test("of holdfast/pg sees its write, also in a simple query", async () => {
+    await using db = over(postgres(poolers.transaction.url()));
+    const pool = new Pool(db);
+    await expectFresh(db, async () => {
+      const id = ++lastId;
+      await pool.query("insert into t values ($1)", [id]);
+      const { pinned } = db.stats().bookmarks;
+      let reads = 0;
+      return await until(async () => {
+        const { rows } = await pool.query(`select id from t where id = ${id}`);
+        return db.stats().bookmarks.pinned < pinned + ++reads && rows;
+      }, { what: "a read with a bookmark" });
+    });
+    await pool.end();
+  });
+
+  test("sees its write in statement mode too, where no transaction may stay open", async () => {
+    await using db = over(postgres(poolers.statement.url()));
+    for (const read of Object.values(WAYS).slice(0, 2)) await expectFresh(db, read);
+    expect(poolers.statement.log()).not.toContain("transaction blocks not allowed");
+  });
+
+  test("reads from a replica right after a failover, and finds out what that has lost", async () => {
+    await using db = createHoldfast({
+      endpoints: cluster.nodes.map((node) => ({
+        id: node.name,
+        connector: postgres(urlOf(node.port)),
+      })),
+      readPreference: "secondaryPreferred",
+    });
+    await db.discover();
+    const [kept, lost, later] = [db.session(), db.session(), db.session()];
+    const write = async (session: Session): Promise<number> => {
+      await session.query("insert into t values ($1)", [++lastId]);
+      await session.bookmark();
+      return lastId;
+    };
+    await c.query("select pg_wal_replay_resume()");
+    await write(kept);
+    await cluster.primary.query("insert into t values (0)");
+    await cluster.waitCaughtUp();
+    for (const node of [b, c]) {
+      await node.query("alter system set primary_conninfo = ''");
+      await node.query("select pg_reload_conf()");
+    }
+    await cluster.mostAdvanced();
+    await write(lost);
+    await cluster.primary.kill();
+    await cluster.waitCaughtUp(await promoted());
+    await until(async () => {
+      await db.discover();
+      return db.stats().endpoints.some(({ id, role }) => id === b.name && role === "primary");
+    }, { what: "the new primary" });
+
+    await until(async () => {
+      const id = await write(later);
+      await cluster.waitCaughtUp(b);
+      const { rows, servedBy } = await later.query(READ, [id]);
+      return rows.length === 1 && servedBy === c.name;
+    }, { what: "a read on the other replica" });
+    expect(await c.query("select timeline_id from pg_control_checkpoint()")).toEqual([{
+      timeline_id: 1,
+    }]);
+    expect([await kept.checkWrites(), await lost.checkWrites()]).toEqual(["kept", "lost"]);
+    for (const node of [b, c]) expect(node.tail(10_000)).not.toContain("as arrived");
+  });
+
+  async function promoted(): Promise<ClusterNode> {
+    await b.promote();
+    await cluster.follow(c, b);
+    return b;
+  }
+});
