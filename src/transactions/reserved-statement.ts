@@ -74,13 +74,15 @@ export class ReservedRun {
     pinnedConnection.commits = !isInside || mayCommit;
     // A lost connection does no harm to a BEGIN, a ROLLBACK or a statement in an open transaction: nothing of it is kept.
     const isControl = plan.classification.intent === "transaction";
+    // Behind a pooler each transaction may reach another replica.
+    const mayChangeServer = pinnedConnection.lease?.connection.isPooled === true &&
+      (!isInside || this.begin !== undefined);
     try {
       const result = await this.#send<R>(endpoint, {
         ...call,
         pinnedConnection,
         isControl: true,
-        // Behind a pooler each transaction may reach another replica.
-        bookmark: pinnedConnection.lease?.connection.isPooled ? this.#terms.bookmark : undefined,
+        bookmark: mayChangeServer ? this.#terms.bookmark : undefined,
         idempotent: !mayCommit && (isInside || isControl),
         signal: call.signal ?? this.#terms.signal,
         readOnly: !this.#terms.onPrimary,
