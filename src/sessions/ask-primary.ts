@@ -101,7 +101,7 @@ async function askOn(
   pool.release(lease, true, clock.now());
   if (place === undefined) return untold(endpoint);
   const { topology, replicationPositions } = client;
-  const { system = place.system, timeline } = replicationPositions.history;
+  const { system = place.system, timeline, primary } = replicationPositions.history;
   // Which cluster counts is for the topology to say, where health checks report system identifiers.
   const isKnown = system === place.system;
   const isRight = isKnown ? place.timeline >= timeline : topology.system === undefined;
@@ -111,7 +111,10 @@ async function askOn(
     scope.keep(probe(scope, endpoint));
   }
   if (!isPrimary) return "unreachable";
-  if (!isKnown) forgetCluster(client);
+  // A restored copy may go on with the same timeline, from an earlier position.
+  const isSetBack = primary?.timeline === place.timeline && primary.server !== place.server &&
+    primary.position > place.position;
+  if (!isKnown || isSetBack) forgetCluster(client);
   recordPosition(client, endpoint, lease, place);
   recordPrimary(client, place);
   return place;

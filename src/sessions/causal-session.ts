@@ -148,7 +148,9 @@ export class OwnWrites {
     this.#history = history;
     this.#hasNoPositions = false;
     if (last === undefined) return;
-    const isLost = isRestored && history.timeline > 0 && last.timeline > history.timeline;
+    const { timeline, primary = { timeline, position: Infinity } } = history;
+    const isLost = isRestored && timeline > 0 &&
+      stateOfWrites(last, primary, history.forks) === "lost";
     this.#settled = worse(this.#settled, isLost ? "lost" : "unknown");
     this.#bookmark = this.#uncovered = undefined;
     this.#earlier.length = 0;

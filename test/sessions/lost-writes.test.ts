@@ -61,6 +61,17 @@ describe("checkWrites()", () => {
     expect(await s.clock.runUntil(session.checkWrites())).toBe("lost");
   });
 
+  test("says lost after a restore on the same timeline, however far that goes on", async () => {
+    const s = placed();
+    const { session } = await write(s);
+    const { place } = s.a;
+    if (place !== undefined) s.a.place = () => ({ ...place(), server: "a restored copy" });
+    s.stream.end = 50n;
+    expect(await s.clock.runUntil(session.checkWrites())).toBe("lost");
+    s.stream.end = 500n;
+    expect(await s.clock.runUntil(session.checkWrites())).toBe("lost");
+  });
+
   test("says unknown where the fork is not reported", async () => {
     const s = placed();
     const { session } = await write(s);

@@ -11,7 +11,14 @@ import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
 import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import { type Connector, createHoldfast, type Holdfast, type Session } from "../../mod.ts";
+import {
+  type Connector,
+  createHoldfast,
+  type Holdfast,
+  type HoldfastOptions,
+  type Row,
+  type Session,
+} from "../../mod.ts";
 import {
   type Cluster,
   type ClusterNode,
@@ -23,23 +30,27 @@ import {
   whyNoPooler,
 } from "../cluster/mod.ts";
 import { type Double, startDouble } from "../neon/double.ts";
+import { seeded } from "../virtual.ts";
 
-const READ = "select id from t where id = $1";
+const SELECT = "select current_setting('in_hot_standby') as standby from";
+const READ = `${SELECT} t where id = $1`;
 
 function urlOf(port: number): string {
   return `postgres://visitor@127.0.0.1:${port}/postgres`;
 }
 
-/** Gives each new connection to the next server. */
-async function startBalancer(ports: readonly number[]): Promise<Server> {
-  let turn = 0;
+/** Gives each new connection to the server that has the fewest. */
+async function startBalancer(
+  ports: readonly number[],
+  onRequest = (): void => {},
+): Promise<Server> {
+  const servers = ports.map((port) => ({ port, open: 0 }));
   const server = createServer({ noDelay: true }, (client) => {
-    const upstream = connect({
-      port: ports[turn++ % ports.length] ?? 0,
-      host: "127.0.0.1",
-      noDelay: true,
-    });
-    client.pipe(upstream).pipe(client);
+    const chosen = servers.reduce((one, other) => other.open < one.open ? other : one);
+    const upstream = connect({ port: chosen.port, host: "127.0.0.1", noDelay: true });
+    chosen.open++;
+    client.on("close", () => chosen.open--);
+    client.on("data", onRequest).pipe(upstream).pipe(client);
     client.on("error", () => upstream.destroy());
     upstream.on("error", () => client.destroy());
   });
@@ -51,10 +62,11 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
   let cluster: Cluster;
   let b: ClusterNode;
   let c: ClusterNode;
-  let balancer: Server;
+  const balancers: Server[] = [];
   let poolers: Record<"transaction" | "statement", Pooler>;
   let double: Double;
   let lastId = 0;
+  const random = seeded(1);
 
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 2, auth: "trust" });
@@ -63,25 +75,13 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       grant all on t to visitor; grant create on schema public to visitor`);
     await cluster.waitCaughtUp();
     await c.query("select pg_wal_replay_pause()");
-    balancer = await startBalancer([b.port, c.port]);
-    const { port } = balancer.address() as AddressInfo;
     const start = async (mode: "transaction" | "statement"): Promise<Pooler> => {
+      const balancer = await startBalancer([b.port, c.port]);
+      balancers.push(balancer);
+      const { port } = balancer.address() as AddressInfo;
       const node = { port, url: () => urlOf(port) } as ClusterNode; // all that a pooler needs of it
       const settings = { server_round_robin: 1 };
-      const pooler = await startPooler(cluster, { mode, size: 2, node, settings });
-      await using db = createHoldfast({
-        endpoints: [{ id: "r", connector: postgres(pooler.url()) }],
-      });
-      await until(async () => {
-        const ask = () =>
-          db.query("select inet_server_port() as port, pg_sleep(0.02)", [], {
-            intent: "read",
-            readPreference: "nearest",
-          });
-        const [one, other] = await Promise.all([ask(), ask()]);
-        return one.rows[0]?.["port"] !== other.rows[0]?.["port"];
-      }, { what: "a session of the pooler on each replica" });
-      return pooler;
+      return await startPooler(cluster, { mode, size: 2, node, settings });
     };
     poolers = { transaction: await start("transaction"), statement: await start("statement") };
     double = await startDouble(poolers.transaction.port);
@@ -89,38 +89,53 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
   afterAll(async () => {
     await double?.[Symbol.asyncDispose]();
     for (const pooler of Object.values(poolers ?? {})) await pooler[Symbol.asyncDispose]();
-    balancer?.close();
+    for (const balancer of balancers) balancer.close();
     await cluster?.stop();
   });
 
   const over = (
     reader: Connector,
-    writer: Connector = postgres(urlOf(cluster.primary.port)),
+    { writer = postgres(urlOf(cluster.primary.port)), ...options }: Partial<HoldfastOptions> & {
+      writer?: Connector;
+    } = {},
   ): Holdfast =>
     createHoldfast({
       endpoints: [
-        { id: "writer", connector: writer },
+        { id: "writer", role: "primary", connector: writer },
         { id: "reader", role: "readOnly", connector: reader },
       ],
       readPreference: "secondaryPreferred",
+      ...options,
     });
 
   /** Reads a fresh write until the reader has served it twice and was late once. Each read has to see it. */
   async function expectFresh(
     db: Holdfast,
-    read: (session: Session, id: number) => Promise<readonly unknown[]>,
+    read: (session: Session, id: number) => Promise<readonly Row[]>,
+    onReplica = 2,
   ) {
+    const askPort = async (): Promise<unknown> => {
+      const text = "select inet_server_port() as port, pg_sleep(0.005)";
+      return (await db.query(text, [], { intent: "read" })).rows[0]?.["port"];
+    };
+    await until(async () => {
+      const ports = await Promise.all([askPort(), askPort()]);
+      return ports.includes(b.port) && ports.includes(c.port);
+    }, { what: "a session of the pooler on each replica" });
     const id = ++lastId;
     const session = db.session();
     await session.query("insert into t values ($1)", [id]);
     await session.bookmark();
     const before = db.stats().bookmarks;
     let stale = 0;
+    let served = 0;
     await until(async () => {
+      // Otherwise each read may have the same turn at the pooler.
+      if (random() < 0.5) await askPort();
       const rows = await read(session, id);
       if (rows.length !== 1) stale++;
-      const { byReplica, behind } = db.stats().bookmarks;
-      return stale > 0 || (byReplica >= before.byReplica + 2 && behind > before.behind);
+      if (rows[0]?.["standby"] === "on") served++;
+      return stale > 0 || (served >= onReplica && db.stats().bookmarks.behind > before.behind);
     }, { what: "reads on both replicas", detail: () => JSON.stringify(db.stats().bookmarks) });
     expect(stale).toBe(0);
   }
@@ -132,7 +147,7 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       return (await session.query(text, [id, { a: 1 }])).rows;
     },
     "a script": async (session, id) =>
-      (await session.query(`select 1; select from t where id = ${id}`)).rows,
+      (await session.query(`select 1; ${SELECT} t where id = ${id}`)).rows,
     "a transaction": (session, id) =>
       session.transaction(async (tx) => {
         await tx.query("select 1");
@@ -143,12 +158,15 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
     "a reserved connection": (session, id) =>
       session.reserve(async (connection) => {
         const first = await connection.query(READ, [id]);
-        return first.rows.length === 0 ? [] : (await connection.query(READ, [id])).rows;
+        const second = await connection.query(READ, [id]);
+        return second.rows.length === 0 ? [] : first.rows;
       }, { readOnly: true }),
     "a transaction of Kysely's": (session, id) =>
       new Kysely({ dialect: new HoldfastDialect(session) }).transaction()
         .setAccessMode("read only")
-        .execute(async (tx) => (await sql`select from t where id = ${id}`.execute(tx)).rows),
+        .execute(async (tx) =>
+          (await sql<Row>`${sql.raw(SELECT)} t where id = ${id}`.execute(tx)).rows
+        ),
   };
 
   describe.each([
@@ -169,7 +187,7 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       const session = db.session();
       const table = `made_${++lastId}`;
       await session.query(`create table ${table} as select 1 as id`);
-      await expectFresh(db, async (own) => (await own.query(`select id from ${table}`)).rows);
+      await expectFresh(db, async (own) => (await own.query(`${SELECT} ${table}`)).rows);
       await session.bookmark();
       await expect(session.query("select 1 / 0")).rejects.toMatchObject({ sqlState: "22012" });
     });
@@ -179,14 +197,17 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
     "sees its write in one request of Neon's, at %s",
     async (isolation) => {
       await using writer = await startDouble(cluster.primary.port);
-      await using db = over(neon(double.options("visitor")), neon(writer.options("visitor")));
+      await using db = over(neon(double.options("visitor")), {
+        writer: neon(writer.options("visitor")),
+      });
       await expectFresh(db, async (session, id) => {
         const [result] = await session.batch([{ text: READ, params: [id] }], {
           readOnly: true,
           isolation,
         });
         return result?.rows ?? [];
-      });
+        // With one snapshot two requests have to reach the same server, and this pooler takes turns.
+      }, isolation === "read committed" ? 2 : 0);
     },
   );
 
@@ -199,15 +220,32 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       const { pinned } = db.stats().bookmarks;
       let reads = 0;
       return await until(async () => {
-        const { rows } = await pool.query(`select id from t where id = ${id}`);
+        const { rows } = await pool.query(`${SELECT} t where id = ${id}`);
         return db.stats().bookmarks.pinned < pinned + ++reads && rows;
       }, { what: "a read with a bookmark" });
     });
     await pool.end();
   });
 
+  test.each(["a read", "a batch"])("sends the question and %s in one round trip", async (way) => {
+    let requests = 0;
+    const counter = await startBalancer([poolers.transaction.port], () => requests++);
+    balancers.push(counter);
+    const reader = postgres(urlOf((counter.address() as AddressInfo).port));
+    await using db = over(reader, { probe: { intervalMs: 0 } });
+    const counts: number[] = [];
+    await expectFresh(db, async (session, id) => {
+      const before = requests;
+      const rows = await WAYS[way]?.(session, id) ?? [];
+      if (rows[0]?.["standby"] === "on") counts.push(requests - before);
+      return rows;
+    });
+    expect(counts.at(-1)).toBe(1);
+  });
+
   test("sees its write in statement mode too, where no transaction may stay open", async () => {
-    await using db = over(postgres(poolers.statement.url()));
+    // A full health check begins a transaction.
+    await using db = over(postgres(poolers.statement.url()), { probe: { intervalMs: 0 } });
     for (const read of Object.values(WAYS).slice(0, 2)) await expectFresh(db, read);
     expect(poolers.statement.log()).not.toContain("transaction blocks not allowed");
   });
@@ -220,7 +258,10 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       })),
       readPreference: "secondaryPreferred",
     });
-    await db.discover();
+    await until(async () => {
+      await db.discover();
+      return db.stats().endpoints.some(({ role }) => role === "primary");
+    }, { what: "the primary" });
     const [kept, lost, later] = [db.session(), db.session(), db.session()];
     const write = async (session: Session): Promise<number> => {
       await session.query("insert into t values ($1)", [++lastId]);
