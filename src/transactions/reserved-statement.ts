@@ -61,7 +61,7 @@ export class ReservedRun {
   ): Promise<void> {
     const { dialect, transport } = endpoint.connector;
     if (dialect !== "postgres" || transport !== "http" || BEGINS.test(text)) return;
-    await this.run(endpoint, { text: "select 1; select 1", params: [], timeoutMs, signal });
+    await this.run(endpoint, { text: OPENS_SESSION, params: [], timeoutMs, signal });
   }
 
   /** Runs a statement. Rejects with the caller's error; `pinnedConnection.lease` is `undefined` then if the connection is lost. */
@@ -76,7 +76,7 @@ export class ReservedRun {
     const isControl = plan.classification.intent === "transaction";
     // Behind a pooler each transaction may reach another replica.
     const mayChangeServer = pinnedConnection.lease?.connection.isPooled === true &&
-      (!isInside || this.begin !== undefined);
+      (!isInside || this.begin !== undefined) && call.text !== OPENS_SESSION;
     try {
       const result = await this.#send<R>(endpoint, {
         ...call,
@@ -157,5 +157,6 @@ function commits(
   return intent === "unknown" || commitsItself(client.dialect, text, classification);
 }
 
+const OPENS_SESSION = "select 1; select 1";
 const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
 const COMMITS = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:commit|end|prepare|xa)\b/i;
