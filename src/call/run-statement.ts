@@ -71,14 +71,15 @@ function runWhenReady<R>(
   const { connection } = lease;
   if (operation.bookmark === undefined) return runOn<R>(connection, operation);
   const ready = client.hooks.beforeStatement?.(client, endpoint, lease, operation);
-  if (ready !== undefined) {
-    return ready.then(() => {
-      start.begins();
-      return runOn<R>(connection, operation);
-    });
-  }
-  const answer = runOn<R>(connection, operation);
-  // A statement that was refused unsent must not leave its check to the next caller.
-  if (connection.isPooled === true) connection.positionCheck = undefined;
-  return answer;
+  const run = (): Promise<Answer<R>> => {
+    const answer = runOn<R>(connection, operation);
+    // A statement that was refused unsent must not leave its check to the next caller.
+    if (connection.isPooled === true) connection.positionCheck = undefined;
+    return answer;
+  };
+  if (ready === undefined) return run();
+  return ready.then(() => {
+    start.begins();
+    return run();
+  });
 }

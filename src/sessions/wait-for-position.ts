@@ -20,6 +20,7 @@ import {
   hasNoPosition,
   hasReplayed,
   isWriter,
+  mayHaveReplayed,
   recordMissedBookmark,
   recordPosition,
 } from "../topology/replication-positions.ts";
@@ -34,7 +35,7 @@ const BEHIND = "BEHIND";
 
 /** Waits until the replica has replayed the call's bookmark. `undefined`: the statement may be sent at once. */
 export function awaitPosition(
-  _client: SessionClient,
+  client: SessionClient,
   endpoint: HealthEndpoint,
   lease: Lease,
   operation: SessionOperation,
@@ -48,8 +49,13 @@ export function awaitPosition(
     return Promise.reject(behind(endpoint));
   }
   if (!isLent(endpoint, lease)) return catchUp(lease, check);
-  lease.connection.positionCheck = check;
-  return undefined;
+  const sendWithCheck = (): undefined => void (lease.connection.positionCheck = check);
+  // A late replica runs the statement in vain: one that was late last time is asked by itself first.
+  const { positions, missedBookmark } = endpoint;
+  const wasLate = positions.size === 1 && missedBookmark !== undefined &&
+    !mayHaveReplayed(client, endpoint, missedBookmark.bookmark);
+  const asksFirst = wasLate && operation.pinnedConnection === undefined;
+  return asksFirst ? catchUp(lease, check).then(sendWithCheck) : sendWithCheck();
 }
 
 /**

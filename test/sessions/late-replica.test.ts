@@ -3,6 +3,7 @@
 import { describe, expect, test } from "vitest";
 import type { ScriptedConnector } from "../../adapters/connectors/scripted/mod.ts";
 import type { Place } from "../../src/model/place.ts";
+import { readBookmark } from "../../src/options/bookmark.ts";
 import { errorOf } from "../stage/mod.ts";
 import { placed, servedBy } from "../stage/positions.ts";
 
@@ -79,6 +80,26 @@ describe("an address with several servers", () => {
       expect(await servedBy(s, session)).toBe("a");
       await s.clock.runUntil(session.query(INSERT));
       expect(await s.clock.runUntil(session.bookmark())).toMatch(/^hf1\.\w+\.1\./);
+    },
+  );
+});
+
+describe("a pooler before the primary", () => {
+  test.each([["a replica", { role: "replica" }], ["an old primary", { timeline: 1 }]] as const)(
+    "gives no bookmark by lending %s for the question",
+    async (_, other) => {
+      const s = placed();
+      s.a.generation = s.stream.timeline = 2;
+      await s.clock.runUntil(s.db.discover());
+      const { place } = s.a;
+      watch(s.a, (it) => ({ ...it, ...other, server: "another", position: 100n }));
+      const session = s.db.session();
+      await s.clock.runUntil(session.query(INSERT));
+      await s.clock.advance(10);
+      expect(await servedBy(s, session)).toBe("a");
+      s.a.place = place;
+      const bookmark = await s.clock.runUntil(session.bookmark());
+      expect(readBookmark(bookmark).says).toMatchObject({ timeline: 2, position: s.stream.end });
     },
   );
 });

@@ -243,6 +243,21 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
     expect(counts.at(-1)).toBe(1);
   });
 
+  test("sends no more reads to a lone replica that stays late", async () => {
+    const node = { port: c.port, url: () => urlOf(c.port) } as ClusterNode; // all that a pooler needs of it
+    await using pooler = await startPooler(cluster, { mode: "transaction", node });
+    await using db = over(postgres(pooler.url()));
+    await db.discover();
+    const session = db.session();
+    await session.query("create table late as select 1 as id");
+    await session.bookmark();
+    await until(async () => {
+      await session.query("select id from late");
+      return db.stats().bookmarks.behind >= 3;
+    }, { what: "three questions" });
+    expect(c.tail(10_000).match(/relation "late" does not exist/g)).toHaveLength(1);
+  });
+
   test("sees its write in statement mode too, where no transaction may stay open", async () => {
     // A full health check begins a transaction.
     await using db = over(postgres(poolers.statement.url()), { probe: { intervalMs: 0 } });
