@@ -108,8 +108,8 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       ...options,
     });
 
-  /** Reads a fresh write until the reader has served it twice and was late once. Each read has to see it. */
-  async function expectFresh(
+  /** Reads a fresh write until the reader has served it twice and was late once. Counts the reads that miss it. */
+  async function staleReads(
     db: Holdfast,
     read: (session: Session, id: number) => Promise<readonly Row[]>,
     onReplica = 2,
@@ -137,7 +137,7 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       if (rows[0]?.["standby"] === "on") served++;
       return stale > 0 || (served >= onReplica && db.stats().bookmarks.behind > before.behind);
     }, { what: "reads on both replicas", detail: () => JSON.stringify(db.stats().bookmarks) });
-    expect(stale).toBe(0);
+    return stale;
   }
 
   const WAYS: Record<string, Parameters<typeof expectFresh>[1]> = {
@@ -179,7 +179,7 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
   ])("behind a pooler and a balancer, with %s", (_, reader) => {
     test.each(Object.entries(WAYS))("sees its write in %s", async (_way, read) => {
       await using db = over(reader());
-      await expectFresh(db, read);
+      expect(await staleReads(db, read)).toBe(0);
     });
 
     test("is not told that its new table is missing, and gets its own errors", async () => {
@@ -187,7 +187,8 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       const session = db.session();
       const table = `made_${++lastId}`;
       await session.query(`create table ${table} as select 1 as id`);
-      await expectFresh(db, async (own) => (await own.query(`${SELECT} ${table}`)).rows);
+      expect(await staleReads(db, async (own) => (await own.query(`${SELECT} ${table}`)).rows))
+        .toBe(0);
       await session.bookmark();
       await expect(session.query("select 1 / 0")).rejects.toMatchObject({ sqlState: "22012" });
     });
@@ -200,30 +201,34 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       await using db = over(neon(double.options("visitor")), {
         writer: neon(writer.options("visitor")),
       });
-      await expectFresh(db, async (session, id) => {
-        const [result] = await session.batch([{ text: READ, params: [id] }], {
-          readOnly: true,
-          isolation,
-        });
-        return result?.rows ?? [];
-        // With one snapshot two requests have to reach the same server, and this pooler takes turns.
-      }, isolation === "read committed" ? 2 : 0);
+      expect(
+        await staleReads(db, async (session, id) => {
+          const [result] = await session.batch([{ text: READ, params: [id] }], {
+            readOnly: true,
+            isolation,
+          });
+          return result?.rows ?? [];
+          // With one snapshot two requests have to reach the same server, and this pooler takes turns.
+        }, isolation === "read committed" ? 2 : 0),
+      ).toBe(0);
     },
   );
 
   test("of holdfast/pg sees its write, also in a simple query", async () => {
     await using db = over(postgres(poolers.transaction.url()));
     const pool = new Pool(db);
-    await expectFresh(db, async () => {
-      const id = ++lastId;
-      await pool.query("insert into t values ($1)", [id]);
-      const { pinned } = db.stats().bookmarks;
-      let reads = 0;
-      return await until(async () => {
-        const { rows } = await pool.query(`${SELECT} t where id = ${id}`);
-        return db.stats().bookmarks.pinned < pinned + ++reads && rows;
-      }, { what: "a read with a bookmark" });
-    });
+    expect(
+      await staleReads(db, async () => {
+        const id = ++lastId;
+        await pool.query("insert into t values ($1)", [id]);
+        const { pinned } = db.stats().bookmarks;
+        let reads = 0;
+        return await until(async () => {
+          const { rows } = await pool.query(`${SELECT} t where id = ${id}`);
+          return db.stats().bookmarks.pinned < pinned + ++reads && rows;
+        }, { what: "a read with a bookmark" });
+      }),
+    ).toBe(0);
     await pool.end();
   });
 
@@ -234,12 +239,14 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
     const reader = postgres(urlOf((counter.address() as AddressInfo).port));
     await using db = over(reader, { probe: { intervalMs: 0 } });
     const counts: number[] = [];
-    await expectFresh(db, async (session, id) => {
-      const before = requests;
-      const rows = await WAYS[way]?.(session, id) ?? [];
-      if (rows[0]?.["standby"] === "on") counts.push(requests - before);
-      return rows;
-    });
+    expect(
+      await staleReads(db, async (session, id) => {
+        const before = requests;
+        const rows = await WAYS[way]?.(session, id) ?? [];
+        if (rows[0]?.["standby"] === "on") counts.push(requests - before);
+        return rows;
+      }),
+    ).toBe(0);
     expect(counts.at(-1)).toBe(1);
   });
 
@@ -261,7 +268,7 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
   test("sees its write in statement mode too, where no transaction may stay open", async () => {
     // A full health check begins a transaction.
     await using db = over(postgres(poolers.statement.url()), { probe: { intervalMs: 0 } });
-    for (const read of Object.values(WAYS).slice(0, 2)) await expectFresh(db, read);
+    for (const read of Object.values(WAYS).slice(0, 2)) expect(await staleReads(db, read)).toBe(0);
     expect(poolers.statement.log()).not.toContain("transaction blocks not allowed");
   });
 
