@@ -140,7 +140,7 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
     return stale;
   }
 
-  const WAYS: Record<string, Parameters<typeof expectFresh>[1]> = {
+  const WAYS: Record<string, Parameters<typeof staleReads>[1]> = {
     "a read": async (session, id) => (await session.query(READ, [id])).rows,
     "a read whose parameter has to be described": async (session, id) => {
       const text = `${READ} and $2::jsonb is not null /* ${Math.random()} */`;
