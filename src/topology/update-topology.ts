@@ -6,8 +6,9 @@
 
 import type { RoleEventRecord } from "../model/role-event.ts";
 import { noteReplacedPrimaries } from "./replaced-primary.ts";
-import type { Member } from "../model/topology.ts";
 import { historyChange } from "./rules/history.ts";
+import { generationOf, type Member } from "../model/topology.ts";
+import { followTopology } from "./replication-positions.ts";
 import { stepTopology, type TopologyEvent } from "./rules/topology.ts";
 import type { TopologyClient } from "./state.ts";
 
@@ -19,14 +20,11 @@ export function updateTopology(
   const before = client.topology;
   client.topology = stepTopology(before, event, at, client.settings.recovery);
   if (client.topology === before) return;
-  // The primary has an older timeline than was believed: bookmarks of the newer one are not valid.
-  if (client.topology.epoch < before.epoch) {
-    client.replicationPositions.timeline = client.topology.epoch;
-  }
   const history = historyChange(before, client.topology);
   if (history !== undefined) {
     client.topology = { ...client.topology, historyChange: { at, because: history.because } };
   }
+  followTopology(client, generationOf(before));
   const changes: RoleEventRecord[] = [];
   for (const member of client.topology.members) {
     const endpoint = client.endpoints.get(member.endpoint.id);

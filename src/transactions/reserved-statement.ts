@@ -17,6 +17,7 @@ import { beginTrace, endTrace, statementOf } from "../observability/trace.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
 import type { PinnedConnection } from "../call/operation.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import { isBehind } from "../sessions/wait-for-position.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** A statement for a reserved connection. */
@@ -60,7 +61,7 @@ export class ReservedRun {
   ): Promise<void> {
     const { dialect, transport } = endpoint.connector;
     if (dialect !== "postgres" || transport !== "http" || BEGINS.test(text)) return;
-    await this.run(endpoint, { text: "select 1; select 1", params: [], timeoutMs, signal });
+    await this.run(endpoint, { text: OPENS_SESSION, params: [], timeoutMs, signal });
   }
 
   /** Runs a statement. Rejects with the caller's error; `pinnedConnection.lease` is `undefined` then if the connection is lost. */
@@ -73,11 +74,15 @@ export class ReservedRun {
     pinnedConnection.commits = !isInside || mayCommit;
     // A lost connection does no harm to a BEGIN, a ROLLBACK or a statement in an open transaction: nothing of it is kept.
     const isControl = plan.classification.intent === "transaction";
+    // Behind a pooler each transaction may reach another replica.
+    const mayChangeServer = pinnedConnection.lease?.connection.isPooled === true &&
+      (!isInside || this.begin !== undefined) && call.text !== OPENS_SESSION;
     try {
       const result = await this.#send<R>(endpoint, {
         ...call,
         pinnedConnection,
         isControl: true,
+        bookmark: mayChangeServer ? this.#terms.bookmark : undefined,
         idempotent: !mayCommit && (isInside || isControl),
         signal: call.signal ?? this.#terms.signal,
         readOnly: !this.#terms.onPrimary,
@@ -109,7 +114,9 @@ export class ReservedRun {
     }
     let failure: { readonly error: unknown } | undefined;
     try {
-      const { results, failed } = judgeSteps(scope, await sendSteps(scope, endpoint, calls));
+      const sent = await sendSteps(scope, endpoint, calls);
+      if (isBehind(sent.failed?.thrown)) throw sent.failed.thrown;
+      const { results, failed } = judgeSteps(scope, sent);
       if (failed?.at !== 0) this.begin = undefined;
       if (failed !== undefined) throw failed.error;
       const result = results[calls.length - 1] as PinnedResult<R> | undefined;
@@ -150,5 +157,6 @@ function commits(
   return intent === "unknown" || commitsItself(client.dialect, text, classification);
 }
 
+const OPENS_SESSION = "select 1; select 1";
 const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
 const COMMITS = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:commit|end|prepare|xa)\b/i;

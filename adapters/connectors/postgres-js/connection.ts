@@ -8,7 +8,7 @@
 import type postgres from "postgres";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { Place, Reach } from "../../../src/model/place.ts";
+import type { Place, PositionCheck, Reach } from "../../../src/model/place.ts";
 import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
 import type {
   Connection,
@@ -21,6 +21,7 @@ import type {
 } from "../../../src/ports.ts";
 import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
 import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
+import { runChecked } from "../../postgres/admin/checked-statement.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import {
   afterwards,
@@ -56,6 +57,7 @@ export class PostgresJsConnection implements Connection {
   onNotification: ((notification: Notification) => void) | undefined;
   transactionState: TransactionState = "idle";
   endedBy: Failure | undefined;
+  positionCheck: PositionCheck | undefined;
   readonly #parts: ConnectionParts;
   readonly #instance: postgres.Sql;
   readonly #values: Values;
@@ -146,6 +148,10 @@ export class PostgresJsConnection implements Connection {
     return this.#process?.processId;
   }
 
+  get isPooled(): boolean {
+    return this.#process === undefined;
+  }
+
   /** A pooler may report what another server had said. */
   get toldRole(): Role | undefined {
     return this.#process && this.#reportedRole;
@@ -161,6 +167,8 @@ export class PostgresJsConnection implements Connection {
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer<R>> {
+    const check = this.positionCheck;
+    this.positionCheck = undefined;
     if (!this.usable) throw afterwards(this.endedBy);
     if (this.#isBusy) {
       const message = "A connection runs one statement at a time";
@@ -168,6 +176,16 @@ export class PostgresJsConnection implements Connection {
     }
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
+    if (check !== undefined && !this.inTransaction) {
+      return await runChecked(check, {
+        text,
+        params,
+        options,
+        run: (own, how) => this.run<R>(own, params, how),
+        ask: this.#checks.ask,
+        destroy: () => this.destroy(),
+      });
+    }
     const isCopy = options.readOnly === true;
     this.#isBusy = true;
     try {
