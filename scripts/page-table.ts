@@ -20,7 +20,7 @@ export interface PageTable {
 }
 
 /** As `deno fmt` would have it: every column as wide as its widest cell. */
-function textOf({ head, rows }: PageTable): string {
+export function textOf({ head, rows }: Pick<PageTable, "head" | "rows">): string {
   const safe = rows.map((row) => row.map((cell) => cell.replaceAll("|", "\\|")));
   const widths = head.map((title, column) =>
     Math.max(title.length, ...safe.map((row) => row[column]?.length ?? 0))
