@@ -1,0 +1,65 @@
+/**
+ * The command line of `npm run test:platforms`.
+ */
+
+import { parseArgs } from "node:util";
+import { EVENT_NAMES, type EventName } from "./events.ts";
+import { WAY_NAMES, type WayName } from "./ways.ts";
+
+export interface Options {
+  readonly events: readonly EventName[];
+  readonly ways: readonly WayName[];
+  readonly keep: boolean;
+  readonly update: boolean;
+  readonly help: boolean;
+}
+
+export const HELP: string = `Usage: npm run test:platforms -- [options]
+
+Starts Patroni, etcd, HAProxy and PgBouncer on 127.0.0.1, and plays each event while holdfast, pg
+and postgres.js write and read. Keep the machine quiet: the pauses of writes are compared.
+
+  --event <name>  only this one; may be repeated: ${EVENT_NAMES.join(", ")}
+  --way <name>    only this one; may be repeated: ${WAY_NAMES.join(", ")}
+  --keep          keep timelines and logs in .tmp/ although nothing failed
+  --update        write the table of all events and ways into docs/failover-tests.md
+  --help          this text
+
+Exits 0 when holdfast made no fault, 1 when it made one or the run broke off, 2 for a wrong option.
+`;
+
+/** Reads the arguments after the program's name; a string says what is wrong with them. */
+export function parse(argv: readonly string[]): Options | string {
+  try {
+    const { values } = parseArgs({
+      args: [...argv],
+      options: {
+        event: { type: "string", multiple: true },
+        way: { type: "string", multiple: true },
+        keep: { type: "boolean", default: false },
+        update: { type: "boolean", default: false },
+        help: { type: "boolean", short: "h", default: false },
+      },
+    });
+    const { event, way, keep, update, help } = values;
+    if (update && (event || way)) {
+      return "--update writes the whole table: leave out --event and --way";
+    }
+    const events = chosen("event", event, EVENT_NAMES);
+    return { events, ways: chosen("way", way, WAY_NAMES), keep, update, help };
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+function chosen<T extends string>(
+  option: string,
+  given: readonly string[] | undefined,
+  all: readonly T[],
+): readonly T[] {
+  const unknown = given?.find((name) => !all.some((known) => known === name));
+  if (unknown !== undefined) {
+    throw new Error(`--${option} is ${JSON.stringify(unknown)}, allowed are ${all.join(", ")}`);
+  }
+  return all.filter((name) => given?.includes(name) ?? true);
+}
