@@ -13,7 +13,7 @@ import { versions } from "./servers/programs.ts";
 import { type Result, table } from "./table.ts";
 
 const COMMAND = "npm run test:platforms -- --update";
-const PLACE = { page: "docs/failover-tests.md", script: COMMAND };
+const PLACE = { page: "docs/failover-tests.md", script: "test/platforms/main.ts" };
 
 export function updateDocs(results: readonly Result[], loadBefore: number): void {
   const processors = cpus();

@@ -6,12 +6,16 @@ import type { Call, History, Run } from "./history.ts";
 import { type Contestant, WAYS } from "./ways.ts";
 
 /** How much longer than with the best bare driver writes may pause. */
-export const MAX_EXTRA_PAUSE_MS = 1_000;
+const MAX_EXTRA_PAUSE_MS = 1_000;
 /** An acknowledgement that was under way at the promotion arrives within this time. */
 const ACKNOWLEDGEMENT_MS = 1_000;
+/** A call hangs if it is still open this long after the last one began, on a cluster that is healthy again. */
+const HANGS_AFTER_MS = 5_000;
+/** Writes have not resumed if none was acknowledged in this last part of the run. */
+const LAST_MS = 2_500;
 
 /** In the table's words. */
-export const FINDINGS = [
+const FINDINGS = [
   "failed writes",
   "ambiguous writes",
   "lost writes",
@@ -27,7 +31,7 @@ export const FINDINGS = [
 export type Finding = typeof FINDINGS[number];
 
 /**
- * No client can avoid the first two where replication is asynchronous and a connection breaks. `bookmark()` is
+ * No client can avoid the first two: a connection may break during a write, and replication is asynchronous. `bookmark()` is
  * documented to fail while there is no primary.
  */
 const ALLOWED: readonly Finding[] = ["ambiguous writes", "lost writes", "failed bookmarks"];
@@ -35,7 +39,7 @@ const ALLOWED: readonly Finding[] = ["ambiguous writes", "lost writes", "failed 
 export interface Score extends Contestant {
   /** The longest time without an acknowledged write. */
   readonly pauseMs: number;
-  /** False if that pause lasted to the end of the run. */
+  /** False if writes paused when the run ended. */
   readonly resumed: boolean;
   readonly counts: ReadonlyMap<Finding, number>;
 }
@@ -63,28 +67,36 @@ export function complaintsOf({ faults, slowness }: Verdict): readonly string[] {
 }
 
 /** What is remarkable about one call. */
-export function findingsOf(call: Call, { rows, failedOverAt }: Run): readonly Finding[] {
-  const { kind, key, endedAt, failure, sighting } = call;
-  const times = rows.get(key) ?? 0;
-  const found: Finding[] = kind === "write" && times > 1 ? ["doubled writes"] : [];
-  if (endedAt === undefined) return [...found, "hanging calls"];
-  if (kind === "bookmark") return failure ? ["failed bookmarks"] : [];
-  if (kind !== "write") {
-    if (failure) return ["failed reads"];
+export function findingsOf(call: Call, run: Run): readonly Finding[] {
+  const { kind, key, endedAt = Infinity, failure, sighting } = call;
+  const times = run.rows.get(key) ?? 0;
+  const isWrite = kind === "write";
+  const isRead = kind === "read" || kind === "read by bookmark";
+  const succeeded = endedAt < Infinity && failure === undefined;
+  const isLost = isWrite && succeeded && times === 0;
+  const mayBeLost = endedAt <= (run.failedOverAt ?? -Infinity) + ACKNOWLEDGEMENT_MS;
+  const applies: Record<Finding, boolean> = {
+    "failed writes": isWrite && failure !== undefined && failure.executed !== "unknown",
+    "ambiguous writes": isWrite && failure?.executed === "unknown",
+    "lost writes": isLost && mayBeLost,
+    "falsely acknowledged writes": isLost && !mayBeLost,
+    "doubled writes": isWrite && times > 1,
+    "writes that ran though reported as not run": isWrite && failure?.executed === "no" &&
+      times > 0,
+    "failed reads": isRead && failure !== undefined,
     // A row that the failover lost is counted at its write.
-    return times > 0 && !sighting?.found ? ["stale reads"] : [];
-  }
-  if (failure) {
-    found.push(failure.executed === "unknown" ? "ambiguous writes" : "failed writes");
-    if (failure.executed === "no" && times > 0) {
-      found.push("writes that ran though reported as not run");
-    }
-  } else if (times === 0) {
-    const isUnavoidable = failedOverAt !== undefined &&
-      endedAt <= failedOverAt + ACKNOWLEDGEMENT_MS;
-    found.push(isUnavoidable ? "lost writes" : "falsely acknowledged writes");
-  }
-  return found;
+    "stale reads": isRead && succeeded && times > 0 && !sighting?.found,
+    "failed bookmarks": kind === "bookmark" && failure !== undefined,
+    "hanging calls": endedAt > run.endedAt + HANGS_AFTER_MS,
+    "uncaught errors": false,
+  };
+  return FINDINGS.filter((finding) => applies[finding]);
+}
+
+/** When writes were acknowledged, in order. */
+export function acknowledgements(calls: readonly Call[]): readonly number[] {
+  return calls.filter(({ kind, failure }) => kind === "write" && !failure)
+    .flatMap(({ endedAt }) => endedAt ?? []).sort((one, other) => one - other);
 }
 
 export function seconds(ms: number): string {
@@ -103,13 +115,10 @@ function scoreOf({ way, driver, calls, crashes }: History, run: Run): Score {
 }
 
 function pauseOf(calls: readonly Call[], run: Run): Pick<Score, "pauseMs" | "resumed"> {
-  const acknowledged = calls.filter(({ kind, failure }) => kind === "write" && !failure)
-    .flatMap(({ endedAt }) => endedAt ?? [])
-    .filter((at) => at > run.beganAt && at < run.endedAt).sort((one, other) => one - other);
+  const acknowledged = acknowledgements(calls).filter((at) => at > run.beganAt && at < run.endedAt);
   const gaps = [...acknowledged, run.endedAt]
     .map((at, index) => at - (acknowledged[index - 1] ?? run.beganAt));
-  const pauseMs = Math.max(...gaps);
-  return { pauseMs, resumed: gaps.at(-1) !== pauseMs || pauseMs <= MAX_EXTRA_PAUSE_MS };
+  return { pauseMs: Math.max(...gaps), resumed: (gaps.at(-1) ?? 0) <= LAST_MS };
 }
 
 function faultsOf({ counts, resumed }: Score): readonly string[] {

@@ -32,7 +32,7 @@ function cell(verdict: Verdict | undefined): string {
   if (verdict === undefined) return "–";
   const pause = `${verdict.resumed ? "" : "over "}${seconds(verdict.pauseMs)}`;
   const counts = [...verdict.counts].map(([finding, count]) =>
-    `${count} ${count === 1 ? finding.replace(/s\b/, "") : finding}`
+    `${count} ${count === 1 ? finding.replace(/(?<!ou)s\b/, "") : finding}`
   );
   const text = [pause, ...counts].join(", ");
   return complaintsOf(verdict).length === 0 ? text : `**${text}**`;

@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { instant } from "../../bench/instant.ts";
 import type { Call, History, Note, Run } from "./history.ts";
-import { findingsOf, seconds } from "./judge.ts";
+import { acknowledgements, findingsOf, seconds } from "./judge.ts";
 import type { Platform } from "./servers/platform.ts";
 
 /** A longer time between two acknowledged writes gets a line. */
@@ -69,8 +69,7 @@ function notesOn(call: Call, run: Run): readonly Note[] {
 }
 
 function resumptions({ calls }: History): readonly Note[] {
-  const acknowledged = calls.filter(({ kind, failure }) => kind === "write" && !failure)
-    .flatMap(({ endedAt }) => endedAt ?? []).sort((one, other) => one - other);
+  const acknowledged = acknowledgements(calls);
   return acknowledged.flatMap((at, index) => {
     const pauseMs = at - (acknowledged[index - 1] ?? at);
     return pauseMs > NOTABLE_PAUSE_MS

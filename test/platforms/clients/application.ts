@@ -28,5 +28,7 @@ export type Application = (bookmark?: string) => Request;
 /** What each driver's file exports as `connect`. `tell` takes a line for the timeline. */
 export type Connect = (target: Target, tell: (text: string) => void) => Application;
 
+/** holdfast's default. */
+export const DEADLINE_MS = 30_000;
 /** A bare driver gives up a connection attempt this soon, so that a silent server costs it little. */
 export const CONNECT_TIMEOUT_MS = 2_000;

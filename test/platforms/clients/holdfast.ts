@@ -12,7 +12,8 @@ const UNTOLD: ReadonlySet<string> = new Set(["probe", "pool", "connection", "vit
 
 export const connect: Connect = (target, tell) => {
   const db = create(target);
-  db.on("*", ({ type, at: _, ...facts }) => {
+  db.on("*", (event) => {
+    const { type, at: _, ...facts } = event;
     if (!UNTOLD.has(type)) tell(`${type} ${JSON.stringify(facts)}`);
   });
   return (bookmark) => {

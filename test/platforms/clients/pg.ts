@@ -4,10 +4,7 @@
 
 import pg from "pg";
 import type { Sighting } from "../history.ts";
-import { type Connect, CONNECT_TIMEOUT_MS, INSERT, SELECT } from "./application.ts";
-
-/** holdfast's default deadline. Without one, `pg` waits for a silent server for ever. */
-const QUERY_TIMEOUT_MS = 30_000;
+import { type Connect, CONNECT_TIMEOUT_MS, DEADLINE_MS, INSERT, SELECT } from "./application.ts";
 
 export const connect: Connect = (target, tell) => {
   if (target.kind !== "split") throw new Error("pg connects to one host only");
@@ -15,7 +12,8 @@ export const connect: Connect = (target, tell) => {
     new pg.Pool({
       connectionString,
       connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
-      query_timeout: QUERY_TIMEOUT_MS,
+      // Without it, `pg` waits for a silent server for ever.
+      query_timeout: DEADLINE_MS,
     }).on("error", ({ message }) => tell(`idle connection: ${message}`));
   const [writer, reader] = [open(target.writer), open(target.reader)];
   return () => ({

@@ -7,8 +7,13 @@ import type { Sighting } from "../history.ts";
 import type { Target } from "../ways.ts";
 import { type Connect, CONNECT_TIMEOUT_MS, INSERT, SELECT } from "./application.ts";
 
-/** In seconds. Its default backoff grows to 20 s, which would be most of its pause. */
-const OPTIONS = { connect_timeout: CONNECT_TIMEOUT_MS / 1_000, backoff: (): number => 0.1 };
+const OPTIONS = {
+  connect_timeout: CONNECT_TIMEOUT_MS / 1_000,
+  // Seconds. The default grows to 20, which would be most of its pause.
+  backoff: (): number => 0.1,
+  // The default prints them into the results.
+  onnotice: (): void => {},
+};
 
 export const connect: Connect = (target) => {
   const [writer, reader] = open(target);

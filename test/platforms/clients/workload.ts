@@ -2,15 +2,14 @@
  * Requests arrive at a fixed rate, whether or not the earlier ones were answered, as they do at a web server.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { instant } from "../../../bench/instant.ts";
-import { until } from "../../cluster/wait.ts";
 import type { Call, CallKind, Failure } from "../history.ts";
-import type { Application, Request } from "./application.ts";
+import { acknowledgements } from "../judge.ts";
+import { type Application, DEADLINE_MS, type Request } from "./application.ts";
 
 /** Writing and reading requests take turns, so a pause is measured to twice this. */
-export const REQUEST_EVERY_MS = 100;
-/** A call hangs if it is still open this long after the last one began, on a cluster that is healthy again. */
-const HANGS_AFTER_MS = 8_000;
+const REQUEST_EVERY_MS = 100;
 
 /** What a user's browser keeps between requests. */
 interface Cookie {
@@ -37,16 +36,14 @@ export class Workload {
 
   /** How many writes were acknowledged. */
   get written(): number {
-    return this.calls.filter(({ kind, endedAt, failure }) =>
-      kind === "write" && endedAt !== undefined && failure === undefined
-    ).length;
+    return acknowledgements(this.calls).length;
   }
 
-  /** Begins no more requests, and lets the open ones end. */
+  /** Begins no more requests, and lets the open ones reach their deadline: its error says what they waited for. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    const deadline = instant() + HANGS_AFTER_MS;
-    await until(() => this.#open === 0 || instant() > deadline, { what: "requests", everyMs: 50 });
+    const deadline = instant() + DEADLINE_MS;
+    while (this.#open > 0 && instant() < deadline) await sleep(REQUEST_EVERY_MS);
   }
 
   async #serve(number: number): Promise<void> {
