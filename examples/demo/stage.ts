@@ -7,7 +7,7 @@
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { memoryStore } from "../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
-import { type Cluster, type ClusterNode, startCluster } from "../../test/cluster/mod.ts";
+import { type Cluster, type ClusterNode, failoverGrants, startCluster } from "../../test/cluster/mod.ts";
 import { SCHEMA } from "./load.ts";
 
 /** Servers, and a holdfast over them. */
@@ -24,7 +24,7 @@ const NAMES = ["north", "south", "west"];
 
 /** Builds it, tables included. */
 export async function buildStage(): Promise<Stage> {
-  const cluster = await startCluster({ names: NAMES, synchronous: true });
+  const cluster = await startCluster({ names: NAMES, synchronous: true, grants: failoverGrants() });
   const nodeOf = (id: string | undefined): ClusterNode => {
     const node = cluster.nodes.find(({ name }) => name === id);
     if (node === undefined) throw new Error(`There is no server ${id}`);

@@ -16,6 +16,7 @@ import {
   type TcpProxy,
   writeOwned,
 } from "../cluster/mod.ts";
+import { SUPERUSER } from "../cluster/roles.ts";
 import { type Look, look } from "./look.ts";
 
 /** A server and the two ways to it. */
@@ -120,7 +121,7 @@ export class Ring implements AsyncDisposable {
       primary_conninfo: conninfo({
         host: "127.0.0.1",
         port: String(back.port),
-        user: "postgres",
+        user: SUPERUSER,
         application_name: node.name,
         connect_timeout: "3",
       }),

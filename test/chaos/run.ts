@@ -9,6 +9,7 @@ import { seeded } from "../virtual.ts";
 import type { ChaosOptions } from "./args.ts";
 import { check } from "./checker.ts";
 import type { Violation } from "./checks/violation.ts";
+import { failoverGrants } from "../cluster/mod.ts";
 import { Client } from "./client.ts";
 import { type History, readHistory } from "./history.ts";
 import { type Played, strikeFor } from "./nemesis.ts";
@@ -26,6 +27,7 @@ export interface Ran {
 export async function runChaos(options: ChaosOptions, say: (line: string) => void): Promise<Ran> {
   const { minutes, seed, promoter } = options;
   await using ring = await startRing();
+  if (promoter === "holdfast") await ring.cluster.grant(failoverGrants());
   await ring.cluster.primary.query(SCHEMA);
   await ring.cluster.waitCaughtUp();
   const folder = await mkdtemp(join(tmpdir(), "holdfast-chaos-"));

@@ -36,7 +36,7 @@ describe.skipIf(missing)(`startCluster() ${missing ?? ""}`, { timeout: 60_000 },
     for (const node of cluster.replicas) {
       expect(await node.isStandby()).toBe(true);
       expect(await ids(node)).toEqual([1]);
-      expect(node.url()).toBe(`postgres://postgres@127.0.0.1:${node.port}/app`);
+      expect(node.url()).toBe(`postgres://ordinary@127.0.0.1:${node.port}/app`);
     }
   });
 

@@ -10,6 +10,7 @@ import { copyRunning, copyStopped, initialise, type Login, makeOwned } from "./d
 import { claim, removeFolder, sweep } from "./leftovers.ts";
 import { ClusterNode } from "./node.ts";
 import { identity, makeFolder } from "./place.ts";
+import { defaultPrivilegesSql, ORDINARY } from "./roles.ts";
 import { BASE_SETTINGS, type Settings } from "./settings.ts";
 import { until } from "./wait.ts";
 
@@ -25,8 +26,10 @@ export interface ClusterOptions {
   readonly settings?: Settings;
   /** @default {"trust"} On loopback only. */
   readonly auth?: "trust" | "scram-sha-256";
-  /** The superuser everybody logs in as. @default {"postgres"} */
+  /** The ordinary role, which `url()` names. @default {"ordinary"} */
   readonly user?: string;
+  /** What that role is granted: `["pg_read_all_stats"]`, `failoverGrants()`. @default {[]} */
+  readonly grants?: readonly string[];
   /** Needed with `scram-sha-256`. @default {"correct horse"} there, none with `trust` */
   readonly password?: string;
   /** Made if it is another one than `postgres`. @default {"postgres"} */
@@ -40,22 +43,35 @@ export class Cluster implements AsyncDisposable {
   readonly nodes: readonly ClusterNode[];
   /** The temporary folder with everything in it. */
   readonly folder: string;
+  /** The ordinary role. */
+  readonly user: string;
   readonly #synchronous: boolean;
 
-  constructor(folder: string, nodes: readonly ClusterNode[], synchronous: boolean) {
+  constructor(folder: string, nodes: readonly ClusterNode[], synchronous: boolean, user: string) {
     const [primary, ...replicas] = nodes;
     if (primary === undefined) throw new Error("A cluster needs a node");
     this.folder = folder;
     this.nodes = nodes;
     this.primary = primary;
     this.replicas = replicas;
+    this.user = user;
     this.#synchronous = synchronous;
   }
 
-  /** Makes a database on `on` and waits until every running standby has it. */
+  /** Makes a database of the ordinary role's on `on` and waits until every running standby has it. */
   async createDatabase(database: string, on: ClusterNode = this.primary): Promise<void> {
-    await on.query(`create database ${identifier(database)}`, [], { database: "postgres" });
+    const text = `create database ${identifier(database)} owner ${identifier(this.user)}`;
+    await on.query(text, [], { database: "postgres" });
+    await on.query(defaultPrivilegesSql(this.user).join(";"), [], { database });
     await this.waitCaughtUp(on);
+  }
+
+  /** Gives the ordinary role rights, each what stands between `grant` and `to`, and waits for the standbys. */
+  async grant(rights: readonly string[]): Promise<void> {
+    for (const right of rights) {
+      await this.primary.query(`grant ${right} to ${identifier(this.user)}`);
+    }
+    await this.waitCaughtUp();
   }
 
   /** Waits until every running standby has replayed all that `primary` has written by now. */
@@ -131,7 +147,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** Used by {@link startCluster} once; here because it needs the private parts. */
-  async begin(database: string): Promise<void> {
+  async begin(database: string, grants: readonly string[]): Promise<void> {
     await this.primary.start();
     // Before anything else: every admin connection of the nodes goes to this database.
     if (database !== "postgres") await this.createDatabase(database);
@@ -139,6 +155,7 @@ export class Cluster implements AsyncDisposable {
       await replica.start({ as: "standby", follow: this.primary });
       await replica.waitStreamingFrom(this.primary);
     }));
+    if (grants.length > 0) await this.grant(grants);
     if (this.#synchronous) await this.#demandQuorum(this.primary);
   }
 }
@@ -156,7 +173,7 @@ function usualNames(replicas: number): readonly string[] {
  * 2 s on a disk. The nodes are called `primary`, `replica1`, `replica2`, … unless they are given names.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const { synchronous = false, settings = {}, user = "postgres" } = options;
+  const { synchronous = false, settings = {}, user = ORDINARY, grants = [] } = options;
   const { auth = "trust", database = "postgres" } = options;
   const password = options.password ?? (auth === "trust" ? undefined : "correct horse");
   const login: Login = { auth, user, password };
@@ -176,11 +193,11 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
         settings: { ...BASE_SETTINGS, ...settings },
       })
     );
-    const cluster = new Cluster(folder, nodes, synchronous && nodes.length > 1);
+    const cluster = new Cluster(folder, nodes, synchronous && nodes.length > 1, user);
     const first = cluster.primary.data;
     await initialise(first, folder, login);
     await Promise.all(cluster.replicas.map((each) => copyStopped(first, each.data, folder)));
-    await cluster.begin(database);
+    await cluster.begin(database, grants);
     return cluster;
   } catch (error) {
     removeFolder(folder);

@@ -11,11 +11,13 @@ import { join } from "node:path";
 import { binaries } from "./binaries.ts";
 import pg from "pg";
 import { identity } from "./place.ts";
+import { ordinaryRoleSql, SUPERUSER } from "./roles.ts";
 import { serverEnvironment } from "./server.ts";
 
 /** How people log in. */
 export interface Login {
   readonly auth: "trust" | "scram-sha-256";
+  /** The ordinary role. */
   readonly user: string;
   readonly password: string | undefined;
 }
@@ -39,14 +41,16 @@ export function makeOwned(path: string): void {
 }
 
 /** Runs a program as the servers' user; rejects with what it said when it fails. */
-function run(program: string, args: readonly string[], cwd: string): Promise<void> {
+function run(program: string, args: readonly string[], cwd: string, input?: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, {
       ...identity(),
       cwd,
       env: serverEnvironment(),
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: "pipe",
     });
+    // A program that ends before it has read its input is reported by its exit code.
+    child.stdin.on("error", () => {}).end(input);
     let said = "";
     child.stdout.on("data", (chunk) => said += String(chunk));
     child.stderr.on("data", (chunk) => said += String(chunk));
@@ -58,9 +62,9 @@ function run(program: string, args: readonly string[], cwd: string): Promise<voi
   });
 }
 
-/** Makes a fresh data folder; its server has never run, so it may be copied as it is. */
+/** Makes a fresh data folder; no server runs on it, so it may be copied as it is. */
 export async function initialise(data: string, folder: string, login: Login): Promise<void> {
-  const args = ["-D", data, "-U", login.user, "-A", login.auth, "--encoding=UTF8", "--no-locale"];
+  const args = ["-D", data, "-U", SUPERUSER, "-A", login.auth, "--encoding=UTF8", "--no-locale"];
   args.push("--no-sync", "--wal-segsize=1");
   const secret = join(folder, "password");
   if (login.password !== undefined) {
@@ -69,6 +73,10 @@ export async function initialise(data: string, folder: string, login: Login): Pr
   }
   await run(binaries().initdb, args, folder);
   rmSync(secret, { force: true });
+  // Before the folder is copied, so that a replica has the role however late it replays.
+  const single = ["--single", "-F", "-D", data, "-c", "exit_on_error=on", "postgres"];
+  const lines = ordinaryRoleSql(login.user, login.password).map((text) => `${text}\n`);
+  await run(binaries().postgres, single, folder, lines.join(""));
 }
 
 /** Copies a data folder whose server is not running: same database system, ready to follow it. */
@@ -91,10 +99,11 @@ const NOT_COPIED: ReadonlySet<string> = new Set([
   "pg_subtrans",
 ]);
 
-/** Copies the data folder of a running primary in place of `to`: a base backup. */
+/** Copies the data folder of a running primary in place of `to`: a base backup, taken as the superuser. */
 export async function copyRunning(url: string, from: string, to: string): Promise<void> {
+  const connectionString = Object.assign(new URL(url), { username: SUPERUSER }).href;
   // Starting and stopping the backup must happen on one connection.
-  const client = new pg.Client({ connectionString: url, connectionTimeoutMillis: 3_000 });
+  const client = new pg.Client({ connectionString, connectionTimeoutMillis: 3_000 });
   client.on("error", () => {});
   try {
     await client.connect();

@@ -7,6 +7,9 @@
  * await cluster.replicas[0]?.kill();
  * ```
  *
+ * `node.url()` logs in as an ordinary role, `node.query()` as the superuser. The role can use the tables that `query()`
+ * creates, and owns those of `migrate()`. A test that is about a right names it in the option `grants`.
+ *
  * @module
  */
 
@@ -23,6 +26,7 @@ export {
   startPooler,
   whyNoPooler,
 } from "./pooler.ts";
+export { failoverGrants, ORDINARY } from "./roles.ts";
 export { type StopMode } from "./server.ts";
 export { conninfo, replaceIn, type Settings } from "./settings.ts";
 export { until, type Waiting } from "./wait.ts";

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { type Address, type AdminRow, ask, literal } from "./admin.ts";
 import { writeOwned } from "./data.ts";
 import { freePort } from "./place.ts";
+import { SUPERUSER } from "./roles.ts";
 import { PortTaken, Server, StillLocked, type StopMode } from "./server.ts";
 import { conninfo, render, replaceIn, type Settings } from "./settings.ts";
 import { until } from "./wait.ts";
@@ -17,6 +18,7 @@ import { until } from "./wait.ts";
 export interface NodeFacts {
   readonly name: string;
   readonly folder: string;
+  /** The ordinary role. */
   readonly user: string;
   readonly password: string | undefined;
   /** The database of `url()` and `query()` where none is named. */
@@ -66,28 +68,39 @@ export class ClusterNode {
     return this.#server.tail(lines);
   }
 
-  /** A connection URL, with the password if the cluster has one. */
+  /** The ordinary role's connection URL, with the password if the cluster has one. */
   url(database: string = this.#facts.database): string {
-    const { user, password } = this.#facts;
+    return this.#urlOf(this.#facts.user, database);
+  }
+
+  /** For a test that no grant would do for. test/house/superuser.test.ts lists those, with the reason. */
+  superuserUrl(database: string = this.#facts.database): string {
+    return this.#urlOf(SUPERUSER, database);
+  }
+
+  #urlOf(user: string, database: string): string {
+    const { password } = this.#facts;
     const secret = password === undefined ? "" : `:${encodeURIComponent(password)}`;
     const place = `127.0.0.1:${this.#port}/${encodeURIComponent(database)}`;
     return `postgres://${encodeURIComponent(user)}${secret}@${place}`;
   }
 
-  /** One statement on a connection of its own, which is closed afterwards. */
+  /** One statement of the superuser's, on a connection of its own, which is closed afterwards. */
   query<R extends AdminRow = AdminRow>(
     text: string,
     params: readonly unknown[] = [],
     options: { readonly database?: string; readonly timeoutMs?: number } = {},
   ): Promise<R[]> {
-    const { user, password, database } = this.#facts;
-    const address: Address = {
-      port: this.#port,
-      database: options.database ?? database,
-      user,
-      password,
-    };
-    return ask<R>(address, text, params, options.timeoutMs);
+    return ask<R>(this.#address(SUPERUSER, options.database), text, params, options.timeoutMs);
+  }
+
+  /** Runs a script as the ordinary role, which then owns what it creates and so may alter and drop it. */
+  async migrate(script: string): Promise<void> {
+    await ask(this.#address(this.#facts.user), script);
+  }
+
+  #address(user: string, database: string = this.#facts.database): Address {
+    return { port: this.#port, database, user, password: this.#facts.password };
   }
 
   /** Starts the server and waits until it takes connections (not until a standby streams). */
@@ -189,12 +202,12 @@ export class ClusterNode {
   }
 
   #following(primary: ClusterNode): Settings {
-    const { user, password } = this.#facts;
+    const { password } = this.#facts;
     return {
       primary_conninfo: conninfo({
         host: "127.0.0.1",
         port: String(primary.port),
-        user,
+        user: SUPERUSER,
         ...(password === undefined ? {} : { password }),
         application_name: this.name,
         connect_timeout: "3",

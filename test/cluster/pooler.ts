@@ -19,6 +19,7 @@ import { POOLER_FOLDER, POOLER_PID } from "./leftovers.ts";
 import type { ClusterNode } from "./node.ts";
 import { freePort, identity } from "./place.ts";
 import { alive, signalAll } from "./processes.ts";
+import { SUPERUSER } from "./roles.ts";
 import { serverEnvironment } from "./server.ts";
 import { GaveUp, until } from "./wait.ts";
 
@@ -99,8 +100,9 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   makeOwned(join(cluster.folder, POOLER_FOLDER));
   makeOwned(folder);
   const port = await freePort();
-  const { username, password } = new URL(node.url());
-  writeOwned(join(folder, "users"), `"${username}" "${decodeURIComponent(password)}"\n`);
+  const { password } = new URL(node.url());
+  const users = [cluster.user, SUPERUSER].map((user) => `"${user}" "${decodeURIComponent(password)}"\n`);
+  writeOwned(join(folder, "users"), users.join(""));
   const settings: Record<string, string | number> = {
     listen_addr: "127.0.0.1",
     listen_port: port,

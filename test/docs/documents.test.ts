@@ -6,7 +6,7 @@ import { OPTIONS } from "../../scripts/options-page.ts";
 import { complaintAbout } from "../../scripts/page-table.ts";
 import { ROOT, run } from "../../scripts/step.ts";
 import { installPacked, type PackedProject, PEERS } from "../house/packed.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import {
   type Block,
   blocksIn,
@@ -50,7 +50,7 @@ function fileOf({ where }: Block): string {
 beforeAll(async () => {
   if (missing) return;
   cluster = await startCluster({ replicas: 2, user: "app", database: "shop" });
-  for (const statement of SCHEMA) await cluster.primary.query(statement);
+  for (const statement of SCHEMA) await cluster.primary.migrate(statement);
   await cluster.waitCaughtUp();
   const hosts = Object.fromEntries(
     ["db-a", "db-b", "db-c"].map((host, i) => [host, `127.0.0.1:${cluster.nodes[i]?.port}`]),
@@ -101,7 +101,8 @@ describe.skipIf(missing)(`the documents' programs ${missing ?? ""}`, () => {
 
   test.each(inOrder.map((block) => [block.where, block] as const))("%s runs", async (_, block) => {
     // Each page counts on what it says itself, whatever the pages before it wrote.
-    if (!failsOver(block)) {
+    if (failsOver(block)) await cluster.grant(failoverGrants());
+    else {
       for (const statement of ROWS) await cluster.primary.query(statement);
       await cluster.waitCaughtUp();
     }

@@ -65,8 +65,8 @@ describe.skipIf(missing)(`examples/vercel-edge ${missing ?? ""}`, () => {
         return Object.assign(context, {
           process: {
             env: {
-              DATABASE_URL: "postgres://postgres:pw@ep.main.neon.tech/postgres",
-              DATABASE_REPLICA_URL: "postgres://postgres:pw@ep.copy.neon.tech/postgres",
+              DATABASE_URL: `postgres://${cluster.user}:pw@ep.main.neon.tech/postgres`,
+              DATABASE_REPLICA_URL: `postgres://${cluster.user}:pw@ep.copy.neon.tech/postgres`,
               HOLDFAST_TOKEN: TOKEN,
             },
           },

@@ -6,7 +6,7 @@
 import { expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../src/create-holdfast.ts";
-import { startCluster, startProxy, until, whyNoCluster } from "../cluster/mod.ts";
+import { failoverGrants, startCluster, startProxy, until, whyNoCluster } from "../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -15,7 +15,7 @@ test.skipIf(missing)(
   "a primary out of reach that others write to is left alone; a dead one is replaced",
   { timeout: 120_000 },
   async () => {
-    const cluster = await startCluster({ database: "app" });
+    const cluster = await startCluster({ database: "app", grants: failoverGrants() });
     const proxy = await startProxy(cluster.primary.port);
     const [b, c] = cluster.replicas;
     if (b === undefined || c === undefined) throw new Error("There are two replicas");

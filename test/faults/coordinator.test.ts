@@ -7,7 +7,7 @@ import { durableObject, onCloudflare } from "../../adapters/cloudflare/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import type { HoldfastEvent } from "../../mod.ts";
 import { FakeBase, FakeStorage, stateOf } from "../adapters/cloudflare/fake-object.ts";
-import { startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { down, reporter, up } from "../contract/store-stage.ts";
 
 const missing = whyNoCluster();
@@ -17,7 +17,7 @@ test.skipIf(missing)(
   "an isolate tells of a dead primary, and the object has replaced it before anybody syncs again",
   { timeout: 60_000 },
   async () => {
-    await using cluster = await startCluster({ synchronous: true });
+    await using cluster = await startCluster({ synchronous: true, grants: failoverGrants() });
     const { nodes, primary } = cluster;
     const events: HoldfastEvent[] = [];
     const storage = new FakeStorage();

@@ -23,13 +23,11 @@ test.skipIf(missing)(
       replicas: 0,
       settings: { max_connections: `${CONNECTIONS + 3}` },
     });
-    await cluster.primary.query("create role app login");
-    const url = new URL(cluster.primary.url());
-    url.username = "app";
+    const url = cluster.primary.url();
     const program = fileURLToPath(new URL("crowd-process.ts", import.meta.url));
     const served: Served[] = [];
     const start = (n: number): ReturnType<typeof fork> => {
-      const child = fork(program, [url.href], { stdio: ["ignore", "inherit", "inherit", "ipc"] });
+      const child = fork(program, [url], { stdio: ["ignore", "inherit", "inherit", "ipc"] });
       child.on("message", (told: Served) => served[n] = told);
       return child;
     };

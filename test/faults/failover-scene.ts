@@ -11,7 +11,7 @@ import {
   type HoldfastOptions,
 } from "../../mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import { type Cluster, startCluster, until } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until } from "../cluster/mod.ts";
 
 /** Between two writes. */
 const EVERY_MS = 10;
@@ -70,7 +70,7 @@ export function openOn(
 export async function failoverScene(
   options: Partial<HoldfastOptions> = {},
 ): Promise<FailoverScene> {
-  const cluster = await startCluster({ synchronous: true });
+  const cluster = await startCluster({ synchronous: true, grants: failoverGrants() });
   const events: HoldfastEvent[] = [];
   const db = openOn(cluster, options, events);
   const acknowledged: number[] = [];

@@ -3,14 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
-import {
-  type Cluster,
-  type Pooler,
-  startCluster,
-  startPooler,
-  whyNoCluster,
-  whyNoPooler,
-} from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, type Pooler, startCluster, startPooler, whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
 
 const missing = whyNoCluster() ?? whyNoPooler();
 if (missing) console.error(missing);
@@ -20,7 +13,7 @@ describe.skipIf(missing)(`a switchover behind poolers ${missing ?? ""}`, () => {
   let poolers: Pooler[];
   let db: Holdfast | undefined;
   beforeEach(async () => {
-    cluster = await startCluster({ replicas: 1 });
+    cluster = await startCluster({ replicas: 1, grants: failoverGrants() });
     await cluster.primary.query("create table notes (text text)");
     await cluster.waitCaughtUp();
     poolers = await Promise.all(

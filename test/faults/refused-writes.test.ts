@@ -69,9 +69,7 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
     const [first, second] = cluster.nodes;
     if (first === undefined || second === undefined) throw new Error("It takes two servers");
     [primary, replica] = [first, second];
-    await primary.query("create role app login");
     await primary.query("create table t (at timestamptz default now())");
-    await primary.query("grant all on t to app");
     await cluster.waitCaughtUp();
   });
   afterEach(() => cluster?.stop());
@@ -90,7 +88,6 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
     });
   }
 
-  const asApp = (url: string): string => url.replace("postgres@", "app@");
   const write = async (db: Holdfast): Promise<string> =>
     (await db.query("insert into t default values")).servedBy;
 
@@ -129,11 +126,11 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
   });
 
   test("sessions that began when their role was to read only are replaced when it may write again", async () => {
-    await primary.query("alter role app set default_transaction_read_only = on");
-    await using db = open([asApp(primary.url())]);
+    await primary.query(`alter role ${cluster.user} set default_transaction_read_only = on`);
+    await using db = open([primary.url()]);
     const busy = Array.from({ length: 5 }, () => write(db).catch(({ code }) => code));
     expect(new Set(await Promise.all(busy))).toEqual(new Set(["QUERY"]));
-    await primary.query("alter role app reset default_transaction_read_only");
+    await primary.query(`alter role ${cluster.user} reset default_transaction_read_only`);
     expect(await Promise.all(Array.from({ length: 20 }, () => write(db)))).toHaveLength(20);
     expect(db.stats().endpoints[0]?.pool.closed).toMatchObject({
       "only reads": expect.any(Number),

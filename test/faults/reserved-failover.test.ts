@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
-import { startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { failoverGrants, startCluster, whyNoCluster } from "../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -11,7 +11,7 @@ test.skipIf(missing)(
     missing ?? ""
   }`,
   async () => {
-    await using cluster = await startCluster({ replicas: 1 });
+    await using cluster = await startCluster({ replicas: 1, grants: failoverGrants() });
     const [from, to] = cluster.nodes;
     if (from === undefined || to === undefined) throw new Error("There are two");
     await cluster.primary.query("create table notes (text text)");

@@ -6,7 +6,7 @@ import {
   type HoldfastOptions,
   type ReservedConnection,
 } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -147,12 +147,13 @@ describe.skipIf(missing)(`a reserved connection to a real PostgreSQL ${missing ?
   });
 
   test("leaves nothing to whoever has the connection next", async () => {
+    await cluster.primary.query(`create role guest role ${cluster.user}`);
     const db = holdfast({ pool: { max: 1 } });
     const connection = await db.reserve();
     const { processId } = connection;
     await connection.script(`
       select nextval('notes_id_seq'), pg_advisory_lock(8); listen news;
-      create temporary table mine (a int); set search_path to pg_temp; set role pg_monitor;
+      create temporary table mine (a int); set search_path to pg_temp; set role guest;
       declare held cursor with hold for select 1`);
     await connection.query("begin");
     await connection.release();
@@ -231,6 +232,7 @@ describe.skipIf(missing)(`a reserved connection to a real PostgreSQL ${missing ?
   test("ends with a switchover, and the next one is the new primary's", async () => {
     const [from, to] = cluster.nodes;
     if (from === undefined || to === undefined) throw new Error("There are two");
+    await cluster.grant(failoverGrants());
     const db = holdfast();
     const connection = await db.reserve();
     await connection.query("listen news");

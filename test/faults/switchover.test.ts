@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -23,7 +23,7 @@ describe.skipIf(missing)(`a switchover by one process ${missing ?? ""}`, () => {
     return db;
   };
   beforeEach(async () => {
-    cluster = await startCluster({ replicas: 1 });
+    cluster = await startCluster({ replicas: 1, grants: failoverGrants() });
     await cluster.primary.query("create table notes (text text)");
     await cluster.waitCaughtUp();
   });

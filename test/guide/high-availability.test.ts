@@ -10,7 +10,7 @@ import {
   type RoleWord,
   TimeoutStrategy,
 } from "../../mod.ts";
-import { type Cluster, type ClusterNode, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, type ClusterNode, ORDINARY, until, whyNoCluster } from "../cluster/mod.ts";
 import { startEncrypted } from "./encrypted.ts";
 import { ACTIVE, createUsers } from "./users.ts";
 
@@ -48,7 +48,7 @@ function endpoint(
     host: "127.0.0.1", // host: "primary.db.company.com"
     port: node.port, // port: 5432
     database: "postgres", // database: "production"
-    user: "postgres", // username: "app_user"
+    user: ORDINARY, // username: "app_user"
     password: "secure_password", // password: "secure_password"
     tls: "require", // ssl_mode: Some("require")
     statementTimeoutMs: 30_000, // timeout_seconds: 30

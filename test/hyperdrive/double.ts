@@ -12,6 +12,7 @@
  */
 
 import { type AddressInfo, createServer, type Server } from "node:net";
+import { ORDINARY } from "../cluster/roles.ts";
 import { Client } from "./client.ts";
 import { ReadCache } from "./read-cache.ts";
 import { Session } from "./session.ts";
@@ -46,7 +47,7 @@ export class Double implements AsyncDisposable {
 
   get connectionString(): string {
     const { port } = this.#server.address() as AddressInfo;
-    return `postgres://postgres:unused@127.0.0.1:${port}/postgres?sslmode=disable`;
+    return `postgres://${ORDINARY}:unused@127.0.0.1:${port}/postgres?sslmode=disable`;
   }
 
   /** As `env.HYPERDRIVE`. */
@@ -64,7 +65,7 @@ export class Double implements AsyncDisposable {
     for (let session = this.#idle.shift(); session !== undefined; session = this.#idle.shift()) {
       if (session.open) return session;
     }
-    return await Session.open(this.#target, "postgres", "postgres");
+    return await Session.open(this.#target, ORDINARY, "postgres");
   }
 
   /** The oldest is lent next: a client does not get the same one twice in a row. */

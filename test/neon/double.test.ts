@@ -2,7 +2,7 @@
 
 import { neon as driver, neonConfig, Pool } from "@neondatabase/serverless";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, ORDINARY, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type Double, startDouble } from "./double.ts";
 
 const missing = whyNoCluster();
@@ -50,7 +50,7 @@ describe.skipIf(missing)(`@neondatabase/serverless against the double ${missing 
   });
 
   test("a wrong password by HTTP", async () => {
-    const wrong = driver(double.options("postgres", "wrong").url);
+    const wrong = driver(double.options(ORDINARY, "wrong").url);
     await expect(wrong`select 1`).rejects.toMatchObject({ code: "28P01", severity: "FATAL" });
   });
 

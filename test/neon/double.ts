@@ -14,6 +14,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { type AddressInfo, connect, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
+import { ORDINARY } from "../cluster/roles.ts";
 import { type Answered, runSql } from "./sql.ts";
 
 /** What goes wrong, for every request from then on. */
@@ -70,7 +71,7 @@ export class Double implements AsyncDisposable {
   }
 
   /** Options of `neon()` for what is behind it. */
-  options(user = "postgres", password = "pw", database = "postgres"): {
+  options(user: string = ORDINARY, password = "pw", database = "postgres"): {
     readonly url: string;
     readonly sqlUrl: string;
     readonly webSocketUrl: string;

@@ -3,7 +3,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
 import type { Connection } from "../../src/ports.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, ORDINARY, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { freePort } from "../cluster/place.ts";
 import { type Double, type Fault, startDouble } from "./double.ts";
 import { failing, failureOf, LIMIT, PREPARE, said, untilRunning } from "./outcome.ts";
@@ -62,7 +62,7 @@ describe.skipIf(missing)(`errors ${missing ?? ""}`, () => {
   });
 
   test.each([
-    ["a wrong password", ["postgres", "wrong"], "28P01"],
+    ["a wrong password", [ORDINARY, "wrong"], "28P01"],
     ["an unknown user", ["nobody", "pw"], "28P01"],
   ])("a login refused is known to have run nothing: %s", async (_, [user, password], code) => {
     for (const text of ["select 1", "begin"]) {

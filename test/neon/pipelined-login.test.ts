@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon, type NeonOptions } from "../../adapters/connectors/neon/mod.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, ORDINARY, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { allowClearText } from "./clear-text-login.ts";
 import { type Double, startDouble } from "./double.ts";
 import { failing, LIMIT, PREPARE, said } from "./outcome.ts";
@@ -31,7 +31,7 @@ describe.skipIf(missing)(`a pipelined login ${missing ?? ""}`, () => {
   });
 
   function options(password?: string): NeonOptions {
-    const given = double.options("postgres", password);
+    const given = double.options(ORDINARY, password);
     return {
       ...given,
       webSocketUrl: given.webSocketUrl.replace("ws:", "wss:"),

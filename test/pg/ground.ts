@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { Pool, type PoolOptions } from "../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
-import { type Cluster, type ClusterNode, startCluster } from "../cluster/mod.ts";
+import { type Cluster, startCluster } from "../cluster/mod.ts";
 
 export interface Ground {
   readonly cluster: Cluster;
@@ -24,12 +24,9 @@ export function ground(schema: string): Ground {
   let cluster: Cluster;
   let other: pg.Client;
   const closers: (() => Promise<unknown>)[] = [];
-  const urlOf = (node: ClusterNode) => Object.assign(new URL(node.url()), { username: "app" }).href;
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 1 });
-    await cluster.primary.query("create role app login");
-    await cluster.primary.query("alter database postgres owner to app");
-    other = new pg.Client(urlOf(cluster.primary));
+    other = new pg.Client(cluster.primary.url());
     await other.connect();
     await other.query(schema);
     await cluster.waitCaughtUp();
@@ -46,7 +43,7 @@ export function ground(schema: string): Ground {
       endpoints: cluster.nodes.map((node) => ({
         id: node.name,
         role: node === cluster.primary ? "primary" : "replica",
-        connector: postgres(urlOf(node)),
+        connector: postgres(node.url()),
       })),
       ...options,
     });
@@ -64,7 +61,7 @@ export function ground(schema: string): Ground {
     holdfast,
     pool,
     async both(work, options) {
-      const real = new pg.Pool({ ...options, connectionString: urlOf(cluster.primary) });
+      const real = new pg.Pool({ ...options, connectionString: cluster.primary.url() });
       const outcomes = [];
       for (const one of [real, pool(options)]) {
         outcomes.push(await work(one));

@@ -9,7 +9,7 @@ import { describe, expect, test } from "vitest";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -34,7 +34,7 @@ async function rowsOn(cluster: Cluster): Promise<string[]> {
 
 describe.skipIf(missing)(`Drizzle and Kysely over holdfast/pg ${missing ?? ""}`, () => {
   test("read on while the primary is replaced", { timeout: 180_000 }, async () => {
-    await using cluster = await startCluster({ replicas: 2, synchronous: true });
+    await using cluster = await startCluster({ replicas: 2, synchronous: true, grants: failoverGrants() });
     await cluster.primary.query('create table written (id int not null, "by" text not null)');
     await cluster.waitCaughtUp();
     await using db = createHoldfast({

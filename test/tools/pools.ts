@@ -12,6 +12,7 @@ import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { ask } from "../cluster/admin.ts";
 import { until } from "../cluster/mod.ts";
+import { ORDINARY, SUPERUSER } from "../cluster/roles.ts";
 
 /** What a tool's test is given. Its end closes the pool and what lies under it. */
 export interface Place extends AsyncDisposable {
@@ -97,7 +98,7 @@ let databases = 0;
 /** Makes a database and waits until the replica has it too. */
 async function makeDatabase(): Promise<string> {
   const name = `tool_${process.pid}_${++databases}`;
-  await onServer(primary, `create database ${name}`);
+  await onServer(primary, `create database ${name} owner ${ORDINARY}`);
   await until(
     async () =>
       (await onServer(replica, "select from pg_database where datname = $1", [name])).length > 0,
@@ -112,12 +113,12 @@ function onServer<R extends Record<string, unknown>>(
   params: readonly unknown[] = [],
 ): Promise<R[]> {
   return ask<R>(
-    { port, database: "postgres", user: "postgres", password: undefined },
+    { port, database: "postgres", user: SUPERUSER, password: undefined },
     text,
     params,
   );
 }
 
 function urlOf(port: number, database: string): string {
-  return `postgres://postgres@127.0.0.1:${port}/${database}`;
+  return `postgres://${ORDINARY}@127.0.0.1:${port}/${database}`;
 }

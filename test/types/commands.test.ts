@@ -74,7 +74,7 @@ describe.skipIf(missing)(`rows affected ${missing ?? ""}`, () => {
     await double?.close();
     await cluster?.stop();
   });
-  beforeEach(() => cluster.primary.query(SETUP));
+  beforeEach(() => cluster.primary.migrate(SETUP));
 
   const path = { connection: { search_path: "counted" } };
 
@@ -98,7 +98,7 @@ describe.skipIf(missing)(`rows affected ${missing ?? ""}`, () => {
       }
       await sql.end();
       expect(counts.filter((count) => count > 0).length).toBeGreaterThan(10);
-      await cluster.primary.query(SETUP);
+      await cluster.primary.migrate(SETUP);
       const connector = postgres({ url: cluster.primary.url(), ...path });
       const answers = await all(await connector.connect({ timeoutMs: 5_000 }), prepare);
       expect(answers.map(({ rowsAffected }) => rowsAffected)).toEqual(counts);
@@ -109,7 +109,7 @@ describe.skipIf(missing)(`rows affected ${missing ?? ""}`, () => {
     const connection = await neon(double.options()).connect({ timeoutMs: 5_000 });
     const client = new Client({
       host: "127.0.0.1",
-      user: "postgres",
+      user: cluster.user,
       database: "postgres",
       ssl: false,
     });
@@ -126,7 +126,7 @@ describe.skipIf(missing)(`rows affected ${missing ?? ""}`, () => {
       counts.push(READS.includes(text) ? 0 : rowCount ?? 0);
     }
     await client.end();
-    await cluster.primary.query(SETUP);
+    await cluster.primary.migrate(SETUP);
     // A script goes over a WebSocket, and whatever follows as well.
     await connection.run(begin, [], { prepare: false });
     const answers = await all(connection, false);

@@ -146,7 +146,7 @@ describe.skipIf(missing)(`types of the database's own ${missing ?? ""}`, () => {
     await cluster.primary.query("drop role if exists blind; create role blind login");
     await cluster.primary.query("revoke select on pg_type from public");
     try {
-      const url = cluster.primary.url().replace("postgres@", "blind@");
+      const url = cluster.primary.url().replace(`${cluster.user}@`, "blind@");
       const blind = postgres(url);
       const first = await blind.connect({ timeoutMs: 10_000 });
       await first.run("begin", [], PREPARE);

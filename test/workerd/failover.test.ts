@@ -5,13 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { type HoldfastEvent, tokenTableSql } from "../../mod.ts";
-import {
-  type Cluster,
-  type ClusterNode,
-  startCluster,
-  until,
-  whyNoCluster,
-} from "../cluster/mod.ts";
+import { type Cluster, type ClusterNode, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { type Answer, type FailoverShape, type Order, WAYS } from "./failover-orders.ts";
 import { type Place, startPlace } from "./place.ts";
 
@@ -30,7 +24,7 @@ describe.skipIf(missing)(`a coordinator that replaces a primary ${missing ?? ""}
   let cluster: Cluster;
   let place: Place;
   beforeEach(async () => {
-    cluster = await startCluster({ replicas: 2, synchronous: true });
+    cluster = await startCluster({ replicas: 2, synchronous: true, grants: failoverGrants() });
     await cluster.primary.query(`
       create table written (id text not null);
       create table keyed (id text primary key);

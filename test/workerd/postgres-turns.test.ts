@@ -68,7 +68,7 @@ describe.skipIf(missing)(`round trips of postgres() in workerd ${missing ?? ""}`
         });
       });
     });
-    const url = gate.url.replace("postgres@", "postgres:secret@");
+    const url = gate.url.replace("@", ":secret@");
     const body = JSON.stringify({ do: "run", url, text: "insert into note values (1)" });
     const told = await (await place.fetch("/request", { method: "POST", body })).json() as Told;
     expect(told.error).toMatchObject({ phase: "connecting", code: "08P01", connection: "broken" });

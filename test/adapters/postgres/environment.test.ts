@@ -135,7 +135,7 @@ describe.skipIf(missing)(`a login from the environment ${missing ?? ""}`, () => 
 
   test("Deno needs no permission but the network's, and reads what it may", async () => {
     const bare = `postgres://127.0.0.1:${cluster.primary.port}/postgres`;
-    expect(await inDeno(cluster.primary.url())).toBe("postgres");
+    expect(await inDeno(cluster.primary.url())).toBe(cluster.user);
     expect(await inDeno(bare, "--allow-env=PGUSER,PGPASSWORD")).toBe("ann");
     expect(await inDeno("postgres://", "--allow-env")).toBe("ann");
     expect(await inDeno(bare)).toContain("There is no user to log in as");

@@ -7,6 +7,7 @@
 
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { ORDINARY } from "../../cluster/roles.ts";
 import { frame, nul } from "./messages.ts";
 
 /** What happens to a connection that comes in. */
@@ -34,7 +35,7 @@ export class Gate implements AsyncDisposable {
   }
 
   get url(): string {
-    return `postgres://postgres@127.0.0.1:${this.port}/postgres`;
+    return `postgres://${ORDINARY}@127.0.0.1:${this.port}/postgres`;
   }
 
   /** Cuts every line: `fin` as a process that ends, `rst` as a machine that has forgotten us. */

@@ -18,7 +18,7 @@ describe("connect()", () => {
 
   async function connect(treatment: Treatment, timeoutMs = 10_000): Promise<Connection> {
     gate = await openGate(treatment);
-    const url = gate.url.replace("postgres@", "postgres:secret@");
+    const url = gate.url.replace("@", ":secret@");
     return await postgres(url).connect({ timeoutMs });
   }
 

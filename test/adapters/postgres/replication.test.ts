@@ -6,14 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { ServerView } from "../../../src/model/server-view.ts";
 import type { Connection, Replication } from "../../../src/ports.ts";
-import {
-  type Cluster,
-  type ClusterNode,
-  startCluster,
-  until,
-  whyNoCluster,
-  writeOwned,
-} from "../../cluster/mod.ts";
+import { type Cluster, type ClusterNode, failoverGrants, startCluster, until, whyNoCluster, writeOwned } from "../../cluster/mod.ts";
 import { conninfo } from "../../cluster/settings.ts";
 
 const missing = whyNoCluster();
@@ -31,6 +24,7 @@ describe.skipIf(missing)(`PgReplication ${missing ?? ""}`, { timeout: 60_000 }, 
     cluster = await startCluster({
       auth: "scram-sha-256",
       password: PASSWORD,
+      grants: failoverGrants(),
       settings: { wal_retrieve_retry_interval: "50ms" },
     });
     const [first, second] = cluster.replicas;

@@ -72,7 +72,7 @@ describe.skipIf(missing)(`at a server and behind PgBouncer ${missing ?? ""}`, ()
   });
 
   const urlOf = (...at: readonly unknown[]): string =>
-    `postgres://postgres@${at.map((port) => `127.0.0.1:${String(port)}`).join()}/postgres`;
+    `postgres://${cluster.user}@${at.map((port) => `127.0.0.1:${String(port)}`).join()}/postgres`;
   const OFF = { statementTimeoutMs: 0, connection: { enable_seqscan: false } };
   const SETTINGS = "select current_setting('statement_timeout'), current_setting('enable_seqscan')";
   const STANDBY = "select pg_is_in_recovery()";

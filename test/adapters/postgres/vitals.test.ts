@@ -4,20 +4,15 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import pg from "postgres";
 import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
 import type { Connection, Vitals } from "../../../src/ports.ts";
-import {
-  type Cluster,
-  type ClusterNode,
-  startCluster,
-  until,
-  whyNoCluster,
-} from "../../cluster/mod.ts";
+import { type Cluster, type ClusterNode, ORDINARY, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
 import { WAYS } from "./ways.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 const PREPARE = { prepare: true };
-const ROLES = ["postgres", "plain"] as const;
+/** One sees everybody's sessions and the WAL receiver, the other does not. */
+const ROLES = ["watcher", ORDINARY] as const;
 
 describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
   let cluster: Cluster;
@@ -29,7 +24,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     const [one, two] = cluster.replicas;
     if (one === undefined || two === undefined) throw new Error("No replicas");
     [primary, replicas] = [cluster.primary, [one, two]];
-    await primary.query("create role plain login");
+    await primary.query("create role watcher login in role pg_monitor");
     await primary.query("create role poor login");
     await primary.query("create table t (n int)");
     await cluster.waitCaughtUp();

@@ -3,7 +3,7 @@ import type { Fault } from "../fault.ts";
 export const nobodyListens: Fault = {
   name: "connection refused",
   strikes: "connect",
-  postgres: ({ nowhere }) => ({ settings: `postgres://postgres:pw@127.0.0.1:${nowhere}/postgres` }),
+  postgres: ({ nowhere }) => ({ settings: `postgres://app:pw@127.0.0.1:${nowhere}/postgres` }),
   neon: ({ double, nowhere }) => ({
     settings: { ...double.options(), sqlUrl: `http://127.0.0.1:${nowhere}/sql` },
   }),

@@ -1,9 +1,10 @@
 import type { Fault } from "../fault.ts";
+import { ORDINARY } from "../../cluster/roles.ts";
 
 export const refusedLogin: Fault = {
   name: "login refused",
   strikes: "connect",
-  postgres: ({ urlOf }) => ({ settings: urlOf("postgres", "wrong") }),
-  neon: ({ double }) => ({ settings: double.options("postgres", "wrong") }),
+  postgres: ({ urlOf }) => ({ settings: urlOf(ORDINARY, "wrong") }),
+  neon: ({ double }) => ({ settings: double.options(ORDINARY, "wrong") }),
   planetscale: ({ settingsOf }) => ({ settings: settingsOf("wrong") }),
 };
