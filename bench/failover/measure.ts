@@ -5,7 +5,12 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Cluster, type ClusterNode, failoverGrants, startCluster } from "../../test/cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  failoverGrants,
+  startCluster,
+} from "../../test/cluster/mod.ts";
 import { runInChild } from "../child/run-in-child.ts";
 import type { Target } from "../contestants/readers.ts";
 import { instant } from "../instant.ts";
@@ -82,7 +87,11 @@ async function measure(
   event: Event,
   { warmUpMs, watchMs }: FailoverEffort,
 ): Promise<FailoverSample> {
-  await using cluster = await startCluster({ replicas: 2, synchronous: true, grants: failoverGrants() });
+  await using cluster = await startCluster({
+    replicas: 2,
+    synchronous: true,
+    grants: failoverGrants(),
+  });
   await using stack = new AsyncDisposableStack();
   const { primary } = cluster;
   await primary.query(TABLES);

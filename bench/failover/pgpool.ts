@@ -10,7 +10,7 @@ import { chownSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import pg from "pg";
-import { type Cluster, until } from "../../test/cluster/mod.ts";
+import { type Cluster, ORDINARY, until } from "../../test/cluster/mod.ts";
 import { freePort, identity } from "../../test/cluster/place.ts";
 
 const PROGRAM = "/usr/sbin/pgpool";
@@ -67,7 +67,7 @@ export async function startPgpool(cluster: Cluster): Promise<Pgpool> {
     said = (said + String(chunk)).slice(-2_000);
     started ||= said.includes("successfully started");
   });
-  const url = `postgres://postgres@127.0.0.1:${port}/postgres`;
+  const url = `postgres://${ORDINARY}@127.0.0.1:${port}/postgres`;
   try {
     await until(async () => started && await passes(url), {
       what: "pgpool-II",

@@ -7,7 +7,12 @@
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { memoryStore } from "../../adapters/stores/memory/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
-import { type Cluster, type ClusterNode, failoverGrants, startCluster } from "../../test/cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  failoverGrants,
+  startCluster,
+} from "../../test/cluster/mod.ts";
 import { SCHEMA } from "./load.ts";
 
 /** Servers, and a holdfast over them. */

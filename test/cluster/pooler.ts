@@ -101,7 +101,9 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   makeOwned(folder);
   const port = await freePort();
   const { password } = new URL(node.url());
-  const users = [cluster.user, SUPERUSER].map((user) => `"${user}" "${decodeURIComponent(password)}"\n`);
+  const users = [cluster.user, SUPERUSER].map((user) =>
+    `"${user}" "${decodeURIComponent(password)}"\n`
+  );
   writeOwned(join(folder, "users"), users.join(""));
   const settings: Record<string, string | number> = {
     listen_addr: "127.0.0.1",

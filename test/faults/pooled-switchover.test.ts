@@ -3,7 +3,15 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
-import { type Cluster, failoverGrants, type Pooler, startCluster, startPooler, whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
+import {
+  type Cluster,
+  failoverGrants,
+  type Pooler,
+  startCluster,
+  startPooler,
+  whyNoCluster,
+  whyNoPooler,
+} from "../cluster/mod.ts";
 
 const missing = whyNoCluster() ?? whyNoPooler();
 if (missing) console.error(missing);

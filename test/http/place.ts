@@ -15,7 +15,7 @@ import {
   type Problem,
   type Scope,
 } from "../../adapters/http/mod.ts";
-import type { Cluster } from "../cluster/mod.ts";
+import type { ClusterNode } from "../cluster/mod.ts";
 
 /** One token of each scope. */
 export type Tokens = Readonly<Record<Scope, string>>;
@@ -66,7 +66,7 @@ export async function makeTokens(): Promise<
 
 /** An endpoint over the cluster. */
 export async function startEdge(
-  cluster: Pick<Cluster, "nodes">,
+  cluster: { readonly nodes: readonly Pick<ClusterNode, "name" | "url">[] },
   options: EdgeOptions = {},
   more: Partial<HoldfastOptions> = {},
 ): Promise<EdgePlace> {

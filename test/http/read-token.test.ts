@@ -133,8 +133,9 @@ describe.skipIf(missing)(`a token that may only read ${missing ?? ""}`, () => {
     }
     await cluster.primary.query("select lo_from_bytea(4242, 'x')");
     before = JSON.stringify(await cluster.primary.query(PRINT));
+    const nodes = [{ name: "primary", url: () => cluster.primary.superuserUrl() }];
     // One connection, so that whatever is left on it meets the next caller.
-    edge = await startEdge(cluster, {}, { pool: { max: 1 } });
+    edge = await startEdge({ nodes }, {}, { pool: { max: 1 } });
   });
   afterEach(async () => {
     const now = JSON.stringify(await cluster.primary.query(PRINT));

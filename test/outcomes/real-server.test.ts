@@ -24,6 +24,11 @@ beforeAll(async () => {
   await cluster.primary.query("insert into t values (4711, 'x')");
   await cluster.primary.query("create sequence s");
   await cluster.primary.query("create extension dblink");
+  // Without these, the statements that need them would fail for the right, and not for what they are to show.
+  await cluster.grant([
+    "execute on function pg_switch_wal, pg_create_restore_point, pg_wal_replay_pause",
+    "set on parameter temp_file_limit",
+  ]);
   await cluster.primary.query(
     `create procedure half() language plpgsql as $$ begin
        insert into t values (1, 'half'); commit; raise exception using errcode = '40001'; end $$`,
@@ -135,7 +140,7 @@ describe.skipIf(missing)("judge() on a real primary", () => {
     ["cancelled statement no", ["set transaction_timeout = 20", "select pg_sleep(60)"]],
     ["disconnected endpoint unknown", ["select pg_terminate_backend(pg_backend_pid())"]],
     ["unavailable statement unknown", [
-      "select * from dblink('host=127.0.0.1 port=1', 'select 1') as x (a int)",
+      "select * from dblink('host=127.0.0.1 port=1 password=x', 'select 1') as x (a int)",
     ]],
   ])("judge() says %s of %j", async (expected, texts) => {
     expect(words(classifyFailure(await failing(primary, texts), "postgres"))).toBe(expected);

@@ -34,7 +34,11 @@ async function rowsOn(cluster: Cluster): Promise<string[]> {
 
 describe.skipIf(missing)(`Drizzle and Kysely over holdfast/pg ${missing ?? ""}`, () => {
   test("read on while the primary is replaced", { timeout: 180_000 }, async () => {
-    await using cluster = await startCluster({ replicas: 2, synchronous: true, grants: failoverGrants() });
+    await using cluster = await startCluster({
+      replicas: 2,
+      synchronous: true,
+      grants: failoverGrants(),
+    });
     await cluster.primary.query('create table written (id int not null, "by" text not null)');
     await cluster.waitCaughtUp();
     await using db = createHoldfast({

@@ -5,7 +5,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { type HoldfastEvent, tokenTableSql } from "../../mod.ts";
-import { type Cluster, type ClusterNode, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  failoverGrants,
+  startCluster,
+  until,
+  whyNoCluster,
+} from "../cluster/mod.ts";
 import { type Answer, type FailoverShape, type Order, WAYS } from "./failover-orders.ts";
 import { type Place, startPlace } from "./place.ts";
 

@@ -1,12 +1,13 @@
 /** What only a primary with a standby, a frozen server or a password can show. */
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { postgres, type PostgresNotice } from "../../../adapters/postgres/mod.ts";
 import { judgeAnswer } from "../../../src/outcomes/answer-warnings.ts";
 import type { Connection } from "../../../src/ports.ts";
 import {
   type Cluster,
   type ClusterNode,
+  failoverGrants,
   startCluster,
   until,
   whyNoCluster,
@@ -104,10 +105,17 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
       role: "replica",
       system: head.system,
       transactions: expect.any(Number),
-      timeline: 1,
       replayedTimeline: 1,
       receiving: true,
     });
+  });
+
+  test("inspect() tells the timeline that a replica receives to a role with pg_read_all_stats", async () => {
+    await cluster.grant(["pg_read_all_stats"]);
+    onTestFinished(async () => {
+      await cluster.primary.query(`revoke pg_read_all_stats from ${cluster.user}`);
+    });
+    expect(await (await connect(standby)).inspect()).toMatchObject({ timeline: 1 });
   });
 
   test("inspect() tells a server that refuses all writes from a session that does not want any", async () => {
@@ -131,11 +139,10 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
 
   test("inspect() tells the role alone to who may not read the timeline", async () => {
     await cluster.primary.query("revoke execute on function pg_current_wal_lsn() from public");
-    await cluster.primary.query("create role poor login password 'poor'");
-    await cluster.waitCaughtUp();
-    const url = new URL(cluster.primary.url());
-    url.username = url.password = "poor";
-    const connection = await postgres(url.href).connect({ timeoutMs: 10_000 });
+    onTestFinished(async () => {
+      await cluster.primary.query("grant execute on function pg_current_wal_lsn() to public");
+    });
+    const connection = await postgres(cluster.primary.url()).connect({ timeoutMs: 10_000 });
     expect(await connection.inspect()).toEqual({ role: "primary" });
     expect(await connection.inspect()).toEqual({ role: "primary" });
     await connection.close();
@@ -260,6 +267,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
 
   // Last: afterwards there is no standby any more.
   test("promote() makes a replica the primary, and its open connections are told", async () => {
+    await cluster.grant(failoverGrants());
     const [asker, listener] = [await connect(standby), await connect(standby)];
     await asker.promote?.();
     await until(async () => (await asker.inspect()).role === "primary", {

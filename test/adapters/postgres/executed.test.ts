@@ -21,7 +21,7 @@ describe.skipIf(whyNoCluster() !== undefined)("whether a statement ran", () => {
   });
   beforeEach(async () => {
     await cluster.primary.query("drop table if exists t, other");
-    await cluster.primary.query("create table t as select 1 as id");
+    await cluster.primary.migrate("create table t as select 1 as id");
   });
   afterAll(async () => {
     await double?.close();
@@ -84,6 +84,7 @@ describe.skipIf(whyNoCluster() !== undefined)("whether a statement ran", () => {
 
     test("a deadlock ends it", async () => {
       await cluster.primary.query("create table other (id int)");
+      await cluster.grant(["set on parameter deadlock_timeout"]);
       await using connection = await connect();
       await using locker = await connect();
       const text = "insert into other select id from t where id = $1";

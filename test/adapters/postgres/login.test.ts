@@ -207,7 +207,7 @@ describe.skipIf(missing)(`the login ${missing ?? ""}`, () => {
     const to = postgres({ url: cluster.primary.url(), port: gate.port }).renew();
     await read(to);
     gate.treatment = passTo(pooler.port);
-    const pooled = { who: "scram-sha-256:postgres", role: undefined };
+    const pooled = { who: `scram-sha-256:${cluster.user}`, role: undefined };
     expect(await read(to)).toMatchObject(pooled);
     expect(await read(to)).toEqual({ ...pooled, isEarly: false });
   });

@@ -13,20 +13,15 @@ describe.skipIf(whyNoCluster() !== undefined)("place()", () => {
   let cluster: Cluster;
   const open: Connection[] = [];
 
-  /** As a role without any rights of its own, as an application's may be. */
   const connect = async (url: string): Promise<Connection> => {
-    const own = new URL(url);
-    own.username = "app";
-    own.password = "secret";
-    const connection = await postgres(own.href).connect({ timeoutMs: 5_000 });
+    const connection = await postgres(url).connect({ timeoutMs: 5_000 });
     open.push(connection);
     return connection;
   };
 
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 1 });
-    await cluster.primary.query("create role app login password 'secret'");
-    await cluster.primary.query("create table t (id int); grant select on t to app");
+    await cluster.primary.query("create table t (id int)");
     await cluster.waitCaughtUp();
   });
   afterAll(async () => {

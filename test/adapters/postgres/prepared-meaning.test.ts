@@ -28,9 +28,12 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 0 });
     trips = await countRoundTrips(cluster.primary.port);
+    for (const kind of ["schemas", "tables"]) {
+      await cluster.primary.query(`alter default privileges grant all on ${kind} to public`);
+    }
     for (const name of TENANTS) {
       if (name !== "public") {
-        await cluster.primary.query(`create role ${name} superuser`);
+        await cluster.primary.query(`create role ${name} role ${cluster.user}`);
         await cluster.primary.query(`create schema ${name}`);
       }
       await cluster.primary.query(`create type ${name}.state as enum ('new')`);
@@ -193,7 +196,8 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
       ],
       ["a temporary table", "create temp table job as table a.job", "a", "discard temp", "public"],
     ])("is not used: %s", async (_, ...steps) => {
-      const connection = await connect();
+      const changesUser = steps.join().includes("session authorization");
+      const connection = await connect(changesUser ? cluster.primary.superuserUrl() : undefined);
       for (const step of ["public", ...steps]) {
         if (typeof step === "string" && TENANTS.includes(step)) {
           await expectTenant(connection, step);
@@ -270,7 +274,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
 
     async function warm(url?: string): Promise<Connection> {
       await cluster.primary.query("drop table if exists person");
-      await cluster.primary.query("create table person as select 'Ann'::text as name");
+      await cluster.primary.migrate("create table person as select 'Ann'::text as name");
       // Whatever earlier tests have left is too old.
       vi.setSystemTime(Date.now() + 10 * MAX_AGE_MS * ++warmed);
       const connection = await connect(url);

@@ -6,7 +6,15 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { ServerView } from "../../../src/model/server-view.ts";
 import type { Connection, Replication } from "../../../src/ports.ts";
-import { type Cluster, type ClusterNode, failoverGrants, startCluster, until, whyNoCluster, writeOwned } from "../../cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  failoverGrants,
+  startCluster,
+  until,
+  whyNoCluster,
+  writeOwned,
+} from "../../cluster/mod.ts";
 import { conninfo } from "../../cluster/settings.ts";
 
 const missing = whyNoCluster();

@@ -4,7 +4,14 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import pg from "postgres";
 import { postgres, type PostgresOptions } from "../../../adapters/postgres/mod.ts";
 import type { Connection, Vitals } from "../../../src/ports.ts";
-import { type Cluster, type ClusterNode, ORDINARY, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  ORDINARY,
+  startCluster,
+  until,
+  whyNoCluster,
+} from "../../cluster/mod.ts";
 import { WAYS } from "./ways.ts";
 
 const missing = whyNoCluster();

@@ -36,7 +36,9 @@ export async function startServers(topology: Topology): Promise<Servers> {
   await primary.query(ROLES);
   let pooler = topology === "pooler" ? await startPoolerForApp(cluster) : undefined;
   stack.defer(() => pooler?.[Symbol.asyncDispose]());
-  const operator = stack.use(await Operator.connect(primary.superuserUrl(), replica?.superuserUrl()));
+  const operator = stack.use(
+    await Operator.connect(primary.superuserUrl(), replica?.superuserUrl()),
+  );
   const started = stack.move();
   return {
     topology,

@@ -6,7 +6,13 @@ import { drizzle } from "drizzle-orm/neon-http";
 import { integer, pgTable, text } from "drizzle-orm/pg-core";
 import { describe, expect, test } from "vitest";
 import { tokenTableSql } from "../../../mod.ts";
-import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import {
+  type Cluster,
+  failoverGrants,
+  startCluster,
+  until,
+  whyNoCluster,
+} from "../../cluster/mod.ts";
 import { makeTokens } from "../place.ts";
 import { inWorkerd, onNode } from "./served.ts";
 import { termsOn } from "./terms.ts";
@@ -33,7 +39,11 @@ describe.skipIf(missing).each([["Node", onNode], ["workerd", inWorkerd]] as cons
   `clients of Neon's over holdfast on %s, while the primary dies ${missing ?? ""}`,
   (_place, start) => {
     test("no call fails, and each write is there once", { timeout: 180_000 }, async () => {
-      await using cluster = await startCluster({ replicas: 2, synchronous: true, grants: failoverGrants() });
+      await using cluster = await startCluster({
+        replicas: 2,
+        synchronous: true,
+        grants: failoverGrants(),
+      });
       await cluster.primary.query(
         `create table written (id int not null, "by" text not null); ${tokenTableSql("postgres")}`,
       );

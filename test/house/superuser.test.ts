@@ -1,0 +1,32 @@
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { ROOT } from "../../scripts/step.ts";
+
+/** Who may log in as a superuser, and why. Everybody else takes `node.url()`, and names the grants that it needs. */
+const ALLOWED: Readonly<Record<string, string>> = {
+  "test/adapters/postgres/prepared-meaning.test.ts":
+    "`set session authorization` cannot be granted",
+  "test/chaos/ring.ts": "the replicas' own login",
+  "test/differential/run/servers.ts": "the operator, who ends sessions and pauses the replay",
+  "test/http/read-token.test.ts": "a read token writes nothing, even where the role could",
+  "test/tools/pools.ts": "creates the databases and reads pg_stat_statements",
+};
+
+const AS_SUPERUSER: readonly RegExp[] = [
+  /\bsuperuserUrl\b|\bSUPERUSER\b(?!_)/,
+  /:\/\/postgres[:@]/,
+  /\b(user|username|PGUSER)"?\s*[:=]\s*"postgres"/,
+  /\b(create|alter) (role|user) [^;\n]*\bsuperuser\b/i,
+];
+
+test("only the listed tests log in as a superuser", () => {
+  const found = globSync("test/**/*.ts", {
+    cwd: ROOT,
+    exclude: ["**/node_modules", "test/cluster", "test/house/superuser.test.ts"],
+  }).filter((file) => {
+    const text = readFileSync(join(ROOT, file), "utf8");
+    return AS_SUPERUSER.some((pattern) => pattern.test(text));
+  });
+  expect(found.sort()).toEqual(Object.keys(ALLOWED).sort());
+});
