@@ -13,11 +13,11 @@ export interface OneServer {
 }
 
 /** Call it inside `describe`. */
-export function oneServer(setup: string): OneServer {
+export function oneServer(setup: string, grants: readonly string[] = []): OneServer {
   const open: Holdfast[] = [];
   let cluster: Cluster;
   beforeAll(async () => {
-    cluster = await startCluster({ replicas: 0 });
+    cluster = await startCluster({ replicas: 0, grants });
     await cluster.primary.query(setup);
   });
   afterEach(async () => {

@@ -3,7 +3,7 @@
 import driver from "postgres";
 import { beforeEach, describe, expect, test } from "vitest";
 import { postgres, type PostgresOptions } from "../../adapters/postgres/mod.ts";
-import { whyNoCluster } from "../cluster/mod.ts";
+import { failoverGrants, whyNoCluster } from "../cluster/mod.ts";
 import { oneServer } from "./one-server.ts";
 
 const missing = whyNoCluster();
@@ -24,7 +24,7 @@ const WAYS: readonly (readonly [string, Omit<PostgresOptions, "url">])[] = [
 ];
 
 describe.skipIf(missing)(`holdfast's own statements ${missing ?? ""}`, () => {
-  const { sql, url, holdfast } = oneServer("create table counters (n int)");
+  const { sql, holdfast } = oneServer("create table counters (n int)");
   beforeEach(async () => {
     await sql("drop table if exists holdfast_token");
     await sql("truncate counters");
@@ -65,18 +65,28 @@ describe.skipIf(missing)(`holdfast's own statements ${missing ?? ""}`, () => {
     }
     expect(await sum()).toBe(2);
   });
-
-  test.each(WAYS)("for health checks, positions and failovers, with %s", async (_, options) => {
-    const connection = await postgres({ ...options, url: url() }).connect({ timeoutMs: 30_000 });
-    try {
-      expect(await connection.inspect?.()).toMatchObject({ role: "primary", generation: 1 });
-      expect(await connection.measure?.()).toHaveProperty("connectionsMax");
-      expect(await connection.rehearse?.()).toEqual({ writable: true });
-      expect(await connection.place?.()).toMatchObject({ role: "primary", timeline: 1 });
-      expect(await connection.replication?.view()).toMatchObject({ role: "primary", timeline: 1 });
-      expect(await connection.replication?.lock()).toBe(true);
-    } finally {
-      await connection.close();
-    }
-  });
 });
+
+describe.skipIf(missing)(
+  `holdfast's own statements with the grants for a failover ${missing ?? ""}`,
+  () => {
+    const { url } = oneServer("", failoverGrants());
+
+    test.each(WAYS)("for health checks, positions and failovers, with %s", async (_, options) => {
+      const connection = await postgres({ ...options, url: url() }).connect({ timeoutMs: 30_000 });
+      try {
+        expect(await connection.inspect?.()).toMatchObject({ role: "primary", generation: 1 });
+        expect(await connection.measure?.()).toHaveProperty("connectionsMax");
+        expect(await connection.rehearse?.()).toEqual({ writable: true });
+        expect(await connection.place?.()).toMatchObject({ role: "primary", timeline: 1 });
+        expect(await connection.replication?.view()).toMatchObject({
+          role: "primary",
+          timeline: 1,
+        });
+        expect(await connection.replication?.lock()).toBe(true);
+      } finally {
+        await connection.close();
+      }
+    });
+  },
+);

@@ -138,7 +138,7 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
   });
 
   test("a standby promoted by hand gets the next write, while the old primary is up and refuses them", async () => {
-    const urls = cluster.nodes.map((node) => asApp(node.url()));
+    const urls = cluster.nodes.map((node) => node.url());
     await using db = open(urls, { probe: { intervalMs: 3_600_000 } });
     expect(await write(db)).toBe("0");
     await db.discover();

@@ -41,7 +41,7 @@ describe.skipIf(missing)(`db.tokens.prepare() on PostgreSQL ${missing ?? ""}`, (
 
   /** A layout that no release had: without the column and the index that came last. */
   async function makeOlderTable(): Promise<void> {
-    await sql(
+    await cluster.primary.migrate(
       "create table holdfast_token (id text primary key, print text, outcome text, at timestamptz not null default now())",
     );
     await sql("insert into holdfast_token values ('old', 'transaction', '\"kept\"')");

@@ -14,9 +14,9 @@ const ALLOWED: Readonly<Record<string, string>> = {
 };
 
 const AS_SUPERUSER: readonly RegExp[] = [
-  /\bsuperuserUrl\b|\bSUPERUSER\b(?!_)/,
+  /\bsuperuserUrl\b|import \{[^}]*\bSUPERUSER\b/,
   /:\/\/postgres[:@]/,
-  /\b(user|username|PGUSER)"?\s*[:=]\s*"postgres"/,
+  /\b(user|username|PGUSER)"?\s*[:=]\s*"postgres"|Role\("postgres"/,
   /\b(create|alter) (role|user) [^;\n]*\bsuperuser\b/i,
 ];
 
