@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { AvailabilitySystemBuilder } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { createUsers, endpoint } from "./users.ts";
 
 const missing = whyNoCluster();
@@ -11,7 +11,7 @@ let cluster: Cluster;
 beforeAll(async () => {
   if (missing) return;
   // Not synchronous: after the failover the new primary has no replica that could confirm a commit.
-  cluster = await startCluster({ replicas: 3 });
+  cluster = await startCluster({ replicas: 3, grants: failoverGrants() });
   await createUsers(cluster);
 });
 

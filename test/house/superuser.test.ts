@@ -10,6 +10,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "test/chaos/ring.ts": "the replicas' own login",
   "test/differential/run/servers.ts": "the operator, who ends sessions and pauses the replay",
   "test/http/read-token.test.ts": "a read token writes nothing, even where the role could",
+  "test/statement/standby.test.ts": "a missing right would hide that a standby refuses a function",
   "test/tools/pools.ts": "creates the databases and reads pg_stat_statements",
 };
 

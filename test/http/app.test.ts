@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { type AuditRecord, hashToken, newToken } from "../../adapters/http/mod.ts";
 import type { HoldfastEvent } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { type EdgePlace, startEdge } from "./place.ts";
 import { readEvents } from "./events.ts";
 
@@ -195,6 +195,7 @@ describe.skipIf(missing)(`an edge endpoint ${missing ?? ""}`, () => {
   });
 
   test("replaces the primary, and refuses what cannot be", async () => {
+    await cluster.grant(failoverGrants());
     const wrong = await edge.ask("POST /failover", { from: "replica1", to: "primary" });
     expect(wrong).toMatchObject({ status: 409, body: { error: { code: "USAGE" } } });
     const done = await edge.ask("POST /failover", { from: "primary", to: "replica1" });

@@ -42,7 +42,7 @@ describe.skipIf(missing)(`search_path in options ${missing ?? ""}`, () => {
   const opened: Holdfast[] = [];
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 0 });
-    await cluster.primary.query(`create schema app; create table app.note (text text);
+    await cluster.primary.migrate(`create schema app; create table app.note (text text);
       create table public.note (text text); insert into public.note values ('of another schema')`);
     double = await startDouble(cluster.primary.port);
   });

@@ -13,7 +13,7 @@ beforeAll(async () => {
   for (const text of SETUP) await cluster.primary.query(text);
   const [replica] = cluster.replicas;
   if (replica === undefined) throw new Error("The cluster has no replica");
-  client = new pg.Client({ connectionString: replica.url() });
+  client = new pg.Client({ connectionString: replica.superuserUrl() });
   await client.connect();
   await until(
     async () => {

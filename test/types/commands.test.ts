@@ -67,7 +67,8 @@ describe.skipIf(missing)(`rows affected ${missing ?? ""}`, () => {
   let cluster: Cluster;
   let double: Double;
   beforeAll(async () => {
-    cluster = await startCluster({ replicas: 0 });
+    // For `copy … to` a file.
+    cluster = await startCluster({ replicas: 0, grants: ["pg_write_server_files"] });
     double = await startDouble(cluster.primary.port);
   });
   afterAll(async () => {

@@ -1,7 +1,7 @@
 /** The coordinator looks at endpoints, and promotes one, through their pool objects. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import type { Snapshot } from "../../mod.ts";
 import { type Place, startPlace } from "./place.ts";
 
@@ -12,7 +12,7 @@ describe.skipIf(missing)(`pool objects and a coordinator ${missing ?? ""}`, () =
   let cluster: Cluster;
   let place: Place;
   beforeAll(async () => {
-    cluster = await startCluster({ replicas: 1 });
+    cluster = await startCluster({ replicas: 1, grants: failoverGrants() });
     await cluster.primary.query("create table note (id serial)");
     await cluster.waitCaughtUp();
     place = await startPlace({

@@ -1,7 +1,7 @@
 /** What a person commands is done by the coordinator, in the database first, and followed by every isolate. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { until, whyNoCluster } from "../cluster/mod.ts";
+import { failoverGrants, until, whyNoCluster } from "../cluster/mod.ts";
 import { type Ground, type SharedPlace, startGround, startShared } from "./shared-place.ts";
 
 const missing = whyNoCluster();
@@ -12,6 +12,7 @@ describe.skipIf(missing)(`commands to a coordinator ${missing ?? ""}`, () => {
   let shared: SharedPlace;
   beforeAll(async () => {
     ground = await startGround();
+    await ground.cluster.grant(failoverGrants());
     const sharing = { quietSyncMs: 500, busySyncMs: 100, coldWaitMs: 10_000, timeoutMs: 10_000 };
     shared = await startShared({ urls: ground.urls, options: { sharing } }, 3);
     for (const isolate of [0, 1]) await shared.query(isolate);
