@@ -139,13 +139,15 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
 
   test("inspect() tells the role alone to who may not read the timeline", async () => {
     await cluster.primary.query("revoke execute on function pg_current_wal_lsn() from public");
-    onTestFinished(async () => {
-      await cluster.primary.query("grant execute on function pg_current_wal_lsn() to public");
-    });
-    const connection = await postgres(cluster.primary.url()).connect({ timeoutMs: 10_000 });
+    await cluster.primary.query("create role poor login password 'poor'");
+    await cluster.waitCaughtUp();
+    const url = new URL(cluster.primary.url());
+    url.username = url.password = "poor";
+    const connection = await postgres(url.href).connect({ timeoutMs: 10_000 });
     expect(await connection.inspect()).toEqual({ role: "primary" });
     expect(await connection.inspect()).toEqual({ role: "primary" });
     await connection.close();
+    await cluster.primary.query("grant execute on function pg_current_wal_lsn() to public");
   });
 
   test("destroy() asks the server to stop, and its backend does", async () => {
