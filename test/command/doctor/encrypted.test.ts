@@ -29,7 +29,7 @@ describe.skipIf(missing)(`holdfast doctor and certificates ${missing ?? ""}`, ()
 
   /** By the name that the certificate is for, or another one. */
   const urlOf = (host: string, rest = ""): string =>
-    `postgres://postgres@${host}:${cluster.primary.port}/postgres?hostaddr=127.0.0.1${rest}`;
+    `postgres://${cluster.user}@${host}:${cluster.primary.port}/postgres?hostaddr=127.0.0.1${rest}`;
 
   test("says whom to trust, and is content then", async () => {
     const unknown = await examined(urlOf("db.test"));
@@ -46,7 +46,7 @@ describe.skipIf(missing)(`holdfast doctor and certificates ${missing ?? ""}`, ()
 
   test("says who is let in, and how", async () => {
     const file = join(cluster.primary.data, "pg_hba.conf");
-    const admin = "host all postgres 127.0.0.1/32 trust\n";
+    const admin = `host all postgres,${cluster.user} 127.0.0.1/32 trust\n`;
     const allow = async (line: string): Promise<void> => {
       writeOwned(file, `${admin}${line}\n`);
       await cluster.primary.query("select pg_reload_conf()");
@@ -54,7 +54,7 @@ describe.skipIf(missing)(`holdfast doctor and certificates ${missing ?? ""}`, ()
     await cluster.primary.query("create role app login");
     await allow("");
     const app = urlOf("db.test", `&sslrootcert=${join(folder, "ca.pem")}`).replace(
-      "postgres@",
+      `${cluster.user}@`,
       "app@",
     );
     const openTo = async (url: string) => (await examined(url)).open;
