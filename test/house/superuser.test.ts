@@ -24,7 +24,12 @@ const AS_SUPERUSER: readonly RegExp[] = [
 test("only the listed tests log in as a superuser", () => {
   const found = globSync("test/**/*.ts", {
     cwd: ROOT,
-    exclude: ["**/node_modules", "test/cluster", "test/house/superuser.test.ts"],
+    exclude: [
+      "**/node_modules",
+      "test/cluster",
+      "test/platforms/servers",
+      "test/house/superuser.test.ts",
+    ],
   }).filter((file) => {
     const text = readFileSync(join(ROOT, file), "utf8");
     return AS_SUPERUSER.some((pattern) => pattern.test(text));

@@ -41,6 +41,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a statement that has run before",
         `create table ${name}.job as select 'new'::${name}.state as state, 1 as ${name}`,
       );
     }
+    await cluster.primary.query("grant b to a");
   });
   afterEach(async () => {
     vi.useRealTimers();

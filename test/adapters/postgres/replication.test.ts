@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { ServerView } from "../../../src/model/server-view.ts";
 import type { Connection, Replication } from "../../../src/ports.ts";
@@ -198,6 +198,10 @@ describe.skipIf(missing)(`PgReplication ${missing ?? ""}`, { timeout: 60_000 }, 
   test("refuseWrites() holds for everybody's next transactions and is seen through a setting of one's own", async () => {
     const replication = await to(primary);
     const other = await to(primary, undefined, { default_transaction_read_only: "off" });
+    onTestFinished(async () => {
+      await primary.query("alter system reset default_transaction_read_only");
+      await primary.query("select pg_reload_conf()");
+    });
     await replication.refuseWrites(true);
     expect((await replication.view()).refusesWrites).toBe(true);
     expect((await other.view()).refusesWrites).toBe(true);

@@ -213,7 +213,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
           ]);
           expect(await vitals(below)).toMatchObject({ lagMs: 0 });
           expect(await above.inspect()).toMatchObject({ role: "primary", generation: 1 });
-          expect(await below.inspect()).toMatchObject({ role: "replica", timeline: 1 });
+          expect(await below.inspect()).toMatchObject({ role: "replica", replayedTimeline: 1 });
           expect(await above.rehearse?.()).toEqual({ writable: true });
           expect(await below.rehearse?.()).toEqual({ writable: false });
         }
