@@ -5,13 +5,16 @@
  * @module
  */
 
+import { spareAttempts } from "../health/hosts.ts";
 import { balance, withdraw } from "./rules/retry-budget.ts";
 import { decide, type Decision } from "./rules/retry.ts";
 import { delayBefore } from "./rules/retry-delay.ts";
 import { elsewhere } from "../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
+import { toError } from "./to-error.ts";
 import { remainingMs } from "./operation.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
+import type { Outcome } from "../model/outcome.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./operation.ts";
@@ -21,8 +24,8 @@ const MAX_REROUTES = 3;
 
 export type NextStep =
   | Decision
-  /** The call waits for `until`, such as a new primary. If that gives `false`, the call fails with `because`. */
-  | { readonly action: "await"; readonly until: Promise<boolean>; readonly because: string };
+  /** The call waits for `until`, such as a new primary. */
+  | { readonly action: "await"; readonly until: Promise<void> };
 
 /** What follows a failed attempt. */
 export function decideRetry(
@@ -40,6 +43,8 @@ export function decideRetry(
   if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
     recordLostCopy(endpoint, operation, failed);
   }
+  // An endpoint that fell silent, and answers no probe either, was not brought down by the statement.
+  if (outcome.executed !== "no" && failed.failure !== undefined) operation.lostAttempts++;
   if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
   // The refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
@@ -48,7 +53,7 @@ export function decideRetry(
   const decision = decide({
     outcome,
     attempt: operation.attempts - operation.reroutes - operation.waits,
-    maxAttempts: retry.maxAttempts,
+    maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
     safe: operation.safety,
     inTransaction: operation.pinnedConnection?.lease !== undefined,
     remainingMs: remainingMs(operation, now),
@@ -57,30 +62,43 @@ export function decideRetry(
     budget: balance(client.budget, now) >= 1,
   });
   const isElsewhere = decision.action === "retry" && decision.where === "elsewhere";
-  const { hooks } = client;
-  const until = isElsewhere
-    ? undefined
-    : hooks.afterFailure?.(client, endpoint, operation, outcome);
-  if (until !== undefined) return { action: "await", until, because: "no primary was found" };
-  if (decision.action === "fail") {
-    const recovered = hooks.beforeGivingUp?.(client, endpoint, operation, failed);
-    if (recovered === undefined) return decision;
-    return { action: "await", until: recovered, because: decision.because };
+  const isLast = decision.action === "fail";
+  const because = isLast ? decision.because : "no primary was found";
+  const until = isElsewhere ? undefined : client.hooks.afterFailure(client, operation, {
+    ...failed,
+    endpoint,
+    isLast,
+    toError: () => toError(endpoint, operation, failed, because),
+  });
+  if (until !== undefined) {
+    operation.waits++;
+    // A statement that will be sent a second time is a retry, though the budget cannot refuse it.
+    if (outcome.executed !== "no") countRetry(client, operation, { endpoint, outcome, delayMs: 0 });
+    return { action: "await", until };
   }
+  if (isLast) return decision;
   if (decision.action === "reroute") {
     if (++operation.reroutes > MAX_REROUTES) {
       return { action: "fail", because: "every endpoint that was asked is read-only" };
     }
     return decision;
   }
-  withdraw(client.budget, now);
   operation.delayMs = decision.delayMs;
-  client.bus.emit({
+  countRetry(client, operation, { endpoint, outcome, delayMs: decision.delayMs });
+  return decision;
+}
+
+function countRetry(
+  { budget, bus }: CallClient,
+  { now, attempts }: Operation,
+  { endpoint, outcome, delayMs }: { endpoint: HealthEndpoint; outcome: Outcome; delayMs: number },
+): void {
+  withdraw(budget, now);
+  bus.emit({
     type: "retry",
     endpoint: endpoint.id,
     kind: outcome.kind,
-    attempt: operation.attempts,
-    delayMs: decision.delayMs,
+    attempt: attempts,
+    delayMs,
   });
-  return decision;
 }

@@ -27,7 +27,6 @@ import { createReplicationPositions } from "../topology/replication-positions.ts
 import { createPlans } from "../statement/statement-cache.ts";
 import { Pool } from "../pool/pool.ts";
 import type { PoolPlace } from "../pool/pool-limits.ts";
-import { noneAwaitRecovery } from "../health/calls-awaiting-recovery.ts";
 import { handleHandshake, isAlive } from "../health/probe.ts";
 import { applyWithheldReports } from "../topology/split-brain.ts";
 import { RequestWatchdog } from "../async/request-watchdog.ts";
@@ -39,12 +38,14 @@ import { limitsOf, watchPool } from "./create-pool.ts";
 import { createTail } from "../call/hedge-delay.ts";
 import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { wait } from "../async/abortable-wait.ts";
-import { createWaitQueue } from "../failover/waiting/primary-wait-queue.ts";
+import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
 import { cancelAll } from "../async/with-timeout.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { CALL_HOOKS } from "./call-hooks.ts";
 import { type Capability, combineHooks } from "./capability.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
+import { outward, watchHosts } from "./host-events.ts";
+import { splitHosts } from "./split-hosts.ts";
 
 /** The time span of the quantiles in the statistics. */
 const SKETCH_SPAN_MS = 10_000;
@@ -75,12 +76,11 @@ export function createClientState(
     replicationPositions: createReplicationPositions(),
     runningFailover: undefined,
     hooks: CALL_HOOKS,
-    waitQueue: createWaitQueue(settings.buffer, runtime.persistentIO),
+    waitQueue: createWaitQueue(settings.buffer),
     failoverMemory: createFailoverMemory(),
     searchedAt: -Infinity,
     outliers: noOutliers,
     outliersSweptAt: now,
-    callsAwaitingRecovery: noneAwaitRecovery(),
     ejections: 0,
     sleepers: 0,
     panic: false,
@@ -105,8 +105,8 @@ export function createClientState(
     scope: new ProcessScope(client),
     hooks: combineHooks(CALL_HOOKS, client),
   });
-  if (settings.observer !== undefined) client.bus.on("*", settings.observer);
-  for (const config of configs) addEndpoint(client, config);
+  if (settings.observer !== undefined) client.bus.on("*", outward(client, settings.observer));
+  for (const config of configs) addEndpoint(client, config, configs.length === 1);
   return client;
 }
 
@@ -120,13 +120,27 @@ class NoCuts extends Set<() => void> {
   }
 }
 
-/** Adds an endpoint. */
-export function addEndpoint(client: ClientState, config: ConfiguredEndpoint): EndpointState {
+/** Adds an endpoint, and returns its members: one for each host. `isAlone`: it is the client's only one. */
+export function addEndpoint(
+  client: ClientState,
+  config: ConfiguredEndpoint,
+  isAlone = false,
+): readonly EndpointState[] {
+  const members = splitHosts(config, isAlone).map((one) => addMember(client, one));
+  const [first] = members;
+  if (first?.member.endpoint.host !== undefined) watchHosts(client, config.endpoint.id, first);
+  return members;
+}
+
+function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointState {
   const { endpoint: declared, connector } = config;
   const { clock } = client.runtime;
   const member: Member = {
     endpoint: declared,
-    role: declared.role ?? "unknown",
+    // That one of several hosts is the primary does not say which.
+    role: declared.host !== undefined && declared.role === "primary"
+      ? "unknown"
+      : declared.role ?? "unknown",
     generation: undefined,
     system: undefined,
     timeline: undefined,

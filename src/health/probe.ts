@@ -9,12 +9,14 @@
  * @module
  */
 
+import { takesTurn } from "./hosts.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Check } from "../model/event.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { Connection, Timer } from "../ports.ts";
 import { afterAwake } from "../time/awake.ts";
 import { type OnDone, probeConnection, type ProbeDepth } from "./probe-connection.ts";
+import { probeForComparison } from "./rejoining.ts";
 import { shareProbe } from "./cross-request-probe.ts";
 import {
   applyRoleReport,
@@ -158,9 +160,14 @@ async function probeAndApply(
   }
   const { report } = found;
   if (report !== undefined) await probeDeclaredPrimary(scope, endpoint, report);
+  const isHost = report !== undefined && endpoint.member.endpoint.host !== undefined;
+  if (isHost && !(await takesTurn(scope, endpoint, report, probe))) return found;
   if (scope.over || isRemoved(client, endpoint)) return found;
+  // A handshake that said "replica" meanwhile has not told the timeline.
+  const { role, said } = endpoint.member;
+  const isFirst = said === undefined && role === "replica" && report?.role === role;
   if (
-    report !== undefined && !wasConfirmedSince(endpoint, startedAt) &&
+    report !== undefined && (isFirst || !wasConfirmedSince(endpoint, startedAt)) &&
     !isRepeatedPrimaryClaim(client, endpoint, report)
   ) {
     applyRoleReport(client, endpoint, report);
@@ -169,6 +176,8 @@ async function probeAndApply(
       return other === undefined ? undefined : probe(scope, other);
     });
     updateRejoinStatus(client, endpoint, report);
+    const comparing = probeForComparison(scope, endpoint, (other) => probe(scope, other));
+    if (comparing !== undefined) await comparing;
   }
   return found;
 }
