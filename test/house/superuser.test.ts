@@ -8,6 +8,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "test/adapters/postgres/prepared-meaning.test.ts":
     "`set session authorization` cannot be granted",
   "test/chaos/ring.ts": "the replicas' own login",
+  "test/command/doctor/balancer.test.ts": "stands in for Patroni, which is a superuser",
   "test/differential/run/servers.ts": "the operator, who ends sessions and pauses the replay",
   "test/http/read-token.test.ts": "a read token writes nothing, even where the role could",
   "test/statement/standby.test.ts": "a missing right would hide that a standby refuses a function",

@@ -19,7 +19,7 @@ import {
   writeOwned,
 } from "../../cluster/mod.ts";
 import { run } from "../place.ts";
-import { asRole, examined, follow } from "./patient.ts";
+import { examined, follow } from "./patient.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -176,7 +176,7 @@ describe.skipIf(missing)(`holdfast doctor and a load balancer ${missing ?? ""}`,
   test("knows Patroni by its session, and CloudNativePG by its setting", async () => {
     const advice = async (url: string) =>
       (await examined(url)).findings.find(({ code }) => code === "asynchronous")?.commands?.[0];
-    const patroni = await postgres(`${asRole("postgres", a.url())}?application_name=Patroni`)
+    const patroni = await postgres(`${a.superuserUrl()}?application_name=Patroni`)
       .connect({ timeoutMs: 10_000 });
     expect(await advice(at(a))).toMatch(/^patronictl edit-config .* synchronous_mode=true$/);
     await patroni.close();

@@ -1,7 +1,13 @@
 /** A primary and two replicas: each finding is right, and is gone once its advice was followed. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import {
+  type Cluster,
+  failoverGrants,
+  startCluster,
+  until,
+  whyNoCluster,
+} from "../../cluster/mod.ts";
 import { run } from "../place.ts";
 import { asRole, examined, follow } from "./patient.ts";
 
@@ -16,11 +22,12 @@ describe.skipIf(missing)(`holdfast doctor and a cluster ${missing ?? ""}`, () =>
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 2, auth: "scram-sha-256", password: PASSWORD });
     // What a failover lacks shows only to a role that may carry one out.
-    urls = cluster.nodes.map((node) => asRole("postgres", node.url()));
+    await cluster.grant(failoverGrants());
+    urls = cluster.nodes.map((node) => node.url());
   });
   afterAll(() => cluster?.stop());
 
-  /** As a role that is no superuser. */
+  /** As another role. */
   const urlsOf = (role: string): readonly string[] => urls.map((url) => asRole(role, url));
 
   test("says who is who, and what a failover lacks, until it lacks nothing", async () => {
