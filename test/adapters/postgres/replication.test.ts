@@ -198,6 +198,11 @@ describe.skipIf(missing)(`PgReplication ${missing ?? ""}`, { timeout: 60_000 }, 
   test("refuseWrites() holds for everybody's next transactions and is seen through a setting of one's own", async () => {
     const replication = await to(primary);
     const other = await to(primary, undefined, { default_transaction_read_only: "off" });
+    // What docs/failover.md adds for a session with a setting of its own.
+    await cluster.grant([
+      "select on pg_file_settings",
+      "execute on function pg_show_all_file_settings",
+    ]);
     onTestFinished(async () => {
       await primary.query("alter system reset default_transaction_read_only");
       await primary.query("select pg_reload_conf()");
