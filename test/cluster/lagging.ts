@@ -35,7 +35,6 @@ export function laggingGround(tables: readonly string[], replicas: number = 1): 
       createHoldfast({
         endpoints: there().nodes.map((node) => ({
           id: node.name,
-          role: node === there().primary ? "primary" : "replica",
           connector: postgres(node.url()),
         })),
         readPreference: "secondaryPreferred",

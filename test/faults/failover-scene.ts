@@ -58,7 +58,6 @@ export function openOn(
   return createHoldfast({
     endpoints: cluster.nodes.map((node) => ({
       id: node.name,
-      role: node === cluster.primary ? "primary" : "replica",
       connector: postgres(node.url()),
     })),
     recovery: { failover: "automatic", synchronous: 1 },

@@ -46,7 +46,6 @@ async function scene(): Promise<Scene> {
   const db = createHoldfast({
     endpoints: cluster.nodes.map((node) => ({
       id: node.name,
-      role: node === old ? "primary" : "replica",
       connector: postgres(node.url()),
     })),
     probe: { intervalMs: 500 },

@@ -17,9 +17,8 @@ test.skipIf(missing)(
     await cluster.primary.query("create table notes (text text)");
     await cluster.waitCaughtUp();
     await using db = createHoldfast({
-      endpoints: cluster.nodes.map((node, index) => ({
+      endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: index === 0 ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       alerts: false,

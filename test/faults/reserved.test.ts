@@ -18,9 +18,8 @@ describe.skipIf(missing)(`a reserved connection to a real PostgreSQL ${missing ?
   const open: Holdfast[] = [];
   const holdfast = (options: Partial<HoldfastOptions> = {}): Holdfast => {
     const db = createHoldfast({
-      endpoints: cluster.nodes.map((node, index) => ({
+      endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: index === 0 ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       alerts: false,

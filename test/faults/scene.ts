@@ -115,7 +115,6 @@ function open(cluster: Cluster, url: string | undefined, events: HoldfastEvent[]
   return createHoldfast({
     endpoints: cluster.nodes.map((node) => ({
       id: node.name,
-      role: node === cluster.primary ? "primary" : "replica",
       connector: counted(node === struck ? (url ?? node.url()) : node.url()),
     })),
     readPreference: "secondaryPreferred",

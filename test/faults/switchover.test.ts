@@ -11,9 +11,8 @@ describe.skipIf(missing)(`a switchover by one process ${missing ?? ""}`, () => {
   const open: Holdfast[] = [];
   const holdfast = (options: Partial<HoldfastOptions> = {}): Holdfast => {
     const db = createHoldfast({
-      endpoints: cluster.nodes.map((node, index) => ({
+      endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: index === 0 ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       alerts: false,

@@ -37,9 +37,8 @@ describe.skipIf(missing)(`holdfastMiddleware ${missing ?? ""}`, () => {
     await cluster.primary.query("create table counter as select 0 as n");
     await cluster.waitCaughtUp();
     db = createHoldfast({
-      endpoints: cluster.nodes.map((node, index) => ({
+      endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: index === 0 ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       readPreference: "secondaryPreferred",

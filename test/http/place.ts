@@ -72,9 +72,8 @@ export async function startEdge(
 ): Promise<EdgePlace> {
   const { tokens, entries } = await makeTokens();
   const db = createHoldfast({
-    endpoints: cluster.nodes.map((node, index) => ({
+    endpoints: cluster.nodes.map((node) => ({
       id: node.name,
-      role: index === 0 ? "primary" : "replica",
       connector: postgres(node.url()),
     })),
     alerts: false,

@@ -42,7 +42,6 @@ export function ground(schema: string): Ground {
     const db = createHoldfast({
       endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: node === cluster.primary ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       ...options,

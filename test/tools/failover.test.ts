@@ -44,7 +44,6 @@ describe.skipIf(missing)(`Drizzle and Kysely over holdfast/pg ${missing ?? ""}`,
     await using db = createHoldfast({
       endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: node === cluster.primary ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       readPreference: "secondaryPreferred",

@@ -50,8 +50,8 @@ async function onHoldfast(): Promise<Place> {
   const database = await makeDatabase();
   const db = createHoldfast({
     endpoints: [
-      { id: "a", role: "primary", connector: postgres(urlOf(primary, database)) },
-      { id: "b", role: "replica", connector: postgres(urlOf(replica, database)) },
+      { id: "a", connector: postgres(urlOf(primary, database)) },
+      { id: "b", connector: postgres(urlOf(replica, database)) },
     ],
     readPreference: "secondaryPreferred",
   });
