@@ -157,7 +157,7 @@ test.skipIf(missing)(
   { timeout: 60_000 },
   async () => {
     // This one only follows: its idle lines tell it of the death as soon as the other one's do.
-    await using scene = await failoverScene({ recovery: { failover: "manual" }, buffer: {} });
+    await using scene = await failoverScene({ recovery: { failover: "manual" } });
     const events: HoldfastEvent[] = [];
     let tellDead = (): void => {};
     const died = new Promise<void>((resolve) => {

@@ -32,7 +32,6 @@ describe.skipIf(missing)(
           connector: postgres({ url: node.url() }),
         })),
         tokens: { exactlyOnce: true },
-        buffer: {},
         execution: { timeout: { queryMs: 20_000, transactionMs: 20_000 } },
       });
       await db.tokens.prepare();

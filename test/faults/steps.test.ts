@@ -186,7 +186,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
     test.each([INSERT, "select $1::int"])(
       "waits for a server that refuses writes: %s",
       async (first) => {
-        const db = await open({ buffer: {} });
+        const db = await open();
         const waits = new Promise((resolve) => db.on("buffer", resolve));
         undo.defer(() => refuseWrites(false));
         let runs = 0;

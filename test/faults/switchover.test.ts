@@ -55,7 +55,7 @@ describe.skipIf(missing)(`a switchover by one process ${missing ?? ""}`, () => {
   test("fails no write of another one's", async () => {
     const [from, to] = cluster.nodes;
     if (from === undefined || to === undefined) throw new Error("There are two");
-    const other = holdfast({ buffer: {} });
+    const other = holdfast();
     const insert = "insert into notes values ('paid')";
     const write = {
       query: () => other.query(insert),

@@ -28,7 +28,6 @@ test.skipIf(missing)(
         { id: "b", role: "replica", connector: postgres(b.url()) },
         { id: "c", role: "replica", connector: postgres(c.url()) },
       ],
-      buffer: {},
       execution: { timeout: { queryMs: 5_000, transactionMs: 5_000 } },
       observer: (event) => {
         if (event.type === "buffer") told.push(event);

@@ -34,7 +34,6 @@ const events: HoldfastEvent[] = [];
 const holdfast: OnCloudflare<Env> = onCloudflare(({ SHAPE, Coordinator }) => ({
   endpoints: SHAPE.servers.map(({ id, url, role }) => ({ id, role, connector: postgres(url) })),
   recovery: { failover: "automatic", synchronous: 1 },
-  buffer: {},
   alerts: false,
   observer: (event) => {
     events.push(event);

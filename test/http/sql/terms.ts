@@ -32,7 +32,6 @@ export function holdfastOptions({ servers }: SqlTerms): HoldfastOptions {
     endpoints: servers.map(({ id, url, role }) => ({ id, role, connector: postgres(url) })),
     recovery: { failover: "automatic", synchronous: 1 },
     tokens: { exactlyOnce: true },
-    buffer: {},
     alerts: false,
   };
 }
