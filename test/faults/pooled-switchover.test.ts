@@ -5,6 +5,7 @@ import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import {
   type Cluster,
+  failoverGrants,
   type Pooler,
   startCluster,
   startPooler,
@@ -20,7 +21,7 @@ describe.skipIf(missing)(`a switchover behind poolers ${missing ?? ""}`, () => {
   let poolers: Pooler[];
   let db: Holdfast | undefined;
   beforeEach(async () => {
-    cluster = await startCluster({ replicas: 1 });
+    cluster = await startCluster({ replicas: 1, grants: failoverGrants() });
     await cluster.primary.query("create table notes (text text)");
     await cluster.waitCaughtUp();
     poolers = await Promise.all(

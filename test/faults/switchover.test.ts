@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -11,9 +11,8 @@ describe.skipIf(missing)(`a switchover by one process ${missing ?? ""}`, () => {
   const open: Holdfast[] = [];
   const holdfast = (options: Partial<HoldfastOptions> = {}): Holdfast => {
     const db = createHoldfast({
-      endpoints: cluster.nodes.map((node, index) => ({
+      endpoints: cluster.nodes.map((node) => ({
         id: node.name,
-        role: index === 0 ? "primary" : "replica",
         connector: postgres(node.url()),
       })),
       alerts: false,
@@ -23,7 +22,7 @@ describe.skipIf(missing)(`a switchover by one process ${missing ?? ""}`, () => {
     return db;
   };
   beforeEach(async () => {
-    cluster = await startCluster({ replicas: 1 });
+    cluster = await startCluster({ replicas: 1, grants: failoverGrants() });
     await cluster.primary.query("create table notes (text text)");
     await cluster.waitCaughtUp();
   });
@@ -56,7 +55,7 @@ describe.skipIf(missing)(`a switchover by one process ${missing ?? ""}`, () => {
   test("fails no write of another one's", async () => {
     const [from, to] = cluster.nodes;
     if (from === undefined || to === undefined) throw new Error("There are two");
-    const other = holdfast({ buffer: {} });
+    const other = holdfast();
     const insert = "insert into notes values ('paid')";
     const write = {
       query: () => other.query(insert),

@@ -8,6 +8,7 @@ import { type HoldfastEvent, tokenTableSql } from "../../mod.ts";
 import {
   type Cluster,
   type ClusterNode,
+  failoverGrants,
   startCluster,
   until,
   whyNoCluster,
@@ -30,7 +31,7 @@ describe.skipIf(missing)(`a coordinator that replaces a primary ${missing ?? ""}
   let cluster: Cluster;
   let place: Place;
   beforeEach(async () => {
-    cluster = await startCluster({ replicas: 2, synchronous: true });
+    cluster = await startCluster({ replicas: 2, synchronous: true, grants: failoverGrants() });
     await cluster.primary.query(`
       create table written (id text not null);
       create table keyed (id text primary key);

@@ -2,13 +2,14 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import type { ServerView } from "../../../src/model/server-view.ts";
 import type { Connection, Replication } from "../../../src/ports.ts";
 import {
   type Cluster,
   type ClusterNode,
+  failoverGrants,
   startCluster,
   until,
   whyNoCluster,
@@ -31,6 +32,7 @@ describe.skipIf(missing)(`PgReplication ${missing ?? ""}`, { timeout: 60_000 }, 
     cluster = await startCluster({
       auth: "scram-sha-256",
       password: PASSWORD,
+      grants: failoverGrants(),
       settings: { wal_retrieve_retry_interval: "50ms" },
     });
     const [first, second] = cluster.replicas;
@@ -196,6 +198,15 @@ describe.skipIf(missing)(`PgReplication ${missing ?? ""}`, { timeout: 60_000 }, 
   test("refuseWrites() holds for everybody's next transactions and is seen through a setting of one's own", async () => {
     const replication = await to(primary);
     const other = await to(primary, undefined, { default_transaction_read_only: "off" });
+    // What docs/failover.md adds for a session with a setting of its own.
+    await cluster.grant([
+      "select on pg_file_settings",
+      "execute on function pg_show_all_file_settings",
+    ]);
+    onTestFinished(async () => {
+      await primary.query("alter system reset default_transaction_read_only");
+      await primary.query("select pg_reload_conf()");
+    });
     await replication.refuseWrites(true);
     expect((await replication.view()).refusesWrites).toBe(true);
     expect((await other.view()).refusesWrites).toBe(true);

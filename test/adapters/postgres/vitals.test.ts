@@ -7,6 +7,7 @@ import type { Connection, Vitals } from "../../../src/ports.ts";
 import {
   type Cluster,
   type ClusterNode,
+  ORDINARY,
   startCluster,
   until,
   whyNoCluster,
@@ -17,7 +18,8 @@ const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 const PREPARE = { prepare: true };
-const ROLES = ["postgres", "plain"] as const;
+/** One sees everybody's sessions and the WAL receiver, the other does not. */
+const ROLES = ["watcher", ORDINARY] as const;
 
 describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
   let cluster: Cluster;
@@ -29,7 +31,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     const [one, two] = cluster.replicas;
     if (one === undefined || two === undefined) throw new Error("No replicas");
     [primary, replicas] = [cluster.primary, [one, two]];
-    await primary.query("create role plain login");
+    await primary.query("create role watcher login in role pg_monitor");
     await primary.query("create role poor login");
     await primary.query("create table t (n int)");
     await cluster.waitCaughtUp();
@@ -211,7 +213,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
           ]);
           expect(await vitals(below)).toMatchObject({ lagMs: 0 });
           expect(await above.inspect()).toMatchObject({ role: "primary", generation: 1 });
-          expect(await below.inspect()).toMatchObject({ role: "replica", timeline: 1 });
+          expect(await below.inspect()).toMatchObject({ role: "replica", replayedTimeline: 1 });
           expect(await above.rehearse?.()).toEqual({ writable: true });
           expect(await below.rehearse?.()).toEqual({ writable: false });
         }
