@@ -178,6 +178,19 @@ test("a read that any endpoint may serve goes to the first one that is back", as
   expect((await s.clock.runUntil(read, 400)).servedBy).toBe("c");
 });
 
+test("reads that only the next primary can serve go there after the writes that wait", async () => {
+  const s = cluster({ readPreference: "secondaryPreferred" });
+  await s.clock.runUntil(s.db.discover());
+  for (const one of [s.a, s.b, s.c]) one.die();
+  const reads = Array.from({ length: 50 }, () => s.db.query("select 1"));
+  const writes = Array.from({ length: 4 }, () => s.db.query(INSERT));
+  await s.clock.advance(2_000);
+  s.a.statements.length = 0;
+  s.a.revive();
+  await s.clock.runUntil(Promise.all([...reads, ...writes]), 400);
+  expect(s.a.statements.slice(0, 3)).toEqual([INSERT, INSERT, INSERT]);
+});
+
 test("3,000 writes that are sent at once during a failover all wait, and each runs once", async () => {
   const s = cluster();
   await s.clock.runUntil(s.db.query(INSERT));

@@ -208,6 +208,11 @@ function endWait(client: FailoverClient, call: WaitingCall, state: "admitted" | 
 
 /** Admits the calls that may go on. */
 export function admitWaiting(client: FailoverClient): void {
+  admitToPrimary(client);
+  admitOthers(client);
+}
+
+function admitOthers(client: FailoverClient): void {
   const { others } = client.waitQueue;
   let held: WaitingCall | undefined;
   for (const call of others.size === 0 ? [] : others.clear()) {
@@ -219,7 +224,6 @@ export function admitWaiting(client: FailoverClient): void {
       endWait(client, call, "admitted");
     } else others.add(held = call);
   }
-  admitToPrimary(client);
 }
 
 function isSameWait(one: WaitingCall, other: WaitingCall): boolean {
@@ -229,7 +233,7 @@ function isSameWait(one: WaitingCall, other: WaitingCall): boolean {
 }
 
 /** Whether what a call waits for has come, if that is not a primary. */
-export function mayGoOn(
+function mayGoOn(
   client: FailoverClient,
   { awaits }: WaitPolicy,
   operation: FailoverOperation,
@@ -238,8 +242,11 @@ export function mayGoOn(
     return client.runningFailover === undefined &&
       operation.scope.pending.primarySearch === undefined;
   }
+  // Reads that went to a new primary all at once would take its connections from the calls that are admitted in turn.
+  const isPrimaryBusy = client.waitQueue.buffer.phase === "draining";
   return tiersFor(client, operation).some((tier) =>
-    tier.some(({ endpoint: { id } }) => {
+    tier.some(({ role, endpoint: { id } }) => {
+      if (role === "primary" && isPrimaryBusy) return false;
       const endpoint = client.endpoints.get(id);
       return endpoint !== undefined && isAvailable(client, endpoint);
     })
@@ -280,7 +287,9 @@ export function returnTicket(
 ): void {
   if (!client.waitQueue.tickets.delete(ticket)) return;
   if (ticket.since === client.waitQueue.buffer.since) applyBufferingEvent(client, { type: how });
+  if (client.waitQueue.buffer.phase !== "draining") return;
   admitToPrimary(client);
+  if (client.waitQueue.forPrimary.size === 0) admitOthers(client);
 }
 
 /** Slow calls no longer delay the next ones. */
