@@ -41,7 +41,7 @@ const TOGETHER_MS = 10_000;
  * More transactions than an idle server has by itself (our choice): autovacuum makes some, and so
  * does a user who reads its data.
  */
-const FAR_MORE = 100;
+export const FAR_MORE = 100;
 /**
  * An idle primary still writes: checkpoints, pages that were only read (Patroni's
  * `maximum_lag_on_failover`).

@@ -7,6 +7,7 @@
  */
 
 import type { Random } from "../../../src/ports.ts";
+import { FAR_MORE } from "../../../src/topology/rules/primary-contest.ts";
 import type { PrimaryPolicy } from "../../../src/topology/rules/sole-primary.ts";
 import { seeded } from "../../virtual.ts";
 import type { Ended } from "../failover/play.ts";
@@ -75,7 +76,7 @@ class Run {
     for (; this.ended.incidents < INCIDENTS; this.ended.incidents++) {
       this.#pass(ROUND_MS);
       this.#pick(incidents)();
-      if (this.#random() < 0.5) this.#startProcess();
+      if (this.#random() < 0.5 && !this.#isAmbiguous()) this.#startProcess();
       for (const server of this.#cluster.others) this.#cluster.rebuild(server);
       this.#expectWrites(0);
     }
@@ -156,6 +157,17 @@ class Run {
     this.#cluster.start(lead);
     this.#expectWrites(STEP_MS);
     this.#pass(ROUND_MS);
+  }
+
+  /**
+   * Whether an old primary runs that has about as many transactions as its successor, or more. To a
+   * process without a past that successor looks like a restored backup.
+   */
+  #isAmbiguous(): boolean {
+    const { lead, others } = this.#cluster;
+    return others.some(({ isUp, upstream, transactions }) =>
+      isUp && upstream === undefined && lead.transactions - transactions <= FAR_MORE
+    );
   }
 
   #lead(server: Server, what: string): void {
