@@ -6,7 +6,7 @@
  */
 
 import { isBarred } from "../../model/role-event.ts";
-import type { Member, Topology } from "../../model/topology.ts";
+import { generationOf, type Member, type Topology } from "../../model/topology.ts";
 import { areSeenTogether, contestOf, decideContest, unanswered } from "./primary-contest.ts";
 import { isBehind } from "./lineage.ts";
 import {
@@ -53,15 +53,25 @@ function decideFirst(topology: Topology, now: number): Topology {
     if (isOlderGenerationRight(topology, member, leader, now)) {
       return startEpoch(topology, { ...member, role: "primary" });
     }
+    const { id } = member.endpoint;
+    // A claim that had to wait for the declared primary may be older than that one's.
+    if (member.role === "replica" && isOlderClaim(topology, member, leader)) {
+      return updateMember(topology, id, (m) => ({ ...m, role: "outdated" }));
+    }
+    if (isOlderClaim(topology, member, leader)) continue;
     if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
     const ruling = decideContest(contestOf(topology, member, leader), now);
     if (ruling === "newer") return startEpoch(topology, { ...member, role: "primary" });
     if (ruling === "older" && member.role !== "outdated") {
-      const { id } = member.endpoint;
       return updateMember(topology, id, (m) => ({ ...m, role: "outdated" }));
     }
   }
   return topology;
+}
+
+function isOlderClaim(topology: Topology, { claim }: Member, leader: Member | undefined): boolean {
+  const newest = Math.max(generationOf(topology), leader?.claim?.generation ?? 0);
+  return claim !== undefined && claim.generation < newest;
 }
 
 /**
