@@ -131,6 +131,11 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
     // A write refused by a read-only session alone does not end a primary's role.
     others.find((m) =>
       m.said?.report.role === "primary" && !isBarred(m.role) && isCurrent(topology, m.generation)
+    ) ??
+    // Before there is a primary, an older claim is the rival.
+    others.find((m) =>
+      topology.generations !== true && m.role !== "foreign" && m.absence === undefined &&
+      isOlderClaim(topology, m, claimant)
     );
 }
 

@@ -6,7 +6,7 @@ import { playPlatform } from "./play.ts";
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, n) => n + 1);
 
 /** An old primary that was declared as a replica answered a new process before the declared primary. */
-const FOUND = [1_156, 1_447];
+const FOUND = [1_156, 1_447, 1_892, 2_970];
 
 test("processes write to the platform's primary in time, and never to another one", () => {
   const broken = [...FOUND, ...seeds(100)].map((seed) => playPlatform(seed)).filter(({ breach }) =>
