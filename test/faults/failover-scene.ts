@@ -58,6 +58,8 @@ export function openOn(
   return createHoldfast({
     endpoints: cluster.nodes.map((node) => ({
       id: node.name,
+      // A failback goes to the declared primary.
+      role: node === cluster.primary ? "primary" : "replica",
       connector: postgres(node.url()),
     })),
     recovery: { failover: "automatic", synchronous: 1 },
