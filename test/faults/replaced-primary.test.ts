@@ -13,10 +13,7 @@ import { startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-const SCHEMA = `create role app login;
-  grant create on schema public to app;
-  create table t (k text);
-  alter table t owner to app;
+const SCHEMA = `create table t (k text);
   create function wait() returns trigger language plpgsql as
     $$ begin perform pg_advisory_xact_lock_shared(1); return null; end $$;
   create constraint trigger wait after insert on t initially deferred for each row execute function wait()`;
@@ -32,9 +29,7 @@ test.skipIf(missing).each(["an endpoint for each server", "one address that move
     await admin.connect();
     stack.defer(() => admin.end());
     await admin.query(SCHEMA);
-    const [a, b] = [old, next].map(({ port }) =>
-      postgres(`postgres://app@127.0.0.1:${port}/postgres`)
-    );
+    const [a, b] = [old, next].map((node) => postgres(node.url()));
     let target = a!;
     const moving = Object.create(a!, {
       connect: { value: (...how: Parameters<typeof target.connect>) => target.connect(...how) },
@@ -77,7 +72,7 @@ test.skipIf(missing).each(["an endpoint for each server", "one address that move
     target = b!;
     await until(async () => {
       await admin.query(
-        "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app' and state = 'idle'",
+        "select pg_terminate_backend(pid) from pg_stat_activity where usename = current_user and state = 'idle'",
       );
       await db.discover();
       return db.stats().epoch === 2;
