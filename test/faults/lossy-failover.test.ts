@@ -25,7 +25,6 @@ test.skipIf(missing)(
         id: node.name,
         connector: postgres(node.url().replace(/\/\/[^@]*@/, "//plain:plain@")),
       })),
-      buffer: { windowMs: 30_000 },
       observer: (event) => events.push(event),
     });
     const write = async (): Promise<string> =>

@@ -7,7 +7,7 @@ import { type Stage, stage, type StageOptions } from "./mod.ts";
 /** A write. */
 export const INSERT: string = "insert into t values (1)";
 
-/** All roles are known, and a failover is expected. */
+/** All roles are known, and the options say that a failover will come. */
 export async function followed(options: StageOptions = {}): Promise<Stage> {
   const s = stage({ buffer: {}, ...options });
   await s.clock.runUntil(s.db.discover());

@@ -68,7 +68,6 @@ export class Platform {
   ): Promise<Holdfast> {
     const db = createHoldfastOn(this.#runtime, {
       endpoints,
-      buffer: { windowMs: 30_000 },
       observer: (event) => this.events.push(event),
       ...options,
     });

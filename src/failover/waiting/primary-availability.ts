@@ -95,7 +95,7 @@ export function isAvailable(client: FailoverClient, endpoint: FailoverEndpoint):
 
 /**
  * Whether a shared circuit decides which process tries the endpoint, as all at once could be thousands. This process then
- * does not probe it for waiting calls, unless a failover is known to come.
+ * probes it for waiting calls only in its turn, unless a failover is known to come.
  */
 export function isLeftToStore(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
   return endpoint.shared.adopted !== undefined && endpoint.circuit.phase !== "closed" &&

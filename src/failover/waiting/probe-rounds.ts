@@ -154,7 +154,7 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
   const { searchingSince, forPrimary, others } = client.waitQueue;
   const isWaitedFor = forPrimary.size + others.size > 0;
   const all = [...client.endpoints.values()].filter((endpoint) =>
-    !endpoint.member.draining && !isLeftToStore(client, endpoint) &&
+    !endpoint.member.draining && (!isLeftToStore(client, endpoint) || isInTurn(client)) &&
     // A database that scales to zero is woken only for a call that waits.
     (isWaitedFor || endpoint.connector.scalesToZero !== true)
   );
@@ -175,6 +175,11 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
     endpoint === primary ||
     !(isTold || pending.probes.has(endpoint) || (isLookedInto && isFailoverServer(endpoint)))
   );
+}
+
+/** All processes together probe as often as they may sync with the store: a small fleet in every round. */
+function isInTurn({ sharedState, runtime }: FailoverClient): boolean {
+  return runtime.random() * (sharedState?.beliefs?.spreadMs ?? 0) < ROUND_MS;
 }
 
 /** An endpoint has answered, or has become the primary: calls that it can serve are admitted. */
