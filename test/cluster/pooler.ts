@@ -100,8 +100,8 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   makeOwned(join(cluster.folder, POOLER_FOLDER));
   makeOwned(folder);
   const port = await freePort();
-  const { password } = new URL(node.url());
-  const users = [cluster.user, SUPERUSER].map((user) =>
+  const { username, password } = new URL(node.url());
+  const users = [...new Set([username, cluster.user, SUPERUSER])].map((user) =>
     `"${user}" "${decodeURIComponent(password)}"\n`
   );
   writeOwned(join(folder, "users"), users.join(""));
