@@ -90,6 +90,15 @@ export interface Trend {
   readonly grewAfter: number | undefined;
 }
 
+/** A replica is taken to follow the primary, although it has shown only an older timeline. */
+export interface Presumption {
+  /** The primary's generation; `undefined`: none was known. */
+  readonly epoch: number | undefined;
+  readonly since: number;
+  /** Since when it has been behind the primary without receiving anything. */
+  readonly behindSince?: number | undefined;
+}
+
 /** The endpoint that was the primary last, and its last report in that role. */
 export interface LastPrimary extends OwnWord {
   readonly id: string;
@@ -117,6 +126,10 @@ export interface Member {
   readonly timeline: number | undefined;
   /** For an `outdated` endpoint: since when every probe has found it following the primary. */
   readonly rightSince: number | undefined;
+  /** Set for a replica that serves until positions show whom it follows. */
+  readonly presumption?: Presumption | undefined;
+  /** For a replica: since when it has reported the same position. */
+  readonly stillSince?: number | undefined;
   /** When the endpoint itself last reported its role; `undefined`: the role is only declared so far. */
   readonly confirmedAt: number | undefined;
   /** The endpoint's last report. Absent: there is none yet. */
