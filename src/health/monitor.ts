@@ -8,7 +8,7 @@
 import { isInUse } from "./hosts.ts";
 import type { Pool } from "../pool/pool.ts";
 import { admits, at, cooldownMs } from "./rules/circuit-breaker.ts";
-import { isRejoining } from "./rejoining.ts";
+import { rejoinDelayMs } from "./rejoining.ts";
 import { probe } from "./probe.ts";
 import {
   reportAnswered,
@@ -234,10 +234,10 @@ function delayWhileUnsure(endpoint: HealthEndpoint, usual: number, now: number):
   const { circuit, member: { role } } = endpoint;
   const isSure = role === "primary" || role === "replica";
   if (circuit.phase === "closed" && isSure) return usual;
-  if (isRejoining(endpoint, now)) return FAST_INTERVAL_MS;
   if (circuit.phase === "open" && circuit.openings === 1) return FAST_INTERVAL_MS;
   const trialInMs = circuit.phase === "closed" ? usual : cooldownMs(circuit, now);
-  return Math.max(MIN_INTERVAL_MS, Math.min(usual / 2, trialInMs));
+  const delayMs = Math.max(MIN_INTERVAL_MS, Math.min(usual / 2, trialInMs));
+  return Math.min(delayMs, rejoinDelayMs(endpoint, now));
 }
 
 /**

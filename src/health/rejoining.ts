@@ -5,7 +5,7 @@
  */
 
 import { wait } from "../async/abortable-wait.ts";
-import { comparedWith } from "../topology/rules/lineage.ts";
+import { comparedWith, IN_TRANSIT_MS, isInDoubt } from "../topology/rules/lineage.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 
 /**
@@ -17,23 +17,57 @@ export const REJOIN_EXPECTED_MS = 2_000;
 /** How long a replica's probe waits for the primary's: a frozen primary must not hide a promotion (our choice). */
 const COMPARISON_MS = 500;
 
+type Probe = (endpoint: HealthEndpoint) => Promise<unknown>;
+
 /**
- * Probes the primaries after an outdated replica that does not tell its timeline: its next report is
- * compared with their positions (`topology/rules/lineage.ts`).
+ * Probes the primaries after a replica that does not tell its timeline: its next report is compared
+ * with their positions (`topology/rules/lineage.ts`).
  */
 export function probeForComparison(
   scope: HealthScope,
-  { member }: HealthEndpoint,
-  probe: (other: HealthEndpoint) => Promise<unknown>,
+  endpoint: HealthEndpoint,
+  probe: Probe,
 ): Promise<unknown> | undefined {
   const { topology, endpoints } = scope.client;
+  const { member } = endpoint;
+  // These answered before the first primary did.
+  for (const one of member.role === "primary" ? endpoints.values() : []) {
+    const isUnjudged = isInDoubt(topology, one.member) &&
+      one.member.presumption?.epoch === undefined;
+    if (isUnjudged && one.member.absence === undefined) scope.keep(probe(one));
+  }
   const others = comparedWith(topology, member).flatMap(({ endpoint }) =>
     endpoints.get(endpoint.id) ?? []
   );
   if (others.length === 0) return undefined;
-  const probing = Promise.all(others.map(probe));
+  if (isInDoubt(topology, member)) {
+    scope.keep(settleDoubt(scope, endpoint, others, probe));
+    return undefined;
+  }
+  const probing = Promise.all(others.map((other) => probeAnew(scope, other, probe)));
   scope.keep(probing);
   return wait(scope, undefined, COMPARISON_MS, probing);
+}
+
+/** A probe that is under way may have read its position before the replica's was read. */
+async function probeAnew(scope: HealthScope, other: HealthEndpoint, probe: Probe): Promise<void> {
+  await scope.pending.probes.get(other);
+  if (!scope.over) await probe(other);
+}
+
+/** Probes the primaries and then the replica again. It serves meanwhile, so nobody waits for this. */
+async function settleDoubt(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  primaries: readonly HealthEndpoint[],
+  probe: Probe,
+): Promise<void> {
+  const { client } = scope;
+  await Promise.all(primaries.map((other) => probeAnew(scope, other, probe)));
+  const since = endpoint.member.presumption?.since ?? -Infinity;
+  if (scope.over || client.runtime.clock.now() - since >= REJOIN_EXPECTED_MS) return;
+  await wait(scope, undefined, IN_TRANSIT_MS);
+  if (!scope.over && isInDoubt(client.topology, endpoint.member)) await probe(endpoint);
 }
 
 /**
@@ -52,4 +86,21 @@ export function isRejoining(
     return lastError === undefined;
   }
   return rejoinStatus.state === "following" && now - rejoinStatus.since < REJOIN_EXPECTED_MS;
+}
+
+/** The interval of probes while a replica is about to follow. */
+const SOON_MS = 200;
+/** A replica that is late is probed after this share of its time out (our choice). */
+const LATE_SHARE = 0.05;
+
+/**
+ * The time between two probes of a replica that may yet follow; `Infinity`: it is none. A platform
+ * repoints its replicas seconds after the promotion (Patroni: in its next `loop_wait`).
+ */
+export function rejoinDelayMs(endpoint: HealthEndpoint, now: number): number {
+  if (isRejoining(endpoint, now)) return SOON_MS;
+  const { circuit, member: { role, said }, rejoinStatus } = endpoint;
+  const isLate = circuit.phase === "closed" && role === "outdated" &&
+    said?.report.receivedPosition !== undefined && rejoinStatus?.state === "following";
+  return isLate ? Math.max(SOON_MS, LATE_SHARE * (now - rejoinStatus.since)) : Infinity;
 }

@@ -34,6 +34,8 @@ export interface RoleReport {
   readonly replayedTimeline?: number;
   /** On a replica: the `position` up to which it has received changes, of whichever primary. */
   readonly receivedPosition?: number;
+  /** On a replica: the `position` up to which it has applied changes, its own as a former primary too. */
+  readonly replayedPosition?: number;
   /** On a replica: whether it receives changes at present. */
   readonly receiving?: boolean;
   /** On a primary: the number of replicas that stream from it at present. */

@@ -63,16 +63,11 @@ describe.skipIf(missing)(`after a failover, an ordinary role ${missing ?? ""}`, 
     await a.start({ as: "standby", follow: b });
     await cluster.follow(c, b);
     await reaches(db, "replica primary replica");
-    // Nothing but its own health checks tells this one.
     await using later = clientOf(cluster);
     const takenLater = rolesTaken(later);
     await later.discover();
-    await until(
-      () => ["a", "c"].every((id) => takenLater[id]?.slice(-2).join() === "outdated,replica"),
-      {
-        what: "both to be taken back",
-      },
-    );
+    await reaches(later, "replica primary replica");
+    expect(takenLater).toEqual({ a: ["replica"], b: ["primary"], c: ["replica"] });
     await db.discover();
     expect(taken).toMatchObject({ a: ["outdated", "replica"], c: ["outdated", "replica"] });
   });

@@ -35,6 +35,8 @@ const RECEIVING = `case when standby then exists (select ${RECEIVER}) end`;
 /** Open to everybody. 0: nothing has come since the server started. */
 const RECEIVED_POSITION = `case when standby
   then coalesce(pg_last_wal_receive_lsn() - '0/0'::pg_lsn, 0)::text end`;
+const REPLAYED_POSITION =
+  "case when standby then (pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text end";
 /** Of a standby that nobody sends anything. */
 const KEPT = `case when standby and not exists (select ${RECEIVER}) then (${NEWEST_FILE}) end`;
 /** The control file's timelines: open to everybody, but minutes old. That of the last restartpoint, */
@@ -79,6 +81,7 @@ const PARTS = {
   server: SERVER,
   flushed: FLUSHED,
   receivedPosition: RECEIVED_POSITION,
+  replayedPosition: REPLAYED_POSITION,
 } as const;
 
 type Part = keyof typeof PARTS;
@@ -187,6 +190,7 @@ function roleReport(
       Math.max(Number(told.replayed ?? 0), Number(told.flushed ?? 0)) || undefined,
     ),
     ...given("receivedPosition", told.receivedPosition),
+    ...given("replayedPosition", told.replayedPosition),
     ...(typeof told.receiving === "boolean" ? { receiving: told.receiving } : {}),
   };
 }

@@ -10,10 +10,19 @@
  * position that the other has just reported. A server that has diverged stands still, and one that
  * follows another primary has that one's positions.
  *
+ * A process that saw the failover waits for that proof. One that starts later presumes that a
+ * replica follows, until the proof or evidence against it comes: for minutes after each failover
+ * the control files of healthy replicas show the old timeline too.
+ *
  * @module
  */
 
-import type { Member, Topology } from "../../model/topology.ts";
+import {
+  generationOf,
+  type Member,
+  type Presumption,
+  type Topology,
+} from "../../model/topology.ts";
 import type { RoleReport } from "../../ports.ts";
 import { isSameServer } from "./members.ts";
 
@@ -27,7 +36,13 @@ const SURE_AFTER_MS = 1_000;
  * How long a change may take from the primary to a replica's disk before that speaks against the
  * replica (our choice: it takes 10 ms at most under load).
  */
-const IN_TRANSIT_MS = 100;
+export const IN_TRANSIT_MS = 100;
+
+/** A replica whose last commit is newer than this is not stuck, only slow (our choice). */
+const STUCK_AFTER_MS = 1_000;
+
+/** So much is not in transit to a replica that has had no commit for so long (our choice). */
+const [FAR_BYTES, FAR_MS] = [2 ** 20, 10_000];
 
 /** The role of an endpoint that reports that it is a replica. */
 export function asReplica(
@@ -37,22 +52,35 @@ export function asReplica(
   now: number,
 ): Member {
   const { epoch, generations } = topology;
+  const isStill = said.receivedPosition === member.said?.report.receivedPosition;
   const heard: Member = {
     ...member,
     timeline: newestOf(member, said),
     rightSince: undefined,
+    presumption: undefined,
+    stillSince: isStill ? member.stillSince ?? now : now,
     confirmedAt: now,
     said: { report: said, at: now },
     claim: undefined,
     absence: undefined,
   };
-  if (generations !== true) return { ...heard, role: "replica" };
+  const mayPresume = said.timeline === undefined && said.receivedPosition !== undefined &&
+    (member.said === undefined || isPresumed(member, epoch));
+  if (generations !== true) {
+    const presumption = mayPresume ? { epoch: undefined, since: now } : undefined;
+    return { ...heard, role: "replica", presumption };
+  }
   // The timeline is kept, because later reports may tell less.
   const timeline = heard.timeline && Math.max(heard.timeline, epoch);
   const proven: Member = { ...heard, role: "replica", timeline };
   if ((said.replayedTimeline ?? -1) >= epoch) return proven;
   if (member.role !== "outdated") {
-    return { ...heard, role: isBehind(heard, epoch) ? "outdated" : "replica" };
+    if (!isBehind(heard, epoch)) return { ...heard, role: "replica" };
+    const verdict = mayPresume && judgePresumed(topology, member, said, now);
+    if (verdict === true) return proven;
+    return verdict === false
+      ? { ...heard, role: "outdated" }
+      : { ...heard, role: "replica", presumption: verdict };
   }
   if (said.receiving !== true) return heard;
   if (said.timeline !== undefined) {
@@ -69,12 +97,75 @@ export function asReplica(
   return now - rightSince >= SURE_AFTER_MS ? proven : { ...heard, rightSince };
 }
 
+/** Whether a replica that has served so far follows the primary; a presumption: nothing shows it yet. */
+function judgePresumed(
+  topology: Topology,
+  member: Member,
+  said: RoleReport,
+  now: number,
+): boolean | Presumption {
+  const { epoch } = topology;
+  const earlier = member.presumption?.epoch === epoch ? member.presumption : undefined;
+  const since = earlier?.since ?? now;
+  const primary = livingPrimary(topology);
+  if (primary?.said?.report.position === undefined) return { epoch, since };
+  const hasRival = sourcesOf(topology).some((one) =>
+    one.said?.report.followers !== 0 && isOtherServer(one, primary)
+  );
+  if (hasRival || primary.claim?.wasReplica === true) return false;
+
+  const { position, forkedAt = -1, followers, reportedAt = NaN } = primary.said.report;
+  const { receivedPosition = 0, replicatedAt = -Infinity, receiving } = said;
+  const last = member.said?.report ?? said;
+  const before = last.receivedPosition ?? 0;
+  // A primary that has not answered since the replica's last report may be dead.
+  const isBetween = primary.said.at >= (member.said?.at ?? -Infinity);
+  const isCutOff = receiving === last.receiving && (receiving === false || followers === 0);
+  if (isCutOff) return isBetween ? false : { epoch, since };
+  if (receivedPosition === position || keepsPace(member, said, primary, now) === true) return true;
+  if (isBetween && before > position && now - since >= IN_TRANSIT_MS) return false;
+  if (receivedPosition > position) return { epoch, since };
+
+  const behindSince = receivedPosition > before ? now : earlier?.behindSince ?? now;
+  const quietMs = reportedAt - replicatedAt;
+  // A commit that this primary made after its report lies beyond the position in that report.
+  const isElsewhere = receivedPosition <= forkedAt || quietMs < 0;
+  const isStuck = (position - receivedPosition > FAR_BYTES && quietMs > FAR_MS) ||
+    (now - behindSince >= IN_TRANSIT_MS && !(quietMs < STUCK_AFTER_MS));
+  return isElsewhere || isStuck ? false : { epoch, since, behindSince };
+}
+
+function isPresumed({ presumption, said }: Member, epoch: number): boolean {
+  return said?.report.role === "replica" && presumption !== undefined &&
+    (presumption.epoch ?? epoch) === epoch;
+}
+
+/** Whether a replica serves although nothing has shown yet that it follows the primary. */
+export function isInDoubt(topology: Topology, member: Member): boolean {
+  return member.role === "replica" && member.presumption !== undefined &&
+    (member.timeline ?? Infinity) < generationOf(topology);
+}
+
+/** The primary of the epoch, unless its last probe stayed unanswered. */
+export function livingPrimary({ members, epoch }: Topology): Member | undefined {
+  return members.find(({ role, generation, absence }) =>
+    role === "primary" && generation === epoch && absence === undefined
+  );
+}
+
+function isOtherServer(one: Member, primary: Member): boolean {
+  return one !== primary && !isSameServer(one.said?.report, primary.said?.report);
+}
+
 /**
  * The endpoints to probe after this one, because only their positions can show whom it follows:
  * all that claim to be the primary.
  */
-export function comparedWith({ members }: Topology, member: Member): readonly Member[] {
-  if (!isUnproven(member)) return [];
+export function comparedWith(topology: Topology, member: Member): readonly Member[] {
+  return isUnproven(member) || isInDoubt(topology, member) ? sourcesOf(topology) : [];
+}
+
+function sourcesOf({ members }: Topology): readonly Member[] {
   return members.filter((one) =>
     one.said?.report.position !== undefined && one.absence === undefined && one.role !== "foreign"
   );
@@ -104,7 +195,7 @@ function followsByPosition(
   }
   const follows = keepsPace(member, said, primary, now);
   const mayFollowOther = sources.some((one) =>
-    !isSameServer(one.said?.report, primary.said?.report) && one !== primary &&
+    isOtherServer(one, primary) &&
     keepsPace(member, said, one, now) !== false
   );
   return follows === true && mayFollowOther ? undefined : follows;
@@ -128,8 +219,8 @@ function keepsPace(
 }
 
 /** Whether a replica's data is known to be of an older timeline. */
-export function isBehind({ timeline }: Pick<Member, "timeline">, epoch: number): boolean {
-  return timeline !== undefined && timeline < epoch;
+export function isBehind(member: Member, epoch: number): boolean {
+  return (member.timeline ?? epoch) < epoch && !isPresumed(member, epoch);
 }
 
 /**
