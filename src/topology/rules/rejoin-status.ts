@@ -9,6 +9,7 @@ import { isBarred, type ReturnState } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../ports.ts";
 import { isAbandoned } from "./history.ts";
+import { livingPrimary } from "./lineage.ts";
 import { contestOf, missingTransactions } from "./primary-contest.ts";
 
 /** A replica that recovers by itself does so within a second or two (13 to 100 ms measured). */
@@ -85,12 +86,33 @@ function statusOf(
       : `It has changes of timeline ${timeline}, and is taken back when it receives them again`;
     return { state: "following", because };
   }
-  const isLate = before?.state === "diverged" ||
-    (before?.state === "following" && now - before.since >= DIVERGED_AFTER_MS);
-  return isLate ? { state: "diverged", because: explainDiverged(timeline, epoch) } : {
+  const because = explainDiverged(timeline, epoch);
+  const isLate = before?.state === "following" && now - before.since >= DIVERGED_AFTER_MS;
+  if (before?.because === because || (isLate && hasDiverged(topology, member, report, now))) {
+    return { state: "diverged", because };
+  }
+  const advice = receivedPosition === undefined
+    ? ""
+    : ". If that lasts, see its primary_conninfo and its log";
+  return {
     state: "following",
-    because: `It is a replica, of timeline ${timeline} yet; the primary's is ${epoch}`,
+    because: `It is a replica, of timeline ${timeline} yet; the primary's is ${epoch}${advice}`,
   };
+}
+
+/** Whether the positions, as far as they are told, show more than a replica that is late. */
+function hasDiverged(
+  topology: Topology,
+  { stillSince = Infinity }: Member,
+  { timeline, receivedPosition, replayedPosition = 0 }: RoleReport,
+  now: number,
+): boolean {
+  if (receivedPosition === undefined) return true;
+  const primary = livingPrimary(topology)?.said?.report;
+  const reached = Math.max(receivedPosition, replayedPosition);
+  if (primary === undefined || reached <= (primary.forkedAt ?? -1)) return false;
+  return timeline !== undefined ||
+    (reached !== primary.position && now - stillSince >= DIVERGED_AFTER_MS);
 }
 
 function explainForeign({ system }: Topology, member: Member): string {
