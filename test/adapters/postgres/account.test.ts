@@ -138,7 +138,7 @@ describe("inspect()", () => {
   ])("inspect() tells of a replica its timelines: %j", async (told, said) => {
     const account = server([[
       "select",
-      one(true, null, "1", false, null, "750", 1_000.5, null, null, true, ...told, 0.5),
+      one(true, null, "1", false, null, "750", 1_000.5, null, null, null, true, ...told, 0.5),
     ]]).account;
     const known = {
       role: "replica",

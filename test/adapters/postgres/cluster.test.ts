@@ -97,6 +97,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
       followers: 1,
       transactions: expect.any(Number),
       position: expect.any(Number),
+      reportedAt: expect.any(Number),
       server: expect.any(String),
     });
     expect(head.system).toMatch(/^\d{15,20}$/);
