@@ -14,7 +14,6 @@ import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
 import { toError } from "./to-error.ts";
 import { remainingMs } from "./operation.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
-import type { Outcome } from "../model/outcome.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./operation.ts";
@@ -72,8 +71,6 @@ export function decideRetry(
   });
   if (until !== undefined) {
     operation.waits++;
-    // A statement that will be sent a second time is a retry, though the budget cannot refuse it.
-    if (outcome.executed !== "no") countRetry(client, operation, { endpoint, outcome, delayMs: 0 });
     return { action: "await", until };
   }
   if (isLast) return decision;
@@ -83,22 +80,14 @@ export function decideRetry(
     }
     return decision;
   }
+  withdraw(client.budget, now);
   operation.delayMs = decision.delayMs;
-  countRetry(client, operation, { endpoint, outcome, delayMs: decision.delayMs });
-  return decision;
-}
-
-function countRetry(
-  { budget, bus }: CallClient,
-  { now, attempts }: Operation,
-  { endpoint, outcome, delayMs }: { endpoint: HealthEndpoint; outcome: Outcome; delayMs: number },
-): void {
-  withdraw(budget, now);
-  bus.emit({
+  client.bus.emit({
     type: "retry",
     endpoint: endpoint.id,
     kind: outcome.kind,
-    attempt: attempts,
-    delayMs,
+    attempt: operation.attempts,
+    delayMs: decision.delayMs,
   });
+  return decision;
 }

@@ -25,6 +25,7 @@ export function toResult<R>(
   // After a failover this shows whether the new primary lacks writes (`topology/rules/history.ts`).
   if (operation.work === "write" && answer.rowsAffected > 0 && command !== "SELECT") {
     endpoint.member.load.wroteAt = operation.startedAt;
+    endpoint.member.load.acknowledgedAt = operation.now;
   }
   const result: Result<R> = {
     kind: answer.fields.length > 0 ? "rows" : "command",

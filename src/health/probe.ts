@@ -12,6 +12,7 @@
 import { takesTurn } from "./hosts.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Check } from "../model/event.ts";
+import { isBarred } from "../model/role-event.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { Connection, Timer } from "../ports.ts";
 import { afterAwake } from "../time/awake.ts";
@@ -84,7 +85,9 @@ export function handleHandshake(
 ): void {
   if (toldRole === undefined) return;
   endpoint.lastToldRole = toldRole;
-  if (toldRole === endpoint.member.role) return;
+  const { role, said } = endpoint.member;
+  // The probe of an endpoint without calls may replace its connections, whose handshakes would ask for the next one.
+  if (toldRole === (isBarred(role) ? said?.report.role : role)) return;
   if (!wasConfirmedSince(endpoint, askedAt)) {
     updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
   }

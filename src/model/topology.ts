@@ -27,8 +27,9 @@ export interface Load {
   lagMs: number | undefined;
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
-  /** When the endpoint last acknowledged a statement that changed rows; 0: never. */
+  /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
   wroteAt: number;
+  acknowledgedAt: number;
 }
 
 /** The counters of a new endpoint. */
@@ -42,6 +43,7 @@ export function freshLoad(): Load {
     lagMs: undefined,
     credit: 0,
     wroteAt: 0,
+    acknowledgedAt: 0,
   };
 }
 

@@ -144,7 +144,8 @@ test("every hedged call ends once, nothing is left of it, and no more is sent th
         expect(extra).toBeLessThanOrEqual(2 * (10 + 0.2 * steps.length));
         const all = [...s.a.statements, ...s.b.statements, ...s.c.statements];
         const outside = all.filter((text) => text.startsWith("select") && !text.includes("inside"));
-        expect(outside.length).toBeLessThanOrEqual(steps.length + extra);
+        const waited = s.db.stats().buffer.admitted;
+        expect(outside.length).toBeLessThanOrEqual(steps.length + extra + waited);
 
         for (const { inFlight, pool } of s.db.stats().endpoints) {
           expect({ inFlight, inUse: pool.inUse, waiting: pool.waiting })

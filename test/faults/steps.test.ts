@@ -187,6 +187,7 @@ describe.skipIf(missing)(`statements that are sent together ${missing ?? ""}`, (
       "waits for a server that refuses writes: %s",
       async (first) => {
         const db = await open();
+        await db.discover();
         const waits = new Promise((resolve) => db.on("buffer", resolve));
         undo.defer(() => refuseWrites(false));
         let runs = 0;

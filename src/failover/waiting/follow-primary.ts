@@ -58,9 +58,6 @@ export function watchPrimary(client: FailoverClient): void {
   bus.on("probe", ({ endpoint: id, failed, at, elapsedMs }) => {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || !isKnownPrimary(endpoint)) return;
-    // The event comes before the probe's report is applied: this is what the one before it found.
-    const report = endpoint.member.said?.report;
-    waitQueue.hadWritablePrimary ||= report?.role === "primary" && report.refusesWrites !== true;
     // A database that answers calls is only too busy for its probes.
     const isOut = (failed === "connectivity" || failed === "query") &&
       endpoint.answeredAt <= at - elapsedMs;

@@ -32,7 +32,7 @@ export function isJustLost(
 
 /**
  * Whether the lack of a primary looks like an outage and not like a mistake, whose error has to show at once: addresses
- * that never answered, a wrong password, a replica as the only endpoint, a server that never took writes.
+ * that never answered, a wrong password, or an only endpoint that never took writes.
  */
 function mayHavePrimarySoon(client: FailoverClient): boolean {
   const all = [...client.endpoints.values()];
@@ -41,11 +41,19 @@ function mayHavePrimarySoon(client: FailoverClient): boolean {
   );
   const likely = writers.filter(({ member: { role } }) => role === "primary" || role === "unknown");
   const isMistaken = (endpoint: HealthEndpoint): boolean =>
-    endpoint.circuit.phase === "isolated" || endpoint.lastError?.kind === "misconfigured" ||
-    (endpoint.refusesWritesSince !== undefined && !client.waitQueue.hadWritablePrimary);
+    endpoint.circuit.phase === "isolated" || endpoint.lastError?.kind === "misconfigured";
   if (likely.length > 0 && likely.every(isMistaken)) return false;
-  if (all.length === 1 && all[0]?.member.role === "replica") return false;
+  const sole = all.length === 1 ? all[0] : undefined;
+  if (sole?.member.role === "replica") return false;
+  if (sole?.refusesWritesSince !== undefined && !tookWrites(client, sole)) return false;
   return writers.length > 0 && all.some(wasReached);
+}
+
+function tookWrites(
+  { topology: { lastPrimary } }: FailoverClient,
+  { member }: HealthEndpoint,
+): boolean {
+  return member.load.wroteAt > 0 || (lastPrimary?.writableAt ?? -Infinity) > -Infinity;
 }
 
 function wasReached(endpoint: HealthEndpoint): boolean {

@@ -58,8 +58,6 @@ export interface WaitQueue {
   searcher: WaitingCall | undefined;
   readonly tickets: Set<AdmissionTicket>;
   readonly abortListeners: AbortListeners;
-  /** Whether a probe has ever found a primary that takes writes. */
-  hadWritablePrimary: boolean;
   /** The last primary, if it reports itself a replica since and there is no other primary. */
   lostPrimary: LostPrimary | undefined;
   /** Endpoints that refused a write as the primary. */
@@ -99,7 +97,6 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     searcher: undefined,
     tickets: new Set(),
     abortListeners: new AbortListeners(),
-    hadWritablePrimary: false,
     lostPrimary: undefined,
     refusals: new Map(),
     newPrimaries: new Set(),

@@ -141,8 +141,9 @@ function lossOf(
   const isPromoted = generation > (old.generation ?? 0);
   const lostTransactions = (old.transactions ?? 0) - transactions;
   const has = (isPromoted ? forkedAt : undefined) ?? position ?? Infinity;
-  const { wroteAt = 0 } = member?.load ?? {};
-  const isTimed = isPromoted && wroteAt > 0 && wroteAt <= untilAt;
+  const { wroteAt = 0, acknowledgedAt = 0 } = member?.load ?? {};
+  // A pooler may have held a write that began earlier back for the new primary.
+  const isTimed = isPromoted && wroteAt > 0 && acknowledgedAt <= untilAt;
   // Both times are by the former primary's clock.
   const lastWriteAt = (old.reportedAt ?? NaN) + wroteAt - at;
   const lostMs = isTimed ? Math.round(lastWriteAt - (replicatedAt ?? NaN)) : 0;
