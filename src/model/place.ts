@@ -38,6 +38,8 @@ export interface Reach {
 export interface PositionCheck extends Reach {
   /** Takes the server's position, `undefined` if it reports none. Returns the statement's failure, if it must not count. */
   judge(place: Place | undefined): Failure | undefined;
+  /** The failure of a statement that cannot be checked there, and that another endpoint is to serve. */
+  decline(): Failure;
 }
 
 /** A session's bookmark: a read must see everything up to this position. */

@@ -54,7 +54,9 @@ export function awaitPosition(
   const { positions, missedBookmark } = endpoint;
   const wasLate = positions.size === 1 && missedBookmark !== undefined &&
     !mayHaveReplayed(client, endpoint, missedBookmark.bookmark);
-  const asksFirst = wasLate && operation.pinnedConnection === undefined;
+  // So is one that has never answered: a question that fails in the check's transaction costs a pooler in statement mode
+  // its connections.
+  const asksFirst = (wasLate || positions.size === 0) && operation.pinnedConnection === undefined;
   return asksFirst ? catchUp(lease, check).then(sendWithCheck) : sendWithCheck();
 }
 
@@ -102,6 +104,7 @@ function checkOf(
   return {
     position: bookmark.position,
     withinMs: Math.min(patienceMs, remainingMs(operation, client.runtime.clock.now()) / 2),
+    decline: () => behind(endpoint),
     judge: (told) => {
       if (told === undefined) {
         endpoint.reportsNoPosition = endpoint.member.role;

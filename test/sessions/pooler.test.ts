@@ -262,11 +262,11 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
       await session.query("select id from late");
       return db.stats().bookmarks.behind >= 3;
     }, { what: "three questions" });
-    expect(c.tail(10_000).match(/relation "late" does not exist/g)).toHaveLength(1);
+    expect(c.tail(10_000)).not.toContain('relation "late" does not exist');
   });
 
   test("sees its write in statement mode too, where no transaction may stay open", async () => {
-    // A full health check begins a transaction.
+    // The first full health check begins a transaction.
     await using db = over(postgres(poolers.statement.url()), { probe: { intervalMs: 0 } });
     for (const read of Object.values(WAYS).slice(0, 2)) expect(await staleReads(db, read)).toBe(0);
     expect(poolers.statement.log()).not.toContain("transaction blocks not allowed");

@@ -8,6 +8,8 @@ import { Failure } from "../../../src/model/failure.ts";
 import type { Place, PositionCheck, Reach } from "../../../src/model/place.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { BoundText, TransactionTerms } from "../../../src/model/transaction.ts";
+import { isRefusal } from "../../postgres/admin/ask.ts";
+import { CANNOT_COMMIT } from "../../postgres/admin/checked-statement.ts";
 import { placeOf, positionQuery } from "../../postgres/admin/replication-position.ts";
 
 /** The statements of one request. */
@@ -39,6 +41,7 @@ export async function runCheckedBatch(
   try {
     answers = await send([positionQuery(hasOneSnapshot ? { ...check, withinMs: 0 } : check)]);
   } catch (error) {
+    if (isRefusal(error, [CANNOT_COMMIT])) throw check.decline();
     // An error comes without the answers before it, so another server has to show whether it is the statement's own.
     const mayBeLate = error instanceof Failure && error.origin === "server" &&
       error.connection === "usable" && OF_A_LATE_SERVER.test(error.code ?? "");

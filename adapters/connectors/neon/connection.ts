@@ -21,7 +21,6 @@ import type {
   Vitals,
 } from "../../../src/ports.ts";
 import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
-import { runChecked } from "../../postgres/admin/checked-statement.ts";
 import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { afterwards, clientFailure, lineFailure } from "../../postgres/protocol/failure.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
@@ -193,15 +192,7 @@ export class NeonConnection implements Connection {
   ): Promise<Answer> {
     if (this.#session !== undefined || needsSession(text, params, options)) {
       const run = (own: string, how: RunOptions): Promise<Answer> => this.#run(own, params, how);
-      const { ask } = this.#healthChecks;
-      return await runChecked(check, {
-        text,
-        params,
-        options,
-        run,
-        ask,
-        destroy: () => this.destroy(),
-      });
+      return await this.#healthChecks.runChecked(check, { text, params, options, run });
     }
     const { readOnly = false, raw = false } = options;
     const terms = { readOnly, isolation: "read committed", deferrable: false } as const;

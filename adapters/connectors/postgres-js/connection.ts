@@ -21,7 +21,6 @@ import type {
 } from "../../../src/ports.ts";
 import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
 import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
-import { runChecked } from "../../postgres/admin/checked-statement.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import {
   afterwards,
@@ -104,6 +103,7 @@ export class PostgresJsConnection implements Connection {
       ask: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
       isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
+      missesRefusal: () => this.isPooled,
       reportedRole: () => this.#reportedRole,
     }, memory);
   }
@@ -177,13 +177,11 @@ export class PostgresJsConnection implements Connection {
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
     if (check !== undefined && !this.inTransaction) {
-      return await runChecked(check, {
+      return await this.#checks.runChecked(check, {
         text,
         params,
         options,
         run: (own, how) => this.run<R>(own, params, how),
-        ask: this.#checks.ask,
-        destroy: () => this.destroy(),
       });
     }
     const isCopy = options.readOnly === true;

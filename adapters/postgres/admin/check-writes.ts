@@ -6,6 +6,7 @@
 
 import { type Ask, firstRow, isRefusal } from "./ask.ts";
 import type { Refusals } from "./refusals.ts";
+import type { TransactingConnection, TransactionBlocks } from "./transaction-blocks.ts";
 import { clientFailure } from "../protocol/failure.ts";
 
 /**
@@ -29,25 +30,23 @@ const NO_WRITES = ["25006", "54000", "53100"];
 /** What a transaction asks, less and less of it: nothing speaks against a server that does not tell. */
 const REHEARSALS: readonly (readonly string[])[] = [[LOOK, TAKE_ID], [LOOK], []];
 
-/** What the rehearsal may do to its connection. */
-export interface WriteCheckConnection {
-  readonly ask: Ask;
-  readonly isInTransaction: () => boolean;
-  readonly destroy: () => void;
-}
-
 /** Rehearses a transaction. Rejects with the `Failure` of a server that cannot begin, look or roll back just now. */
 export async function checkWrites(
-  connection: WriteCheckConnection,
+  connection: TransactingConnection,
   refusals: Refusals,
 ): Promise<boolean> {
   // Its rollback would end a transaction of somebody else's.
   if (connection.isInTransaction()) {
     throw clientFailure("A transaction is open already", "BUSY", "connecting", "usable");
   }
+  const { transactionBlocks } = refusals;
+  // No id is taken then: without a rollback it would be committed.
+  if (transactionBlocks.areRefused) {
+    return (await refusals.row(connection.ask, LOOK))?.[0] !== "false";
+  }
   for (const questions of REHEARSALS) {
     const text = ["begin", ...questions].join("; ");
-    const work = (): Promise<boolean> => rehearse(connection, questions);
+    const work = (): Promise<boolean> => rehearse(connection, transactionBlocks, questions);
     const writable = await refusals.attempt(connection.ask, text, work);
     if (writable !== undefined) return writable;
   }
@@ -55,10 +54,11 @@ export async function checkWrites(
 }
 
 async function rehearse(
-  connection: WriteCheckConnection,
+  connection: TransactingConnection,
+  transactionBlocks: TransactionBlocks,
   questions: readonly string[],
 ): Promise<boolean> {
-  await connection.ask("begin", false);
+  await transactionBlocks.begin(connection, "begin");
   let writable: boolean;
   try {
     writable = await couldWrite(connection.ask, questions);
@@ -82,7 +82,7 @@ async function couldWrite(ask: Ask, questions: readonly string[]): Promise<boole
   }
 }
 
-async function rollBack({ ask, destroy }: WriteCheckConnection): Promise<void> {
+async function rollBack({ ask, destroy }: TransactingConnection): Promise<void> {
   try {
     await ask("rollback", false);
   } catch (error) {

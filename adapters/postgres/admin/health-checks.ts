@@ -6,7 +6,7 @@
  */
 
 import type { Role } from "../../../src/model/endpoint.ts";
-import type { Place, Reach } from "../../../src/model/place.ts";
+import type { Place, PositionCheck, Reach } from "../../../src/model/place.ts";
 import type { RoleReport, Vitals } from "../../../src/ports.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import type { Ask } from "./ask.ts";
@@ -15,10 +15,12 @@ import type { Refusals } from "./refusals.ts";
 import type { Lags } from "./replication-lag.ts";
 import { measureLoad } from "./measure-load.ts";
 import { PositionQuery } from "./replication-position.ts";
-import { checkWrites, type WriteCheckConnection } from "./check-writes.ts";
+import { checkWrites } from "./check-writes.ts";
+import { type CheckedStatement, runChecked } from "./checked-statement.ts";
+import type { TransactingConnection } from "./transaction-blocks.ts";
 
 /** The connection that is asked over. */
-export interface CheckedConnection extends WriteCheckConnection {
+export interface CheckedConnection extends TransactingConnection {
   /** `in_hot_standby`, as it was last reported, also by a pooler. Absent: the connector does not hear it. */
   readonly reportedRole?: () => Role | undefined;
 }
@@ -63,6 +65,11 @@ export class HealthChecks {
 
   place(reach?: Reach): Promise<Place | undefined> {
     return this.#place.put(reach);
+  }
+
+  /** Runs a statement behind a pooler, on a server that has passed the check. */
+  runChecked<T>(check: PositionCheck, statement: CheckedStatement<T>): Promise<T> {
+    return runChecked(this.#connection, this.#memory.refusals.transactionBlocks, check, statement);
   }
 }
 

@@ -10,6 +10,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import { type Ask, firstRow, isRefusal, jsonArray } from "./ask.ts";
+import { TransactionBlocks } from "./transaction-blocks.ts";
 
 /** The functions of holdfast's own questions that a server may lack, or keep from a role. None is overloaded. */
 const FUNCTIONS = [
@@ -63,6 +64,7 @@ const TRANSIENT = /^(?:08|25|28|40|53|57|58|55P03)/;
 
 /** The refusals at one address. */
 export class Refusals {
+  readonly transactionBlocks: TransactionBlocks = new TransactionBlocks();
   /** The functions that the catalog denies. */
   #denied: readonly string[] = [];
   #catalogAskedAt = -Infinity;

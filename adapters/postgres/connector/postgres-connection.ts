@@ -13,7 +13,6 @@ import type { PositionCheck } from "../../../src/model/place.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import type * as port from "../../../src/ports.ts";
-import { type CheckedStatement, runChecked } from "../admin/checked-statement.ts";
 import { HealthChecks } from "../admin/health-checks.ts";
 import type { Refusals } from "../admin/refusals.ts";
 import { PgReplication } from "../admin/replication.ts";
@@ -154,8 +153,11 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   ): Promise<Answer<R>> {
     const check = this.#takeCheck();
     const { readOnly, prepare, protocol } = options;
+    // A simple query cannot share a request with the check.
     if (check !== undefined && !prepare && params.length === 0) {
-      return this.#checkScript(check, text, options, (own, how) => this.run<R>(own, [], how));
+      const run = (own: string, how: port.RunOptions): Promise<Answer<R>> =>
+        this.run<R>(own, [], how);
+      return this.runChecked(check, { text, params, options, run });
     }
     const answer = new Promise<Answer>((resolve, reject) => {
       // A simple query would need a round trip of its own.
@@ -174,8 +176,13 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   runScript(text: string, { raw = false }: { raw?: boolean } = {}): Promise<readonly Answer[]> {
     const check = this.#takeCheck();
     if (check !== undefined) {
-      const run = (own: string): Promise<readonly Answer[]> => this.runScript(own, { raw });
-      return this.#checkScript(check, text, { prepare: false }, run).then((all) => all.slice(1));
+      return this.runChecked(check, {
+        text,
+        params: [],
+        options: { prepare: false },
+        run: async (own, _, isPrefixed) =>
+          (await this.runScript(own, { raw })).slice(isPrefixed ? 1 : 0),
+      });
     }
     return new Promise((resolve, reject) => {
       const step = this.#step(text, [], { prepare: false, raw });
@@ -292,17 +299,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (check === undefined) return undefined;
     this.positionCheck = undefined;
     return this.inTransaction ? undefined : check;
-  }
-
-  /** A simple query cannot share a request with the check. */
-  #checkScript<T>(
-    check: PositionCheck,
-    text: string,
-    options: port.RunOptions,
-    run: CheckedStatement<T>["run"],
-  ): Promise<T> {
-    const destroy = (): void => this.destroy();
-    return runChecked(check, { text, params: [], options, run, ask: this.ask, destroy });
   }
 
   /** The plan of a step that needs no second round trip, and changes nothing for the steps of other callers. */

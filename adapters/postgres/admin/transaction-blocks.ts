@@ -1,0 +1,53 @@
+/**
+ * Whether an address allows a transaction block, remembered for all connections of a connector. PgBouncer in statement
+ * mode does not: it logs an error, and closes the connections to the client and to the server.
+ *
+ * @module
+ */
+
+import { Failure } from "../../../src/model/failure.ts";
+import type { Ask } from "./ask.ts";
+
+/** How long a refusal counts that came without its reason, and may have been a crash (our choice). */
+const PRESUMED_MS = 3_600_000;
+
+/** A connection on which holdfast begins a transaction of its own. */
+export interface TransactingConnection {
+  readonly ask: Ask;
+  readonly isInTransaction: () => boolean;
+  readonly destroy: () => void;
+  /** Whether it leads to a pooler, and its driver drops the error with which that closes a connection. */
+  readonly missesRefusal?: () => boolean;
+}
+
+/** What is known at one address. */
+export class TransactionBlocks {
+  #wasAllowed = false;
+  #refusedUntil = -Infinity;
+
+  get areRefused(): boolean {
+    return Date.now() < this.#refusedUntil;
+  }
+
+  /** Sends a BEGIN. Rejects with its `Failure`; the connection is closed if that was such a refusal. */
+  async begin(connection: TransactingConnection, text: string): Promise<void> {
+    try {
+      await connection.ask(text, false);
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      if (error.message.startsWith("transaction blocks not allowed")) {
+        this.#refusedUntil = Infinity;
+        connection.destroy();
+      } else if (!this.#wasAllowed && isClosedByPeer(error) && connection.missesRefusal?.()) {
+        this.#refusedUntil = Date.now() + PRESUMED_MS;
+      }
+      throw error;
+    }
+    this.#wasAllowed = true;
+    this.#refusedUntil = -Infinity;
+  }
+}
+
+function isClosedByPeer({ code, phase }: Failure): boolean {
+  return code === "CONNECTION_CLOSED" && phase !== "connecting";
+}
