@@ -8,10 +8,22 @@
 import { OwnWrites, type ReadNeed } from "./sessions/causal-session.ts";
 import { checkBookmark, verify, writtenBy } from "./sessions/check-bookmark.ts";
 import type { WritesState } from "./sessions/rules/lost-writes.ts";
-import { BookmarkError, UsageError } from "./errors.ts";
+import { query } from "./call/query.ts";
+import { type WaitLimit, withDeadline } from "./call/with-deadline.ts";
+import {
+  AbortedError,
+  BookmarkError,
+  ClosedError,
+  UnavailableError,
+  UsageError,
+} from "./errors.ts";
+import { availablePrimary } from "./failover/waiting/primary-availability.ts";
 import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "./options/bookmark.ts";
 import type { Signer } from "./model/signer.ts";
 import type { IoScope } from "./client/client-state.ts";
+
+/** How often a primary may answer a call and then not report its position (our choice). */
+const MAX_WAITS = 3;
 
 /** The bookmarks of one session: its own writes, and the bookmark that the caller gave. */
 export class Bookmarks {
@@ -67,6 +79,32 @@ export class Bookmarks {
   async check(): Promise<WritesState> {
     await this.ready();
     return await this.own.check();
+  }
+
+  /** Runs `ask` within the limit, and again after waiting for a primary if it found none. */
+  async awaitingPrimary<T>({ timeoutMs, signal }: WaitLimit, ask: () => Promise<T>): Promise<T> {
+    const scope = this.#scope;
+    const { clock } = scope.client.runtime;
+    const deadlineAt = clock.now() + timeoutMs;
+    const left = (): number => Math.max(1, Math.round(deadlineAt - clock.now()));
+    for (let waits = 0;; waits++) {
+      try {
+        return await withDeadline(
+          scope,
+          { timeoutMs: waits === 0 ? timeoutMs : left(), signal },
+          ask(),
+        );
+      } catch (error) {
+        // A primary that is older than the caller's bookmark is sent nothing.
+        const isOlder = !this.isReady && availablePrimary(scope.client) !== undefined;
+        if (!(error instanceof UnavailableError) || isOlder || waits === MAX_WAITS) throw error;
+        // A call, so that it waits by the same options and in the same queue as the others.
+        const call = { text: "select 1", params: [], onPrimary: true, timeoutMs: left(), signal };
+        await query(scope, call).catch((cause: unknown) => {
+          throw cause instanceof AbortedError || cause instanceof ClosedError ? cause : error;
+        });
+      }
+    }
   }
 
   async #takeIn(handed: HandedBookmark): Promise<void> {

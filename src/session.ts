@@ -8,7 +8,7 @@ import type { Bookmarks } from "./bookmarks.ts";
 import { type Capabilities, required } from "./capabilities.ts";
 import type { Call } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
-import { withDeadline } from "./call/with-deadline.ts";
+import { type WaitLimit, withDeadline } from "./call/with-deadline.ts";
 import type { ReserveTerms } from "./call/take-connection.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
@@ -253,12 +253,19 @@ export class Session implements AsyncDisposable {
    * process, sees at least these writes. It consists of letters, digits, points, `-` and `_`, fewer than 200,
    * and fits into a cookie or header as it is. `undefined`: the session wrote nothing and had no bookmark.
    *
-   * The call waits for the primary to report its position, if it has not yet.
+   * The call waits for the primary to report its position, if it has not yet, and during a failover for the next primary.
    *
-   * @throws an {@link UnavailableError} while there is no primary; the writes are not affected
+   * @throws an {@link UnavailableError} if no primary came in time; the writes are not affected
    */
   async bookmark(): Promise<string | undefined> {
     return await this.#askBookmarks((bookmarks) => bookmarks.text());
+  }
+
+  /** @internal As `bookmark`, but never waits for the next primary: `holdfast/hono` can answer without one. */
+  async bookmarkIfAvailable(): Promise<string | undefined> {
+    this.#refuseIfClosed();
+    if (this.#bookmarks === undefined) return undefined;
+    return await withDeadline(this.#scope, this.#waitLimit, this.#bookmarks.text());
   }
 
   /**
@@ -267,7 +274,7 @@ export class Session implements AsyncDisposable {
    *
    * @returns `kept`, also if nothing was written; `lost`: the primary lacks changes that its predecessor had made by the
    * time of the session's last write there; or `unknown`
-   * @throws an {@link UnavailableError} while there is no primary
+   * @throws an {@link UnavailableError} if no primary came in time
    */
   async checkWrites(): Promise<"kept" | "lost" | "unknown"> {
     return await this.#askBookmarks((bookmarks) => bookmarks.check()) ?? "unknown";
@@ -289,9 +296,13 @@ export class Session implements AsyncDisposable {
 
   async #askBookmarks<T>(ask: (bookmarks: Bookmarks) => Promise<T>): Promise<T | undefined> {
     this.#refuseIfClosed();
-    if (this.#bookmarks === undefined) return undefined;
+    const bookmarks = this.#bookmarks;
+    return await bookmarks?.awaitingPrimary(this.#waitLimit, () => ask(bookmarks));
+  }
+
+  get #waitLimit(): WaitLimit {
     const { timeoutMs = this.#client.settings.execution.timeout.queryMs, signal } = this.#defaults;
-    return await withDeadline(this.#scope, { timeoutMs, signal }, ask(this.#bookmarks));
+    return { timeoutMs, signal };
   }
 
   #refuseIfClosed(): void {
@@ -321,11 +332,8 @@ export class Session implements AsyncDisposable {
     this.#refuseIfClosed();
     const { timeout } = this.#client.settings.execution;
     const { bulk, timeoutMs = bulk === true ? timeout.bulkMs : timeout.queryMs, signal } = make();
-    await withDeadline(
-      this.#scope,
-      { timeoutMs, signal },
-      this.#bookmarks?.ready() ?? Promise.resolve(),
-    );
+    const bookmarks = this.#bookmarks;
+    await bookmarks?.awaitingPrimary({ timeoutMs, signal }, () => bookmarks.ready());
     return { ...make(), timeoutMs: Math.max(1, timeoutMs - (clock.now() - startedAt)) };
   }
 

@@ -71,7 +71,7 @@ export function holdfastMiddleware(
     c.set("db", session);
     await next();
     if (way === "none") return;
-    const bookmark = await soon(session.bookmark());
+    const bookmark = await soon(session.bookmarkIfAvailable());
     if (bookmark !== undefined) giveBookmark(c, way, { bookmark, handed });
   };
 }

@@ -22,7 +22,7 @@ export async function sessionOf(
   try {
     const session = db.session({ ...options, bookmark });
     // Looks at it now, so that the first statement does not fail for it.
-    await session.bookmark().catch(passBookmarkErrors);
+    await session.bookmarkIfAvailable().catch(passBookmarkErrors);
     return session;
   } catch (error) {
     if (!(error instanceof BookmarkError)) throw error;

@@ -18,6 +18,7 @@ import {
 } from "../topology/replication-positions.ts";
 import { probe } from "../health/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
+import { wait } from "../async/abortable-wait.ts";
 import { withTimeout } from "../async/with-timeout.ts";
 import type { SessionClient, SessionEndpoint, SessionScope } from "./state.ts";
 
@@ -145,18 +146,26 @@ function untold(endpoint: SessionEndpoint): PositionAnswer {
   return "untold";
 }
 
-function takeLease(scope: SessionScope, endpoint: SessionEndpoint): Promise<Lease> {
-  const { clock } = scope.runtime;
+/** Stays in the pool's queue for as long as that moves, as calls do, and the endpoint is the primary. */
+async function takeLease(scope: SessionScope, endpoint: SessionEndpoint): Promise<Lease> {
   const pool = scope.poolOf(endpoint);
-  const limitMs = scope.client.settings.pool.acquireTimeoutMs;
   let waiter: Waiter | undefined;
-  const granted = new Promise<Lease>((resolve, reject) => {
-    waiter = { waitsSince: 0, granted: resolve, refused: reject };
-    const lease = pool.acquire(waiter, clock.now());
-    if (lease !== undefined) resolve(lease);
+  let isGranted = false;
+  const granted = new Promise<Lease>((resolve, refused) => {
+    const take = (lease: Lease): void => {
+      isGranted = true;
+      resolve(lease);
+    };
+    waiter = { waitsSince: 0, granted: take, refused };
+    const lease = pool.acquire(waiter, scope.runtime.clock.now());
+    if (lease !== undefined) take(lease);
   });
-  return withTimeout(granted, { clock, limitMs, cancels: scope.cancels }, () => {
-    if (waiter !== undefined) pool.forget(waiter);
-    return noResponse(`No connection to endpoint "${endpoint.id}" came free in time`);
-  });
+  for (;;) {
+    const served = pool.counts.waited;
+    const end = await wait(scope, undefined, scope.client.settings.pool.acquireTimeoutMs, granted);
+    if (end === "done" || isGranted) return await granted;
+    if (end !== "late" || pool.counts.waited === served || !isWriter(endpoint.member)) break;
+  }
+  if (waiter !== undefined) pool.forget(waiter);
+  throw noResponse(`No connection to endpoint "${endpoint.id}" came free in time`);
 }

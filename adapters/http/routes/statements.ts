@@ -86,6 +86,6 @@ export async function openSession({ db }: Edge, c: EdgeContext): Promise<Session
 export async function tellBookmark(c: EdgeContext, session: Session): Promise<void> {
   if (c.req.header(BOOKMARK_HEADER) === undefined) return;
   // What was written is not affected by its absence.
-  const bookmark = await session.bookmark().catch(() => undefined);
+  const bookmark = await session.bookmarkIfAvailable().catch(() => undefined);
   if (bookmark !== undefined) c.header(BOOKMARK_HEADER, bookmark);
 }
