@@ -69,9 +69,9 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("a session", ()
   const random = seeded(1);
 
   beforeAll(async () => {
-    cluster = await startCluster({ replicas: 2, auth: "trust" });
+    cluster = await startCluster({ replicas: 2, auth: "trust", user: "visitor" });
     [b, c] = cluster.replicas as [ClusterNode, ClusterNode];
-    await cluster.primary.query(`create role visitor login; create table t (id int primary key);
+    await cluster.primary.query(`create table t (id int primary key);
       grant all on t to visitor; grant create on schema public to visitor`);
     await cluster.waitCaughtUp();
     await c.query("select pg_wal_replay_pause()");
