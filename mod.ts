@@ -121,7 +121,15 @@ export type { ServerView } from "./src/model/server-view.ts";
 export type { Instance, Instances } from "./src/model/instances.ts";
 export type { Signer } from "./src/model/signer.ts";
 export type { Classification, Dialect, Intent, QueryType, Safety } from "./src/model/statement.ts";
-export type { Absence, Load, Member, OwnWord, PrimaryClaim } from "./src/model/topology.ts";
+export type {
+  Absence,
+  Load,
+  Member,
+  OwnWord,
+  Presumption,
+  PrimaryClaim,
+  Trend,
+} from "./src/model/topology.ts";
 export type { Trace, TracedAttempt, TracedCall, Tracer } from "./src/model/trace.ts";
 export type {
   Alert,

@@ -8,12 +8,6 @@ import { wait } from "../async/abortable-wait.ts";
 import { comparedWith, IN_TRANSIT_MS, isInDoubt } from "../topology/rules/lineage.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 
-/**
- * A replica that does not follow after this time does not do so soon: it follows another server, or
- * has diverged (our choice).
- */
-export const REJOIN_EXPECTED_MS = 2_000;
-
 /** How long a replica's probe waits for the primary's: a frozen primary must not hide a promotion (our choice). */
 const COMPARISON_MS = 500;
 

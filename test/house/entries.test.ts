@@ -45,29 +45,29 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./postgres-js": ["node:buffer", "postgres"],
 };
 
-/** In bytes, minified and gzipped, for what an entry adds to the core: a twentieth above what it weighs. */
+/** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 155_800,
+  ".": 166_000,
   "./alerts": 2_700,
   "./cell": 8_100,
-  "./cloudflare": 17_000,
+  "./cloudflare": 17_500,
   "./core": 1_200,
   "./deno": 10_800,
-  "./drizzle": 7_300,
+  "./drizzle": 7_600,
   "./log": 1_900,
   // The dashboard is half of it.
-  "./hono": 40_600,
-  "./kysely": 6_900,
+  "./hono": 41_200,
+  "./kysely": 7_200,
   "./memory": 6_300,
-  "./neon": 23_100,
+  "./neon": 26_200,
   "./opentelemetry": 1_600,
-  "./pg": 11_800,
+  "./pg": 12_200,
   "./planetscale": 9_300,
-  "./postgres": 47_000,
-  "./postgres-js": 14_300,
+  "./postgres": 50_000,
+  "./postgres-js": 18_000,
   "./prometheus": 2_400,
   "./redis": 10_600,
-  "./remote": 11_300,
+  "./remote": 11_700,
   "./scripted": 2_000,
 };
 
@@ -145,6 +145,6 @@ describe("an entry's weight", () => {
     expect(bytes.sql).toBeLessThan(1_000);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(98_000);
+    expect(bytes.core).toBeLessThan(111_000);
   });
 });

@@ -74,6 +74,8 @@ export async function startEdge(
   const db = createHoldfast({
     endpoints: cluster.nodes.map((node) => ({
       id: node.name,
+      // A failback goes to the declared primary.
+      ...(node === cluster.primary ? { role: "primary" } : {}),
       connector: postgres(node.url()),
     })),
     alerts: false,

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { REJOIN_EXPECTED_MS } from "../../health/rejoining.ts";
+import { REJOIN_EXPECTED_MS } from "../../topology/rules/rejoin-status.ts";
 
 /** How a call waits. */
 export interface WaitPolicy {

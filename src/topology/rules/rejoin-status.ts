@@ -15,6 +15,12 @@ import { contestOf, missingTransactions } from "./primary-contest.ts";
 /** A replica that recovers by itself does so within a second or two (13 to 100 ms measured). */
 const DIVERGED_AFTER_MS = 5_000;
 
+/**
+ * A replica that does not follow after this time does not do so soon: it follows another server, or
+ * has diverged (our choice).
+ */
+export const REJOIN_EXPECTED_MS = 2_000;
+
 /** The reported status of an endpoint, and since when it holds. */
 export interface RejoinStatus {
   readonly state: ReturnState;
