@@ -227,9 +227,26 @@ export function noEndpointError(
     return new UnavailableError(among.length === 1 ? cause : cause + others, facts);
   }
   return new NoEndpointError(
-    `There is no endpoint to go to: ${wanted} is needed, known are ${map}`,
+    `There is no endpoint to go to: ${wanted} is needed, known are ${map}${
+      adviceFor(among, operation)
+    }`,
     facts,
   );
+}
+
+/** What to do if a primary is needed, and every endpoint has the role of a replica. */
+function adviceFor(members: readonly Member[], { work, preference }: Operation): string {
+  const needsPrimary = work === "write" || preference.mode === "primary";
+  if (!needsPrimary || members.some(({ role }) => role !== "replica")) return "";
+  const reader = members.find(({ endpoint, said }) =>
+    endpoint.access === "readOnly" && said?.report.role === "primary"
+  );
+  if (reader !== undefined) {
+    return `. Endpoint "${reader.endpoint.id}" leads to a primary, but is declared readOnly: check the addresses`;
+  }
+  return `. Add the primary's address${
+    work === "read" ? ', or allow replicas with readPreference: "primaryPreferred"' : ""
+  }`;
 }
 
 function wantedBy({ work, preference: { mode, tags, maxLagMs } }: Operation): string {

@@ -50,6 +50,9 @@ import { splitHosts } from "./split-hosts.ts";
 /** The time span of the quantiles in the statistics. */
 const SKETCH_SPAN_MS = 10_000;
 
+/** How long `close()` waits for health checks under way: a login and a few round trips (our choice). */
+const PROBE_CLOSE_MS = 100;
+
 /** The state of a new client with the given endpoints. Starts no timer and opens no connection. */
 export function createClientState(
   runtime: Runtime,
@@ -277,6 +280,14 @@ export async function closeClient(client: ClientState): Promise<void> {
   if (client.running > 0) unfinished.push(whenIdle(client));
   if (unfinished.length > 0) {
     await wait(client, undefined, client.settings.closeTimeoutMs, Promise.all(unfinished));
+  }
+  // A health check that is cut off leaves an error in the server's log.
+  const probes = [...client.scope.pending.probes].filter(([{ health }]) =>
+    health.state === "alive"
+  );
+  if (probes.length > 0 && client.runtime.background) {
+    const limitMs = Math.min(PROBE_CLOSE_MS, client.settings.closeTimeoutMs);
+    await wait(client, undefined, limitMs, Promise.all(probes.map(([, answer]) => answer)));
   }
   client.over = true;
   client.waitQueue.nextRoundTimer?.cancel();

@@ -6,7 +6,7 @@ import type { HoldfastEvent } from "../../src/model/event.ts";
 import { OPTION_TABLE } from "../../src/options/table.ts";
 import type { HoldfastOptions } from "../../src/options/types.ts";
 import { RequestPlace } from "../request-place.ts";
-import { errorOf, failure, server, type Stage, told } from "../stage/mod.ts";
+import { errorOf, failure, server, soloStage, type Stage, told } from "../stage/mod.ts";
 import { all, requests, requestStage } from "../stage/request.ts";
 import { INSERT, promote, written } from "../stage/waiting.ts";
 import { virtualRuntime } from "../virtual.ts";
@@ -130,6 +130,13 @@ describe("a mistake shows at once", () => {
     const s = cluster();
     for (const one of [s.a, s.b, s.c]) one.die();
     expect((await errorOf(s, s.db.query(INSERT))).code).toBe("UNAVAILABLE");
+    expect(s.clock.now()).toBeLessThan(1_000);
+  });
+
+  test("if the only endpoint is a replica, with what to do", async () => {
+    const s = soloStage();
+    s.a.role = "replica";
+    expect((await errorOf(s, s.db.query(INSERT))).message).toContain("Add the primary's address");
     expect(s.clock.now()).toBeLessThan(1_000);
   });
 
