@@ -97,27 +97,34 @@ function isUnasked({ member }: HealthEndpoint): boolean {
   return member.said === undefined && member.absence === undefined;
 }
 
-/**
- * Resolves to whether a host's report is to be applied. Several hosts may rightly report that they are the primary: poolers in
- * front of one server, or the nodes of a distributed database. The first in the list is used until it does not answer.
- */
-export async function takesTurn(
+/** Probes the hosts before this one, if it claims to be the first primary: the first round then waits for them. */
+export function askEarlierHosts(
   scope: HealthScope,
   endpoint: HealthEndpoint,
   report: RoleReport,
   probe: Probe,
-): Promise<boolean> {
-  if (report.role !== "primary") return true;
-  const { client } = scope;
-  const hosts = hostsOf(client, declaredId(endpoint.id));
-  const leaderOf = (): HealthEndpoint | undefined =>
-    hosts.find((one) => one !== endpoint && one.member.role === "primary");
-  if (leaderOf() === undefined && client.topology.epoch === 0) {
-    const earlier = hosts.slice(0, hosts.indexOf(endpoint)).filter(isUnasked);
-    await Promise.all(earlier.map((one) => probe(scope, one)));
+): void {
+  if (report.role !== "primary" || scope.client.topology.epoch > 0) return;
+  const hosts = hostsOf(scope.client, declaredId(endpoint.id));
+  if (hosts.some(({ member }) => member.role === "primary")) return;
+  for (const host of hosts.slice(0, hosts.indexOf(endpoint)).filter(isUnasked)) {
+    scope.keep(probe(scope, host));
   }
-  const leader = leaderOf()?.member;
-  if (leader === undefined || endpoint.member.role !== "unknown" || scope.over) return true;
+}
+
+/**
+ * Whether a host's report is to be applied. Several hosts may rightly report that they are the primary: poolers in front of
+ * one server, or the nodes of a distributed database. The first in the list is used until it does not answer.
+ */
+export function takesTurn(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  report: RoleReport,
+): boolean {
+  if (report.role !== "primary" || endpoint.member.role !== "unknown") return true;
+  const leader = hostsOf(client, declaredId(endpoint.id))
+    .find(({ member }) => member.role === "primary")?.member;
+  if (leader === undefined) return true;
   const isPlain = report.generation === undefined && leader.generation === undefined;
   if (leader.absence === undefined) return !isPlain;
   if (isPlain || isSameServer(leader.said?.report, report)) {

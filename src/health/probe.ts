@@ -9,7 +9,7 @@
  * @module
  */
 
-import { takesTurn } from "./hosts.ts";
+import { askEarlierHosts, takesTurn } from "./hosts.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Check } from "../model/event.ts";
 import { isBarred } from "../model/role-event.ts";
@@ -25,6 +25,7 @@ import {
   askRivals,
   isRepeatedPrimaryClaim,
 } from "../topology/split-brain.ts";
+import { endRoundIfHeard, GRACE_MS, holdClaim, isEarlyClaim } from "../topology/first-round.ts";
 import { reportEndpointFailure } from "./record-attempt.ts";
 import { updateRejoinStatus } from "../topology/rejoin-status.ts";
 import { ANSWERED_PROBE, updateHealth } from "./health-state.ts";
@@ -38,11 +39,6 @@ import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./s
  * millisecond (our choice).
  */
 const SLOW_PRIMARY_MS = 250;
-/**
- * How long a probe waits for the declared primary; the search for a primary waits as long for other
- * candidates.
- */
-const DECLARED_PRIMARY_MS = 200;
 /**
  * A refusal of writes counts as a new one if the endpoint's last probe is older than this (our
  * choice).
@@ -61,7 +57,10 @@ export function probe(
   const probing = scope.connectionBudget === undefined
     ? probeAndRelease(scope, endpoint, depth)
     : shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, depth));
-  const shared = probing.finally(() => probes.delete(endpoint));
+  const shared = probing.finally(() => {
+    probes.delete(endpoint);
+    endRoundIfHeard(scope, endpoint, probes);
+  });
   probes.set(endpoint, shared);
   return shared;
 }
@@ -162,18 +161,16 @@ async function probeAndApply(
     updateHealth(client, endpoint, ANSWERED_PROBE);
   }
   const { report } = found;
-  if (report !== undefined) await probeDeclaredPrimary(scope, endpoint, report);
-  const isHost = report !== undefined && endpoint.member.endpoint.host !== undefined;
-  if (isHost && !(await takesTurn(scope, endpoint, report, probe))) return found;
-  if (scope.over || isRemoved(client, endpoint)) return found;
-  // A handshake that said "replica" meanwhile has not told the timeline.
-  const { role, said } = endpoint.member;
-  const isFirst = said === undefined && role === "replica" && report?.role === role;
-  if (
-    report !== undefined && (isFirst || !wasConfirmedSince(endpoint, startedAt)) &&
-    !isRepeatedPrimaryClaim(client, endpoint, report)
-  ) {
-    applyRoleReport(client, endpoint, report);
+  if (report === undefined) return found;
+  await probeDeclaredPrimary(scope, endpoint, report);
+  askEarlierHosts(scope, endpoint, report, probe);
+  const { probes } = scope.pending;
+  const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
+  const isApplied = isEarlyClaim(scope, endpoint, report, probes)
+    ? await holdClaim(scope, endpoint, probes, apply)
+    : apply();
+  if (isApplied) {
+    endRoundIfHeard(scope, endpoint, probes);
     askRivals(scope, endpoint, (id) => {
       const other = client.endpoints.get(id);
       return other === undefined ? undefined : probe(scope, other);
@@ -183,6 +180,23 @@ async function probeAndApply(
     if (comparing !== undefined) await comparing;
   }
   return found;
+}
+
+/** Applies the report unless it is out of date or repeats a claim. Returns whether it did. */
+function applyReport(
+  { client, over }: HealthScope,
+  endpoint: HealthEndpoint,
+  report: RoleReport,
+  askedAt: number,
+): boolean {
+  if (over || isRemoved(client, endpoint) || !takesTurn(client, endpoint, report)) return false;
+  // A handshake that said "replica" meanwhile has not told the timeline.
+  const { role, said } = endpoint.member;
+  const isFirst = said === undefined && role === "replica" && report.role === role;
+  const isNews = (isFirst || !wasConfirmedSince(endpoint, askedAt)) &&
+    !isRepeatedPrimaryClaim(client, endpoint, report);
+  if (isNews) applyRoleReport(client, endpoint, report);
+  return isNews;
 }
 
 /**
@@ -225,7 +239,7 @@ async function probeDeclaredPrimary(
   });
   // A declared primary that died must not hold up its successor for long.
   if (declared !== undefined) {
-    await wait(scope, undefined, DECLARED_PRIMARY_MS, probe(scope, declared));
+    await wait(scope, undefined, GRACE_MS, probe(scope, declared));
   }
 }
 

@@ -30,6 +30,8 @@ export interface Load {
   /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
   wroteAt: number;
   acknowledgedAt: number;
+  /** The last position that it told a session as the primary, and the `server` that did. */
+  reached: { readonly server: string; readonly position: number } | undefined;
 }
 
 /** The counters of a new endpoint. */
@@ -44,6 +46,7 @@ export function freshLoad(): Load {
     credit: 0,
     wroteAt: 0,
     acknowledgedAt: 0,
+    reached: undefined,
   };
 }
 
@@ -170,6 +173,8 @@ export interface Topology {
   readonly standIn?: StandIn | undefined;
   /** The epoch before it fell: replicas of the generations up to it have changes that the primary lacks. */
   readonly abandonedEpoch?: number | undefined;
+  /** When the claims that were held in the first round of probes had been applied; `Infinity`: they are just now. */
+  readonly firstRoundUntil?: number;
   /** The last `history` event, for the alert. */
   readonly historyChange?: { readonly at: number; readonly because: string } | undefined;
 }

@@ -115,6 +115,8 @@ async function askOn(
   // A restored copy may go on with the same timeline, from an earlier position.
   const isSetBack = primary?.timeline === place.timeline && primary.server !== place.server &&
     primary.position > place.position;
+  // The probe reports the loss, and has to come before new writes pass the old position.
+  if (isSetBack) scope.keep(probe(scope, endpoint));
   if (!isKnown || isSetBack) forgetCluster(client);
   recordPosition(client, endpoint, lease, place);
   recordPrimary(client, place);

@@ -69,8 +69,11 @@ function whyInvalid({ client }: SessionScope, bookmark: Bookmark): string | unde
     (isOther || (timeline < bookmark.timeline && bookmark.timeline <= former.timeline));
   if (!isFormer && !isOther) return undefined;
   const cluster = "former cluster, which an upgrade or a restore has replaced";
-  return `options.bookmark is of ${isFormer ? "the" : "another database than this one, or of a"} ` +
-    `${cluster}. Drop it and go on without it`;
+  const of = isOther
+    ? `${isFormer ? "the" : "another database than this one, or of a"} ${cluster}`
+    : `timeline ${bookmark.timeline}, but the primary is an earlier one or a restored backup, of ` +
+      `timeline ${timeline}: the bookmark's writes may be gone`;
+  return `options.bookmark is of ${of}. Drop it and go on without it`;
 }
 
 /** A time at which the writes of a checked bookmark had been made: the earliest that is known. */

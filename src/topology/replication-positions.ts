@@ -142,6 +142,10 @@ export function recordPosition(
   if (told.role === "primary" && isWriter(member)) {
     const now = client.runtime.clock.now();
     endpoint.positionHistory = withPosition(positionHistory, Number(told.position), now);
+    // Another server's position must not replace it before a probe has compared the two (`rules/history.ts`).
+    if (told.server === member.said?.report.server) {
+      member.load.reached = { server: told.server, position: Number(told.position) };
+    }
   }
   const known = positions.get(told.server);
   const isSame = known?.system === told.system;

@@ -12,6 +12,7 @@ import type { Member } from "../model/topology.ts";
 import type { PoolClient, PoolEndpoint, PoolScope, PoolSettings } from "../pool/state.ts";
 import type { PositionHistory } from "../time/position-history.ts";
 import type { MissedBookmark, ReplicationPositions } from "./replication-positions.ts";
+import type { FirstRound } from "./first-round.ts";
 import type { RejoinStatus } from "./rules/rejoin-status.ts";
 import type { PrimaryPolicy } from "./rules/sole-primary.ts";
 import type { WithheldClaim } from "./same-server.ts";
@@ -69,6 +70,8 @@ export interface TopologyEndpoint extends PoolEndpoint {
 /** The I/O that calls may use, as far as this folder and those below know it. */
 export interface TopologyScope extends PoolScope {
   readonly client: TopologyClient;
+  /** Absent: no claim was held here. */
+  firstRound?: FirstRound;
 }
 
 /** A call under way, as far as this folder and those below know it. */

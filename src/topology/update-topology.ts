@@ -20,7 +20,7 @@ export function updateTopology(
   const before = client.topology;
   client.topology = stepTopology(before, event, at, client.settings.recovery);
   if (client.topology === before) return;
-  const history = historyChange(before, client.topology);
+  const history = historyChange(before, client.topology, at);
   if (history !== undefined) {
     client.topology = { ...client.topology, historyChange: { at, because: history.because } };
   }

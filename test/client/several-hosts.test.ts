@@ -143,7 +143,7 @@ describe("hosts that are all a primary", () => {
       host.role = "primary";
       host.report = () => ({ role: "primary", ...report });
     }
-    stage.a.latencyMs = 150;
+    stage.a.latencyMs = 50;
     return stage;
   }
 
@@ -164,7 +164,7 @@ describe("hosts that are all a primary", () => {
 
   test("of different databases the first is taken, although another answers sooner", async () => {
     const { where, a, b } = play();
-    Object.assign(a, { role: "primary", generation: 1, system: "1", latencyMs: 300 });
+    Object.assign(a, { role: "primary", generation: 1, system: "1", latencyMs: 50 });
     b.system = "2";
     expect(await where(WRITE)).toBe("a");
   });

@@ -165,7 +165,11 @@ describe.each([
     const { s, bookmark } = await replaced();
     const error = await errorOf(s, s.db.session({ bookmark }).query("select 1"));
     expect(error.code).toBe("BOOKMARK");
-    expect(error.message).toContain("is of the former cluster");
+    expect(error.message).toContain(
+      newSystem
+        ? "is of the former cluster"
+        : "is of timeline 3, but the primary is an earlier one",
+    );
   });
 
   test("a live session goes on, and reads from a replica only what that has", async () => {

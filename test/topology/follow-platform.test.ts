@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import type { HoldfastOptions } from "../../src/options/types.ts";
 import { StagedStore } from "../stage/shared.ts";
-import { Platform, promote, rolesOf, writesOn } from "./platform.ts";
+import { INSERT, Platform, promote, rolesOf, writesOn } from "./platform.ts";
 
 /** `b` lacks 30 transactions of `a`. */
 async function pair(options: (p: Platform) => Partial<HoldfastOptions> = () => ({})) {
@@ -42,6 +42,15 @@ describe("a promoted replica that lacks writes", () => {
     expect(p.of("alert").find(({ rule }) => rule === "historyChanged")?.says).toMatch(
       /from 0\/5000 on timeline 2; "a" was last seen at 0\/5300 on timeline 1.*30 or more/,
     );
+  });
+
+  test("is reported without a position of the old primary from before the fork", async () => {
+    const { p, a, b, db } = await pair();
+    a.die();
+    b.facts.forkedAt = 0x5400;
+    promote(b);
+    await p.write(db);
+    expect(p.of("history")[0]?.because).toContain('0/5400 on timeline 2; "a" was on timeline 1.');
   });
 
   test.each([[3_000, 1], [0, 0]])(
@@ -160,6 +169,32 @@ describe("the only address leads to another server", () => {
     expect(db.stats()).toMatchObject({ primary: "main", epoch });
     expect(p.of("returned").map(({ because }) => because).join()).not.toContain("Stop it");
   });
+
+  test.each([[0x5300, ['"main" was last seen at 0/5300']], [0x5100, []]])(
+    "a backup of the same timeline is compared with a bookmark at %i",
+    async (position, texts) => {
+      const p = new Platform();
+      const main = p.node("primary", { position: 0x5000 });
+      const { server = "" } = main.facts;
+      const place = {
+        role: "primary",
+        system: "1",
+        timeline: 1,
+        server,
+        position: BigInt(position),
+      } as const;
+      main.place = () => place;
+      const db = await p.open([{ id: "main", connector: main }]);
+      const session = db.session();
+      await p.clock.runUntil(session.query(INSERT).then(() => session.bookmark()));
+      Object.assign(main.facts, { server: "restored", position: 0x5100 });
+      main.place = () => ({ ...place, server: "restored", position: 0x5100n });
+      await p.clock.runUntil(session.checkWrites());
+      await p.clock.advance(100);
+      expect(p.of("history").map(({ because }) => because))
+        .toEqual(texts.map((text) => expect.stringContaining(text)));
+    },
+  );
 
   test("the old one stays up and read-only: writes go on when the name has moved", async () => {
     const { p, blue, green, address, db } = await single();

@@ -62,15 +62,20 @@ export class Platform {
     return address;
   }
 
-  async open(
-    endpoints: readonly EndpointOptions[],
-    options: Partial<HoldfastOptions> = {},
-  ): Promise<Holdfast> {
-    const db = createHoldfastOn(this.#runtime, {
+  /** A client that has asked no endpoint yet. */
+  create(endpoints: readonly EndpointOptions[], options: Partial<HoldfastOptions> = {}): Holdfast {
+    return createHoldfastOn(this.#runtime, {
       endpoints,
       observer: (event) => this.events.push(event),
       ...options,
     });
+  }
+
+  async open(
+    endpoints: readonly EndpointOptions[],
+    options: Partial<HoldfastOptions> = {},
+  ): Promise<Holdfast> {
+    const db = this.create(endpoints, options);
     await this.clock.runUntil(db.discover());
     return db;
   }

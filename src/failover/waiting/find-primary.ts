@@ -8,11 +8,9 @@ import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/abortable-wait.ts";
 import { askHostsInTurn } from "../../health/hosts.ts";
 import { probe } from "../../health/probe.ts";
+import { GRACE_MS } from "../../topology/first-round.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
-
-/** How long the other endpoints may still answer once one reports itself the primary: it may be an old primary. */
-const GRACE_MS = 200;
 
 /**
  * Probes all endpoints for the primary, in one search at a time. Resolves when all have answered or timed out, or a moment
@@ -34,6 +32,8 @@ function inTurnOrAll(scope: FailoverScope): Promise<void> {
 }
 
 function allOrFirst(scope: FailoverScope): Promise<void> {
+  const { clock } = scope.client.runtime;
+  const startedAt = clock.now();
   const looks = [...scope.client.endpoints.values()].map(async (endpoint) => {
     return { endpoint, ...await probeOnNewSession(scope, endpoint) };
   });
@@ -42,7 +42,13 @@ function allOrFirst(scope: FailoverScope): Promise<void> {
     for (const looking of looks) {
       void looking.then(async ({ alive, endpoint }) => {
         if (!alive || endpoint.member.role !== "primary") return;
-        await wait(scope, undefined, GRACE_MS);
+        // A claim that was held in the first round has used up some of the time.
+        const until = scope.firstRound?.until ?? -Infinity;
+        await wait(
+          scope,
+          undefined,
+          until > startedAt ? Math.max(0, until - clock.now()) : GRACE_MS,
+        );
         resolve();
       });
     }

@@ -8,13 +8,16 @@
 import type { HistoryEventRecord } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import type { LastPrimary, Member, StandIn, Topology } from "../../model/topology.ts";
-import { isAlike, isSameServer, writersOf } from "./members.ts";
+import { findMember, isAlike, isSameServer, writersOf } from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
-import { HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
+import { areSeenTogether, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
 
 /** A write that began this long after the last replicated commit was not merely open (our choice). */
 const LOST_AFTER_MS = 500;
+
+const LOST = "Writes that it acknowledged may be gone";
+const SAVE = ": save what is needed from the former server before it is rewound";
 
 /** Records the primary's latest report, and since when no primary answers. */
 export function withLastPrimary(topology: Topology, now: number): Topology {
@@ -90,8 +93,44 @@ export function isAbandoned(
   return newest > epoch && newest <= abandonedEpoch;
 }
 
-/** What the new primary lacks of the former one, if anything is known. */
+/** Which acknowledged writes the primary may lack since this change of the topology, if anything is known. */
 export function historyChange(
+  before: Topology,
+  after: Topology,
+  now: number,
+): HistoryEventRecord | undefined {
+  const known = metTogether(before, now).map(({ endpoint }) => endpoint.id);
+  const losers = metTogether(after, now).filter(({ endpoint, absence }) =>
+    absence === undefined && !known.includes(endpoint.id)
+  );
+  const written = losers.find(({ load, said }) =>
+    load.wroteAt > 0 && said?.report.refusesWrites !== true
+  );
+  const from = written?.endpoint.id;
+  const endpoint = after.lastPrimary?.id;
+  // A server that only answered sooner than the primary, and got no write, was no primary of this process.
+  const wasEarly = after.firstRoundUntil === Infinity ||
+    (written === undefined && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
+  const change = wasEarly ? undefined : changeOfPrimary(before, after);
+  if (change !== undefined || from === undefined || endpoint === undefined) return change;
+  const because =
+    `Endpoint "${endpoint}" is the primary; "${from}" claims to be it too, and took ` +
+    `writes of this process before that was known. ${LOST}${SAVE}`;
+  return { type: "history", endpoint, from, change: "lostWrites", because };
+}
+
+/** The servers that this process has just met together with the primary, and that have lost against it. */
+function metTogether(topology: Topology, now: number): readonly Member[] {
+  const primary = findMember(topology, topology.lastPrimary?.id ?? "");
+  if (primary?.role !== "primary") return [];
+  return topology.members.filter((m) =>
+    m.role === "outdated" && areSeenTogether(m, primary, now) &&
+    !isSameServer(m.said?.report, primary.said?.report)
+  );
+}
+
+/** What the new primary lacks of the former one. */
+function changeOfPrimary(
   before: Topology,
   { lastPrimary: next, members }: Topology,
 ): HistoryEventRecord | undefined {
@@ -120,11 +159,14 @@ export function historyChange(
     ...(lostTransactions === undefined ? [] : [`transactions: ${lostTransactions} or more`]),
     ...(lostMs === undefined ? [] : [`the last ${(lostMs / 1_000).toFixed(1)} s`]),
   ];
-  const from = now.generation > old.generation ? now.forkedAt : undefined;
-  const because = `${is} from ${placeOf({ ...now, position: from ?? now.position ?? 0 })}; ` +
-    `"${former.id}" was last seen at ${placeOf(old)}. Writes that it acknowledged may be gone` +
-    `${amounts.length === 0 ? "" : ` (${amounts.join(", ")})`}: save what is needed from the ` +
-    "former server before it is rewound";
+  const has = (now.generation > old.generation ? now.forkedAt : undefined) ?? now.position ?? 0;
+  const position = Math.max(old.position ?? 0, toldToSessions(old, member));
+  // The last position that is known may be from before the writes in question.
+  const was = position > has
+    ? `was last seen at ${placeOf({ ...old, position })}`
+    : `was on timeline ${old.generation}`;
+  const because = `${is} from ${placeOf({ ...now, position: has })}; "${former.id}" ${was}. ` +
+    `${LOST}${amounts.length === 0 ? "" : ` (${amounts.join(", ")})`}${SAVE}`;
   return { ...who, change: isOlder ? "olderTimeline" : "lostWrites", ...lost, because };
 }
 
@@ -151,9 +193,17 @@ function lossOf(
     ...(lostTransactions > 0 ? { lostTransactions } : {}),
     ...(lostMs > LOST_AFTER_MS ? { lostMs } : {}),
   };
-  const isShort = (old.position ?? 0) - has > IDLE_BYTES ||
+  // After a promotion a session's position may include changes of others that were never acknowledged.
+  const isSetBack = !isPromoted && toldToSessions(old, member) - has > HEADER_BYTES;
+  const isShort = isSetBack || (old.position ?? 0) - has > IDLE_BYTES ||
     (member?.absence?.position ?? 0) - has > HEADER_BYTES;
   return isShort || Object.keys(lost).length > 0 ? lost : undefined;
+}
+
+/** The last position that the server of this report told a session; 0: none. */
+function toldToSessions({ server }: RoleReport, member: Member | undefined): number {
+  const reached = member?.load.reached;
+  return reached !== undefined && reached.server === server ? reached.position : 0;
 }
 
 /** A WAL position as PostgreSQL writes it, with its timeline. */

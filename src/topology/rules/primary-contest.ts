@@ -30,6 +30,7 @@ export interface Contest {
   /** `undefined`: no other endpoint is believed to be the primary, but replicas may know one. */
   readonly older: Member | undefined;
   readonly replicas: readonly Member[];
+  readonly firstRoundUntil?: number | undefined;
 }
 
 /**
@@ -64,12 +65,16 @@ export const UNDERWAY_MS = 1_000;
 export const RECENT_MS = 1_000;
 
 /** The contest between a server that claims to be the primary and the rest. */
-export function contestOf({ members }: Topology, newer: Member, older?: Member): Contest {
+export function contestOf(
+  { members, firstRoundUntil }: Topology,
+  newer: Member,
+  older?: Member,
+): Contest {
   const replicas = members.filter((m) => {
     const isOther = m.endpoint.id !== newer.endpoint.id && m.endpoint.id !== older?.endpoint.id;
     return isOther && m.said?.report.role === "replica" && m.role !== "foreign";
   });
-  return { newer, older, replicas };
+  return { newer, older, replicas, firstRoundUntil };
 }
 
 /** Which one is the primary; `undefined`: an endpoint is still {@link unanswered}. */
@@ -91,9 +96,11 @@ export function decideContest(contest: Contest, now: number): "newer" | "older" 
 }
 
 /** The endpoints that have to answer first: their earlier reports are what is in question. */
-export function unanswered({ newer, older, replicas }: Contest): readonly Member[] {
-  const since = newer.claim?.since;
-  if (since === undefined || !hasEvidence(newer)) return [];
+export function unanswered(contest: Contest): readonly Member[] {
+  const { newer, older, replicas, firstRoundUntil = -Infinity } = contest;
+  if (newer.claim === undefined || !hasEvidence(newer)) return [];
+  // No report is older than a claim of the first round.
+  const since = newer.claim.since <= firstRoundUntil ? -Infinity : newer.claim.since;
   const changedAt = Math.max(since, older?.absence?.since ?? since);
   const missedAt = older?.absence?.at ?? since;
   // Without a rival, a replica that may not tell its timeline cannot outweigh a follower.

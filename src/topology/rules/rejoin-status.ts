@@ -127,10 +127,11 @@ function explainForeign({ system }: Topology, member: Member): string {
 }
 
 /**
- * Servers that take writes as a primary, besides the one in use. Two of one generation may be one
+ * Servers that take writes as a primary, besides one in use that answers. Two of one generation may be one
  * server with two names, unless their changes forked from the others' at different places.
  */
 export function secondPrimaries(topology: Topology): readonly Member[] {
+  if (topology.vacantSince !== undefined) return [];
   const leader = primaryOf(topology);
   return topology.members.filter(({ role, said, absence, claim, generation }) => {
     if (role !== "outdated" || absence !== undefined || said?.report.role !== "primary") {
@@ -174,18 +175,17 @@ export function stillPrimary(topology: Topology, member: Member): string {
 
 /** The words for a claim with a newer timeline and no other evidence. */
 function explainUnproven(topology: Topology, member: Member, leader: Member | undefined): string {
-  const { id } = member.endpoint;
   const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
   const missing = missingTransactions(contestOf(topology, member, leader));
   const lacks = missing > 0 ? `It lacks ${transactions(missing)} of ${other}, and no` : "No";
+  // One host of an endpoint cannot be removed.
+  const orRemove = leader?.endpoint.host === undefined ? ", or remove its endpoint" : "";
   const says = leader?.absence === undefined
     ? `It reports itself as the primary, of timeline ${member.generation}, and so does ${other}, of ${topology.epoch}`
     : `It reports itself as the primary, of timeline ${member.generation}; ${other}, of ${topology.epoch}, does not answer`;
   return `${says}. ${lacks} more replicas follow it: nothing is sent there. If it is a restored backup, or was promoted to ` +
     "inspect its data, let no other client write to it, and make it from a new base backup before it is a replica again. If it " +
-    `is the new primary, point the replicas at it, or call failover(${
-      leader === undefined ? "from" : JSON.stringify(leader.endpoint.id)
-    }, ${JSON.stringify(id)})`;
+    `is the new primary, point the replicas at it and stop ${other}${orRemove}`;
 }
 
 function transactions(count: number): string {

@@ -99,7 +99,7 @@ describe("a restored backup beside a living primary", () => {
     const [second] = secondPrimaries(heard);
     if (second === undefined) throw new Error("Nobody is told of");
     expect(stillPrimary(heard, second)).toMatch(
-      /timeline 2, and so does "a", of 1\. It lacks 150 transactions.*restored backup.*failover\("a", "c"\)/,
+      /timeline 2, and so does "a", of 1\. It lacks 150 transactions.*restored backup.*stop "a", or remove its endpoint/,
     );
   });
 });
