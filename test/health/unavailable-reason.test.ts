@@ -55,7 +55,7 @@ describe("nowhere to go, with an endpoint whose role nobody declared", () => {
     await s.clock.advance(1_000);
     const error = await errorOf(s, s.db.query("select 1"));
     expect(error).toBeInstanceOf(NoEndpointError);
-    expect(error.message).toMatch(/known are a \(replica\)$/);
+    expect(error.message).toMatch(/known are a \(replica\)\. Add the primary/);
     expect(error.kind).toBeUndefined();
   });
 });

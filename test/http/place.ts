@@ -72,10 +72,10 @@ export async function startEdge(
 ): Promise<EdgePlace> {
   const { tokens, entries } = await makeTokens();
   const db = createHoldfast({
-    endpoints: cluster.nodes.map((node) => ({
+    endpoints: cluster.nodes.map((node, index) => ({
       id: node.name,
       // A failback goes to the declared primary.
-      ...(node === cluster.primary ? { role: "primary" } : {}),
+      ...(index === 0 ? { role: "primary" } : {}),
       connector: postgres(node.url()),
     })),
     alerts: false,
