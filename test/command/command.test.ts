@@ -6,7 +6,7 @@ import { Hono } from "hono";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { hashToken } from "../../adapters/http/mod.ts";
 import type { Stats } from "../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { type Cluster, failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { type EdgePlace, startEdge } from "../http/place.ts";
 import { type Environment, run, served, start, startInTerminal, whyNoTerminal } from "./place.ts";
 
@@ -213,6 +213,7 @@ describe.skipIf(missing)(`npx holdfast over a real cluster ${missing ?? ""}`, ()
   });
 
   test("failover --yes makes another endpoint the primary", async () => {
+    await cluster.grant(failoverGrants());
     const { code, stdout, stderr } = await run(["failover", idOf(1), "--yes"], admin);
     expect([code, stderr]).toEqual([0, ""]);
     expect(stdout).toContain(`${idOf(1)} is the primary now`);
