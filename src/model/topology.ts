@@ -28,8 +28,8 @@ export interface Load {
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
   /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
-  wroteAt: number;
-  acknowledgedAt: number;
+  wroteAt?: number;
+  acknowledgedAt?: number;
   /** The last position that it told a session as the primary, and the `server` that did. */
   reached: { readonly server: string; readonly position: number } | undefined;
 }

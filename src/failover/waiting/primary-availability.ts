@@ -53,7 +53,7 @@ function tookWrites(
   { topology: { lastPrimary } }: FailoverClient,
   { member }: HealthEndpoint,
 ): boolean {
-  return member.load.wroteAt > 0 || (lastPrimary?.writableAt ?? -Infinity) > -Infinity;
+  return (member.load.wroteAt ?? 0) > 0 || (lastPrimary?.writableAt ?? -Infinity) > -Infinity;
 }
 
 function wasReached(endpoint: HealthEndpoint): boolean {
