@@ -58,6 +58,21 @@ test("it is found to lead back although connections to the replica are open and 
   await s.clock.runUntil(reading);
 });
 
+test("writes go on at once when it leads to the primary again, while an earlier connect still hangs", async () => {
+  const s = await address();
+  Object.assign(s.replica, { condition: "silent" });
+  s.a.die();
+  const write = s.db.query(INSERT);
+  await s.clock.advance(150);
+  s.lead("replica");
+  await s.clock.advance(200);
+  s.a.revive();
+  s.lead("primary");
+  const backAt = s.clock.now();
+  await s.clock.runUntil(write);
+  expect(s.clock.now() - backAt).toBeLessThan(400);
+});
+
 test("where it stays with the replica, the wait ends, and later writes fail at once", async () => {
   const s = await address();
   s.lead("replica");

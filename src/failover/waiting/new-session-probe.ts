@@ -92,6 +92,26 @@ async function askThenLook(scope: FailoverScope, endpoint: HealthEndpoint): Prom
   return await probe(scope, endpoint);
 }
 
+/**
+ * Asks on a new session beside a probe that has had no answer since the last round. A load balancer holds a connect for
+ * seconds while it retries the old primary (HAProxy's `retries`), and sends a later one to the new primary at once.
+ * `undefined`: nothing is asked.
+ */
+export function overtakeProbe(
+  scope: FailoverScope,
+  endpoint: HealthEndpoint,
+): Promise<ProbeResult> | undefined {
+  const { overtaking } = scope.client.waitQueue;
+  const slow = scope.pending.probes.get(endpoint);
+  const isSlow = slow !== undefined && slow === overtaking.lastSeen;
+  overtaking.lastSeen = slow;
+  // A request has few connections, and a database that wakes up is slow for all of them.
+  const isOfUse = scope.connectionBudget === undefined && endpoint.connector.scalesToZero !== true;
+  if (!isSlow || !isOfUse || overtaking.isUnderWay) return undefined;
+  overtaking.isUnderWay = true;
+  return askNewSession(scope, endpoint).finally(() => overtaking.isUnderWay = false);
+}
+
 function needsNewSession(
   { waitQueue, runtime }: FailoverClient,
   endpoint: HealthEndpoint,

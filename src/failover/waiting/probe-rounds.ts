@@ -1,13 +1,14 @@
 /**
  * Rounds of probes during an outage: all endpoints while the primary is sought, and otherwise those that are out while calls
- * wait. All calls share one round. An endpoint that still owes an answer is not probed again, and delays no other one.
+ * wait. All calls share one round. An endpoint that still owes an answer delays no other one, and only the primary is
+ * asked again meanwhile.
  *
  * @module
  */
 
 import { isToBeAsked, storeToAsk } from "./ask-store-for-primary.ts";
 import { mayInvestigate } from "../failover-preconditions.ts";
-import { probeOnNewSession } from "./new-session-probe.ts";
+import { overtakeProbe, probeOnNewSession } from "./new-session-probe.ts";
 import { isFailoverServer } from "../server-sessions.ts";
 import { probe } from "../../health/probe.ts";
 import { reportAnswered, reportRecovered } from "../../health/record-attempt.ts";
@@ -28,7 +29,7 @@ import {
   type WaitingCall,
 } from "./wait-queue.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope } from "../state.ts";
-import type { HealthEndpoint } from "../../health/state.ts";
+import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
 
 /** Between two rounds while calls wait, and in the first 30 s of a search: AWS's pace after a failover (failover2). */
 const ROUND_MS = 100;
@@ -142,11 +143,13 @@ function round(scope: FailoverScope, now: number): void {
   // A failover in this process queries all servers itself.
   if (client.runningFailover !== undefined) return;
   for (const endpoint of endpointsToProbe(scope, now)) {
-    scope.keep(
-      probeOnNewSession(scope, endpoint).then((found) => {
-        if (found.alive && found.report !== undefined) admitNews(client, endpoint);
-      }),
-    );
+    const heard = (found: ProbeResult): void => {
+      if (found.alive && found.report !== undefined) admitNews(client, endpoint);
+    };
+    scope.keep(probeOnNewSession(scope, endpoint).then(heard));
+    const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
+    const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
+    if (overtaking !== undefined) scope.keep(overtaking.then(heard));
   }
 }
 

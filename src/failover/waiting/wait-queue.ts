@@ -66,6 +66,8 @@ export interface WaitQueue {
   readonly newPrimaries: Set<HealthEndpoint>;
   /** When the search for the primary began; `undefined`: there is none. */
   searchingSince: number | undefined;
+  /** The primary's probe that the last round found under way, and whether another one runs beside it. */
+  readonly overtaking: { lastSeen: Promise<unknown> | undefined; isUnderWay: boolean };
   /** When the last round of probes began. */
   roundAt: number;
   nextRoundTimer: Timer | undefined;
@@ -101,6 +103,7 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     refusals: new Map(),
     newPrimaries: new Set(),
     searchingSince: undefined,
+    overtaking: { lastSeen: undefined, isUnderWay: false },
     roundAt: -Infinity,
     nextRoundTimer: undefined,
     counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0, atBegin: undefined },
