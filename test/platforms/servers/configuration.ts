@@ -137,8 +137,9 @@ export function pgbouncerConfiguration(
     "pool_mode = transaction",
     "default_pool_size = 10",
     "max_client_conn = 300",
-    // As docs/troubleshooting.md advises: by default every client pauses 15 s after one failed login.
-    "server_login_retry = 1",
+    // By default a pool pauses 15 s after a failed login. Each client has its own pool, so even with 1 s chance would
+    // decide which of them goes on a second later than the others.
+    "server_login_retry = 0.1",
   );
 }
 
