@@ -62,6 +62,10 @@ test.skipIf(missing).each([2, 1])(
     });
 
     await primary.stop("fast");
+    // A write on a connection whose end has not been read yet would be ambiguous.
+    await until(() => db.stats().endpoints.find(({ id }) => id === primary.name)?.pool.size === 0, {
+      what: "the primary's connections to end",
+    });
     // Nothing that comes meanwhile may go to the other one: it lacks what was acknowledged.
     await expect(db.execute("insert into t values (-1)", [], { timeoutMs: 2 * LOOK_MS })).rejects
       .toMatchObject({ executed: "no" });

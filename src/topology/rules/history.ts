@@ -104,7 +104,7 @@ export function historyChange(
     absence === undefined && !known.includes(endpoint.id)
   );
   const written = losers.find(({ load, said }) =>
-    load.wroteAt > 0 && said?.report.refusesWrites !== true
+    (load.wroteAt ?? 0) > 0 && said?.report.refusesWrites !== true
   );
   const from = written?.endpoint.id;
   const endpoint = after.lastPrimary?.id;
