@@ -31,7 +31,7 @@ export interface Load {
   wroteAt?: number;
   acknowledgedAt?: number;
   /** The last position that it told a session as the primary, and the `server` that did. */
-  reached: { readonly server: string; readonly position: number } | undefined;
+  reached?: { readonly server: string; readonly position: number } | undefined;
 }
 
 /** The counters of a new endpoint. */
