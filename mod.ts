@@ -29,6 +29,7 @@ export type {
   QueryOptions,
   SessionDefaults,
   SessionOptions,
+  SettingValue,
   StatementOptions,
   TransactionOptions,
 } from "./src/options/call.ts";
@@ -116,6 +117,7 @@ export type {
   RawRow,
   Result,
   Row,
+  RowMode,
   RowsResult,
   Served,
   ServerWarning,

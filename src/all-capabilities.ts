@@ -15,6 +15,7 @@ import type {
   Failover,
   HedgedReads,
   ReadYourWrites,
+  SettingsOfSessions,
   Sharing,
   Transactions,
 } from "./capabilities.ts";
@@ -39,7 +40,9 @@ import {
 import { readAlerts } from "./options/alerts.ts";
 import { readSharing } from "./options/sharing.ts";
 import { readTokens } from "./options/tokens.ts";
+import { readSettings } from "./options/session-settings.ts";
 import { reserveFor, reserveOne } from "./reserving.ts";
+import { refuseSettings } from "./sessions/refuse-settings.ts";
 import { awaitPosition, isToAsk, passBy } from "./sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "./sharing/apply-shared-state.ts";
 import { awaitSharedState, isColdStart } from "./sharing/cold-start.ts";
@@ -68,6 +71,12 @@ export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
   Bookmarks,
   callHooks: () => ({ beforeStatement: awaitPosition, checksFirst: isToAsk, passesBy: passBy }),
+};
+
+export const sessionSettings: SettingsOfSessions = {
+  name: "sessionSettings",
+  readOptions: readSettings,
+  callHooks: () => ({ refuseSettings }),
 };
 
 export const exactlyOnce: ExactlyOnce = {
@@ -161,6 +170,7 @@ export const sharing: Sharing = {
 export const ALL: Required<Capabilities> = {
   transactions,
   readYourWrites,
+  sessionSettings,
   exactlyOnce,
   hedgedReads,
   failover,

@@ -14,6 +14,7 @@ import type { failbackEndpoints } from "./failover/failback.ts";
 import type { changePrimary } from "./manual-failover.ts";
 import type { readAlerts } from "./options/alerts.ts";
 import type { readSharing } from "./options/sharing.ts";
+import type { readSettings } from "./options/session-settings.ts";
 import type { readTokens } from "./options/tokens.ts";
 import type { reserveFor, reserveOne } from "./reserving.ts";
 import type { isolateEverywhere, releaseHere } from "./sharing/operator-isolation.ts";
@@ -48,6 +49,12 @@ export interface ReadYourWrites extends Capability {
   readonly Bookmarks: typeof Bookmarks;
 }
 
+/** The functions of a session's role and settings. */
+export interface SettingsOfSessions extends Capability {
+  readonly name: "sessionSettings";
+  readonly readOptions: typeof readSettings;
+}
+
 /** The functions of failovers. */
 export interface Failover extends Capability {
   readonly name: "failover";
@@ -78,6 +85,7 @@ export interface HedgedReads extends Capability {
 export interface Capabilities {
   readonly transactions?: Transactions;
   readonly readYourWrites?: ReadYourWrites;
+  readonly sessionSettings?: SettingsOfSessions;
   readonly exactlyOnce?: ExactlyOnce;
   readonly hedgedReads?: HedgedReads;
   readonly alerts?: Alerts;

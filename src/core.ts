@@ -38,6 +38,7 @@ export interface CapabilityOf<Name extends string> {
 export interface ChosenCapabilities {
   readonly transactions?: CapabilityOf<"transactions">;
   readonly readYourWrites?: CapabilityOf<"readYourWrites">;
+  readonly sessionSettings?: CapabilityOf<"sessionSettings">;
   readonly exactlyOnce?: CapabilityOf<"exactlyOnce">;
   readonly hedgedReads?: CapabilityOf<"hedgedReads">;
   readonly alerts?: CapabilityOf<"alerts">;
@@ -52,6 +53,8 @@ export const transactions: CapabilityOf<"transactions"> = values.transactions;
  * may miss what the session has just written.
  */
 export const readYourWrites: CapabilityOf<"readYourWrites"> = values.readYourWrites;
+/** The options `role` and `settings` of a session. */
+export const sessionSettings: CapabilityOf<"sessionSettings"> = values.sessionSettings;
 /** The options `idempotencyKey`, `exactlyOnce` and `tokens`, and `db.tokens`. */
 export const exactlyOnce: CapabilityOf<"exactlyOnce"> = values.exactlyOnce;
 /** The option `hedge`. */

@@ -148,7 +148,7 @@ export class Holdfast implements AsyncDisposable {
   /**
    * Starts a session: calls that belong together, with their own defaults. A session sees what it wrote: after
    * a write it reads from the primary, and from replicas as soon as they have the write
-   * (`docs/read-your-writes.md`).
+   * (`docs/read-your-writes.md`). Inside `withSession` it has that session's `role` and `settings` too.
    *
    * @throws an {@link OptionError} or a {@link BookmarkError}
    */
@@ -197,7 +197,12 @@ export class Holdfast implements AsyncDisposable {
   }
 
   #open(options: SessionOptions, isBound: boolean, outer?: Session): Session {
-    const { waitUntil, context, handed, ...defaults } = readSession(options);
+    const { waitUntil, context, handed, role, settings: own, ...given } = readSession(options);
+    const inherited = this.#scoped.get()?.internals.defaults.settings;
+    const settings = role === undefined && own === undefined
+      ? inherited
+      : required(this.#has, "sessionSettings").readOptions({ role, settings: own }, inherited);
+    const defaults = { ...given, settings };
     const source = sourceOfSession(this.#source, { waitUntil, context }, isBound);
     if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {
       return new Session(source, this.#has, defaults, outer?.internals.bookmarks);

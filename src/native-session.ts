@@ -13,6 +13,7 @@ import type { RequestScope } from "./client/request-scope.ts";
 import type { HealthEndpoint } from "./health/state.ts";
 import type { Failure } from "./model/failure.ts";
 import type { RawRow, Result } from "./model/result.ts";
+import type { SessionSettings } from "./model/session-settings.ts";
 import { NO_OPTIONS, type QueryOptions } from "./options/call.ts";
 import type { ReserveOptions } from "./options/reserve.ts";
 import type { Lease } from "./pool/lease.ts";
@@ -93,6 +94,11 @@ export class NativeSession {
     return this.#parts.defaults.signal;
   }
 
+  /** Its role and settings. Its reservations have none, because a client may serve other sessions too. */
+  get settings(): SessionSettings | undefined {
+    return this.#parts.defaults.settings;
+  }
+
   /** Whether a connection can be reserved at all. */
   get hasSessions(): boolean {
     return this.#endpoints.some(({ connector }) => connector.transactions);
@@ -146,6 +152,7 @@ export class NativeSession {
       native,
       timeoutMs,
       signal,
+      settings: this.settings,
       ...reads.where(readPreference),
     }));
   }
@@ -267,7 +274,8 @@ export class NativeSession {
 
   #termsOf(options: ReserveOptions): ReserveTerms {
     const { defaults, reads } = this.#parts;
-    return reserveTerms(this.client, defaults, reads, { ...options, idleTimeoutMs: 0 });
+    const terms = reserveTerms(this.client, defaults, reads, { ...options, idleTimeoutMs: 0 });
+    return { ...terms, settings: undefined };
   }
 }
 

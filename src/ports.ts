@@ -12,8 +12,9 @@ import type { Instances } from "./model/instances.ts";
 import type { Failure } from "./model/failure.ts";
 import type { LimitedAnswer, LimitedRead } from "./model/limited-read.ts";
 import type { Place, PositionCheck, Reach } from "./model/place.ts";
-import type { Answer, Row } from "./model/result.ts";
+import type { Answer, Row, RowMode } from "./model/result.ts";
 import type { Dialect, Safety } from "./model/statement.ts";
+import type { SessionSettings } from "./model/session-settings.ts";
 import type { Signer } from "./model/signer.ts";
 import type { RoleReport } from "./model/role-report.ts";
 import type { ServerView } from "./model/server-view.ts";
@@ -175,6 +176,15 @@ export interface RunOptions {
    * @default {false}
    */
   readonly raw?: boolean;
+  /** `array`: each row is an array of its values. The core makes them for a connector that returns objects. */
+  readonly rowMode?: RowMode | undefined;
+  /**
+   * @internal The statement runs with these, or not at all, and they end with its transaction. All statements of a
+   * transaction have the same ones, but BEGIN, SET TRANSACTION and its end, which have none.
+   */
+  readonly settings?: SessionSettings | undefined;
+  /** @internal Beside `settings`: outside a transaction block it may commit halfway, as a procedure may. */
+  readonly mayCommit?: boolean;
   /**
    * Whether the database has to refuse the statement if it writes. It is set for the second copy of a read, because a
    * `select` can write through a view.
@@ -290,13 +300,13 @@ export interface Connection {
   runBatch?(
     statements: readonly BoundText[],
     terms: TransactionTerms,
-    options?: Pick<RunOptions, "raw" | "mayBeOld">,
+    options?: Partial<RunOptions>,
   ): Promise<readonly Answer[]>;
   /**
    * Runs a text of any number of statements, without parameters, in one message. Resolves to the answer of
    * each, in their order; rejects with the first error. Absent: the connector cannot do this.
    */
-  runScript?(text: string, options?: Pick<RunOptions, "raw">): Promise<readonly Answer[]>;
+  runScript?(text: string, options?: Partial<RunOptions>): Promise<readonly Answer[]>;
   /**
    * @internal Runs statements of one transaction in as few round trips as it can, which is one on a warm connection. The
    * transaction is open, or the first step begins it; only the last step may end it. It stops at the first failure, and
@@ -428,6 +438,8 @@ export interface Connector {
   readonly batches?: boolean;
   /** @internal Whether its connections have `runSteps` and `runReadOnly`. */
   readonly runsSteps?: boolean;
+  /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */
+  readonly appliesSettings?: boolean;
   /** @internal `false`: it only stands in for a database, and has no system catalog to be asked. */
   readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */

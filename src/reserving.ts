@@ -8,7 +8,7 @@ import { type Reservation, reserve } from "./transactions/reservation.ts";
 import type { ReserveTerms } from "./call/take-connection.ts";
 import { wait } from "./async/abortable-wait.ts";
 import { ClosedError } from "./errors.ts";
-import type { SessionDefaults } from "./options/call.ts";
+import type { SessionTerms } from "./options/call.ts";
 import { readReserve, type ReserveOptions } from "./options/reserve.ts";
 import { MAX_MS } from "./options/row.ts";
 import { ReservedConnection } from "./reserved.ts";
@@ -18,7 +18,7 @@ import type { ClientState, IoScope } from "./client/client-state.ts";
 /** The terms of a session's reservation. Throws an `OptionError`. */
 export function reserveTerms(
   client: ClientState,
-  defaults: SessionDefaults,
+  defaults: SessionTerms,
   reads: SessionReads,
   options: ReserveOptions,
 ): ReserveTerms {
@@ -33,6 +33,7 @@ export function reserveTerms(
     idleTimeoutMs: given.idleTimeoutMs,
     maxDurationMs: given.maxDurationMs ?? Infinity,
     signal: given.signal ?? defaults.signal,
+    settings: defaults.settings,
     written: (isDoubtful) => reads.written(isDoubtful),
   };
 }

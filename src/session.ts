@@ -25,7 +25,7 @@ import {
   parseHedge,
   QUERY_KEYS,
   type QueryOptions,
-  type SessionDefaults,
+  type SessionTerms,
   TRANSACTION_KEYS,
   type TransactionOptions,
 } from "./options/call.ts";
@@ -51,12 +51,12 @@ export interface SessionInternals {
   /** That of the running request. */
   readonly scope: IoScope;
   readonly bookmarks: Bookmarks | undefined;
-  readonly defaults: SessionDefaults;
+  readonly defaults: SessionTerms;
   readonly reads: SessionReads;
   readonly run: <R>(makeCall: () => Call) => Promise<Result<R>>;
   readonly begin: (terms: () => ReserveTerms) => Promise<unknown> | undefined;
   /** Makes a session of the same client out of other parts. */
-  readonly derive: (source: ScopeSource, defaults: SessionDefaults, own?: Bookmarks) => Session;
+  readonly derive: (source: ScopeSource, defaults: SessionTerms, own?: Bookmarks) => Session;
 }
 
 /** Calls that belong together, such as those of one request or unit of work. A session sees its own writes. */
@@ -64,7 +64,7 @@ export class Session implements AsyncDisposable {
   readonly #client: ClientState;
   readonly #source: ScopeSource;
   readonly #has: Capabilities;
-  readonly #defaults: SessionDefaults;
+  readonly #defaults: SessionTerms;
   /** `undefined`: the calls are unrelated, and none has to see another's writes. */
   readonly #bookmarks: Bookmarks | undefined;
   readonly #reads: SessionReads;
@@ -74,7 +74,7 @@ export class Session implements AsyncDisposable {
   constructor(
     source: ScopeSource,
     has: Capabilities,
-    defaults: SessionDefaults,
+    defaults: SessionTerms,
     bookmarks?: Bookmarks,
   ) {
     this.#client = source.client;
@@ -160,6 +160,7 @@ export class Session implements AsyncDisposable {
     const batch = sendBatch(this.#scope(), this.#has, texts, {
       ...call,
       raw: options.raw === true,
+      rowMode: options.rowMode,
       prepare: options.prepare,
       idempotent: options.idempotent === true,
       onResult: options.onResult,
@@ -248,6 +249,8 @@ export class Session implements AsyncDisposable {
     options: TransactionOptions,
     read: LimitedRead,
   ): Promise<LimitedAnswer<Result> | undefined> {
+    // The caller then uses a transaction, which has them.
+    if (this.#defaults.settings !== undefined) return undefined;
     const make = (): MarkedTransaction => this.#transactionCall(options, TRANSACTION_KEYS);
     const call = this.#isReady ? make() : await this.#ready(make);
     startBackgroundTasks(this.#client);
@@ -422,6 +425,8 @@ export class Session implements AsyncDisposable {
       idempotent: given.idempotent === true,
       bulk: given.bulk === true,
       raw: given.raw === true,
+      rowMode: given.rowMode,
+      settings: this.#defaults.settings,
       prepare: given.prepare,
       timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : this.#defaults.timeoutMs),
       signal: given.signal ?? this.#defaults.signal,

@@ -9,7 +9,7 @@ import type { TransactionCall } from "./transactions/transaction.ts";
 import { OptionError } from "./errors.ts";
 import { tokenFor } from "./options/tokens.ts";
 import type { Token } from "./model/token.ts";
-import type { SessionDefaults, TransactionOptions } from "./options/call.ts";
+import type { SessionTerms, TransactionOptions } from "./options/call.ts";
 import type { SessionReads } from "./session-reads.ts";
 import type { ClientState } from "./client/client-state.ts";
 
@@ -19,7 +19,7 @@ export type MarkedTransaction = TransactionCall & { readonly token: Token | unde
 /** Normalises checked options. Throws an `OptionError` for an option that the database does not support. */
 export function readTransaction(
   client: ClientState,
-  defaults: SessionDefaults,
+  defaults: SessionTerms,
   reads: SessionReads,
   given: TransactionOptions,
 ): MarkedTransaction {
@@ -39,6 +39,7 @@ export function readTransaction(
     // SQLSTATE 0A000: "cannot use serializable mode in a hot standby".
     ...reads.where(isolation === "serializable" && isPostgres ? "primary" : given.readPreference),
     attempts: given.attempts ?? (token === undefined ? 1 : TO_THE_DEADLINE),
+    settings: defaults.settings,
     token,
   };
 }

@@ -39,8 +39,8 @@ export class Transaction {
   ): Promise<Result<R>> {
     const call = readSql(this.#open.client, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
-    const { raw = false, prepare } = checkedOptions(options, STATEMENT_KEYS);
-    return this.#open.run<R>({ ...call, raw, prepare }, this.#savepoint);
+    const { raw = false, rowMode, prepare } = checkedOptions(options, STATEMENT_KEYS);
+    return this.#open.run<R>({ ...call, raw, rowMode, prepare }, this.#savepoint);
   }
 
   /** The same as `query`, because a transaction runs on one endpoint. */

@@ -4,11 +4,17 @@
  * @module
  */
 
-import type { MiddlewareHandler } from "hono";
+import type { Context, MiddlewareHandler } from "hono";
 import { type Holdfast, type Session, type SessionOptions, UsageError } from "../../mod.ts";
 import { carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
 import { responseWith } from "../requests/exchange.ts";
 import { bookmarkSoon } from "../requests/request-session.ts";
+import {
+  hasSettings,
+  type RequestSettings,
+  settingsOf,
+  withBodyIn,
+} from "../requests/request-settings.ts";
 import { sessionOf } from "./session-of.ts";
 
 /** What a request carries: `new Hono<SessionEnv>()`. */
@@ -17,7 +23,8 @@ export interface SessionEnv {
 }
 
 /** The options of `holdfastMiddleware`. */
-export interface MiddlewareOptions extends Pick<SessionOptions, "readPreference"> {
+export interface MiddlewareOptions
+  extends Pick<SessionOptions, "readPreference">, RequestSettings<[c: Context]> {
   /** One timeout for all database calls of a request, in milliseconds. @default {30000} */
   readonly timeoutMs?: number;
   /**
@@ -28,7 +35,7 @@ export interface MiddlewareOptions extends Pick<SessionOptions, "readPreference"
   readonly bookmark?: "cookie" | "header" | "none";
   /**
    * Whether the client itself, and every ORM on it, runs in the request's session too, as inside `db.withSession`.
-   * @default {true for a client of `connect`, false for one of `createHoldfast`}
+   * @default {true for a client of `connect`, and with `role` or `settings`; else false}
    */
   readonly scope?: boolean;
 }
@@ -60,9 +67,10 @@ export function holdfastMiddleware(
   }
   const { timeoutMs = 30_000, bookmark: carrier = "cookie", readPreference } = options;
   return async (c, next) => {
-    const { scope = db.isScopedByDefault } = options;
+    const { scope = db.isScopedByDefault || hasSettings(options) } = options;
     const carried = carriedBy((name) => c.req.header(name), carrier);
     const opened = await sessionOf(db, c, {
+      ...(hasSettings(options) ? await settingsOf(options, [c]) : undefined),
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
       ...(readPreference === undefined ? undefined : { readPreference }),
@@ -70,6 +78,7 @@ export function holdfastMiddleware(
     const session = scope ? db.forRequest(opened) : opened;
     c.set("db", session);
     await (scope ? db.runIn(session, next) : next());
+    if (scope && c.finalized) respond(c, withBodyIn(db, session, c.res));
     if (carrier === "none") return;
     const bookmark = await bookmarkSoon(session);
     const header = bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried);
@@ -77,9 +86,13 @@ export function holdfastMiddleware(
     if (!c.finalized || c.res.status === 101) {
       return c.header(...header, { append: carrier === "cookie" });
     }
-    const response = responseWith(c.res, header);
-    // Hono's own copy, which it makes if it still has a response, loses a text's content type on Bun.
-    c.res = undefined;
-    c.res = response;
+    respond(c, responseWith(c.res, header));
   };
+}
+
+function respond(c: Context, response: Response): void {
+  if (response === c.res) return;
+  // Hono's own copy, which it makes if it still has a response, loses a text's content type on Bun.
+  c.res = undefined;
+  c.res = response;
 }

@@ -9,7 +9,10 @@ import type { Holdfast, Session, SessionOptions } from "../../mod.ts";
 import { sessionWith } from "../requests/request-session.ts";
 
 /** What a session of a request may be told beside what the request says itself. */
-export type RequestTerms = Pick<SessionOptions, "timeoutMs" | "signal" | "readPreference">;
+export type RequestTerms = Pick<
+  SessionOptions,
+  "timeoutMs" | "signal" | "readPreference" | "role" | "settings"
+>;
 
 /** A session with the request's execution context. A bookmark that cannot be used is forgotten. */
 export function sessionOf(

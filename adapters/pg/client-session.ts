@@ -175,6 +175,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   /** The client was checked out. */
   acquire(): void {
     this.#isReleased = false;
+    if (this.#own !== undefined) this.#own.wasReleased = true;
     if (!this.#isRunning) this.#rest();
   }
 
@@ -196,6 +197,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     }
     if (this.#loss !== undefined) return this.#loss.isCancel ? "leaves" : "lost";
     if (own === undefined) return "stays";
+    own.wasReleased = true;
     const { left, isInTransaction } = own;
     if (own.mayHaveLetGo) void own.checkHolds().then(() => this.#giveBackIfUnused(own));
     if (!left.holds && !isInTransaction) {
@@ -295,7 +297,8 @@ export class ClientSession implements IdleHolder, StatementListener {
       const ready = limiting.ready();
       if (ready !== undefined) await ready;
       const options = this.#options.of(bound, plan, limiting);
-      const outcome = await own.run(plan, bound.values, needs, options);
+      const settings = own.settingsFor(plan, this.#caller.settings);
+      const outcome = await own.run(plan, bound.values, needs, { ...options, settings });
       if (own.mayHaveLetGo && this.#group.lacksConnections) await own.checkHolds();
       return outcome;
     } catch (error) {

@@ -5,7 +5,9 @@
  */
 
 import { setImmediate } from "node:timers";
+import { UsageError } from "../../src/errors.ts";
 import type { Answer, RawRow, Result } from "../../src/model/result.ts";
+import { OTHER_SETTINGS, type SessionSettings } from "../../src/model/session-settings.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { Answered } from "./messages.ts";
@@ -19,6 +21,10 @@ export class OwnConnection {
   readonly left: LeftState = new LeftState();
   /** As of the last answer: the reservation forgets it when the connection is lost. */
   isInTransaction = false;
+  /** The client was released since its transaction began: the next statement may be anybody's. */
+  wasReleased = false;
+  /** Those of the open transaction. */
+  #settings: SessionSettings | undefined;
   readonly #group: ClientGroup;
   #isKeeper = false;
   #replacements = 0;
@@ -41,12 +47,32 @@ export class OwnConnection {
     this.#count();
   }
 
+  /**
+   * The settings of a caller's next statement. Throws a `UsageError` if the open transaction has others. Who holds the
+   * client may have none: an event of a stream, which makes a cursor fetch more, has no current session.
+   */
+  settingsFor(
+    { control, classification }: Plan,
+    ofCaller: SessionSettings | undefined,
+  ): SessionSettings | undefined {
+    if (!this.isInTransaction) {
+      this.wasReleased = false;
+      return this.#settings = ofCaller;
+    }
+    const isSame = ofCaller?.key === this.#settings?.key || (!ofCaller && !this.wasReleased);
+    const onlyEnds = control?.endsOther === true && classification.statements === 1;
+    if (isSame || onlyEnds) return this.#settings;
+    throw new UsageError(OTHER_SETTINGS);
+  }
+
   /** Runs a text. Of a script it resolves to the answer of each statement. */
   async run(
     plan: Plan,
     params: readonly unknown[],
     needs: Needs,
-    { native, timeoutMs, signal }: NativeOptions,
+    { native, timeoutMs, signal, settings }: NativeOptions & {
+      readonly settings: SessionSettings | undefined;
+    },
   ): Promise<Result<RawRow> | readonly Answered[]> {
     const { reservation, left } = this;
     const { text, classification: { intent, statements } } = plan;
@@ -61,7 +87,17 @@ export class OwnConnection {
     const isForeign = isSequenceRead && !left.hasSequences;
     const mayMove = !this.isNeeded && !isSequenceRead;
     const mayDefer = plan.control?.leavesOpen === true;
-    const call = { text, params, raw: true, native, timeoutMs, signal, mayMove, mayDefer };
+    const call = {
+      text,
+      params,
+      raw: true,
+      native,
+      timeoutMs,
+      signal,
+      settings,
+      mayMove,
+      mayDefer,
+    };
     left.note(needs, intent === "transaction");
     this.#hasChangedSchema ||= needs.changesSchema;
     this.#count();

@@ -83,6 +83,7 @@ function connectorTo(
     transport: "socket",
     transactions: true,
     places: true,
+    appliesSettings: true,
     // It is not known how Hyperdrive pools and caches a whole transaction that comes in one write.
     runsSteps: target.hyperdrive === undefined,
     maxParams: MAX_PARAMS,

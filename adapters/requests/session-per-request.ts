@@ -13,10 +13,17 @@ import { type BookmarkCarrier, carriedBy, type Header, headerFor } from "./bookm
 import { contextIn, headersIn, nodeResponseIn, withHeader } from "./exchange.ts";
 import { addHeaderTo } from "./node-response.ts";
 import { bookmarkSoon, sessionWith } from "./request-session.ts";
+import { hasSettings, type RequestSettings, settingsOf, withBodyIn } from "./request-settings.ts";
+
+/** Those of any handler: a function declares its own. */
+// deno-lint-ignore no-explicit-any
+type AnyArguments = any[]; // oxlint-disable-line typescript/no-explicit-any
 
 /** The options of {@link sessionPerRequest}: the defaults of each request's session, and how its bookmark travels. */
 export interface SessionPerRequestOptions
-  extends Pick<SessionOptions, "readPreference" | "timeoutMs" | "exactlyOnce" | "waitUntil"> {
+  extends
+    RequestSettings<AnyArguments>,
+    Pick<SessionOptions, "readPreference" | "timeoutMs" | "exactlyOnce" | "waitUntil"> {
   /**
    * How a caller's next request sees what this one wrote: by the cookie `__Host-holdfast-bookmark` (`HttpOnly`,
    * `Secure`, `SameSite=Lax`), for browsers; or by the header `holdfast-bookmark`, which the caller sends back.
@@ -99,17 +106,22 @@ function checkOptions({ bookmark = "none", ...defaults }: SessionPerRequestOptio
   const inspector = new Inspector();
   inspector.word("options.bookmark", bookmark, ["cookie", "header", "none"]);
   inspector.finish();
-  checkedOptions(defaults, SESSION_KEYS.filter((key) => key !== "ctx" && key !== "signal"));
+  checkedOptions(
+    defaults as SessionOptions,
+    SESSION_KEYS.filter((key) => key !== "ctx" && key !== "signal"),
+  );
 }
 
 async function handle(
   db: Holdfast,
-  { bookmark: carrier = "none", ...defaults }: SessionPerRequestOptions,
-  args: readonly unknown[],
+  { bookmark: carrier = "none", role, settings, ...defaults }: SessionPerRequestOptions,
+  args: unknown[],
   handler: () => Promise<unknown>,
 ): Promise<unknown> {
   const ctx = defaults.waitUntil === undefined ? contextIn(args) : undefined;
-  const options = ctx === undefined ? defaults : { ...defaults, ctx };
+  const given = { role, settings } as RequestSettings<unknown[]>; // its functions declare the handler's arguments
+  const chosen = hasSettings(given) ? await settingsOf(given, args) : undefined;
+  const options = { ...defaults, ...chosen, ...(ctx && { ctx }) };
   const headerOf = carrier === "none" ? undefined : headersIn(args);
   const carried = headerOf && carriedBy(headerOf, carrier);
   const session = db.forRequest(
@@ -117,10 +129,10 @@ async function handle(
   );
   const response = nodeResponseIn(args);
   if (response !== undefined) emitIn(db, session, args[0]);
-  if (headerOf === undefined) return await db.runIn(session, handler);
+  if (headerOf === undefined) return withBodyIn(db, session, await db.runIn(session, handler));
   const header = () => headerOfSession(session, carrier, carried);
   if (response !== undefined) addHeaderTo(response, header);
-  const result = await db.runIn(session, handler);
+  const result = withBodyIn(db, session, await db.runIn(session, handler));
   const added = response === undefined ? await header() : undefined;
   return added === undefined ? result : withHeader(result, added, args);
 }

@@ -64,6 +64,7 @@ function distant(namespace: PoolNamespace, roundTripMs: number): PoolNamespace {
           return {
             run: (text, params, prepare) => there(() => loan.run(text, params, prepare)),
             runRaw: (text, params, prepare) => there(() => loan.runRaw(text, params, prepare)),
+            runWithSettings: (...call) => there(() => loan.runWithSettings(...call)),
             promote: () => loan.promote(),
             cut: () => loan.cut(),
             [Symbol.dispose]: () => loan[Symbol.dispose](),

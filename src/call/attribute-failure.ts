@@ -21,7 +21,7 @@ import { type ClassifiedFailure, LocalFailure } from "./local-failure.ts";
 import { recordError } from "../health/unavailable-reason.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Operation } from "./operation.ts";
+import { type Operation, secretsOf } from "./operation.ts";
 import { abandoned, ended, failed } from "../health/rules/load.ts";
 import { Failure } from "../model/failure.ts";
 import type { Load } from "../model/topology.ts";
@@ -61,7 +61,7 @@ function noteFailure(
   operation: Operation,
   { outcome, message, failure }: ClassifiedFailure,
 ): void {
-  const { params } = operation.statement;
+  const params = secretsOf(operation);
   if (outcome.scope === "endpoint") {
     const said = saidBy(failure, params);
     recordError(endpoint, { kind: outcome.kind, message: redact(message, params), said });

@@ -32,6 +32,7 @@ export function sendEarlyRead<R>(
   if (!(onLogin ? mayBeginEarly(endpoint, connection, operation) : isPlainRead(operation))) {
     return undefined;
   }
+  if (operation.settings && endpoint.connector.appliesSettings !== true) return undefined;
   if (whyNoLonger(scope.client, endpoint, operation, undefined) !== undefined) return undefined;
   if (onLogin !== undefined) {
     onLogin(endpoint, connection);

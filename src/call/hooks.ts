@@ -11,12 +11,15 @@ import type { HealthEndpoint } from "../health/state.ts";
 import type { Answer } from "../model/result.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
+import type { Plan } from "../statement/statement-cache.ts";
 import type { ClassifiedFailure } from "./local-failure.ts";
 import type { Operation } from "./operation.ts";
 import type { CallClient, CallScope } from "./state.ts";
 
 /** The hooks of one client. */
 export interface CallHooks {
+  /** Throws if a text cannot run with a session's settings. */
+  refuseSettings?(client: CallClient, plan: Plan): void;
   /** A call begins. */
   begin?(scope: CallScope, operation: Operation): Promise<void> | undefined;
   /** An endpoint is about to be selected: before each attempt. */

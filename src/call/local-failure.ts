@@ -69,7 +69,8 @@ export function classifyAttempt(
   const { pinnedConnection, plan, statement: { classification } } = operation;
   const isInside = pinnedConnection?.lease !== undefined && pinnedConnection.commits !== true;
   const isPostgres = endpoint.connector.dialect === "postgres";
-  const isWhole = isInside || isPostgres &&
+  // With settings a text is always one transaction.
+  const isWhole = isInside || operation.settings !== undefined || isPostgres &&
       (classification.statements > 1 ? isAllOrNothing(plan.text) : isBlockWhole(plan.text));
   const running = isWhole
     ? undefined

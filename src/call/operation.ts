@@ -7,7 +7,8 @@
 import type { Failure } from "../model/failure.ts";
 import type { Bookmark } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Answer } from "../model/result.ts";
+import type { Answer, RowMode } from "../model/result.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import type { Safety, Statement } from "../model/statement.ts";
 import type { Trace } from "../model/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
@@ -107,6 +108,9 @@ export interface Operation {
   readonly pinnedConnection: PinnedConnection | undefined;
   /** Whether values come back as the texts that the database sent. */
   readonly raw: boolean;
+  readonly rowMode: RowMode | undefined;
+  /** The role and the settings of its session. */
+  readonly settings: SessionSettings | undefined;
   /** Whether the prepared statement may stay on its connection. */
   readonly mayStay: boolean;
   /** The text holds several statements, and the result of each is wanted. */
@@ -183,12 +187,12 @@ const OPENED: Promise<Answer<never>> = Promise.resolve({ rows: [], fields: [], r
 
 async function runScriptOn<R>(
   connection: Connection,
-  { statement, raw }: Operation,
+  operation: Operation,
 ): Promise<Answer<R>> {
   if (connection.runScript === undefined) {
     throw clientFailure("NO_SCRIPT", "This endpoint runs one statement at a time");
   }
-  const answers = await connection.runScript(statement.text, { raw });
+  const answers = await connection.runScript(operation.statement.text, runOptionsFor(operation));
   const warning = answers.findLast((answer) => answer.warning !== undefined)?.warning;
   return {
     rows: [...answers] as R[],
@@ -216,8 +220,29 @@ async function runBatchOn<R>(
  * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
  */
 export function runOptionsFor(operation: Operation): RunOptions {
-  const how = optionsOfFirstCopy(operation);
+  const { rowMode, settings } = operation;
+  let how = optionsOfFirstCopy(operation);
+  if (rowMode !== undefined) how = { ...how, rowMode };
+  if (settings !== undefined) how = withSettings(how, operation);
   return operation.isSecondCopy ? { ...how, readOnly: true } : how;
+}
+
+function withSettings(how: RunOptions, { plan, statement, settings }: Operation): RunOptions {
+  const { control, classification: { statements, queryType, intent } } = plan;
+  // The query that sets them takes a snapshot, after which the isolation level cannot be chosen.
+  const setsMode = statements === 1 && control?.needsOther === "SET TRANSACTION";
+  if (setsMode || statements === 0 || control?.movesBoundary === true) return how;
+  const mayCommit = queryType === "procedure" || intent === "unknown";
+  // A simple query could not share their round trip.
+  const isSimple = how.protocol === "simple" || (!how.prepare && statement.params.length === 0);
+  const protocol = isSimple && statements === 1 ? "unnamed" : how.protocol;
+  return { ...how, settings, mayCommit, protocol, mayBeOld: false };
+}
+
+/** The values that no error of the call may show. Those of the application's own settings may be a user's claims. */
+export function secretsOf({ statement: { params }, settings }: Operation): readonly unknown[] {
+  const own = settings?.entries.filter(([name]) => name.includes("."));
+  return own === undefined ? params : [...params, ...own.map(([, value]) => value)];
 }
 
 function optionsOfFirstCopy(operation: Operation): RunOptions {

@@ -60,6 +60,7 @@ export function sendPipelined(
   if (bookmark !== undefined && hooks.checksFirst?.(endpoint, lease, operation) === true) {
     return false;
   }
+  if (operation.settings && endpoint.connector.appliesSettings !== true) return false;
   if (batch !== undefined) return batch.runPipelined?.(lease.connection, pipeline) === true;
   return lease.connection.runPipelined?.(text, params, runOptionsFor(operation), pipeline) === true;
 }

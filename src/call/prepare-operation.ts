@@ -8,6 +8,8 @@
 import { AbortedError, ClosedError, ParameterError, UsageError } from "../errors.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/place.ts";
+import type { RowMode } from "../model/result.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import type { Trace } from "../model/trace.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import { deposit } from "./rules/retry-budget.ts";
@@ -43,6 +45,9 @@ export interface Call {
   readonly pinnedConnection?: PinnedConnection;
   /** Whether values come back as the texts that the database sent. */
   readonly raw?: boolean;
+  readonly rowMode?: RowMode | undefined;
+  /** The role and the settings of its session. */
+  readonly settings?: SessionSettings | undefined;
   /** Whether the prepared statement may stay on its connection. @default {true} */
   readonly prepare?: boolean | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
@@ -67,6 +72,8 @@ export type InsideCall = Pick<
   | "signal"
   | "isControl"
   | "raw"
+  | "rowMode"
+  | "settings"
   | "prepare"
   | "trace"
   | "native"
@@ -90,6 +97,7 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
   const statement = new CallStatement(call, plan);
   refuseTransactionControl(plan, call);
   refuseSessionState(plan, call);
+  if (call.settings !== undefined) client.hooks.refuseSettings?.(client, plan);
   const hasKeyInTransaction = call.pinnedConnection !== undefined &&
     call.hasIdempotencyKey === true;
   if (hasKeyInTransaction && commitsItself(client.dialect, call.text, statement.classification)) {
@@ -137,6 +145,8 @@ class CallOperation implements Operation {
   readonly trace;
   readonly pinnedConnection;
   readonly raw;
+  readonly rowMode;
+  readonly settings;
   readonly mayStay;
   readonly isScript;
   readonly native;
@@ -184,6 +194,8 @@ class CallOperation implements Operation {
     this.trace = call.trace;
     this.pinnedConnection = call.pinnedConnection;
     this.raw = call.raw === true;
+    this.rowMode = call.rowMode;
+    this.settings = call.settings;
     this.mayStay = call.prepare !== false;
     this.isScript = call.isScript === true;
     this.native = call.native;

@@ -10,6 +10,7 @@ import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
+import { clientFailure } from "../pool/pool-failure.ts";
 import { endingLocks, mayLock } from "./end-locks.ts";
 import { type Operation, runOn } from "./operation.ts";
 import { mayLeak, refuseLeak } from "./refuse-session-state.ts";
@@ -25,6 +26,12 @@ export function runStatement<R>(
   operation: Operation,
   start: StatementStart,
 ): Promise<Answer<R>> {
+  // The endpoint was added after the call had been checked.
+  if (operation.settings !== undefined && endpoint.connector.appliesSettings !== true) {
+    return Promise.reject(
+      clientFailure("NO_SETTINGS", "This endpoint cannot apply a session's settings"),
+    );
+  }
   operation.native?.onSent?.(endpoint, lease);
   if (mayLeak(lease.connection, operation)) {
     return refuseLeak(endpoint, lease.connection, operation).then(() => {

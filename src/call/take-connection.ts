@@ -7,6 +7,7 @@
 
 import type { Bookmark } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import { query } from "./query.ts";
 import type { PinnedConnection } from "./operation.ts";
 import type { CallScope } from "./state.ts";
@@ -24,6 +25,8 @@ export interface ReserveTerms {
   /** `Infinity`: no limit. */
   readonly maxDurationMs: number;
   readonly signal: AbortSignal | undefined;
+  /** The role and the settings of each statement that has none of its own. */
+  readonly settings?: SessionSettings | undefined;
   /** Called after a commit on the connection, or after one that may have happened (`isDoubtful`). */
   readonly written: (isDoubtful: boolean) => void;
 }
@@ -31,7 +34,7 @@ export interface ReserveTerms {
 /** Puts the connection into `pinnedConnection`. Rejects as a call does that gets no connection. */
 export async function takeConnection(
   scope: CallScope,
-  { onPrimary, preference, bookmark, signal }: ReserveTerms,
+  { onPrimary, preference, bookmark, signal, settings }: ReserveTerms,
   pinnedConnection: PinnedConnection,
   timeoutMs: number,
 ): Promise<void> {
@@ -48,6 +51,7 @@ export async function takeConnection(
       signal,
       preference,
       bookmark,
+      settings,
     });
   } finally {
     pinnedConnection.isOpening = false;

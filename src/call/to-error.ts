@@ -31,7 +31,7 @@ import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
 import type { CallClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { LastError } from "../topology/state.ts";
-import type { Operation } from "./operation.ts";
+import { type Operation, secretsOf } from "./operation.ts";
 
 /** Cloudflare Workers: a connection can only be used in the request that opened it. */
 export const OTHER_REQUEST: string =
@@ -48,7 +48,7 @@ export function toError(
   const { outcome, failure } = failed;
   const reported = failed.earlier ?? failure;
   if (reported !== undefined) operation.native?.onFailure?.(reported);
-  const said = messageOf(failed, operation.statement.params);
+  const said = messageOf(failed, secretsOf(operation));
   const executed = executedAfterAll(operation, outcome.executed);
   const plain: ErrorFacts = {
     executed,
@@ -56,7 +56,7 @@ export function toError(
     attempts: operation.attempts,
     kind: outcome.kind,
     ...(outcome.retryAfterMs === undefined ? {} : { retryAfterMs: outcome.retryAfterMs }),
-    ...saidBy(reported, operation.statement.params),
+    ...saidBy(reported, secretsOf(operation)),
   };
   const isRefusal = outcome.kind === "statement" || outcome.kind === "cancelled" ||
     outcome.kind === "readOnly";
@@ -281,7 +281,7 @@ const MAX_REASON_LENGTH = 200;
 /** The database's report of an error may contain parameter values. */
 function reportOf(report: ServerReport | undefined, operation: Operation): ServerReport {
   if (report === undefined) return {};
-  const { params } = operation.statement;
+  const params = secretsOf(operation);
   return {
     ...report,
     ...(report.detail === undefined ? {} : { detail: withoutRow(redact(report.detail, params)) }),

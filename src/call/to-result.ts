@@ -6,7 +6,8 @@
  */
 
 import { judgeAnswer } from "../outcomes/answer-warnings.ts";
-import type { Answer, Result } from "../model/result.ts";
+import type { Answer, Result, Row } from "../model/result.ts";
+import type { Classification, QueryType } from "../model/statement.ts";
 import { LocalFailure } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./operation.ts";
@@ -21,26 +22,41 @@ export function toResult<R>(
     const outcome = judgeAnswer(answer);
     if (outcome !== undefined) throw new LocalFailure(outcome, answer.warning.message);
   }
-  const { lastInsertId, command } = answer;
   // After a failover this shows whether the new primary lacks writes (`topology/rules/history.ts`).
-  if (operation.work === "write" && answer.rowsAffected > 0 && command !== "SELECT") {
+  if (operation.work === "write" && answer.rowsAffected > 0 && answer.command !== "SELECT") {
     endpoint.member.load.wroteAt = operation.startedAt;
     endpoint.member.load.acknowledgedAt = operation.now;
   }
-  const result: Result<R> = {
+  const result: { -readonly [Key in keyof Result<R>]: Result<R>[Key] } = {
     kind: answer.fields.length > 0 ? "rows" : "command",
-    rows: answer.rows,
+    rows: operation.rowMode === "array" ? asArrays(answer) : answer.rows,
     fields: answer.fields,
     rowsAffected: answer.rowsAffected,
     servedBy: endpoint.member.endpoint.host?.of.id ?? endpoint.id,
     attempts: operation.attempts,
     elapsedMs: operation.now - operation.startedAt,
   };
-  // Most results have neither: to spread what is absent would cost each call.
-  if (lastInsertId === undefined && (command === undefined || !operation.raw)) return result;
-  return {
-    ...result,
-    ...(lastInsertId === undefined ? undefined : { lastInsertId }),
-    ...(operation.raw && command !== undefined ? { command } : undefined),
-  };
+  const { lastInsertId, command = commandOf(operation.statement.classification) } = answer;
+  // Assigned: a spread would cost each call.
+  if (lastInsertId !== undefined) result.lastInsertId = lastInsertId;
+  if (command !== undefined) result.command = command;
+  return result;
+}
+
+/** For a database without command tags. */
+export function commandOf({ queryType, statements }: Classification): string | undefined {
+  return statements === 1 ? COMMANDS[queryType] : undefined;
+}
+
+const COMMANDS: { readonly [Type in QueryType]?: string } = {
+  select: "SELECT",
+  insert: "INSERT",
+  update: "UPDATE",
+  delete: "DELETE",
+};
+
+/** The rows as arrays, also of a connector that knows no `rowMode`. */
+export function asArrays<R>({ rows, fields }: Answer<R>): R[] {
+  if (fields.length === 0 || Array.isArray(rows[0])) return rows;
+  return rows.map((row) => fields.map(({ name }) => (row as Row)[name]) as R);
 }

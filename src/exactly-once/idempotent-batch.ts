@@ -17,6 +17,7 @@ import { markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
+import { termsV1 } from "./rules/terms-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { explained } from "./token-error.ts";
 
@@ -59,7 +60,7 @@ export async function runBatchOnce(
     fingerprints: token.kind === "chosen"
       ? fingerprintsV1({
         kind: "batch",
-        statements: texts,
+        statements: [...texts, ...termsV1(call)],
         raw: call.raw,
         dialect: scope.client.dialect,
       })

@@ -9,7 +9,8 @@ import type { OpenTransaction, TransactionCall } from "../transactions/transacti
 import { type Keeping, runTransactionOnce } from "./idempotent-transaction.ts";
 import { makersIn } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
-import { TRANSACTION_V1 } from "./rules/fingerprint-v1.ts";
+import { fingerprintsV1, TRANSACTION_V1 } from "./rules/fingerprint-v1.ts";
+import { termsV1 } from "./rules/terms-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 
 /** Runs the function's transaction until its commit is certain, once. Returns what the function returned. */
@@ -20,9 +21,15 @@ export async function runFunctionOnce<T>(
   work: (open: OpenTransaction) => Promise<T>,
 ): Promise<T> {
   const makers = makersIn(scope.client.runtime);
+  const statements = termsV1(call);
   const keeping: Keeping<T> = {
     token,
-    fingerprints: [TRANSACTION_V1],
+    fingerprints: statements.length === 0 ? [TRANSACTION_V1] : fingerprintsV1({
+      kind: "statement",
+      statements,
+      raw: false,
+      dialect: scope.client.dialect,
+    }),
     keep: encode,
     revive: (text) => decode(text, makers) as T, // what a function of this kind returned the first time
   };

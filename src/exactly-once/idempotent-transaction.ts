@@ -58,7 +58,11 @@ export async function runTransactionOnce<T>(
   const { client } = scope;
   const call = { ...given, hasIdempotencyKey: true };
   const { clock } = client.runtime;
-  const bounds = { deadlineAt: clock.now() + call.timeoutMs, signal: call.signal };
+  const bounds = {
+    deadlineAt: clock.now() + call.timeoutMs,
+    signal: call.signal,
+    settings: call.settings,
+  };
   const { token } = keeping;
   /** The results of the runs whose commit was sent, by the number of the run. */
   const sent = new Map<string, T>();

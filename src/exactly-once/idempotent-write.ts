@@ -17,6 +17,7 @@ import type { Token, TokenFound } from "../model/token.ts";
 import { COUNTED, type Marked, markWith } from "../statement/attach-idempotency-key.ts";
 import { bind } from "../statement/placeholders.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
+import { termsV1 } from "./rules/terms-v1.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
 import type { Call } from "../call/prepare-operation.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
@@ -59,6 +60,7 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
     timeoutMs,
     deadlineAt: client.runtime.clock.now() + timeoutMs,
     signal: call.signal,
+    settings: call.settings,
   };
   const marked = markedOf(client, plan);
   if (marked !== undefined) {
@@ -84,7 +86,7 @@ export function markedOf(
 
 function fingerprintsOf({ dialect }: ExactlyOnceClient, call: MarkedCall): readonly string[] {
   const raw = call.raw === true;
-  return fingerprintsV1({ kind: "statement", statements: [call], raw, dialect });
+  return fingerprintsV1({ kind: "statement", statements: [call, ...termsV1(call)], raw, dialect });
 }
 
 interface Once extends Bounds {
@@ -165,7 +167,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       if (doubt === undefined && !mayBeThere) throw told;
       const found = await resolveOutcome(scope, token, once, doubt ?? error);
       if (found !== "absent") {
-        return withOwnCommand(once, plan, recovered<R>(once, found, error.attempts));
+        return withOwnCommand(plan, recovered<R>(once, found, error.attempts));
       }
       if (isQueryError(error) && !isTakenBeside(client, error)) {
         throw doubt === undefined ? told : unresolved(token, doubt);
@@ -176,7 +178,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       continue;
     }
     const outcome = countIn(answer) ?? await storedCount(once, answer);
-    return withOwnCommand(once, plan, asCommand<R>(answer, outcome));
+    return withOwnCommand(plan, asCommand<R>(answer, outcome));
   }
 }
 
@@ -210,12 +212,8 @@ function asCommand<R>(answer: Result<unknown>, outcome: string): Result<R> {
   return { kind: "command", rows: [], fields: [], rowsAffected, servedBy, attempts, elapsedMs };
 }
 
-/**
- * The server reports the command of the combined statement. A raw result has to name the caller's
- * own.
- */
-function withOwnCommand<R>({ call }: Once, { classification }: Plan, result: Result<R>): Result<R> {
-  if (call.raw !== true) return result;
+/** The server reports the command of the combined statement, not the caller's own. */
+function withOwnCommand<R>({ classification }: Plan, result: Result<R>): Result<R> {
   return { ...result, command: classification.queryType.toUpperCase() };
 }
 
@@ -238,6 +236,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
       signal,
       preference: undefined,
       bookmark: undefined,
+      settings: call.settings,
       trace: call.trace,
       attempts: TO_THE_DEADLINE,
     },
@@ -247,7 +246,13 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
       keep: keepResult,
       revive: (text) => reviveResult<R>(text, makersIn(scope.client.runtime)),
     },
-    (open) => open.run<R>({ text: call.text, params: call.params, raw: call.raw === true }),
+    (open) =>
+      open.run<R>({
+        text: call.text,
+        params: call.params,
+        raw: call.raw === true,
+        rowMode: call.rowMode,
+      }),
   );
   const elapsedMs = scope.client.runtime.clock.now() - startedAt;
   if (found === undefined) return { ...value, elapsedMs };

@@ -16,6 +16,7 @@ import {
   UnreadableOutcomeError,
 } from "../errors.ts";
 import type { RawRow, Result } from "../model/result.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import type { Token, TokenFound } from "../model/token.ts";
 import { Unkeepable } from "./rules/codec.ts";
 import { FORM_V1 } from "./rules/fingerprint-v1.ts";
@@ -31,10 +32,11 @@ import type { ExactlyOnceScope } from "./state.ts";
 const FIRST_PAUSE_MS = 50;
 const MAX_PAUSE_MS = 1_000;
 
-/** The limits of a lookup: the caller's deadline and signal. */
+/** The terms of a lookup: the caller's deadline and signal, and the settings by which the write has found the table. */
 export interface Bounds {
   readonly deadlineAt: number;
   readonly signal: AbortSignal | undefined;
+  readonly settings: SessionSettings | undefined;
 }
 
 /**
@@ -75,7 +77,7 @@ export async function resolveOutcome(
 export async function findToken(
   scope: ExactlyOnceScope,
   id: string,
-  { deadlineAt, signal }: Bounds,
+  { deadlineAt, signal, settings }: Bounds,
   raw = true,
 ): Promise<TokenFound | "absent"> {
   const tokens = scope.client.tokenTexts();
@@ -88,6 +90,7 @@ export async function findToken(
       raw,
       timeoutMs: Math.max(0, deadlineAt - scope.client.runtime.clock.now()),
       signal,
+      settings,
     });
   const touched = await ask(tokens.touch);
   if (touched.rowsAffected === 0) return "absent";
@@ -183,7 +186,7 @@ export function refuseReusedKey(
   }
   throw withToken(
     new KeyReusedError(
-      "This idempotency key was used before, for another statement or with other parameters; nothing was run. " +
+      "This idempotency key was used before, for another statement or with other parameters or settings; nothing was run. " +
         "A key belongs to one piece of work",
       { endpoint: found.endpoint },
     ),

@@ -32,6 +32,9 @@ export interface Field {
 /** A row: column name → value. */
 export type Row = Record<string, unknown>;
 
+/** Whether a row is an object, or an array of its values in the order of `fields`. */
+export type RowMode = "object" | "array";
+
 /** A row of a `raw` result: the texts as the database wrote them, `null` for NULL, in the order of `fields`. */
 export type RawRow = readonly (string | null)[];
 
@@ -68,8 +71,8 @@ export interface Served<R = Row> {
   readonly rowsAffected: number;
   readonly lastInsertId?: string | number | bigint;
   /**
-   * The server's command tag, such as `SELECT` or `INSERT`, if it has one. Set only for `raw` results and on
-   * reserved connections.
+   * The server's command tag, such as `SELECT`, `INSERT` or `CREATE TABLE`. MySQL has none: there it is `SELECT`,
+   * `INSERT`, `UPDATE` or `DELETE` by the text, and absent for other statements.
    */
   readonly command?: string;
   /** The endpoint that answered. */

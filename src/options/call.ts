@@ -5,7 +5,8 @@
  */
 
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Result } from "../model/result.ts";
+import type { Result, RowMode } from "../model/result.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import type { Intent } from "../model/statement.ts";
 import { DRAWN, TOKEN_FORM } from "../model/token.ts";
 import type { Isolation } from "../model/transaction.ts";
@@ -56,6 +57,12 @@ export interface QueryOptions {
    */
   readonly raw?: boolean;
   /**
+   * `array`: rows are arrays of their parsed values, in the order of `fields`. Columns of the same name are all kept.
+   *
+   * @default {"object"}
+   */
+  readonly rowMode?: RowMode;
+  /**
    * `false`: the statement does not stay prepared on its connection, so the server plans it again each time,
    * for the parameters of that call. Only `holdfast/postgres` prepares statements.
    *
@@ -65,7 +72,7 @@ export interface QueryOptions {
 }
 
 /** The options of a statement inside a transaction. */
-export type StatementOptions = Pick<QueryOptions, "raw" | "prepare">;
+export type StatementOptions = Pick<QueryOptions, "raw" | "rowMode" | "prepare">;
 
 /** The options of a transaction. */
 export interface TransactionOptions {
@@ -138,8 +145,26 @@ export type SessionDefaults = Pick<
   "readPreference" | "timeoutMs" | "signal" | "exactlyOnce"
 >;
 
+/** @internal The defaults of a session, with its role and settings. */
+export interface SessionTerms extends SessionDefaults {
+  readonly settings?: SessionSettings | undefined;
+}
+
+/** The value of a session's setting. Only `search_path` takes a list: the names of schemas, which are quoted. */
+export type SettingValue = string | number | bigint | boolean | readonly string[];
+
 /** The options of a session. */
 export interface SessionOptions extends SessionDefaults {
+  /**
+   * The database role of each call, as by `SET LOCAL ROLE`. The role of the login has to be a member of it.
+   * @default {that of the current session, else that of the login}
+   */
+  readonly role?: string | undefined;
+  /**
+   * PostgreSQL's settings for each call, as by `SET LOCAL`: `{ "app.tenant": id, search_path: [schema] }`. They are added
+   * to those of the current session, and reach no other caller. A call that cannot have them is refused.
+   */
+  readonly settings?: Readonly<Record<string, SettingValue>> | undefined;
   /**
    * The request's execution context (Workers). Work that outlives the response, such as a probe, is passed to
    * its `waitUntil`, and the session refuses calls of other requests. Without it the request is found for each call.
@@ -172,10 +197,11 @@ export const QUERY_KEYS: readonly string[] = [
   "exactlyOnce",
   "idempotencyKey",
   "raw",
+  "rowMode",
   "prepare",
 ];
 /** The option names of a statement inside a transaction. */
-export const STATEMENT_KEYS: readonly string[] = ["raw", "prepare"];
+export const STATEMENT_KEYS: readonly string[] = ["raw", "rowMode", "prepare"];
 /** The option names of a transaction. */
 export const TRANSACTION_KEYS: readonly string[] = [
   "readOnly",
@@ -204,6 +230,8 @@ export const SESSION_KEYS: readonly string[] = [
   "ctx",
   "waitUntil",
   "bookmark",
+  "role",
+  "settings",
 ];
 const INTENTS: readonly Intent[] = ["read", "write", "transaction", "ddl", "session", "unknown"];
 const ISOLATIONS: readonly Isolation[] = ["read committed", "repeatable read", "serializable"];
@@ -250,7 +278,8 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
   if (prepare !== undefined && typeof prepare !== "boolean") {
     inspector.refuse("options.prepare", prepare, "true or false");
   }
-  const { onResult } = given as AnyOptions;
+  const { onResult, rowMode } = given as AnyOptions;
+  if (rowMode !== undefined) inspector.word("options.rowMode", rowMode, ["object", "array"]);
   if (onResult !== undefined && typeof onResult !== "function") {
     inspector.refuse("options.onResult", onResult, "a function");
   }

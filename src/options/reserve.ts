@@ -36,10 +36,13 @@ export interface ReserveOptions extends Pick<QueryOptions, "readPreference"> {
  * The options of a statement on a reserved connection. If the statement times out or its signal fires, the
  * connection is lost as well.
  */
-export type ReservedStatementOptions = Pick<QueryOptions, "raw" | "timeoutMs" | "signal">;
+export type ReservedStatementOptions = Pick<
+  QueryOptions,
+  "raw" | "rowMode" | "timeoutMs" | "signal"
+>;
 
 /** The option names of a statement on a reserved connection. */
-export const RESERVED_STATEMENT_KEYS: readonly string[] = ["raw", "timeoutMs", "signal"];
+export const RESERVED_STATEMENT_KEYS: readonly string[] = ["raw", "rowMode", "timeoutMs", "signal"];
 
 const LIMITS = ["idleTimeoutMs", "maxDurationMs"] as const;
 const RESERVE_KEYS: readonly string[] = [

@@ -9,7 +9,7 @@ import { type HandedBookmark, readBookmark } from "./bookmark.ts";
 import { checkedOptions, SESSION_KEYS, type SessionDefaults, type SessionOptions } from "./call.ts";
 
 /** A session's options, normalised. */
-export interface ReadSession extends SessionDefaults {
+export interface ReadSession extends SessionDefaults, Pick<SessionOptions, "role" | "settings"> {
   readonly waitUntil?: (work: Promise<unknown>) => void;
   /** The runtime's own execution context. One that is written as a plain object may stand for any request. */
   readonly context?: object;

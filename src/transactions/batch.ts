@@ -7,7 +7,7 @@
 
 import { isHoldfastError, UsageError } from "../errors.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Answer, Result } from "../model/result.ts";
+import type { Answer, Result, RowMode } from "../model/result.ts";
 import type { Classification, Safety, Statement } from "../model/statement.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { bind } from "../statement/placeholders.ts";
@@ -17,6 +17,7 @@ import { commitsItself } from "../statement/implicit-commit.ts";
 import { refuseTooMany } from "../call/prepare-operation.ts";
 import { type Plan, planFor, refusalTogether } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
+import { asArrays, commandOf } from "../call/to-result.ts";
 import { runTransaction } from "./retry-transaction.ts";
 import type { OpenTransaction, TransactionCall } from "./transaction.ts";
 import { runsSteps } from "./steps.ts";
@@ -28,6 +29,7 @@ export type BatchCall = Omit<TransactionCall, "attempts"> & {
   readonly preference: ReadPreference | undefined;
   /** Whether values come back as the texts that the database sent. */
   readonly raw: boolean;
+  readonly rowMode?: RowMode | undefined;
   /** Whether the prepared statements may stay on their connection. @default {true} */
   readonly prepare?: boolean | undefined;
   /** The caller allows it to be committed twice. */
@@ -88,14 +90,14 @@ export function checkBatch(
  */
 export function runEach(
   texts: readonly BoundText[],
-  { raw, prepare, onResult }: BatchCall,
+  { raw, rowMode, prepare, onResult }: BatchCall,
   isCommitSentAlong = false,
 ): (open: OpenTransaction) => Promise<Result[]> {
   return async (open) => {
     const results: Result[] = [];
     for (const [index, { text, params }] of texts.entries()) {
       open.defer({
-        call: { text, params, raw, prepare },
+        call: { text, params, raw, rowMode, prepare },
         // A caller that limits the size of the results has to see each before the next one is read.
         isAwaited: onResult !== undefined && mayReturnRows(open.client, text),
         onResult: (result) => {
@@ -122,7 +124,7 @@ async function runInOneMessage(
   statements: readonly Statement[],
   call: BatchCall,
 ): Promise<Result[]> {
-  const { readOnly, isolation, deferrable, timeoutMs, signal, raw } = call;
+  const { readOnly, isolation, deferrable, timeoutMs, signal, raw, rowMode } = call;
   const plan = planOfBatch(statements);
   const batch: Batch = { statements, terms: { readOnly, isolation, deferrable }, plan };
   const { rows, servedBy, attempts, elapsedMs } = await query<Answer>(scope, {
@@ -138,19 +140,25 @@ async function runInOneMessage(
     preference: call.preference,
     bookmark: call.bookmark,
     raw,
+    rowMode,
+    settings: call.settings,
     trace: call.trace,
   });
-  return rows.map(({ rows: own, fields, rowsAffected, lastInsertId, command }) => ({
-    kind: fields.length > 0 ? "rows" : "command",
-    rows: own,
-    fields,
-    rowsAffected,
-    ...(lastInsertId === undefined ? undefined : { lastInsertId }),
-    ...(raw && command !== undefined ? { command } : undefined),
-    servedBy,
-    attempts,
-    elapsedMs,
-  }));
+  return rows.map((answer, index) => {
+    const { classification } = statements[index] as Statement; // one answer for each
+    const { fields, rowsAffected, lastInsertId, command = commandOf(classification) } = answer;
+    return {
+      kind: fields.length > 0 ? "rows" : "command",
+      rows: rowMode === "array" ? asArrays(answer) : answer.rows,
+      fields,
+      rowsAffected,
+      ...(lastInsertId === undefined ? undefined : { lastInsertId }),
+      ...(command === undefined ? undefined : { command }),
+      servedBy,
+      attempts,
+      elapsedMs,
+    };
+  });
 }
 
 /** Checks one statement, and binds its parameters. */

@@ -85,6 +85,7 @@ export class ReservedRun {
         bookmark: mayChangeServer ? this.#terms.bookmark : undefined,
         idempotent: !mayCommit && (isInside || isControl),
         signal: call.signal ?? this.#terms.signal,
+        settings: call.settings ?? (call.text === OPENS_SESSION ? undefined : this.#terms.settings),
         readOnly: !this.#terms.onPrimary,
         because: "it belongs to a reserved connection",
       });

@@ -155,8 +155,7 @@ export function judgeSteps(scope: SessionScope, sent: SentSteps): JudgedSteps {
     const answer = answers[at];
     if (answer === undefined) break;
     try {
-      const result = toResult(endpoint, operation, answer);
-      results.push(answer.command === undefined ? result : { ...result, command: answer.command });
+      results.push(toResult(endpoint, operation, answer));
     } catch (thrown) {
       failed = { thrown, at, isKnown: true };
       break;

@@ -24,6 +24,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import type { Bookmark } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import type { Safety } from "../model/statement.ts";
 import type { Trace } from "../model/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
@@ -53,6 +54,8 @@ export interface TransactionCall extends TransactionTerms {
   readonly preference: ReadPreference | undefined;
   /** The position that a replica has to have replayed for a read-only transaction. */
   readonly bookmark: Bookmark | undefined;
+  /** The role and the settings of its session. */
+  readonly settings: SessionSettings | undefined;
   /** How often the caller's function may run. */
   readonly attempts: number;
   /** It carries an idempotency key: whether it was committed can be found out later. */
@@ -304,6 +307,7 @@ export class TransactionConnection {
     return {
       ...call,
       trace,
+      settings: this.#call.settings,
       pinnedConnection: this.pinned,
       intent: !isCommit ? undefined : keepsNothing ? "read" : readOnly ? undefined : "write",
       idempotent: !isCommit || safety !== "write",

@@ -64,6 +64,7 @@ export function lendConnection(borrower: () => Borrower, given: LifelineStub): L
   return {
     run: (text, params, prepare, more) => run(text, params, { ...more, prepare }),
     runRaw: (text, params, prepare, more) => run(text, params, { ...more, prepare, raw: true }),
+    runWithSettings: run,
     async promote(): Promise<Outcome<undefined>> {
       // Two primaries are what comes of one that nobody waits for any more: so its borrower is watched from the start.
       ask();

@@ -138,11 +138,15 @@ export class PooledConnection implements Connection {
   async #send(
     text: string,
     params: readonly unknown[],
-    { prepare, raw, mayStay = prepare, readOnly = false, protocol }: RunOptions,
+    options: RunOptions,
   ): Promise<Returned> {
     this.#loan ??= this.#open();
     const sent = params.map(toCloneable);
-    const more = { mayStay, readOnly, protocol };
+    if (options.settings !== undefined) {
+      return await this.#loan.runWithSettings(text, sent, options);
+    }
+    const { prepare, raw, mayStay = prepare, readOnly = false, protocol, rowMode } = options;
+    const more = { mayStay, readOnly, protocol, rowMode };
     // A method of its own: an object of older code would run it, and answer rows of another form.
     return await (raw === true
       ? this.#loan.runRaw(text, sent, prepare, more)

@@ -105,6 +105,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     dialect: connector?.dialect,
     transport: "http",
     transactions: true,
+    appliesSettings: connector?.appliesSettings === true,
     problems,
     scalesToZero: connector?.scalesToZero ?? false,
     lends: connector,

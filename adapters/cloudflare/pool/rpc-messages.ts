@@ -34,7 +34,7 @@ export type Returned = Outcome<Answer> & {
 export type Lifeline = (news?: "lost") => Promise<void>;
 
 /** The options of a statement beside `prepare` and `raw`. */
-export type MoreOptions = Pick<RunOptions, "mayStay" | "readOnly" | "protocol">;
+export type MoreOptions = Pick<RunOptions, "mayStay" | "readOnly" | "protocol" | "rowMode">;
 
 /** Somebody's use of the pool, as its owner sees it over RPC. Let go with `[Symbol.dispose]()`. */
 export interface Loan {
@@ -52,6 +52,8 @@ export interface Loan {
     prepare: boolean,
     more?: MoreOptions,
   ): Promise<Returned>;
+  /** For a statement with a session's settings, which an object of older code would run without them. */
+  runWithSettings(text: string, params: readonly unknown[], options: RunOptions): Promise<Returned>;
   /** Has the endpoint promoted, unless the loan is over before that was sent. */
   promote(): Promise<Outcome<undefined>>;
   /** Cuts what runs, and an open transaction. */

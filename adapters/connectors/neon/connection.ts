@@ -20,7 +20,12 @@ import type {
   RunOptions,
   Vitals,
 } from "../../../src/ports.ts";
-import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
+import {
+  type CheckedConnection,
+  type CheckMemory,
+  HealthChecks,
+} from "../../postgres/admin/health-checks.ts";
+import { LocalSettings, settingsQuery } from "../../postgres/admin/local-settings.ts";
 import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { afterwards, clientFailure, lineFailure } from "../../postgres/protocol/failure.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
@@ -89,6 +94,7 @@ export class NeonConnection implements Connection {
   positionCheck: PositionCheck | undefined;
   readonly #parts: ConnectionParts;
   #checks: HealthChecks | undefined;
+  #settings: LocalSettings | undefined;
   #session: WebSocketSession | undefined;
   #running: Running | undefined;
   #isOver = false;
@@ -101,11 +107,15 @@ export class NeonConnection implements Connection {
 
   /** Lazy: there is a connection for each call, and few of them run a health check. */
   get #healthChecks(): HealthChecks {
-    return this.#checks ??= new HealthChecks({
+    return this.#checks ??= new HealthChecks(this.#own, this.#parts.memory);
+  }
+
+  get #own(): CheckedConnection {
+    return {
       ask: (text, prepare, params = []) => this.#run(text, params, { prepare, isAside: true }),
       isInTransaction: () => this.#session?.isInTransaction ?? false,
       destroy: () => this.destroy(),
-    }, this.#parts.memory);
+    };
   }
 
   get usable(): boolean {
@@ -128,9 +138,9 @@ export class NeonConnection implements Connection {
   runBatch(
     statements: readonly BoundText[],
     terms: TransactionTerms,
-    { raw = false }: Pick<RunOptions, "raw"> = {},
+    options: Partial<RunOptions> = {},
   ): Promise<readonly Answer[]> {
-    return this.#runBatch(statements, terms, raw, this.#takeCheck());
+    return this.#runBatch(statements, terms, options, this.#takeCheck());
   }
 
   inspect(): Promise<RoleReport> {
@@ -194,30 +204,40 @@ export class NeonConnection implements Connection {
       const run = (own: string, how: RunOptions): Promise<Answer> => this.#run(own, params, how);
       return await this.#healthChecks.runChecked(check, { text, params, options, run });
     }
-    const { readOnly = false, raw = false } = options;
-    const terms = { readOnly, isolation: "read committed", deferrable: false } as const;
-    const [answer] = await this.#runBatch([{ text, params }], terms, raw, check);
+    return await this.#runAsBatch({ text, params }, options, check);
+  }
+
+  /** One request, for a statement that needs another one ahead of it. */
+  async #runAsBatch(
+    statement: BoundText,
+    options: RunOptions,
+    check?: PositionCheck,
+  ): Promise<Answer> {
+    const isolation = check && "read committed";
+    const terms = { readOnly: options.readOnly === true, isolation, deferrable: false } as const;
+    const [answer] = await this.#runBatch([statement], terms, options, check);
     return answer as Answer; // one for each statement
   }
 
   #runBatch(
     statements: readonly BoundText[],
     terms: TransactionTerms,
-    raw: boolean,
+    { raw, rowMode, settings }: Partial<RunOptions>,
     check: PositionCheck | undefined,
   ): Promise<readonly Answer[]> {
     const { target, secrets } = this.#parts;
+    const setting = settings === undefined ? [] : [settingsQuery(settings)];
     const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
       this.#start(() => {
-        const read = [...ahead, ...statements].map(({ text, params }) =>
+        const read = [...ahead, ...setting, ...statements].map(({ text, params }) =>
           this.#read(text, params, { prepare: true })
         );
         return async ({ abort }) => {
           const batch = { statements: read, terms };
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
-          return answers.map((one, at) =>
-            raw || at < ahead.length ? one : withValues(one, target.types)
-          );
+          const own = answers.slice(ahead.length + setting.length)
+            .map((one) => raw === true ? one : withValues(one, target.types, rowMode));
+          return [...answers.slice(0, ahead.length), ...own];
         };
       });
     if (check === undefined) return send([]);
@@ -225,13 +245,23 @@ export class NeonConnection implements Connection {
   }
 
   #run(text: string, params: readonly unknown[], options: How): Promise<Answer> {
+    if (this.#session !== undefined || needsSession(text, params, options)) {
+      this.#settings ??= new LocalSettings(this.#own);
+      return this.#settings.run(options, (how) => this.#runAlone(text, params, how));
+    }
+    return options.settings === undefined
+      ? this.#runAlone(text, params, options)
+      : this.#runAsBatch({ text, params }, options);
+  }
+
+  #runAlone(text: string, params: readonly unknown[], options: How): Promise<Answer> {
     return this.#start(() => {
       const statement = this.#read(text, params, options);
       // Its own questions are put in a way that needs no types.
       const types = options.isAside === true ? undefined : this.#parts.target.types;
       return async (running) => {
         const answer = await this.#send(statement, running);
-        return statement.wantsValues ? withValues(answer, types) : answer;
+        return statement.wantsValues ? withValues(answer, types, options.rowMode) : answer;
       };
     });
   }

@@ -68,6 +68,7 @@ function connectorTo(target: Target, problems: readonly ConnectorProblem[]): Neo
     transport: "http",
     transactions: true,
     places: true,
+    appliesSettings: true,
     batches: true,
     problems,
     scalesToZero: target.scalesToZero,

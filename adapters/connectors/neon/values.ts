@@ -4,20 +4,20 @@
  * @module
  */
 
-import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
+import type { Answer, Field, RawRow, Row, RowMode } from "../../../src/model/result.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { PG_PARSERS, type PgTypes } from "../../postgres/types/pg-values.ts";
-import { setColumn } from "../../postgres/types/set-column.ts";
+import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 
 /** An answer with rows of texts → the same with rows of values. Throws a `Failure` where a text is not of its type. */
-export function withValues(answer: Answer, types: PgTypes | undefined): Answer {
+export function withValues(answer: Answer, types: PgTypes | undefined, rowMode?: RowMode): Answer {
   const { fields, command = "", rowsAffected, warning } = answer;
   const tag = command === "" ? "" : `${command} ${rowsAffected}`;
   // They were asked for as texts.
   const texts = answer.rows as unknown as readonly RawRow[];
   try {
-    return answerOf({ rows: decode(fields, texts, types), fields, tag, warning });
+    return answerOf({ rows: decode(fields, texts, types, rowMode), fields, tag, warning });
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     throw clientFailure(message, undefined, "answering", "broken");
@@ -28,6 +28,7 @@ function decode(
   fields: readonly Field[],
   rows: readonly RawRow[],
   types: PgTypes | undefined,
+  rowMode: RowMode | undefined,
 ): Row[] {
   const columns = fields.map(({ name, type }) => {
     return {
@@ -36,7 +37,7 @@ function decode(
     };
   });
   return rows.map((texts) => {
-    const row: Row = {};
+    const row = newRow(rowMode);
     let i = 0;
     for (const { name, parse } of columns) {
       const text = texts[i++] ?? null;

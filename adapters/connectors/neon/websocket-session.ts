@@ -64,6 +64,7 @@ export class WebSocketSession {
   #state: "login" | "open" | "over" = "login";
   #reject: ((failure: Failure) => void) | undefined;
   #warning: ServerWarning | undefined;
+  #onReady: (() => void) | undefined;
   /** As the server said when it was last ready. */
   isInTransaction = false;
 
@@ -114,6 +115,7 @@ export class WebSocketSession {
     const ready = new Promise<void>((resolve) => {
       this.#client.connection.on("readyForQuery", ({ status }) => {
         this.isInTransaction = status !== IDLE;
+        this.#onReady?.();
         resolve();
       });
     });
@@ -125,13 +127,18 @@ export class WebSocketSession {
 
   async run({ text, params }: Posted): Promise<Answer> {
     this.#warning = undefined;
+    const ready = new Promise<void>((resolve) => this.#onReady = resolve);
     const told = await this.#under(this.#client.query({
       text,
       // Without parameters it is sent in the way that allows for several statements.
       ...(params.length === 0 ? {} : { values: [...params] }),
       rowMode: "array",
       types: TEXTS,
-    }));
+    })).catch(async (failure: Failure) => {
+      // The driver rejects before the server has said whether the error has ended the transaction.
+      if (this.#state === "open") await this.#under(ready);
+      throw failure;
+    });
     const answer = answerOf(told);
     return this.#warning === undefined ? answer : { ...answer, warning: this.#warning };
   }

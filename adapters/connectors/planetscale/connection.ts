@@ -35,6 +35,7 @@ export interface ConnectionParts {
 
 interface How {
   readonly raw: boolean;
+  readonly rowMode?: RunOptions["rowMode"];
   /** It is a question of the connection's own. */
   readonly isAside: boolean;
   /** Parameters' values stand in the text. @default {false} */
@@ -91,13 +92,13 @@ export class PlanetscaleConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { raw = false }: Partial<RunOptions> = {},
+    { raw = false, rowMode }: Partial<RunOptions> = {},
   ): Promise<Answer<R>> {
     // The caller says what its rows look like; nobody can check it.
-    return this.#run(text, params, { raw, isAside: false }) as Promise<Answer<R>>;
+    return this.#run(text, params, { raw, rowMode, isAside: false }) as Promise<Answer<R>>;
   }
 
-  async #run(text: string, params: readonly unknown[], { raw, isAside }: How): Promise<Answer> {
+  async #run(text: string, params: readonly unknown[], how: How): Promise<Answer> {
     if (this.#state !== "open") throw afterwards(this.#death);
     if (this.#isBusy) {
       throw clientFailure("A connection runs one statement at a time", "BUSY", "usable");
@@ -109,7 +110,7 @@ export class PlanetscaleConnection implements Connection {
     try {
       // Without a setup it is on its way at once: what is destroyed then counts as sent.
       if (this.#parts.target.setup.length > 0) await this.#setUp();
-      return await this.#statement(text, query, { raw, isAside, hasValues: params.length > 0 });
+      return await this.#statement(text, query, { ...how, hasValues: params.length > 0 });
     } finally {
       this.#isBusy = false;
     }
@@ -211,14 +212,14 @@ export class PlanetscaleConnection implements Connection {
 
   async #exchangeFor(
     query: string,
-    { raw, isAside, hasValues = false }: How = { raw: false, isAside: false },
+    how: How = { raw: false, isAside: false },
   ): Promise<Answer> {
     // Between the setup and the statement it may have been destroyed.
     if (this.#state !== "open") throw afterwards(this.#death);
-    const exchange = new HttpRequest(this.#parts.target, isAside);
+    const exchange = new HttpRequest(this.#parts.target, how.isAside);
     this.#exchange = exchange;
     try {
-      return this.#answered(await exchange.send(query, this.#session), { raw, isAside, hasValues });
+      return this.#answered(await exchange.send(query, this.#session), how);
     } finally {
       this.#exchange = undefined;
     }
@@ -226,7 +227,7 @@ export class PlanetscaleConnection implements Connection {
 
   #answered(
     { session, error, result }: Reply,
-    { raw, isAside, hasValues = false }: How,
+    { raw, rowMode, isAside, hasValues = false }: How,
   ): Answer {
     if (session !== null) this.#session = session;
     if (error !== undefined) {
@@ -234,7 +235,7 @@ export class PlanetscaleConnection implements Connection {
     }
     try {
       // The application's cast is not for the answers to health checks.
-      return answerOf(result, raw ? "raw" : isAside ? undefined : this.#parts.target.cast);
+      return answerOf(result, raw ? "raw" : isAside ? undefined : this.#parts.target.cast, rowMode);
     } catch (cause) {
       // It ran; what it gave cannot be read, by us or by the caller's own cast.
       const why = cause instanceof Error ? cause.message : "something that is no error was thrown";

@@ -4,7 +4,8 @@
  * @module
  */
 
-import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
+import type { Answer, Field, RawRow, Row, RowMode } from "../../../src/model/result.ts";
+import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import {
   holdsBytes,
   type PlanetscaleCast,
@@ -63,14 +64,14 @@ export function parse(text: string): Readonly<Record<string, unknown>> | undefin
 export type Reading = PlanetscaleCast | "raw" | undefined;
 
 /** Makes an answer of a result. Throws when it does not hold together. */
-export function answerOf(result: unknown, reading: Reading): Answer {
+export function answerOf(result: unknown, reading: Reading, rowMode?: RowMode): Answer {
   const { fields: said, rows, rowsAffected, insertId } = isObject(result) ? result : NOTHING;
   const fields = list(said).map(fieldOf);
   if (fields.length > 0) {
     return {
       rows: reading === "raw"
         ? readTexts(fields, list(rows)) as unknown[] as Row[] // whoever asks for raw rows asks for arrays
-        : readRows(fields, list(rows), reading),
+        : readRows(fields, list(rows), reading, rowMode),
       fields: fields.map(told),
       rowsAffected: 0,
     };
@@ -94,6 +95,7 @@ function readRows(
   fields: readonly PlanetscaleField[],
   rows: readonly unknown[],
   cast: PlanetscaleCast | undefined,
+  rowMode: RowMode | undefined,
 ): Row[] {
   // For a bare NULL the API names no type, and PlanetScale's client gives a cast this one.
   const typed = cast === undefined ? fields : fields.map((field) => ({ type: "NULL", ...field }));
@@ -102,12 +104,12 @@ function readRows(
   );
   const nulls = typed.map((field) => cast === undefined ? null : cast(field, null));
   return rows.map((row) => {
-    const read: Row = {};
+    const read = newRow(rowMode);
     const values = valuesIn(row, fields.length);
     for (let column = 0; column < values.length; column++) {
       const value = values[column] ?? null;
       const name = fields[column]?.name ?? "";
-      put(read, name, value === null ? nulls[column] : readers[column]?.(value));
+      setColumn(read, name, value === null ? nulls[column] : readers[column]?.(value));
     }
     return read;
   });
@@ -138,12 +140,6 @@ function valuesIn(row: unknown, count: number): (string | null)[] {
   });
   if (at !== bytes.length) throw new TypeError("a row that is longer than it says");
   return found;
-}
-
-/** A column may be called `__proto__`: assigning to that would change what the row is. */
-function put(row: Row, name: string, value: unknown): void {
-  if (name !== "__proto__") row[name] = value;
-  else Object.defineProperty(row, name, { value, enumerable: true, writable: true });
 }
 
 function fieldOf(value: unknown): PlanetscaleField {

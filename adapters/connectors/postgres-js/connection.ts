@@ -19,7 +19,12 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports.ts";
-import { type CheckMemory, HealthChecks } from "../../postgres/admin/health-checks.ts";
+import {
+  type CheckedConnection,
+  type CheckMemory,
+  HealthChecks,
+} from "../../postgres/admin/health-checks.ts";
+import { LocalSettings } from "../../postgres/admin/local-settings.ts";
 import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
 import { type ProcessOf, SERVER } from "../../postgres/admin/server-processes.ts";
 import { isOfUnknownEnd, uncacheable } from "../../postgres/config/hyperdrive.ts";
@@ -64,6 +69,7 @@ export class PostgresJsConnection implements Connection {
   readonly #instance: postgres.Sql;
   readonly #values: Values;
   readonly #checks: HealthChecks;
+  readonly #settings: LocalSettings;
   /** The settings that the server has reported. */
   readonly #reported = new Map<string, string>();
   readonly #prepared = new Set<string>();
@@ -102,13 +108,15 @@ export class PostgresJsConnection implements Connection {
         quietly(() => this.onNotification?.({ channel, payload, processId }));
       },
     });
-    this.#checks = new HealthChecks({
+    const own: CheckedConnection = {
       ask: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
       isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
       missesRefusal: () => this.isPooled,
       reportedRole: () => this.#reportedRole,
-    }, memory);
+    };
+    this.#checks = new HealthChecks(own, memory);
+    this.#settings = new LocalSettings(own);
   }
 
   /** Logs in. The query comes first because version 3 cannot open a connection by `reserve()` without `fetch_types`. */
@@ -187,12 +195,18 @@ export class PostgresJsConnection implements Connection {
         run: (own, how) => this.run<R>(own, params, how),
       });
     }
+    // The caller says what its rows look like; nobody can check it.
+    return await this.#settings.run(options, (how) => this.#runAlone(text, params, how)) as Answer<
+      R
+    >;
+  }
+
+  async #runAlone(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
     const isCopy = options.readOnly === true;
     this.#isBusy = true;
     try {
       if (isCopy) await this.#run("begin read only", [], { prepare: false });
-      // The caller says what its rows look like; nobody can check it.
-      return await this.#run(text, params, options) as Answer<R>;
+      return await this.#run(text, params, options);
     } finally {
       if (isCopy) await this.#run("rollback", [], { prepare: false }).catch(() => this.destroy());
       this.#isBusy = false;
@@ -242,7 +256,7 @@ export class PostgresJsConnection implements Connection {
         const query = sql.unsafe(mustBeFresh ? uncacheable(text) : text, parameters, how);
         return raw ? query.raw() : query.values();
       });
-      answer = this.#values.answer(result, this.#warning);
+      answer = this.#values.answer(result, this.#warning, options.rowMode);
     } catch (error) {
       const failure = this.#values.unsent ?? this.#failureOf(error);
       if (failure.connection === "broken") this.#fail(failure);

@@ -29,6 +29,7 @@ export function connectorOver(target: Target): Connector {
     transport: "socket",
     transactions: true,
     places: true,
+    appliesSettings: true,
     maxParams: MAX_PARAMS,
     problems,
     renew: () => connectorOver(target),

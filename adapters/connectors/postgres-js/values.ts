@@ -7,13 +7,13 @@
 
 import type postgres from "postgres";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
+import type { Answer, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
 import { BUILT_IN } from "../../postgres/types/codecs.ts";
 import type { OutputSettings } from "../../postgres/types/date-styles.ts";
-import { setColumn } from "../../postgres/types/set-column.ts";
+import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import { type CustomType, TypeMap } from "../../postgres/types/type-map.ts";
 import { ELEMENT_TYPES } from "../../postgres/types/type-oids.ts";
 import { typeHint, unwrapped } from "../../postgres/types/typed-value.ts";
@@ -67,15 +67,17 @@ export class Values {
   }
 
   /** The answer of the last statement. */
-  answer(result: DriverResult, warning: ServerWarning | undefined): Answer {
+  answer(result: DriverResult, warning: ServerWarning | undefined, rowMode?: RowMode): Answer {
     const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
     // After an error in the middle of rows, the next result of version 3 begins with holes.
     const rows = result.filter(Array.isArray).map((values: readonly unknown[]): Row => {
       // A raw row is an array, and `raw()` gives each of its values as a Buffer.
       if (this.#isRaw) return values.map(textOf) as unknown as Row;
-      const row: Row = {};
+      const row = newRow(rowMode);
       for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
-      return this.#transformRow === undefined ? row : this.#transformRow(row);
+      return this.#transformRow === undefined || rowMode === "array"
+        ? row
+        : this.#transformRow(row);
     });
     return answerOf({
       rows,

@@ -6,6 +6,7 @@
 
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Dialect } from "../../../src/model/statement.ts";
+import type { RunOptions } from "../../../src/ports.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { decode, textsOf } from "../../postgres/types/text-values.ts";
@@ -22,7 +23,11 @@ interface Told {
 }
 
 /** Throws a `Failure` for what is no result, and for a value that cannot be read: the statement ran. */
-export function answerFrom(told: unknown, dialect: Dialect, raw: boolean): Answer {
+export function answerFrom(
+  told: unknown,
+  dialect: Dialect,
+  { raw = false, rowMode }: Partial<RunOptions>,
+): Answer {
   if (!isTold(told)) throw broken("The answer is not in holdfast's format");
   const { rows, rowsAffected } = told;
   const fields = told.fields.map(({ name, type, bytes }): Field =>
@@ -31,14 +36,14 @@ export function answerFrom(told: unknown, dialect: Dialect, raw: boolean): Answe
   const command = typeof told.command === "string" ? told.command : "";
   try {
     if (dialect === "postgres") {
-      const read = raw ? textsOf(fields, rows) : decode(fields, rows);
+      const read = raw ? textsOf(fields, rows) : decode(fields, rows, rowMode);
       const tag = command === "" ? "" : `${command} ${rowsAffected}`;
       return answerOf({ rows: read, fields, tag, warning: undefined });
     }
     const { lastInsertId } = told;
     const hasId = typeof lastInsertId === "string" || typeof lastInsertId === "number";
     return {
-      rows: raw ? textsOf(fields, rows) : decodeMysql(fields, rows),
+      rows: raw ? textsOf(fields, rows) : decodeMysql(fields, rows, rowMode),
       fields,
       rowsAffected,
       ...(hasId ? { lastInsertId } : {}),

@@ -53,11 +53,11 @@ export class RemoteConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { safety = "write", mayBeOld = false, raw = false, readOnly, prepare }: RunOptions,
+    { safety = "write", mayBeOld = false, raw = false, rowMode, readOnly, prepare }: RunOptions,
   ): Promise<Answer<R>> {
     // A batch takes no script.
     if (readOnly === true && prepare) {
-      const answers = this.runBatch([{ text, params }], READ_ONLY, { raw, mayBeOld });
+      const answers = this.runBatch([{ text, params }], READ_ONLY, { raw, rowMode, mayBeOld });
       return answers.then(([answer]) => answer as Answer<R>);
     }
     const { dialect } = this.#target;
@@ -71,7 +71,7 @@ export class RemoteConnection implements Connection {
         ...(safety === "idempotent" ? { idempotent: true } : {}),
       };
       return { path: safety === "read" ? "/query" : "/execute", body };
-    }, (told) => answerFrom(told, dialect, raw));
+    }, (told) => answerFrom(told, dialect, { raw, rowMode }));
     // The caller says what its rows look like; nobody can check it.
     return answer as Promise<Answer<R>>;
   }
@@ -79,7 +79,7 @@ export class RemoteConnection implements Connection {
   runBatch(
     statements: readonly BoundText[],
     { readOnly, isolation, deferrable }: TransactionTerms,
-    { raw = false, mayBeOld = false }: Pick<RunOptions, "raw" | "mayBeOld"> = {},
+    { raw = false, rowMode, mayBeOld = false }: Partial<RunOptions> = {},
   ): Promise<readonly Answer[]> {
     const { dialect } = this.#target;
     return this.#start(() => {
@@ -98,7 +98,7 @@ export class RemoteConnection implements Connection {
       if (!Array.isArray(results) || results.length !== statements.length) {
         throw broken("The answer lacks a result for a statement of the batch");
       }
-      return results.map((one) => answerFrom(one, dialect, raw));
+      return results.map((one) => answerFrom(one, dialect, { raw, rowMode }));
     });
   }
 

@@ -4,9 +4,9 @@
  * @module
  */
 
-import type { Field, Row } from "../../../src/model/result.ts";
+import type { Field, Row, RowMode } from "../../../src/model/result.ts";
 import { parseDocument } from "../../wire/exact-json.ts";
-import { setColumn } from "../../postgres/types/set-column.ts";
+import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import { textsOf } from "../../postgres/types/text-values.ts";
 
 /** MySQL's numbers (`field_types.h`) of what fits into a double: TINY, SHORT, LONG, FLOAT, DOUBLE, INT24, YEAR. */
@@ -17,11 +17,12 @@ const JSON_TYPE = 245;
 export function decodeMysql(
   fields: readonly Field[],
   rows: readonly (readonly unknown[])[],
+  rowMode?: RowMode,
 ): Row[] {
   const readers = fields.map(readerOf);
   const texts = textsOf(fields, rows) as unknown as readonly (readonly (string | null)[])[];
   return texts.map((values) => {
-    const row: Row = {};
+    const row = newRow(rowMode);
     for (const [i, { name }] of fields.entries()) {
       const text = values[i] ?? null;
       setColumn(row, name, text === null ? null : readers[i]?.(text));

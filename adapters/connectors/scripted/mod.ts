@@ -124,6 +124,11 @@ export class ScriptedConnector implements Connector {
     this.scalesToZero = options.scalesToZero ?? false;
   }
 
+  /** @internal It runs no statement, so an application with settings can be tested on it. */
+  get appliesSettings(): boolean {
+    return this.dialect === "postgres";
+  }
+
   /** Whether the endpoint reports its replication position. */
   get places(): boolean {
     return this.place !== undefined;
@@ -153,6 +158,7 @@ export class ScriptedConnector implements Connector {
       transport,
       transactions,
       places,
+      appliesSettings: this.appliesSettings,
       scalesToZero,
       connect: (options) => this.#connect(client, options),
       renew: () => this.renew(),

@@ -55,7 +55,9 @@ export async function runChecked<T>(
     const told = await unlessRefused(ask(query.text, true, query.params));
     const failure = check.judge(told && placeOf(told));
     if (failure !== undefined) throw failure;
-    isPrefixed = !readOnly && params.length === 0 && !(prepare && QUERY.test(text));
+    // The prefix would end the settings.
+    isPrefixed = !readOnly && options.settings === undefined && params.length === 0 &&
+      !(prepare && QUERY.test(text));
     if (isPrefixed) return await run(PREFIX + text, { ...options, prepare: false }, true);
     const answer = await run(text, { ...options, readOnly: false }, false);
     await ask(readOnly ? "rollback" : "commit", false);

@@ -103,6 +103,8 @@ export class Pipeline {
   #request: Request | undefined;
   #step: Step | undefined;
   #isAnswering = false;
+  /** How many requests were added outside a transaction. */
+  #transactions = 0;
   #error: ServerFields | Failure | undefined;
   #warning: ServerWarning | undefined;
   /** Called when the server is done with what nobody waits for any more. */
@@ -121,8 +123,14 @@ export class Pipeline {
     return this.transactionState !== "idle";
   }
 
+  /** The number of the transaction that the next request runs in, or begins. */
+  get transaction(): number {
+    return this.#transactions + (this.inTransaction ? 0 : 1);
+  }
+
   /** Adds a request whose messages are in `writes`. */
   add(request: Request): void {
+    this.#transactions = this.transaction;
     if (this.last === undefined) this.#answerNext(request);
     else this.last.follower = request;
     this.last = request;

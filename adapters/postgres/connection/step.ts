@@ -6,7 +6,7 @@
 
 import type { Buffer } from "node:buffer";
 import type { LimitedRead } from "../../../src/model/limited-read.ts";
-import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
+import type { Answer, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports.ts";
 import { answerOf, type Reply } from "../protocol/answer.ts";
 import { malformed } from "../protocol/backend.ts";
@@ -60,7 +60,7 @@ export class Step implements RowSource {
   /** From the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;
-  /** How many of the driver's own commands between its Parse and its Bind are still to be answered. */
+  /** How many of the driver's own commands before its Bind are still to be answered. */
   commandsAhead = 0;
   /** Of its last command, and of those before that. */
   result: Result | undefined = undefined;
@@ -125,7 +125,7 @@ export class Step implements RowSource {
       ? decoder.texts(bytes, at, end) as unknown as Row
       : this.#isDeferred
       ? { message: bytes.subarray(at, end) }
-      : decoder.decode(bytes, at, end);
+      : decoder.decode(bytes, at, end, this.options.rowMode);
     if (this.#rows === undefined) this.#rows = [row];
     else this.#rows.push(row);
     if (limit === undefined) return;
@@ -153,11 +153,11 @@ export class Step implements RowSource {
 }
 
 /** Decodes the rows that were deferred, by what is known of their types now. Throws what decoding throws. */
-export function decodeDeferred(result: Result): void {
+export function decodeDeferred(result: Result, rowMode: RowMode | undefined): void {
   const { deferred: decoder, rows } = result;
   if (decoder === undefined) return;
   decoder.begin();
   const messages = rows.map(({ message }) => message as Buffer);
-  result.rows = messages.map((message) => decoder.decode(message, 0, message.length));
+  result.rows = messages.map((message) => decoder.decode(message, 0, message.length, rowMode));
   result.deferred = undefined;
 }

@@ -31,6 +31,7 @@ import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
 import { type Receiver, Run } from "../connection/statements/run.ts";
 import { StatementSender } from "../connection/statements/statement-sender.ts";
+import { statementRun } from "../connection/statements/with-settings.ts";
 import { Step } from "../connection/step.ts";
 import { isWorkerd } from "../connection/workerd.ts";
 import { answerOf } from "../protocol/answer.ts";
@@ -179,29 +180,31 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       if (problem !== undefined) return reject(problem);
       const settle = (failure?: Failure): void => failure ? reject(failure) : resolve(step.answer);
       if (readOnly === true) readOnlyRun(this.#sender, step, settle, check).send();
-      else checkedRun(this.#sender, [step], settle, check).send();
+      else statementRun(this.#sender, step, settle, check).send();
     });
     // The caller says what its rows look like; nobody can check it.
     return answer as Promise<Answer<R>>;
   }
 
-  runScript(text: string, { raw = false }: { raw?: boolean } = {}): Promise<readonly Answer[]> {
+  runScript(text: string, given: Partial<port.RunOptions> = {}): Promise<readonly Answer[]> {
+    const { raw = false, rowMode, settings } = given;
+    const options = { prepare: false, raw, rowMode, settings };
     const check = this.#takeCheck();
     if (check !== undefined) {
       return this.runChecked(check, {
         text,
         params: [],
-        options: { prepare: false },
+        options,
         run: async (own, _, isPrefixed) =>
-          (await this.runScript(own, { raw })).slice(isPrefixed ? 1 : 0),
+          (await this.runScript(own, options)).slice(isPrefixed ? 1 : 0),
       });
     }
     return new Promise((resolve, reject) => {
-      const step = this.#step(text, [], { prepare: false, raw });
+      const step = this.#step(text, [], options);
       const settle = (failure?: Failure): void =>
         failure ? reject(failure) : resolve(step.results.map(answerOf));
       const problem = this.#refusal(step);
-      if (problem === undefined) new Run(this.#sender, [step], settle).send();
+      if (problem === undefined) statementRun(this.#sender, step, settle, undefined).send();
       else reject(problem);
     });
   }

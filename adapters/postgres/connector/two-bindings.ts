@@ -78,7 +78,7 @@ class BesideCache implements Connection {
     return await line.run<R>(text, params, options);
   }
 
-  async runScript(text: string, options?: Pick<RunOptions, "raw">): Promise<readonly Answer[]> {
+  async runScript(text: string, options?: Partial<RunOptions>): Promise<readonly Answer[]> {
     const check = this.positionCheck;
     const line = await this.#lineBy("fresh");
     line.positionCheck = check;

@@ -5,7 +5,7 @@
  */
 
 import type { Buffer } from "node:buffer";
-import type { Field, Row } from "../../../src/model/result.ts";
+import type { Field, Row, RowMode } from "../../../src/model/result.ts";
 import {
   countIn,
   type FieldDescription,
@@ -16,7 +16,7 @@ import {
 import { readArray, writeArray } from "./arrays.ts";
 import { compileRowReader, readText, type RowReader } from "./compile-row-reader.ts";
 import { isoText } from "./date-styles.ts";
-import { setColumn } from "./set-column.ts";
+import { newRow, setColumn } from "./set-column.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
 import { DATE_TYPES, ELEMENT_TYPES, isOwnType } from "./type-oids.ts";
@@ -79,13 +79,16 @@ export class RowDecoder {
   }
 
   /** Throws a `Failure` if the message does not go with the columns, and what a codec or a transform throws. */
-  decode(bytes: Buffer, at: number, end: number): Row {
-    if (this.#compiled !== undefined && countIn(bytes, at, end) === this.#columns.length) {
+  decode(bytes: Buffer, at: number, end: number, rowMode?: RowMode): Row {
+    const isArray = rowMode === "array";
+    if (
+      this.#compiled !== undefined && !isArray && countIn(bytes, at, end) === this.#columns.length
+    ) {
       return this.#compiled(bytes, at + 7, end);
     }
     const texts = this.texts(bytes, at, end);
     const { value, row: finish } = this.#decoding.transform ?? {};
-    const row: Row = {};
+    const row = newRow(rowMode);
     let i = 0;
     for (const column of this.#columns) {
       const { name, parser } = column;
@@ -93,7 +96,7 @@ export class RowDecoder {
       const read = text === null || parser === undefined ? text : parser(text);
       setColumn(row, name, value === undefined ? read : value(read, column));
     }
-    return finish === undefined ? row : finish(row);
+    return finish === undefined || isArray ? row : finish(row);
   }
 
   /** The row as the texts that the server wrote. */

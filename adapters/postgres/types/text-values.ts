@@ -5,9 +5,9 @@
  * @module
  */
 
-import type { Field, Row } from "../../../src/model/result.ts";
+import type { Field, Row, RowMode } from "../../../src/model/result.ts";
 import { decodersWith } from "./codecs.ts";
-import { setColumn } from "./set-column.ts";
+import { newRow, setColumn } from "./set-column.ts";
 import { parameterText } from "./value-text.ts";
 
 const PARSERS = decodersWith({});
@@ -27,10 +27,14 @@ const UNEVEN = "The number of values in a row differs from the number of columns
 const NO_TEXT = "A value is not a text";
 
 /** Rows of texts → rows of values. Throws where a text is not of its type. */
-export function decode(fields: readonly Field[], rows: readonly (readonly unknown[])[]): Row[] {
+export function decode(
+  fields: readonly Field[],
+  rows: readonly (readonly unknown[])[],
+  rowMode?: RowMode,
+): Row[] {
   const columns = fields.map(({ name, type }) => ({ name, parse: PARSERS[type] }));
   return textsOf(fields, rows).map((texts) => {
-    const row: Row = {};
+    const row = newRow(rowMode);
     for (const [i, { name, parse }] of columns.entries()) {
       const text = texts[i] as string | null; // `textsOf` has checked it
       setColumn(row, name, text === null || parse === undefined ? text : parse(text));

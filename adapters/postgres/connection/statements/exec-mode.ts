@@ -21,6 +21,7 @@ import {
   typesAgainstGuess,
 } from "./parameter-types.ts";
 import { Plan, type Statement } from "./plan.ts";
+import { type SessionTracker, setsZone } from "./session-tracker.ts";
 import type { StatementCache } from "./statement-cache.ts";
 import { MAX_CHECKED_PARAMS } from "./type-check.ts";
 
@@ -40,7 +41,7 @@ export interface Knowledge {
   readonly prepares: boolean;
   readonly now: number;
   /** Stands for the settings under which the next statement is parsed. */
-  readonly settings: { readonly key: string };
+  readonly settings: Pick<SessionTracker, "keyWith">;
 }
 
 /** Plans a step and encodes its values. `isDescribed`: the server has just answered its Describe. Throws a `Failure`. */
@@ -105,17 +106,19 @@ function asDescribed(statement: Statement): Plan {
 }
 
 function choose(step: Step, known: Knowledge, risk: Risk): Plan {
-  const { text, params, options: { prepare, mayStay, protocol, raw = false } } = step;
-  const { status, descriptions, settings } = known;
+  const { text, params, options: { prepare, mayStay, protocol, settings, raw = false } } = step;
+  const { status, descriptions } = known;
   if (step.isSimple) return new Plan("simple", "certain", factsOf(text));
   // As `pg` sends it: its literals, names, types and plan are always those of this moment.
   if (protocol === "unnamed") return new Plan("unnamed", "certain", factsOf(text));
+  const parsedBy = known.settings.keyWith(settings);
   // No text contains a NUL.
-  const key = settings.key === "" ? text : `${settings.key}\0${text}`;
+  const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
   const own = known.cache.find(key, params, known.now);
   const keeps = !status.isPooled || descriptions.keepsStatements === true;
   const mayPrepare = prepare && mayStay !== false && known.prepares && keeps;
-  if (own !== undefined && mayPrepare && areLasting(own.description, params, raw, status.isUtc)) {
+  const isUtc = status.isUtc && !setsZone(settings);
+  if (own !== undefined && mayPrepare && areLasting(own.description, params, raw, isUtc)) {
     const { facts, types } = own.description;
     if (own.name !== "") return own.plan ??= new Plan("prepared", "remembered", facts, own);
     if (!facts.hasTimeLiteral) {

@@ -16,6 +16,7 @@ import { COMMAND, Step } from "../step.ts";
 import { checkedRun } from "./position-check.ts";
 import { ask, type Run } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
+import { stepsFor } from "./with-settings.ts";
 
 const UNLOCK = "select pg_catalog.pg_advisory_unlock_all()";
 /** In a transaction again: if the release fails, a pooler must not give the session to another client. */
@@ -31,7 +32,12 @@ export function readOnlyRun(
 ): Run {
   const { pipeline } = sender;
   const command = (text: string): Step => new Step(text, [], COMMAND);
-  const steps = [command("begin read only"), step, command(UNLOCK), command("rollback")];
+  const steps = [
+    command("begin read only"),
+    ...stepsFor(sender, step),
+    command(UNLOCK),
+    command("rollback"),
+  ];
   return checkedRun(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;
     // The end of a connection whose result is too large is no failure.

@@ -196,7 +196,7 @@ export class Run implements Request {
   #decode(failure: Failure | undefined): void {
     for (const [at, step] of this.steps.slice(0, this.next).entries()) {
       try {
-        for (const result of step.results) decodeDeferred(result);
+        for (const result of step.results) decodeDeferred(result, step.options.rowMode);
       } catch (error) {
         const reason = unreadable(error, "broken");
         this.#sender.pipeline.end(reason);

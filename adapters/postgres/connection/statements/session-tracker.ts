@@ -5,9 +5,15 @@
  */
 
 import { randomUUID } from "node:crypto";
-import type { Change } from "../sql/session-changes.ts";
+import type { SessionSettings } from "../../../../src/model/session-settings.ts";
+import { type Change, PARSE_SETTINGS } from "../sql/session-changes.ts";
 import { schemaChanged } from "./descriptions.ts";
 import { afterRun, afterTransaction, DEFAULTS, keyOf, type Run } from "./parse-settings.ts";
+
+/** Whether they hold a time zone. The server reports none that has ended with its statement. */
+export function setsZone(settings: SessionSettings | undefined): boolean {
+  return settings?.entries.some(([name]) => name === "timezone") === true;
+}
 
 /** One connection's. */
 export class SessionTracker {
@@ -19,6 +25,15 @@ export class SessionTracker {
   /** A text with changes was sent, and its transaction has not ended yet. */
   #isWatching = false;
   #hasDdl = false;
+
+  /** As `key`, for a statement with a session's settings. Tenants that differ in none of the parser's share statements. */
+  keyWith(settings: SessionSettings | undefined): string {
+    const own = settings?.entries.filter(([name]) => PARSE_SETTINGS.includes(name));
+    if (own === undefined || own.length === 0) return this.key;
+    // A RESET takes one of them back, and leaves `key` empty.
+    const { current } = this.#sent.reduce(afterRun, this.#settings);
+    return JSON.stringify([own, Object.keys(current), this.key]);
+  }
 
   /** A text is written. The steps behind it only run if it succeeds. */
   sent(changes: readonly Change[], params: readonly unknown[], isInTransaction: boolean): void {

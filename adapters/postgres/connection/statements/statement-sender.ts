@@ -4,8 +4,12 @@
  * @module
  */
 
+import { randomUUID } from "node:crypto";
+import type { SessionSettings } from "../../../../src/model/session-settings.ts";
+import { settingsQuery } from "../../admin/local-settings.ts";
 import type { Target } from "../../config/options.ts";
 import type { ServerFields } from "../../protocol/error-fields.ts";
+import { clientFailure } from "../../protocol/failure.ts";
 import type { TypeMap } from "../../types/type-map.ts";
 import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
 import type { Pipeline } from "../pipeline.ts";
@@ -15,7 +19,7 @@ import type { Descriptions } from "./descriptions.ts";
 import { type Knowledge, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
 import type { Plan } from "./plan.ts";
-import { SessionTracker } from "./session-tracker.ts";
+import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { writeCheck } from "./type-check.ts";
 
@@ -52,6 +56,7 @@ export class StatementSender implements Knowledge {
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
   readonly prepares: boolean;
+  readonly isHyperdrive: boolean;
   /** Hyperdrive may answer from its cache. */
   readonly isCached: boolean;
   readonly cache: StatementCache = new StatementCache();
@@ -59,6 +64,8 @@ export class StatementSender implements Knowledge {
   /** The clock is read once for the steps of one write. */
   now = 0;
   #generation: number;
+  /** The last transaction that was given a session's settings. */
+  #withSettings = 0;
 
   constructor(pipeline: Pipeline, { target, types, descriptions, ownTypes }: SenderParts) {
     this.pipeline = pipeline;
@@ -67,12 +74,26 @@ export class StatementSender implements Knowledge {
     this.descriptions = descriptions;
     this.ownTypes = ownTypes;
     this.prepares = target.prepare;
+    this.isHyperdrive = target.hyperdrive !== undefined;
     this.isCached = target.hyperdrive?.cached === true;
     this.#generation = descriptions.generation;
   }
 
+  /** The step's settings, unless its transaction has them already. */
+  missingSettings({ options: { settings } }: Step): SessionSettings | undefined {
+    return settings && this.#withSettings !== this.pipeline.transaction ? settings : undefined;
+  }
+
   /** As `planStep`. */
   plan(step: Step, risk: Risk, isDescribed?: boolean): Plan {
+    if (step.isSimple && this.missingSettings(step) !== undefined) {
+      throw clientFailure(
+        "A script cannot have the settings here",
+        "NO_SETTINGS",
+        "sent",
+        "usable",
+      );
+    }
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
     this.#generation = this.descriptions.generation;
     if (this.pipeline.writes.size === 0 || this.now === 0) this.now = Date.now();
@@ -84,14 +105,17 @@ export class StatementSender implements Knowledge {
     const { writes } = this.pipeline;
     const { mode, statement, facts, check } = plan;
     const { isPooled } = this.status;
-    const { values = [], limit } = step;
-    let { text } = step;
+    const { values = [], limit, options: { settings } } = step;
+    let text = settings === undefined ? step.text : this.#unique(step.text);
     step.begin(statement);
-    step.outputChange = facts.outputChange(step.params);
+    step.outputChange = facts.outputChange(step.params) ??
+      (setsZone(settings) ? "zone" : undefined);
     if (mode === "prepare" && statement !== undefined) {
       this.cache.prepare(statement, isPooled);
       if (isPooled) {
-        text += this.descriptions.poolerMark(this.isCached ? undefined : this.settings.key);
+        text += this.descriptions.poolerMark(
+          this.isCached ? undefined : this.settings.keyWith(settings),
+        );
       }
     }
     if (mode !== "describe") this.settings.sent(facts.changes, step.params, isInTransaction);
@@ -100,16 +124,35 @@ export class StatementSender implements Knowledge {
     if (mode !== "prepared") {
       if (this.cache.closing.length > 0) plan.closed = this.cache.closing.splice(0);
       for (const closed of plan.closed) writes.close(closed);
-      writes.parse(name, text, plan.declared).describe("S", name);
     }
+    this.#writeSettings(step);
+    if (mode !== "prepared") writes.parse(name, text, plan.declared).describe("S", name);
     if (mode === "describe") return;
-    if (check !== undefined) step.commandsAhead = writeCheck(writes, check, isInTransaction);
+    if (check !== undefined) step.commandsAhead += writeCheck(writes, check, isInTransaction);
     writes.bind(name, values);
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     if (mode === "prepared" && isPooled) writes.describe("P");
     // One row more shows that there are too many.
     writes.execute(limit === undefined ? 0 : Math.min(limit.read.maxRows + 1, MAX_ROW_LIMIT));
     if (check !== undefined) writes.close(name);
+  }
+
+  /**
+   * Before the step's Parse, which looks names up, and with no Sync in between: if they fail, the server skips the step. As
+   * the unnamed statement, which no function can replace.
+   */
+  #writeSettings(step: Step): void {
+    const settings = this.missingSettings(step);
+    if (settings === undefined) return;
+    const { text, params } = settingsQuery(settings);
+    this.pipeline.writes.parse("", this.#unique(text), []).bind("", params).execute(0);
+    this.#withSettings = this.pipeline.transaction;
+    step.commandsAhead++;
+  }
+
+  /** Hyperdrive's cache finds a result by its text, whatever the settings: it cannot have one for a text that is new. */
+  #unique(text: string): string {
+    return this.isCached ? `${text}\n-- ${randomUUID()}` : text;
   }
 
   /** After the server was ready. `isSkipped`: an earlier step has failed. */

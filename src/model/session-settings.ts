@@ -1,0 +1,19 @@
+/**
+ * The role and the settings of a session. They are set for each transaction and end with it (`set_config(…, true)`), so
+ * nothing has to be reset, and nothing stays on a connection that is given up halfway.
+ *
+ * @module
+ */
+
+/** Checked, and as texts. Plain data. */
+export interface SessionSettings {
+  /** Names in lower case with their values, sorted by name. `role` comes last: it may lack the right to set the others. */
+  readonly entries: readonly (readonly [name: string, value: string])[];
+  /** Equal for equal settings. */
+  readonly key: string;
+}
+
+/** The message for a statement whose settings differ from those of the open transaction. */
+export const OTHER_SETTINGS: string =
+  "A transaction has the role and the settings of the session that began it, and this statement is of a session with " +
+  "others. Nothing was sent: begin the transaction inside the same db.withSession(), on a client of its own";

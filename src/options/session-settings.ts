@@ -1,0 +1,95 @@
+/**
+ * The options `role` and `settings` of a session: checked, and added to those of the session around it.
+ *
+ * @module
+ */
+
+import type { SessionSettings } from "../model/session-settings.ts";
+import type { SessionOptions } from "./call.ts";
+import { Inspector } from "./inspector.ts";
+
+/** They are sent with every call (our choices). */
+const MAX_SETTINGS = 100;
+const MAX_LENGTH = 1_000_000;
+/** The server cuts a longer name, and two tenants could get the same schema. */
+const MAX_NAME_BYTES = 63;
+
+/** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
+const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;
+/** A transaction has taken these before its first statement. */
+const OF_THE_TRANSACTION = /^(?:default_)?transaction_(?:isolation|read_only|deferrable)$/;
+/** UTF-8 writes every lone surrogate as the same character. */
+const LONE_SURROGATE = /[\ud800-\udfff]/u;
+
+/** `undefined`: there are none. Throws an `OptionError`, which shows no value. */
+export function readSettings(
+  { role, settings = {} }: Pick<SessionOptions, "role" | "settings">,
+  outer?: SessionSettings,
+): SessionSettings | undefined {
+  const inspector = new Inspector();
+  const values = new Map(outer?.entries);
+  const add = (path: string, name: string, value: unknown): void => {
+    const text = textOf(name, value);
+    const allowed = whatIsAllowed(name, text);
+    if (allowed === undefined) values.set(name, text ?? "");
+    else if (value === undefined || value === null) inspector.refuse(path, value, allowed);
+    else inspector.problems.push({ path, value: `a value of type ${typeof value}`, allowed });
+  };
+  // A promise or a `Map` has no keys of its own, and would pass for no settings.
+  const isObject = Object.prototype.toString.call(settings) === "[object Object]";
+  if (!isObject) {
+    inspector.refuse("options.settings", settings, "a plain object of names and values");
+  }
+  for (const [name, value] of isObject ? Object.entries(settings) : []) {
+    const shown = /^[\w.$]{1,80}$/.test(name) ? name : "(a name that is not shown)";
+    add(`options.settings.${shown}`, name.replace(/[A-Z]/g, (c) => c.toLowerCase()), value);
+  }
+  if (role !== undefined) add("options.role", "role", role);
+  const entries = [...values].sort(([a], [b]) => b === "role" || (a !== "role" && a < b) ? -1 : 1);
+  const key = entries.flat().join("\0");
+  if (entries.length > MAX_SETTINGS || key.length > MAX_LENGTH) {
+    const allowed = `at most ${MAX_SETTINGS} settings, of ${MAX_LENGTH} characters together`;
+    inspector.refuse("options.settings", settings, allowed);
+  }
+  inspector.finish();
+  return entries.length === 0 ? undefined : { entries, key };
+}
+
+/** `undefined`: the setting cannot have such a value. */
+function textOf(name: string, value: unknown): string | undefined {
+  if (typeof value === "string") return value;
+  if (name === "role") return undefined;
+  if (name === "search_path") {
+    if (!Array.isArray(value) || !value.every(isName)) return undefined;
+    return value.map((schema) => `"${schema.replaceAll('"', '""')}"`).join(", ");
+  }
+  const isNumber = typeof value === "number" && Number.isFinite(value);
+  return isNumber || typeof value === "bigint" || typeof value === "boolean"
+    ? String(value)
+    : undefined;
+}
+
+/** `undefined`: this setting is. */
+function whatIsAllowed(name: string, text: string | undefined): string | undefined {
+  if (name === "" || !isSendable(name)) return "the name of a setting";
+  if (OF_THE_CONNECTION.test(name)) return "nothing: set it for the database or the login's role";
+  if (OF_THE_TRANSACTION.test(name)) return "nothing: use the options of transaction()";
+  const isText = text !== undefined && isSendable(text);
+  if (name === "role") {
+    // "none" means the role of the login.
+    return isText && isName(text) && text !== "none" ? undefined : 'the name of a role, not "none"';
+  }
+  if (isText) return undefined;
+  return name === "search_path"
+    ? `a text, or a list of schema names of 1 to ${MAX_NAME_BYTES} bytes`
+    : "a well-formed text without NUL, a number or a boolean; for an object, JSON.stringify() of it";
+}
+
+function isSendable(text: string): boolean {
+  return !text.includes("\0") && !LONE_SURROGATE.test(text);
+}
+
+function isName(name: unknown): name is string {
+  return typeof name === "string" && name !== "" && isSendable(name) &&
+    encodeURIComponent(name).replace(/%../g, "%").length <= MAX_NAME_BYTES;
+}
