@@ -86,6 +86,12 @@ function printStep(step: Step, db: string): string[] {
         }`,
         `await ${db}.query(${printCall(step.statement)});`,
       ];
+    case "session":
+      return [
+        "await db.withSession(async () => {",
+        ...step.steps.flatMap((one) => printStep(one, db)).map(indent),
+        `}, ${show(step.tenant)});`,
+      ];
     case "process":
       return [`client${step.client}.processID; // before and after select pg_backend_pid()`];
     case "outside":

@@ -105,6 +105,12 @@ export interface Characteristics {
   readonly readOnly?: true;
 }
 
+/** The role and the settings of a session. */
+export interface Tenant {
+  readonly role?: string;
+  readonly settings: Readonly<Record<string, string>>;
+}
+
 /** A client's number. Its first step checks it out. */
 export type Slot = number;
 
@@ -132,6 +138,8 @@ export type Step =
     readonly size: number;
     readonly slow: readonly number[];
   }
+  /** Steps without a client of their own, in `db.withSession`. Over `pg` each call is a transaction with `set local`. */
+  | { readonly kind: "session"; readonly tenant: Tenant; readonly steps: readonly Step[] }
   /** Compares a client's process id with `pg_backend_pid()`. */
   | { readonly kind: "process"; readonly client: Slot }
   /** Another session runs a statement, such as a migration. The replica then catches up. */

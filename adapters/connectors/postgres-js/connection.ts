@@ -187,6 +187,12 @@ export class PostgresJsConnection implements Connection {
     }
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
+    if (options.settings !== undefined && this.#isCached) {
+      const message =
+        "holdfast/postgres-js cannot keep Hyperdrive's cache from answering a session with settings: " +
+        "use holdfast/postgres, or a binding without a cache (cached: false)";
+      throw clientFailure(message, "NO_SETTINGS", "sent", "usable");
+    }
     if (check !== undefined && !this.inTransaction) {
       return await this.#checks.runChecked(check, {
         text,

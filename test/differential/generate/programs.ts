@@ -5,16 +5,19 @@
  */
 
 import fc from "fast-check";
-import type {
-  Characteristics,
-  Obstacle,
-  Program,
-  Query,
-  Savepoints,
-  Setting,
-  Statement,
-  Step,
-  Work,
+import {
+  type Characteristics,
+  fragment,
+  has,
+  type Obstacle,
+  type Program,
+  type Query,
+  type Savepoints,
+  type Setting,
+  type Statement,
+  type Step,
+  type Tenant,
+  type Work,
 } from "../program.ts";
 import { DATA_TOPICS } from "./data-topics.ts";
 import { SESSION_TOPICS } from "./session-topics.ts";
@@ -22,6 +25,29 @@ import { type Statements, statementsOf } from "./statements.ts";
 
 /** How many statements a program uses again and again, in different sessions and states. */
 const RECURRING = 3;
+
+const TENANTS: readonly Tenant[] = [
+  { settings: { "app.tenant": "north" } },
+  { settings: { "app.tenant": "'\\ $1 ?", timezone: "Asia/Tokyo" } },
+  { settings: { search_path: "north, shop, public" } },
+  { role: "south", settings: {} },
+  { role: "north", settings: { "app.tenant": "south", search_path: "south, shop, public" } },
+];
+
+/** Shows all that a tenant sets. */
+const WHO: Statement = {
+  ...fragment(`select current_user, shop.tenant(), current_schema, to_timestamp(0)::text,
+    array(select body from shop.doc order by 1)`),
+  form: "parameters",
+};
+
+/** In place of a statement that does something else in a transaction block, or that depends on its connection. */
+function orWho(statement: Statement): Statement {
+  const isUnfit = has(statement, "control", "session", "hidden", "local", "copy", "currval") ||
+    statement.form === "cursor" ||
+    /commit|vacuum|concurrently|\block |declare /.test(statement.text);
+  return isUnfit ? WHO : statement;
+}
 
 /** Programs about one to three topics. Every third has faults: locks of others, timeouts and lost connections. */
 export function programs(setting: Setting): fc.Arbitrary<Program> {
@@ -96,7 +122,25 @@ function stepsOf(statements: Statements, setting: Setting, hasFaults: boolean): 
     slow: fc.array(fc.nat(5), { maxLength: 2 }),
   });
   const batch = fc.record({ kind: kind("batch"), statements: some(3), times, options, obstacle });
+  const ofTenant = weighted([4, statement.map(orWho)], [1, fc.constant(WHO)]);
+  const own = { ...query, statement: ofTenant, obstacle: kind(undefined) };
+  const inSession = weighted<Step>(
+    [6, fc.record({ ...own, client: kind(undefined) })],
+    [2, fc.record({ kind: kind("transaction"), work: works(fc.record(own), 1), options })],
+    [
+      Number(setting.surface === "methods"),
+      batch.map((one) => ({ ...one, statements: one.statements.map(orWho) })),
+    ],
+    [1, burst.map((one) => ({ ...one, statement: orWho(one.statement) }))],
+  );
+  const session = fc.record({
+    kind: kind("session"),
+    tenant: fc.constantFrom(...TENANTS),
+    steps: fc.array(inSession, { minLength: 1, maxLength: 2 }),
+  });
   return weighted<Step>(
+    [8, session],
+    [2, fc.record({ ...own, statement: fc.constant(WHO), client: kind(undefined) })],
     [20, fc.record({ ...query, client: kind(undefined) })],
     [28, fc.record({ ...query, client })],
     [7, release(false)],

@@ -90,6 +90,8 @@ function smallerSteps(step: Step): Step[] {
         ...changed(step, "slow", ...smallerLists(step.slow, () => [], 0)),
         ...changed(step, "size", Math.ceil(step.size / 2)),
       ];
+    case "session":
+      return changed(step, "steps", ...smallerLists(step.steps, smallerSteps));
     case "process":
     case "outside":
     case "disconnect":

@@ -91,11 +91,9 @@ const LOST = /^(?:lost|57P01|08P01)$/;
 
 export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Command tag": {
-    matches: ({ aspect, expected, actual, point }) =>
+    matches: ({ aspect, expected, actual }) =>
       aspect === "command" &&
-      (typeof actual === "string"
-        ? actual.startsWith(`${String(expected)} `)
-        : point.place !== "client" || expected === null),
+      (typeof actual === "string" ? actual.startsWith(`${String(expected)} `) : expected === null),
   },
   "Row count": {
     matches: ({ aspect, actual, expected, outcomes }) =>

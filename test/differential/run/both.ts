@@ -107,6 +107,8 @@ function subjectOf(servers: Servers, surface: Surface, program: Program): Subjec
     program,
     makePool: (options) => new Pool(db, options),
     resets: false,
+    // Inside the session that the pool has otherwise, so that each reads what the other wrote.
+    as: (tenant, work) => db.runIn(db.sessionOfTools, () => db.withSession(work, tenant)),
     onClose: () => db.close(),
   });
 }

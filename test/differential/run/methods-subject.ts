@@ -16,7 +16,8 @@ import type { Answer, Queryable, Subject, Transaction } from "./subject.ts";
 
 /** `inSession`: the calls have to see each other's writes on a replica. */
 export function methodsSubject(holdfast: Holdfast, program: Program, inSession: boolean): Subject {
-  const db = inSession ? holdfast.session() : holdfast;
+  const outer = inSession ? holdfast.session() : undefined;
+  let db = outer ?? holdfast;
   // The `timeoutMs` of a transaction or batch is for all of its statements, and `pg` has nothing like it.
   const limit = program.limit === "query_timeout" ? { timeoutMs: LIMITS.query_timeout } : undefined;
   const heard: string[] = [];
@@ -50,6 +51,12 @@ export function methodsSubject(holdfast: Holdfast, program: Program, inSession: 
     async batch(statements, options) {
       const texts = statements.map(({ text, values }) => ({ text, params: values }));
       return (await db.batch(texts, options)).map(answerOf);
+    },
+    async as(tenant, work) {
+      const inside = () => holdfast.withSession(work, tenant);
+      db = holdfast;
+      await (outer === undefined ? inside() : holdfast.runIn(outer, inside));
+      db = outer ?? holdfast;
     },
     async close() {
       await Promise.all(reserved.map((connection) => connection.release(true)));

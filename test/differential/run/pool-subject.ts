@@ -7,7 +7,7 @@
 import pg from "pg";
 import Cursor from "pg-cursor";
 import { until } from "../../cluster/mod.ts";
-import type { Characteristics, Program } from "../program.ts";
+import type { Characteristics, Program, Tenant } from "../program.ts";
 import type { Bound } from "./bind.ts";
 import { LIMITS } from "./operator.ts";
 import type { Answer, Client, Queryable, Subject, Transaction } from "./subject.ts";
@@ -17,6 +17,8 @@ export interface PoolSubjectOptions {
   readonly makePool: (options: { max: number; query_timeout?: number }) => pg.Pool;
   /** Every session is reset after its use, which is what holdfast's own methods promise. */
   readonly resets: boolean;
+  /** Absent: by transactions with `set local`. */
+  readonly as?: Subject["as"];
   readonly onClose?: () => Promise<void>;
 }
 
@@ -29,6 +31,8 @@ export class PoolSubject implements Subject {
   readonly #pool: pg.Pool;
   readonly #pools: readonly pg.Pool[];
   readonly #checkedOut = new Set<pg.PoolClient>();
+  /** What follows each `begin`. */
+  #setLocal = "";
 
   constructor(options: PoolSubjectOptions) {
     const { program: { limit, onConnect }, makePool } = options;
@@ -37,7 +41,7 @@ export class PoolSubject implements Subject {
     this.#options = options;
     this.#pool = makePool({ max: 5, ...timeout });
     this.#pools = [this.#pool, forBursts];
-    this.stateless = { query: async (bound) => answersOf(await forBursts.query({ ...bound })) };
+    this.stateless = { query: (bound) => this.#queryOn(forBursts, bound) };
     for (const pool of this.#pools) {
       pool.on("error", noop).on("connect", (client) => this.#follow(client));
       pool.on("release", (error, client) => void (error && this.clients.delete(client)));
@@ -48,12 +52,38 @@ export class PoolSubject implements Subject {
   }
 
   async query(bound: Bound): Promise<Answer[]> {
-    if (!this.#options.resets) return answersOf(await this.#pool.query({ ...bound }));
+    if (!this.#options.resets) return await this.#queryOn(this.#pool, bound);
+    if (this.#setLocal !== "") return await this.batch([bound], {});
     const client = await this.#checkOut(false);
     try {
       return await client.query(bound);
     } finally {
       await client.release(false);
+    }
+  }
+
+  async as(tenant: Tenant, work: () => Promise<void>): Promise<void> {
+    if (this.#options.as !== undefined) return await this.#options.as(tenant, work);
+    const { role, settings } = tenant;
+    this.#setLocal = Object.entries({ ...settings, ...(role && { role }) }).map(([name, value]) =>
+      `; set local ${name} = ${name === "search_path" ? value : pg.escapeLiteral(value)}`
+    ).join("");
+    await work().finally(() => this.#setLocal = "");
+  }
+
+  /** As `pool.query`, which closes the client after an error. */
+  async #queryOn(pool: pg.Pool, bound: Bound): Promise<Answer[]> {
+    if (this.#setLocal === "") return answersOf(await pool.query({ ...bound }));
+    const client = await pool.connect();
+    try {
+      await client.query(`begin${this.#setLocal}`);
+      const answers = answersOf(await client.query({ ...bound }));
+      await client.query("commit");
+      client.release();
+      return answers;
+    } catch (error) {
+      client.release(true);
+      throw error;
     }
   }
 
@@ -88,7 +118,7 @@ export class PoolSubject implements Subject {
     };
     try {
       const level = isolation === undefined ? "" : ` isolation level ${isolation}`;
-      await send(`begin${level}${readOnly ? " read only" : ""}`);
+      await send(`begin${level}${readOnly ? " read only" : ""}${this.#setLocal}`);
       await work(tx);
       const [end] = await send("commit");
       if (end?.command !== "COMMIT") throw new Error(ROLLED_BACK);

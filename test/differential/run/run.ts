@@ -139,6 +139,12 @@ export class Run {
       }
       case "burst":
         return await this.#burst(step, path);
+      case "session":
+        // The pool may hand out a client in a transaction of the program's own, which has other settings.
+        if (this.#openTransactions > 0) return;
+        return await subject.as(step.tenant, async () => {
+          for (const [i, one] of step.steps.entries()) await this.#step(one, `${path}.${i}`);
+        });
       case "process": {
         this.#clients.get(step.client)?.history.push("checked out earlier");
         const own = await this.#client(step.client);

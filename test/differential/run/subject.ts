@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Characteristics } from "../program.ts";
+import type { Characteristics, Tenant } from "../program.ts";
 import type { Bound } from "./bind.ts";
 
 /** The result of one statement, under the names of `pg`. */
@@ -41,5 +41,7 @@ export interface Subject extends Queryable {
   connect(): Promise<Client>;
   transaction(work: (tx: Transaction) => Promise<void>, options: Characteristics): Promise<void>;
   batch(statements: readonly Bound[], options: Characteristics): Promise<Answer[]>;
+  /** The calls of `work` have the role and the settings. */
+  as(tenant: Tenant, work: () => Promise<void>): Promise<void>;
   close(): Promise<void>;
 }

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { randomUUID } from "node:crypto";
 import type { SessionSettings } from "../../../../src/model/session-settings.ts";
 import { settingsQuery } from "../../admin/local-settings.ts";
+import { uncacheable } from "../../config/hyperdrive.ts";
 import type { Target } from "../../config/options.ts";
 import type { ServerFields } from "../../protocol/error-fields.ts";
 import { clientFailure } from "../../protocol/failure.ts";
@@ -15,6 +15,7 @@ import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
 import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
 import type { Step } from "../step.ts";
+import { withNonce } from "./cache-nonce.ts";
 import type { Descriptions } from "./descriptions.ts";
 import { type Knowledge, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
@@ -39,6 +40,9 @@ const OUTDATED = /^(?:0A000|26000|42883|42704|42804|42846|XX000)$/;
 const OF_A_PARAMETER = /^(?:22|23|42|P0)/;
 /** The row limit of an Execute has 32 bits. */
 const MAX_ROW_LIMIT = 0x7fffffff;
+const NO_SCRIPT =
+  "A text of several statements cannot have a session's settings where Hyperdrive's cache may answer it: " +
+  "use batch(), or a binding without a cache (cached: false)";
 
 /** What a sender is given by its connection. */
 export interface SenderParts {
@@ -86,13 +90,8 @@ export class StatementSender implements Knowledge {
 
   /** As `planStep`. */
   plan(step: Step, risk: Risk, isDescribed?: boolean): Plan {
-    if (step.isSimple && this.missingSettings(step) !== undefined) {
-      throw clientFailure(
-        "A script cannot have the settings here",
-        "NO_SETTINGS",
-        "sent",
-        "usable",
-      );
+    if (step.isSimple && step.options.settings && (this.isCached || this.missingSettings(step))) {
+      throw clientFailure(NO_SCRIPT, "NO_SETTINGS", "sent", "usable");
     }
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
     this.#generation = this.descriptions.generation;
@@ -105,8 +104,12 @@ export class StatementSender implements Knowledge {
     const { writes } = this.pipeline;
     const { mode, statement, facts, check } = plan;
     const { isPooled } = this.status;
-    const { values = [], limit, options: { settings } } = step;
-    let text = settings === undefined ? step.text : this.#unique(step.text);
+    const { limit, options: { settings } } = step;
+    let { text, values = [] } = step;
+    let { declared } = plan;
+    if (settings !== undefined && this.isCached && mode !== "describe") {
+      ({ declared, values } = withNonce(text, { declared, values }));
+    }
     step.begin(statement);
     step.outputChange = facts.outputChange(step.params) ??
       (setsZone(settings) ? "zone" : undefined);
@@ -126,7 +129,7 @@ export class StatementSender implements Knowledge {
       for (const closed of plan.closed) writes.close(closed);
     }
     this.#writeSettings(step);
-    if (mode !== "prepared") writes.parse(name, text, plan.declared).describe("S", name);
+    if (mode !== "prepared") writes.parse(name, text, declared).describe("S", name);
     if (mode === "describe") return;
     if (check !== undefined) step.commandsAhead += writeCheck(writes, check, isInTransaction);
     writes.bind(name, values);
@@ -145,18 +148,20 @@ export class StatementSender implements Knowledge {
     const settings = this.missingSettings(step);
     if (settings === undefined) return;
     const { text, params } = settingsQuery(settings);
-    this.pipeline.writes.parse("", this.#unique(text), []).bind("", params).execute(0);
+    const given = { declared: [], values: params };
+    const { declared, values } = this.isCached ? withNonce(text, given) : given;
+    this.pipeline.writes.parse("", this.isCached ? uncacheable(text) : text, declared).bind(
+      "",
+      values,
+    ).execute(0);
     this.#withSettings = this.pipeline.transaction;
     step.commandsAhead++;
   }
 
-  /** Hyperdrive's cache finds a result by its text, whatever the settings: it cannot have one for a text that is new. */
-  #unique(text: string): string {
-    return this.isCached ? `${text}\n-- ${randomUUID()}` : text;
-  }
-
   /** After the server was ready. `isSkipped`: an earlier step has failed. */
-  learn({ types, result }: Step, plan: Plan, isSkipped: boolean): void {
+  learn({ types: told, params, options, result }: Step, plan: Plan, isSkipped: boolean): void {
+    // Without that of a nonce.
+    const types = options.settings && this.isCached ? told?.slice(0, params.length) : told;
     const { mode, statement, facts, closed, check } = plan;
     if (isSkipped) this.cache.closing.push(...closed);
     // The server has skipped its Close.

@@ -1,0 +1,163 @@
+import { AsyncResource } from "node:async_hooks";
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { PrismaPg } from "@prisma/adapter-pg";
+import { Hono } from "hono";
+import Cursor from "pg-cursor";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { holdfastMiddleware } from "../../adapters/http/mod.ts";
+import { Pool } from "../../adapters/pg/mod.ts";
+import { type Holdfast, sessionPerRequest } from "../../mod.ts";
+import { startPlace } from "../workerd/place.ts";
+import { streamOf, visitAll, VISITED } from "./tenant-app.ts";
+import { as, missing, NOBODY, tenants, WHO } from "./tenants.ts";
+
+const of = (tenant: string) => [{ role: "member", tenant }];
+const path = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+
+describe.skipIf(missing)("the role and the settings of a scope", () => {
+  const place = tenants();
+  let db: Holdfast;
+  const who = async (on: { query(text: string): Promise<{ rows: unknown }> } = db) =>
+    (await on.query(WHO)).rows;
+  beforeEach(() => {
+    db = place.open("direct");
+  });
+  afterEach(() => db.close());
+
+  test("a session inside another one adds to its settings, and one from outside has none", async () => {
+    const outside = db.session();
+    await db.withSession(async () => {
+      expect(await db.withSession(() => who(), { timeoutMs: 9_000 })).toEqual(of("t1"));
+      expect(await who(db.session({ settings: { "App.Tenant": 2 } }))).toEqual(of("2"));
+      expect(await who(outside)).toEqual(NOBODY);
+    }, as("t1"));
+  });
+
+  test("a pool that is made in a scope does not keep its settings", async () => {
+    const pool = await db.withSession(() => new Pool(db, { max: 1 }), as("t1"));
+    const client = await db.withSession(() => pool.connect(), as("t1"));
+    await db.withSession(() => client.query("set lock_timeout = '1min'"), as("t1"));
+    expect(await db.withSession(() => who(client), as("t2"))).toEqual(of("t2"));
+    expect(await who(client)).toEqual(NOBODY);
+    client.release();
+    await pool.end();
+  });
+
+  test("a transaction that a tenant has left open in the pool serves nobody else", async () => {
+    const pool = new Pool(db, { max: 1 });
+    for (const next of [{}, as("t2")]) {
+      await db.withSession(() => pool.query("begin").then(() => who(pool)), as("t1"));
+      await expect(db.withSession(() => who(pool), next)).rejects.toThrow(
+        "of the session that began it",
+      );
+      expect(await who(pool)).toEqual(NOBODY);
+    }
+    await pool.end();
+  });
+
+  test("a cursor keeps them when it is read outside its scope", async () => {
+    const pool = new Pool(db);
+    const client = await pool.connect();
+    const cursor = new Cursor("select tenant from doc");
+    const read = AsyncResource.bind(() => cursor.read(1));
+    await db.withSession(() => void client.query(cursor), as("t1"));
+    expect([await read(), await read(), await read()]).toEqual([[{ tenant: "t1" }], [{
+      tenant: "t1",
+    }], []]);
+    client.release();
+    await pool.end();
+  });
+
+  test("Prisma's adapter can choose an isolation level", async () => {
+    const pool = new Pool(db);
+    const adapter = await new PrismaPg(pool).connect();
+    await db.withSession(async () => {
+      const tx = await adapter.startTransaction("SERIALIZABLE");
+      const run = (sql: string) => tx.queryRaw({ sql, args: [], argTypes: [] });
+      expect((await run(WHO)).rows).toEqual([["member", "t1"]]);
+      await run("COMMIT");
+      await tx.commit();
+    }, as("t1"));
+    await pool.end();
+  });
+
+  test("a listener does not get the settings of whoever opened the connection or caused the event", async () => {
+    const pool = new Pool(db);
+    const ofEvent = new Promise((resolve) => {
+      const stop = db.on("*", () => {
+        stop();
+        resolve(Promise.resolve().then(() => who()));
+      });
+    });
+    await db.withSession(
+      () => Promise.all([1, 2, 3, 4].map(() => db.execute("select pg_sleep(0.05)"))),
+      as("t1"),
+    );
+    await using connection = await db.reserve();
+    const client = await pool.connect();
+    const heard = [
+      ofEvent,
+      new Promise((resolve) => connection.on("notification", () => resolve(who()))),
+      new Promise((resolve) => client.on("notification", () => resolve(who()))),
+    ];
+    await Promise.all([connection.query("listen news"), client.query("listen news")]);
+    await db.query("notify news");
+    expect(await Promise.all(heard)).toEqual([NOBODY, NOBODY, NOBODY]);
+    client.release();
+    await pool.end();
+  });
+
+  test("holdfastMiddleware takes them from the request, for the client and the body too", async () => {
+    const app = new Hono();
+    app.use(
+      holdfastMiddleware(db, {
+        role: "member",
+        settings: (c) => ({ "app.tenant": c.req.path.slice(1) }),
+      }),
+    );
+    app.get("*", () => new Response(streamOf(db)));
+    expect(await visitAll(async (to) => await app.request(to))).toEqual(VISITED);
+  });
+
+  test("a function that returns nothing fails the request before its handler", async () => {
+    for (const name of ["role", "settings"]) {
+      const handler = sessionPerRequest(db, () => Promise.reject(new Error("ran")), {
+        [name]: () => {},
+      });
+      await expect(handler()).rejects.toThrow(`"${name}" returned nothing`);
+    }
+  });
+
+  test.each([["node", []], ["deno", ["run", "--no-prompt", "--allow-net", "--allow-env"]], [
+    "bun",
+    [],
+  ]])(
+    "on %s the stream of a response has its request's",
+    async (runtime, flags) => {
+      const args = [...flags, path("tenant-process.ts"), place.cluster.primary.url()];
+      const { stdout } = await promisify(execFile)(
+        path(`../../node_modules/.bin/${runtime}`),
+        args,
+      );
+      expect(JSON.parse(stdout)).toEqual(VISITED);
+    },
+  );
+
+  test("in workerd it has them too, also through a pool object", async () => {
+    const worker = await startPlace({
+      entry: new URL("tenant-worker.ts", import.meta.url),
+      objects: ["HoldfastPool"],
+      bindings: { DATABASE_URL: place.cluster.primary.url() },
+    });
+    try {
+      for (const way of ["direct", "direct", "pooled"]) {
+        expect(await visitAll((to) => worker.fetch(`${to}?${way}`))).toEqual(VISITED);
+      }
+      expect(worker.takeLogs()).toEqual([]);
+    } finally {
+      await worker.dispose();
+    }
+  });
+});
