@@ -23,6 +23,7 @@ export type { ReservedConnection } from "./src/reserved.ts";
 export type { PruneOptions, Tokens } from "./src/tokens.ts";
 export { tokenTableSql } from "./src/exactly-once/rules/table.ts";
 export type { Transaction } from "./src/transaction.ts";
+export type { ListenOptions, NotificationListener, Subscription } from "./src/listening/types.ts";
 export type { BatchStatement, Sql } from "./src/options/statement.ts";
 export type {
   BatchOptions,

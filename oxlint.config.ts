@@ -23,6 +23,7 @@ export const LAYERS: readonly string[] = [
   "sessions",
   "transactions",
   "exactly-once",
+  "listening",
   "client",
   "options",
 ];

@@ -14,6 +14,7 @@ import type {
   ExactlyOnce,
   Failover,
   HedgedReads,
+  Listening,
   ReadYourWrites,
   SettingsOfSessions,
   Sharing,
@@ -27,6 +28,7 @@ import { watchRecoveries } from "./failover/automatic-promotion.ts";
 import { watchFailover } from "./failover/detect-primary-failure.ts";
 import { failbackEndpoints, watchFailback } from "./failover/failback.ts";
 import { startReconciling } from "./failover/reconcile-cluster.ts";
+import { stopListening } from "./listening/state.ts";
 import { changePrimary } from "./manual-failover.ts";
 import { lazy } from "./model/lazy.ts";
 import { AlertDelivery } from "./observability/alert-delivery.ts";
@@ -38,6 +40,7 @@ import {
   stopAlerting,
 } from "./observability/alert-state.ts";
 import { readAlerts } from "./options/alerts.ts";
+import { listenOn } from "./options/listen.ts";
 import { readSharing } from "./options/sharing.ts";
 import { readTokens } from "./options/tokens.ts";
 import { readSettings } from "./options/session-settings.ts";
@@ -166,6 +169,8 @@ export const sharing: Sharing = {
   },
 };
 
+export const listening: Listening = { name: "listening", listenOn, closing: stopListening };
+
 /** Everything, in the order in which it takes part. */
 export const ALL: Required<Capabilities> = {
   transactions,
@@ -176,4 +181,5 @@ export const ALL: Required<Capabilities> = {
   failover,
   sharing,
   alerts,
+  listening,
 };

@@ -11,6 +11,7 @@ import type { runBatchOnce } from "./exactly-once/idempotent-batch.ts";
 import type { runFunctionOnce } from "./exactly-once/idempotent-function.ts";
 import type { writeOnce } from "./exactly-once/idempotent-write.ts";
 import type { failbackEndpoints } from "./failover/failback.ts";
+import type { listenOn } from "./options/listen.ts";
 import type { changePrimary } from "./manual-failover.ts";
 import type { readAlerts } from "./options/alerts.ts";
 import type { readSharing } from "./options/sharing.ts";
@@ -76,6 +77,12 @@ export interface Alerts extends Capability {
   readonly readOptions: typeof readAlerts;
 }
 
+/** The function behind `db.listen()`. */
+export interface Listening extends Capability {
+  readonly name: "listening";
+  readonly listenOn: typeof listenOn;
+}
+
 /** Hedged reads are hooks alone. */
 export interface HedgedReads extends Capability {
   readonly name: "hedgedReads";
@@ -91,6 +98,7 @@ export interface Capabilities {
   readonly alerts?: Alerts;
   readonly failover?: Failover;
   readonly sharing?: Sharing;
+  readonly listening?: Listening;
 }
 
 /** A capability that a call needs. Throws a `UsageError` that says how to add it. */

@@ -44,6 +44,7 @@ export interface ChosenCapabilities {
   readonly alerts?: CapabilityOf<"alerts">;
   readonly failover?: CapabilityOf<"failover">;
   readonly sharing?: CapabilityOf<"sharing">;
+  readonly listening?: CapabilityOf<"listening">;
 }
 
 /** `db.transaction()`, `db.batch()` and `db.reserve()`. */
@@ -65,6 +66,8 @@ export const alerts: CapabilityOf<"alerts"> = values.alerts;
 export const failover: CapabilityOf<"failover"> = values.failover;
 /** The options `store` and `sharing`, and `db.command()`. */
 export const sharing: CapabilityOf<"sharing"> = values.sharing;
+/** `db.listen()`. */
+export const listening: CapabilityOf<"listening"> = values.listening;
 
 /**
  * Creates a client with the given capabilities. What needs another one throws a `UsageError`, and an option that does is

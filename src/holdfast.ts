@@ -19,6 +19,7 @@ import { readStats, type Stats } from "./client/statistics.ts";
 import { suspensionOf } from "./client/suspension.ts";
 import { close, noteWatched } from "./client/usage.ts";
 import { ClosedError, UsageError } from "./errors.ts";
+import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
 import { EVENT_TYPES, type EventType, type HoldfastEvent } from "./model/event.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
@@ -209,6 +210,20 @@ export class Holdfast implements AsyncDisposable {
     }
     const { Bookmarks } = required(this.#has, "readYourWrites");
     return new Session(source, this.#has, defaults, new Bookmarks(source, handed));
+  }
+
+  /**
+   * Calls `listener` for each `NOTIFY` on a channel, and resolves when the primary listens. All channels share one
+   * connection. After a restart or a failover it listens again, and says that notifications may have been missed.
+   */
+  async listen(
+    channel: string,
+    listener: NotificationListener,
+    options?: ListenOptions,
+  ): Promise<Subscription> {
+    this.#refuseIfClosed();
+    const { listenOn } = required(this.#has, "listening");
+    return await listenOn(this.#source, channel, listener, options);
   }
 
   /** The table that holds the tokens of exactly-once writes. */

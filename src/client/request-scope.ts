@@ -6,6 +6,7 @@
  */
 
 import { UsageError } from "../errors.ts";
+import type { Subscriptions } from "../listening/subscriptions.ts";
 import type { Runtime } from "../ports.ts";
 import { ConnectionBudget, MAX_LINES_PER_ENDPOINT } from "../pool/connection-budget.ts";
 import type { Pool } from "../pool/pool.ts";
@@ -36,6 +37,7 @@ export class RequestScope implements IoScope {
   /** Whether its request is the running one. */
   readonly isHere: () => boolean;
   waitUntil: WaitUntil | undefined;
+  subscriptions: Subscriptions | undefined;
   isClosing = false;
   readonly #pools = new Map<EndpointState, RequestPool>();
   readonly #list: ScopeList | undefined;
@@ -99,10 +101,14 @@ export class RequestScope implements IoScope {
     for (const pool of this.#pools.values()) while (pool.closeIdle());
   }
 
-  /** Waits for the calls under way, within the close timeout, and closes the idle connections. It stays usable. */
+  /**
+   * Ends its subscriptions, waits for the calls under way within the close timeout, and closes the idle connections. It
+   * stays usable.
+   */
   async settle(): Promise<void> {
     const { runtime: { clock }, settings } = this.client;
     const limitAt = clock.now() + settings.closeTimeoutMs;
+    if (this.subscriptions !== undefined) await this.subscriptions.close();
     while (this.#isBusy && !this.over && clock.now() < limitAt) {
       await wait(this, undefined, POLL_MS);
     }

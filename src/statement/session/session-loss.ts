@@ -95,7 +95,7 @@ function wordedState(by: string, state: SessionState, dialect: Dialect): string 
           : "");
     case "listen":
       return `${by} listens on its connection, and that is yours only for this call: no notification would arrive. ` +
-        `Listen on ${KEEP}`;
+        `Use db.listen(channel, listener), or listen on ${KEEP}`;
     case "setting":
       return `${by} sets something for its connection alone, and the next statement may run on another one. Set it in ` +
         `db.transaction() for that transaction, on ${KEEP}, or ` +

@@ -1,0 +1,80 @@
+/**
+ * Why a client cannot listen.
+ *
+ * @module
+ */
+
+import { describeEndpoints } from "../call/to-error.ts";
+import {
+  type HoldfastError,
+  isHoldfastError,
+  NoEndpointError,
+  QueryError,
+  UnavailableError,
+  UsageError,
+} from "../errors.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
+import { classifyFailure } from "../outcomes/classify-failure.ts";
+import { saidBy } from "../outcomes/error-details.ts";
+import { redact } from "../outcomes/redact.ts";
+import { asFailure } from "../pool/pool-failure.ts";
+import type { Connector } from "../ports.ts";
+import type { SessionClient } from "../sessions/state.ts";
+
+export function unsupported({ name, dialect }: Connector): HoldfastError {
+  const advice = dialect === "postgres"
+    ? "Listen with a client of holdfast/postgres, on the address of the database itself"
+    : "Only PostgreSQL has LISTEN";
+  return new UsageError(
+    `The connector "${name}" does not support db.listen(): it receives no notifications. ${advice}`,
+  );
+}
+
+export function needsDirectUrl({ id }: HealthEndpoint, isCertain: boolean): HoldfastError {
+  return new UsageError(
+    `db.listen() needs a session of its own, and endpoint "${id}" ${isCertain ? "is" : "may be"} ` +
+      "behind Hyperdrive or a pooler in transaction mode. Give holdfast/postgres the address of the database itself " +
+      "as directUrl: postgres(url, { directUrl })" +
+      (isCertain
+        ? ""
+        : '. For a pooler in session mode, set pooler: "session" beside the endpoint\'s id'),
+    { endpoint: id },
+  );
+}
+
+export function noPrimary(client: SessionClient): HoldfastError {
+  const known = describeEndpoints(client, client.topology.members);
+  const message =
+    `db.listen() needs a primary that answers and is not isolated; known are ${known}`;
+  const errors = [...client.endpoints.values()].flatMap((one) => lastErrorOf(one) ?? []);
+  const last = errors.find(({ kind }) => kind === "misconfigured") ?? errors[0];
+  return last === undefined
+    ? new NoEndpointError(message)
+    : new UnavailableError(message, { kind: last.kind, ...saidOf(last) });
+}
+
+export function notOnPrimary({ id, connector }: HealthEndpoint): HoldfastError {
+  const advice = connector.direct === undefined ? "" : ". If this lasts, check its directUrl";
+  return new UnavailableError(
+    `Cannot listen on endpoint "${id}": the connection does not lead to the present primary${advice}`,
+    { endpoint: id, kind: "unavailable" },
+  );
+}
+
+/** The error for what a connection has failed with. */
+export function listenError(thrown: unknown, endpoint: string | undefined): HoldfastError {
+  if (isHoldfastError(thrown)) return thrown;
+  const failure = asFailure(thrown);
+  const { kind } = classifyFailure(failure, "postgres");
+  const facts = { kind, ...saidBy(failure, []), ...(endpoint === undefined ? {} : { endpoint }) };
+  const message = `Cannot listen on endpoint "${endpoint}": ${redact(failure.message, [])}`;
+  return kind === "statement"
+    ? new QueryError(message, facts.sqlState, {}, facts)
+    : new UnavailableError(message, facts);
+}
+
+/** Whether another attempt would fail in the same way, until somebody changes the configuration. */
+export function isLasting({ code, kind }: HoldfastError): boolean {
+  return code === "USAGE" || kind === "misconfigured" || kind === "statement";
+}

@@ -1,0 +1,42 @@
+/**
+ * One call of `db.listen()`, after its arguments were checked.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import { AbortedError, DeadlineError } from "../errors.ts";
+import type { ListeningScope } from "./state.ts";
+import { Subscriber } from "./subscriber.ts";
+import { Subscriptions } from "./subscriptions.ts";
+import type { ListenOptions, NotificationListener, Subscription } from "./types.ts";
+
+/** Resolves when the primary listens. If it rejects, nothing of the subscription is left. */
+export async function subscribe(
+  scope: ListeningScope,
+  channel: string,
+  listener: NotificationListener,
+  options: ListenOptions,
+): Promise<Subscription> {
+  const { signal, timeoutMs = scope.client.settings.execution.timeout.queryMs } = options;
+  const aborted = (): AbortedError =>
+    new AbortedError("The signal fired before the database listened", { cause: signal?.reason });
+  if (signal?.aborted === true) throw aborted();
+  const subscriptions = scope.subscriptions ??= new Subscriptions(scope);
+  const subscriber = new Subscriber(channel, listener, options);
+  const abort = (): void => void subscriptions.remove(subscriber, aborted());
+  signal?.addEventListener("abort", abort);
+  subscriber.onEnd = () => signal?.removeEventListener("abort", abort);
+  subscriptions.add(subscriber);
+  await wait(subscriptions, undefined, timeoutMs, subscriber.started);
+  if (subscriber.state === "starting") {
+    const { lastError: cause } = subscriptions;
+    const message = `The database did not listen within ${timeoutMs} ms (timeoutMs)` +
+      (cause === undefined ? "" : `. ${cause.message}`);
+    void subscriptions.remove(subscriber, new DeadlineError(message, timeoutMs, { cause }));
+  }
+  const error = await subscriber.started;
+  if (error !== undefined) throw error;
+  const unlisten = (): Promise<void> => subscriptions.remove(subscriber);
+  return { channel, unlisten, [Symbol.asyncDispose]: unlisten };
+}

@@ -1,0 +1,194 @@
+/**
+ * The subscriptions of one process or request, from the first `listen()` to the last `unlisten()`. Callers only change
+ * which channels are wanted. One loop makes the connection listen on those, and replaces it when it is lost.
+ *
+ * @module
+ */
+
+import { wait, type Waiting } from "../async/abortable-wait.ts";
+import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
+import { ClosedError, type HoldfastError } from "../errors.ts";
+import type { Notification, Runtime } from "../ports.ts";
+import { isLasting, listenError } from "./listen-errors.ts";
+import { ListeningConnection, selectPrimary } from "./listening-connection.ts";
+import type { ListeningScope } from "./state.ts";
+import type { Subscriber } from "./subscriber.ts";
+
+/** Exponential backoff between reconnects, of which one half is jitter (our choice). */
+const FIRST_DELAY_MS = 50;
+const MAX_DELAY_MS = 5_000;
+/** How often the connection is compared with the topology: not every change is an event here (our choice). */
+const CHECK_MS = 1_000;
+/** A client that has never seen a primary has probably a wrong address: `listen()` fails after so many attempts. */
+const MAX_FIRST_ATTEMPTS = 3;
+/** The most channels in one message (our choice). */
+const MAX_BATCH = 500;
+
+export class Subscriptions implements Waiting {
+  readonly runtime: Runtime;
+  readonly cancels: CancelSet = new Set();
+  over = false;
+  /** Why there is no connection. */
+  lastError: HoldfastError | undefined;
+  readonly #scope: ListeningScope;
+  readonly #byChannel = new Map<string, Set<Subscriber>>();
+  /** The channels whose subscribers the connection has yet to be compared with. */
+  readonly #changed = new Set<string>();
+  #connection: ListeningConnection | undefined;
+  #failures = 0;
+  #running: Promise<void> | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(scope: ListeningScope) {
+    this.#scope = scope;
+    this.runtime = scope.runtime;
+  }
+
+  add(subscriber: Subscriber): void {
+    const { channel } = subscriber;
+    this.#byChannel.set(channel, (this.#byChannel.get(channel) ?? new Set()).add(subscriber));
+    this.#noteChange(channel);
+    this.#running ??= this.#run();
+  }
+
+  /** Ends a subscription. For the last one, it resolves when the connection is closed. */
+  async remove(subscriber: Subscriber, error?: HoldfastError): Promise<void> {
+    const { channel } = subscriber;
+    const subscribers = this.#byChannel.get(channel);
+    subscriber.end(error);
+    if (subscribers?.delete(subscriber) !== true || subscribers.size > 0) return;
+    this.#byChannel.delete(channel);
+    if (this.#byChannel.size > 0) return this.#noteChange(channel);
+    this.over = true;
+    this.#scope.subscriptions = undefined;
+    cancelAll(this.cancels);
+    await this.#running;
+  }
+
+  /** Ends all subscriptions. */
+  async close(): Promise<void> {
+    const error = new ClosedError("This holdfast was closed before it listened");
+    await Promise.all(this.#subscribers().map((one) => this.remove(one, error)));
+  }
+
+  #subscribers(channels: Iterable<string> = this.#byChannel.keys()): Subscriber[] {
+    return [...channels].flatMap((channel) => [...this.#byChannel.get(channel) ?? []]);
+  }
+
+  #noteChange(channel: string): void {
+    if (this.#connection === undefined) return;
+    this.#changed.add(channel);
+    this.#wake?.();
+  }
+
+  async #run(): Promise<void> {
+    const { client: { bus }, connectionBudget } = this.#scope;
+    // In Workers an event may come from another request, which must not resolve a promise of this one.
+    const stops = !this.runtime.persistentIO ? [] : [
+      bus.listen("role", () => this.#wake?.()),
+      bus.on("health", ({ to }) => to === "alive" && this.#wake?.()),
+    ];
+    // A request's scope is found again only while it counts a connection.
+    const isCounted = await connectionBudget?.take(this.#scope, CHECK_MS);
+    while (!this.over) {
+      await this.#connectAndServe();
+      const delayMs = Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#failures - 1));
+      await this.#pause(delayMs * (1 + this.runtime.random()) / 2);
+    }
+    for (const stop of stops) stop();
+    if (isCounted === true) connectionBudget?.release();
+  }
+
+  /** The life of one connection. Never rejects. */
+  async #connectAndServe(): Promise<void> {
+    let id: string | undefined;
+    try {
+      const endpoint = await selectPrimary(this.#scope, this, this.#failures > 0);
+      if (this.over) return;
+      id = endpoint.id;
+      this.#connection = await ListeningConnection.open(this.#scope, this, endpoint, {
+        onLost: () => this.#wake?.(),
+        onNotification: (notification) => this.#deliver(notification),
+      });
+      await this.#serve(this.#connection);
+      await this.#connection.close();
+    } catch (thrown) {
+      this.#connection?.destroy();
+      this.#connection = undefined;
+      this.#failures++;
+      if (!this.over) this.#fail(this.#subscribers(), this.lastError = listenError(thrown, id));
+    }
+  }
+
+  async #serve(connection: ListeningConnection): Promise<void> {
+    const { clock } = this.runtime;
+    // A connection that is lost at once does not reset the backoff.
+    const stableAt = clock.now() + CHECK_MS;
+    this.lastError = undefined;
+    for (const channel of this.#byChannel.keys()) this.#changed.add(channel);
+    while (!this.over) {
+      connection.check();
+      const now = clock.now();
+      if (now >= stableAt) this.#failures = 0;
+      if (now >= connection.heartbeatAt) await connection.heartbeat();
+      else if (this.#changed.size > 0) {
+        await this.#apply(connection, this.#takeDifferences(connection));
+      } else await this.#pause(Math.min(CHECK_MS, connection.heartbeatAt - now));
+    }
+  }
+
+  /** The changed channels that need a statement. The subscribers of the others are told that the server listens. */
+  #takeDifferences({ channels }: ListeningConnection): string[] {
+    const differences: string[] = [];
+    for (const channel of this.#changed) {
+      const subscribers = this.#byChannel.get(channel);
+      this.#changed.delete(channel);
+      if (channels.has(channel) === (subscribers !== undefined)) {
+        for (const one of subscribers ?? []) one.confirm();
+      } else if (differences.push(channel) === MAX_BATCH) break;
+    }
+    return differences;
+  }
+
+  async #apply(connection: ListeningConnection, channels: readonly string[]): Promise<void> {
+    if (channels.length === 0 || this.over) return;
+    try {
+      await connection.toggle(channels);
+      for (const channel of channels) this.#changed.add(channel);
+    } catch (thrown) {
+      const error = listenError(thrown, connection.endpoint.id);
+      // A name that the database's encoding lacks (class 22) must not interrupt the other channels.
+      if (error.sqlState?.startsWith("22") !== true) throw error;
+      if (channels.length === 1) return this.#fail(this.#subscribers(channels), error);
+      for (const channel of channels) await this.#apply(connection, [channel]);
+    }
+  }
+
+  #deliver(notification: Notification): void {
+    for (const one of this.#byChannel.get(notification.channel) ?? []) one.notify(notification);
+  }
+
+  /** A subscriber that has listened is told and stays. A `listen()` under way rejects if waiting is of no use. */
+  #fail(subscribers: readonly Subscriber[], error: HoldfastError): void {
+    const { bus, topology } = this.#scope.client;
+    const isFinal = isLasting(error) ||
+      topology.lastPrimary === undefined && this.#failures >= MAX_FIRST_ATTEMPTS;
+    for (const one of subscribers) {
+      if (one.state !== "starting") one.interrupt(error);
+      else if (isFinal) void this.remove(one, error);
+    }
+    const { code, endpoint } = error;
+    bus.emit({
+      type: "failed",
+      code,
+      attempts: 1,
+      ...(endpoint === undefined ? {} : { endpoint }),
+    });
+  }
+
+  async #pause(delayMs: number): Promise<void> {
+    await wait(this, undefined, delayMs, new Promise<void>((resolve) => this.#wake = resolve));
+    // Closing a client does not reach the scopes of its requests.
+    if (this.#scope.over) void this.close();
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * The arguments of `db.listen()`.
+ *
+ * @module
+ */
+
+import { startBackgroundTasks } from "../client/background-tasks.ts";
+import type { ScopeSource } from "../client/client-state.ts";
+import { UsageError } from "../errors.ts";
+import { unsupported } from "../listening/listen-errors.ts";
+import { canListen } from "../listening/listening-connection.ts";
+import { subscribe } from "../listening/subscribe.ts";
+import type { ListenOptions, NotificationListener, Subscription } from "../listening/types.ts";
+import { checkedOptions } from "./call.ts";
+import { Inspector, show } from "./inspector.ts";
+
+/** `LISTEN` cuts a longer name off, so that two channels could become one; `pg_notify()` refuses it. */
+const MAX_CHANNEL_BYTES = 63;
+
+/** Checks the arguments, and subscribes. Throws a `UsageError` or an `OptionError`. */
+export function listenOn(
+  source: ScopeSource,
+  channel: string,
+  listener: NotificationListener,
+  options: ListenOptions = {},
+): Promise<Subscription> {
+  if (!isChannel(channel)) {
+    throw new UsageError(
+      `listen() needs a channel's name of 1 to ${MAX_CHANNEL_BYTES} bytes of UTF-8, without NUL; got ${
+        show(channel)
+      }`,
+    );
+  }
+  if (typeof listener !== "function" || typeof options === "function") {
+    throw new UsageError(
+      "listen() takes a function and then options: listen(channel, (payload) => { ... }, { onListen })",
+    );
+  }
+  const given = readListen(options);
+  const { client } = source;
+  const connectors = [...client.endpoints.values()].map(({ connector }) => connector);
+  if (connectors[0] !== undefined && !connectors.some(canListen)) throw unsupported(connectors[0]);
+  const scope = source.current();
+  startBackgroundTasks(client);
+  return subscribe(client.runtime.persistentIO ? client.scope : scope, channel, listener, given);
+}
+
+function readListen(options: ListenOptions): ListenOptions {
+  const callbacks = ["onListen", "onError"] as const;
+  const given = checkedOptions(options, [...callbacks, "signal", "timeoutMs"]) as ListenOptions;
+  const inspector = new Inspector();
+  for (const key of callbacks) {
+    if (given[key] !== undefined && typeof given[key] !== "function") {
+      inspector.refuse(`options.${key}`, given[key], "a function");
+    }
+  }
+  inspector.finish();
+  return given;
+}
+
+function isChannel(name: unknown): boolean {
+  // With the flag `u`, the range matches only a surrogate without its pair.
+  if (typeof name !== "string" || name === "" || /[\0\ud800-\udfff]/u.test(name)) return false;
+  return encodeURIComponent(name).replace(/%../g, "x").length <= MAX_CHANNEL_BYTES;
+}
