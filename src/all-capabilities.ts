@@ -45,6 +45,7 @@ import { readSharing } from "./options/sharing.ts";
 import { readTokens } from "./options/tokens.ts";
 import { readSettings } from "./options/session-settings.ts";
 import { reserveFor, reserveOne } from "./reserving.ts";
+import { inSession } from "./sessions/listener-session.ts";
 import { refuseSettings } from "./sessions/refuse-settings.ts";
 import { awaitPosition, isToAsk, passBy } from "./sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "./sharing/apply-shared-state.ts";
@@ -102,9 +103,11 @@ export const hedgedReads: HedgedReads = {
 export const alerts: Alerts = {
   name: "alerts",
   readOptions: readAlerts,
-  state: ({ settings, runtime: { clock } }) => ({
+  state: (client) => ({
     alerting: createAlertingState(
-      settings.alerts.deliver.map((sink) => new AlertDelivery(sink, clock)),
+      client.settings.alerts.deliver.map((sink) =>
+        new AlertDelivery(inSession(client, sink), client.runtime.clock)
+      ),
     ),
   }),
   start: startAlerting,

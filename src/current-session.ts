@@ -8,12 +8,13 @@
 import { UsageError } from "./errors.ts";
 import type { AsyncLocal, Runtime } from "./ports.ts";
 import type { Session } from "./session.ts";
+import type { SessionContext } from "./sessions/listener-session.ts";
 
 /** The current session of one client. */
-export class CurrentSession {
+export class CurrentSession implements SessionContext {
   readonly #runtime: Runtime;
   /** Made at its first use: before Node 24 it makes every promise of the process slower. */
-  #local: AsyncLocal<{ session: Session }> | undefined;
+  #local: AsyncLocal<{ session: Session | undefined }> | undefined;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -22,6 +23,12 @@ export class CurrentSession {
   /** `undefined`: the running code has none. */
   get(): Session | undefined {
     return this.#local?.getStore()?.session;
+  }
+
+  runAs<T>(session: Session | undefined, work: () => T): T {
+    const hasSettings = (session?.settings ?? this.get()?.settings) !== undefined;
+    if (this.#local === undefined || !hasSettings) return work();
+    return this.#local.run({ session: session?.withoutSignal() ?? session }, work);
   }
 
   /**

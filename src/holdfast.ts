@@ -199,7 +199,7 @@ export class Holdfast implements AsyncDisposable {
 
   #open(options: SessionOptions, isBound: boolean, outer?: Session): Session {
     const { waitUntil, context, handed, role, settings: own, ...given } = readSession(options);
-    const inherited = this.#scoped.get()?.internals.defaults.settings;
+    const inherited = this.#scoped.get()?.settings;
     const settings = role === undefined && own === undefined
       ? inherited
       : required(this.#has, "sessionSettings").readOptions({ role, settings: own }, inherited);

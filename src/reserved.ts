@@ -14,6 +14,7 @@ import { RESERVED_STATEMENT_KEYS, type ReservedStatementOptions } from "./option
 import type { Notice, Notification, TransactionState } from "./ports.ts";
 import { readSql, type Sql } from "./options/statement.ts";
 import { sql } from "./statement/sql-tag.ts";
+import { inSession } from "./sessions/listener-session.ts";
 import { statementTexts } from "./statement/statements.ts";
 
 /**
@@ -142,9 +143,10 @@ export class ReservedConnection implements AsyncDisposable {
         `on(${show(type)}, …) needs a function as its listener; got ${show(listener)}`,
       );
     }
-    const { listeners, noticeListeners } = this.#reservation;
+    const { client, listeners, noticeListeners } = this.#reservation;
+    const own = inSession(client, listener, client.currentSession?.get());
     // The overloads say which listener goes with which event.
-    return addTo<never>(type === "notice" ? noticeListeners : listeners, listener);
+    return addTo<never>(type === "notice" ? noticeListeners : listeners, own);
   }
 
   /**
@@ -170,11 +172,9 @@ export class ReservedConnection implements AsyncDisposable {
   }
 }
 
-/** A listener that is added twice is called twice, and each addition is removed by itself. */
 function addTo<T>(listeners: Set<(event: T) => void>, listener: (event: T) => void): () => void {
-  const own = (event: T): void => listener(event);
-  listeners.add(own);
-  return () => void listeners.delete(own);
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
 }
 
 function readStatement(options: ReservedStatementOptions | undefined): ReservedStatementOptions {

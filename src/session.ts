@@ -277,6 +277,11 @@ export class Session implements AsyncDisposable {
     return await this.#askBookmarks((bookmarks) => bookmarks.text());
   }
 
+  /** @internal Its role and settings. */
+  get settings(): SessionTerms["settings"] {
+    return this.#defaults.settings;
+  }
+
   /** @internal Whether it has made a write, or may have. */
   get hasWritten(): boolean {
     return this.#bookmarks?.own.hasWritten === true;

@@ -11,6 +11,7 @@ import { isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
 import type { Notice, Notification, TransactionState } from "../../src/ports.ts";
+import { inSession } from "../../src/sessions/listener-session.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
@@ -372,8 +373,9 @@ export class ClientSession implements IdleHolder, StatementListener {
     // A request has a few connections for each user. As with `pg`, each client can have one.
     this.#group.request?.join(this);
     const own = this.#own = new OwnConnection(this.#group, reservation);
-    reservation.listeners.add((notification) => this.#listener.notified(notification));
-    reservation.noticeListeners.add((notice) => this.#listener.noticed(notice));
+    const { client } = reservation;
+    reservation.listeners.add(inSession(client, (heard) => this.#listener.notified(heard)));
+    reservation.noticeListeners.add(inSession(client, (notice) => this.#listener.noticed(notice)));
     void reservation.closed.then((error) => {
       // A running statement reports the loss itself.
       if (error === undefined || this.#own !== own || this.#isRunning) return;

@@ -56,7 +56,7 @@ export async function settingsOf<Args extends unknown[]>(
  * the length of such a body.
  */
 export function withBodyIn<T>(db: Holdfast, session: Session, response: T): T | Response {
-  if (session.internals.defaults.settings === undefined) return response;
+  if (session.settings === undefined) return response;
   if (!(response instanceof Response) || hasImplicitType(response)) return response;
   const { body } = response;
   if (body === null || body.locked) return response;

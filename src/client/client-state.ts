@@ -26,8 +26,6 @@ export interface ClientState extends ExactlyOnceClient {
   unrefsIdle?: boolean;
   /** Replaces the default of `pool.max`: `holdfast/pg` was given a larger `max`. */
   raisedPoolMax?: number;
-  /** Gives the session that `withSession` has made the current one, if there is one. */
-  currentSession?: { get(): object | undefined };
 }
 
 /** The owner of the I/O: the process, or in Workers a request. */

@@ -12,6 +12,7 @@ import type { EventType, HoldfastEvent } from "../model/event.ts";
 import type { BelievedRole } from "../model/role-event.ts";
 import type { Unstamped } from "../observability/event-bus.ts";
 import type { Observer } from "../ports.ts";
+import { inSession } from "../sessions/listener-session.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 
 /** `watchHosts` emits these for the whole endpoint. */
@@ -65,7 +66,8 @@ export function watchHosts(client: ClientState, id: string, first: EndpointState
 }
 
 /** Wraps a listener of the application. */
-export function outward(client: ClientState, listener: Observer): Observer {
+export function outward(client: ClientState, given: Observer): Observer {
+  const listener = inSession(client, given, client.currentSession?.get());
   return (event) => {
     const id = "endpoint" in event ? event.endpoint ?? "" : "";
     const host = hostNameOf(id);

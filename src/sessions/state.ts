@@ -12,6 +12,7 @@ import type {
   FailoverSettings,
 } from "../failover/state.ts";
 import type { PositionQuestions } from "./ask-primary.ts";
+import type { SessionContext } from "./listener-session.ts";
 
 /** The settings for reading your own writes. */
 export interface ReadYourWritesSettings {
@@ -30,6 +31,7 @@ export interface SessionSettings extends FailoverSettings {
 
 /** The parts of a client that sessions use. */
 export interface SessionClient extends FailoverClient {
+  currentSession?: SessionContext;
   readonly settings: SessionSettings;
   readonly endpoints: ReadonlyMap<string, SessionEndpoint>;
   readonly scope: SessionScope;

@@ -107,7 +107,11 @@ export class StatementSender implements Knowledge {
     const { limit, options: { settings } } = step;
     let { text, values = [] } = step;
     let { declared } = plan;
-    if (settings !== undefined && this.isCached && mode !== "describe") {
+    // In a failed transaction the server takes no parameter for a ROLLBACK TO.
+    if (
+      settings !== undefined && this.isCached && mode !== "describe" &&
+      facts.changes[0]?.kind !== "rollback to"
+    ) {
       ({ declared, values } = withNonce(text, { declared, values }));
     }
     step.begin(statement);
