@@ -8,7 +8,8 @@ import type { ClientState } from "../client/client-state.ts";
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Dialect } from "../model/statement.ts";
-import { isSqlFragment, render, type SqlFragment } from "../statement/sql-tag.ts";
+import { isSqlFragment, type SqlFragment } from "../statement/tag/fragment.ts";
+import { render } from "../statement/tag/render.ts";
 import { Inspector } from "./inspector.ts";
 
 /** An SQL text with separate parameters, or a fragment made by the `sql` tag, which contains its own. */

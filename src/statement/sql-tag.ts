@@ -4,24 +4,12 @@
  * @module
  */
 
-import { UsageError } from "../errors.ts";
-import type { Dialect } from "../model/statement.ts";
-import { isWordPart } from "./chars.ts";
+import { direction, EMPTY, identifier, join, raw } from "./tag/compose.ts";
+import { type SqlFragment, template } from "./tag/fragment.ts";
+import { inList, notInList } from "./tag/in-list.ts";
+import { insert, update } from "./tag/rows.ts";
 
-/**
- * Marks fragments. Two copies of the package recognise each other's by it, and nothing parsed from JSON can
- * have it.
- */
-const FRAGMENT: symbol = Symbol.for("holdfast.sql");
-
-/** A fragment of SQL, made by the `sql` tag. It is immutable. */
-export interface SqlFragment {
-  readonly kind: "text" | "identifier";
-  /** The texts between the values, one more than there are values. For an identifier: its names. */
-  readonly parts: readonly string[];
-  /** The values: nested fragments and parameters. */
-  readonly values: readonly unknown[];
-}
+export type { SqlFragment };
 
 /** The `sql` tag and its helper functions. */
 export interface SqlTag {
@@ -49,60 +37,55 @@ export interface SqlTag {
   readonly raw: (text: string) => SqlFragment;
   /** An empty fragment, for the other branch of a condition. */
   readonly empty: SqlFragment;
+  /**
+   * The columns and values of one object or many: `insert into users ${sql.insert(rows, ["name", "email"])}`.
+   *
+   * Without `columns`, every own key is a column: **always list them for an object that comes from outside.** A value
+   * that is missing or `undefined` is the column's default. Throws a `UsageError` if there is no row or no value.
+   *
+   * On PostgreSQL, more than 65,533 values are packed into a few parameters. A column's default, unless it is NULL, and
+   * a fragment must then be used by every row or by none.
+   */
+  readonly insert: <T extends object>(
+    rows: readonly T[] | T,
+    ...columns: Extract<keyof T, string>[] | [readonly Extract<keyof T, string>[]]
+  ) => SqlFragment;
+  /**
+   * The assignments of an object: `update users set ${sql.update(changes, ["name", "email"])} where …`.
+   *
+   * Without `columns`, every own key is a column: **always list them for an object that comes from outside.** A column
+   * whose value is missing or `undefined` stays as it is. Throws a `UsageError` if nothing is left to update.
+   */
+  readonly update: <T extends object>(
+    changes: T,
+    ...columns: Extract<keyof T, string>[] | [readonly Extract<keyof T, string>[]]
+  ) => SqlFragment;
+  /** The operator `in` with its list: `where id ${sql.in(ids)}`. An empty list matches no row. */
+  readonly in: (items: readonly unknown[] | ReadonlySet<unknown>) => SqlFragment;
+  /** The operator `not in` with its list: `where id ${sql.notIn(ids)}`. An empty list matches every row. */
+  readonly notIn: (items: readonly unknown[] | ReadonlySet<unknown>) => SqlFragment;
+  /**
+   * `asc` or `desc`, from a text in any case that may come from outside: `order by name ${sql.direction(order)}`. No text,
+   * or an empty one, is `asc`. Throws a `UsageError` for anything else.
+   */
+  readonly direction: (direction: string | null | undefined) => SqlFragment;
 }
 
-/** Whether a value is a fragment. Fragments from another copy of the package count as well. */
-export function isSqlFragment(value: unknown): value is SqlFragment {
-  return typeof value === "object" && value !== null && FRAGMENT in value;
-}
-
-function tag(strings: TemplateStringsArray, ...values: readonly unknown[]): SqlFragment {
-  if (!Array.isArray(strings) || !Object.hasOwn(strings, "raw")) {
-    throw new UsageError("sql is a template tag: write sql`…${value}…`, not sql(…)");
-  }
-  return fragment(strings.map(checkedText), values);
-}
-
-/** A template with a malformed escape such as `\u` has no text at all. */
-function checkedText(text: unknown): string {
-  if (typeof text === "string") return text;
-  throw new UsageError("The text of an SQL fragment is not a string, or holds a malformed escape");
-}
-
-function identifier(...names: readonly string[]): SqlFragment {
-  const usable = names.length > 0 &&
-    names.every((name) => typeof name === "string" && name !== "" && !name.includes("\0"));
-  if (!usable) {
-    throw new UsageError(
-      "sql.identifier wants one or more names, none of them empty or with a NUL",
-    );
-  }
-  return fragment(names, [], "identifier");
-}
-
-function join(items: readonly unknown[], separator?: SqlFragment): SqlFragment {
-  if (items.length === 0) return sql.empty;
-  if (separator !== undefined && !isSqlFragment(separator)) {
-    throw new UsageError("The separator of sql.join is a fragment: write sql` and `");
-  }
-  if (separator === undefined) {
-    return fragment(["", ...items.slice(1).map(() => ", "), ""], items);
-  }
-  const values = items.flatMap((item, at) => at === 0 ? [item] : [separator, item]);
-  return fragment(["", ...values.map(() => "")], values);
-}
-
-function fragment(
-  parts: readonly string[],
-  values: readonly unknown[],
-  kind: "text" | "identifier" = "text",
-): SqlFragment {
-  return Object.freeze({
-    [FRAGMENT]: true,
-    kind,
-    parts: Object.freeze([...parts]),
-    values: Object.freeze([...values]),
-  });
+function createTag(): SqlTag {
+  const tag: typeof template = (strings, ...values) => template(strings, ...values);
+  return Object.freeze(
+    Object.assign(tag, {
+      identifier,
+      join,
+      raw,
+      empty: EMPTY,
+      insert,
+      update,
+      in: inList,
+      notIn: notInList,
+      direction,
+    }),
+  );
 }
 
 /**
@@ -114,77 +97,4 @@ function fragment(
  * await db.query(sql`select * from ${sql.identifier("notes")} where ${mine} limit ${10}`);
  * ```
  */
-// Declared after the functions: esbuild's `keepNames`, which wrangler sets, redefines the name of each function
-// right after it, and cannot do that once the function is frozen.
-export const sql: SqlTag = Object.freeze(
-  Object.assign(tag, {
-    identifier,
-    join,
-    raw: (text: string): SqlFragment => fragment([checkedText(text)], []),
-    empty: fragment([""], []),
-  }),
-);
-
-/** The present position in one nested fragment. */
-interface Place {
-  readonly of: SqlFragment;
-  next: number;
-}
-
-/**
- * Renders a fragment: the text with the dialect's placeholders (`$1`, `$2`, … or `?`), and its parameters.
- * Throws a `UsageError` for a fragment that contains itself, which only a forged one can.
- */
-export function render(
-  whole: SqlFragment,
-  dialect: Dialect,
-): { readonly text: string; readonly params: readonly unknown[] } {
-  const params: unknown[] = [];
-  const open: Place[] = [{ of: whole, next: 0 }];
-  let text = "";
-  let isAfterNumber = false;
-  /** Whether the last part ends like a word. Reading that from `text` would copy all of it each time. */
-  let isAfterWord = false;
-  const write = (part: string): void => {
-    if (part === "") return;
-    // Without the space, `${limit}0` would become the tenth parameter.
-    text += isAfterNumber && isWordPart(part.charCodeAt(0)) ? ` ${part}` : part;
-    isAfterNumber = false;
-    isAfterWord = isWordPart(part.charCodeAt(part.length - 1));
-  };
-  for (let place = open.at(-1); place !== undefined; place = open.at(-1)) {
-    const { of: { parts, values, kind }, next } = place;
-    if (kind === "identifier") write(parts.map((name) => quote(name, dialect)).join("."));
-    else write(parts[next] ?? "");
-    place.next++;
-    if (kind === "identifier" || next >= values.length) {
-      open.pop();
-      continue;
-    }
-    const value = values[next];
-    if (isSqlFragment(value)) {
-      if (open.length >= MAX_DEPTH) {
-        throw new UsageError(`SQL fragments nest deeper than ${MAX_DEPTH}`);
-      }
-      open.push({ of: value, next: 0 });
-    } else {
-      params.push(value);
-      if (dialect === "mysql") text += "?";
-      else {
-        text += `${isAfterWord ? " " : ""}$${params.length}`;
-        isAfterNumber = true;
-        isAfterWord = true;
-      }
-    }
-  }
-  return { text, params };
-}
-
-/** The deepest nesting. It is enough for any list that is built in a loop. */
-const MAX_DEPTH = 100_000;
-
-function quote(name: string, dialect: Dialect): string {
-  return dialect === "mysql"
-    ? `\`${name.replaceAll("`", "``")}\``
-    : `"${name.replaceAll('"', '""')}"`;
-}
+export const sql: SqlTag = /* @__PURE__ */ createTag();

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import { writeArray } from "./arrays.ts";
 import { type BufferClass, type Decoders, decodersWith, readBytea } from "./codecs.ts";
 import { isoText } from "./date-styles.ts";
@@ -48,6 +49,7 @@ function readAnyStyle(text: string): Date | number {
 export function encode(value: unknown): string | null {
   if (value === null) return null;
   if (value === undefined) throw new TypeError("Undefined values are not allowed");
+  if (isPackedColumn(value)) return JSON.stringify(value[1].map(encode));
   return textOf(value);
 }
 

@@ -6,6 +6,7 @@
  */
 
 import type { Field, Row, RowMode } from "../../../src/model/result.ts";
+import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import { decodersWith } from "./codecs.ts";
 import { newRow, setColumn } from "./set-column.ts";
 import { parameterText } from "./value-text.ts";
@@ -50,5 +51,6 @@ export function decode(
 export function encode(value: unknown): string | null {
   if (value === null) return null;
   if (value === undefined) throw new TypeError("Undefined values are not allowed");
+  if (isPackedColumn(value)) return JSON.stringify(value[1].map(encode));
   return parameterText(value);
 }

@@ -5,11 +5,12 @@
  */
 
 import { Buffer } from "node:buffer";
+import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import type { BindValue } from "../protocol/frontend.ts";
 import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
 import type { OutputSettings } from "./date-styles.ts";
-import { BYTEA, ELEMENT_TYPES, isInteger, isOwnType } from "./type-oids.ts";
-import { typeHint, unwrapped } from "./typed-value.ts";
+import { BYTEA, ELEMENT_TYPES, isInteger, isOwnType, TIMESTAMPTZ } from "./type-oids.ts";
+import { isAssignable, typeHint, unwrapped } from "./typed-value.ts";
 import { bytesIn, knownText, parameterText, textOfBytes } from "./value-text.ts";
 
 // oxlint-disable typescript/no-explicit-any -- as postgres.js declares them: the functions name their own types
@@ -40,6 +41,8 @@ export class TypeMap {
   readonly settings: OutputSettings;
   readonly #codecs: Map<number, Codec>;
   readonly #custom = new Map<number, Codec>();
+  /** The type of the parameter that was encoded last: a packed column follows a sample of its values. */
+  #previousType = 0;
 
   constructor(types: Readonly<Record<string, CustomType>>, settings: OutputSettings) {
     this.settings = settings;
@@ -70,8 +73,10 @@ export class TypeMap {
     return !this.isCustom || !this.#custom.has(type);
   }
 
-  /** A parameter for a type, which is 0 if unknown. Throws what a codec throws. */
+  /** A parameter for a type, which is 0 if unknown. Call it in the order of the parameters. Throws what a codec throws. */
   encode(given: unknown, type: number): BindValue {
+    if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType);
+    this.#previousType = type;
     const value = typeof given === "object" ? unwrapped(given) : given;
     if (value === null) return null;
     if (value === undefined) throw new TypeError("Undefined values are not allowed");
@@ -90,6 +95,29 @@ export class TypeMap {
     if (bytes !== undefined && encode === BUFFER.encode) return bytes;
     if (encode !== undefined) return asText(encode(bytes ?? value));
     return Array.isArray(value) && GEOMETRIC.has(type) ? String(value) : knownText(value);
+  }
+
+  /** `type` is 0 if the sample was not encoded here: postgres.js writes user-defined types, and a `raw` text goes as it is. */
+  #encodeColumn(values: readonly unknown[], type: number): string {
+    const mayMissCodec = type === 0 &&
+      [...this.#custom].some(([oid, { encode }]) => isOwnType(oid) && encode !== undefined);
+    const texts = values.map((value) => {
+      if (unwrapped(value) === null) return null;
+      const hint = typeHint(value);
+      if (hint === 0 && mayMissCodec) {
+        throw new TypeError(
+          "With holdfast/postgres-js or raw, an insert of this size cannot use the serializers of user-defined types: insert fewer rows at a time",
+        );
+      }
+      if (!isAssignable(hint, type)) {
+        throw new TypeError("A boolean, a bigint or a Date does not fit the type of its column");
+      }
+      if (typeof value === "boolean") return String(value);
+      const text = parameterText(this.encode(value, hint === BYTEA ? type || hint : hint || type));
+      return hint === TIMESTAMPTZ && type !== hint ? [text] : text;
+    });
+    this.#previousType = 0;
+    return JSON.stringify(texts);
   }
 
   #override(type: number, codec: Codec): void {

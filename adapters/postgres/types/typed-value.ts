@@ -5,7 +5,7 @@
  * @module
  */
 
-import { BOOL, BYTEA, ELEMENT_TYPES, INT8, JSONB, TIMESTAMPTZ } from "./type-oids.ts";
+import { BOOL, BYTEA, ELEMENT_TYPES, INT8, isOwnType, JSONB, TIMESTAMPTZ } from "./type-oids.ts";
 import { isDate } from "./is-date.ts";
 
 interface TypedValue {
@@ -29,6 +29,18 @@ export function typeHint(value: unknown): number {
   return [...ELEMENT_TYPES].find(([, element]) => element === type)?.[0] ?? array[type] ?? type;
 }
 
+/** name, text, bpchar, varchar: a column of these types takes a value of any type. */
+const STRING_TYPES: readonly number[] = [19, 25, 1042, 1043];
+
+/** Whether PostgreSQL may cast a value of the suggested type for a column (`pg_cast.dat`), whose type is 0 if unknown. */
+export function isAssignable(hint: number, type: number): boolean {
+  if (hint === type || type === 0 || isOwnType(type) || STRING_TYPES.includes(type)) return true;
+  // int2, int4, oid, float4, float8, money, numeric
+  if (hint === INT8) return [21, 23, 26, 700, 701, 790, 1700].includes(type);
+  // date, time, timestamp, timetz
+  return hint === TIMESTAMPTZ ? [1082, 1083, 1114, 1266].includes(type) : hint !== BOOL;
+}
+
 /** The value without such a wrapper. */
 export function unwrapped(value: unknown): unknown {
   return typeof value === "object" && value !== null && isTyped(value) ? value.value : value;
@@ -37,7 +49,7 @@ export function unwrapped(value: unknown): unknown {
 /** Version 3 gives them a `then`. Those of version 4 only have their class, whose name a minifier may have changed. */
 function isTyped(value: object): value is TypedValue {
   if (!("value" in value && "type" in value)) return false;
-  if ("then" in value) return true;
+  if ("then" in value && typeof value.then === "function") return true;
   const name: unknown = (Object.getPrototypeOf(value) as object | null)?.constructor?.name;
   if (name === undefined || name === "Object" || Object.keys(value).length !== 2) return false;
   return name === "Parameter" || value.type === JSONB;

@@ -63,10 +63,12 @@ interface Numbers {
  * fingerprint.
  */
 function fingerprintOf({ kind, statements, raw, dialect }: KeyedWork, numbers: Numbers): string {
-  const told = JSON.stringify(statements.map(({ text, params, fragment }) => [
-    fragment === undefined ? text : textOf(fragment, dialect),
-    params.map((param) => paramOf(param, numbers)),
-  ]));
+  const told = JSON.stringify(statements.map((given) => {
+    const { text, params } = given.fragment === undefined
+      ? given
+      : plainFormOf(given.fragment, dialect);
+    return [text, params.map((param) => paramOf(param, numbers))];
+  }));
   const digits = SEEDS.map((seed) => hash(told, seed)).join("");
   return `${kind === "batch" ? "batch:" : ""}${raw ? "raw:" : ""}${digits}`;
 }
@@ -80,11 +82,11 @@ function isFragment(value: unknown): value is Fragment {
 
 /**
  * The text with numbered placeholders, or with those of MySQL, and a blank wherever a placeholder
- * would touch a word.
+ * would touch a word. Each value is one parameter, also where the values are packed to be sent.
  */
-function textOf(whole: Fragment, dialect: Dialect): string {
+function plainFormOf(whole: Fragment, dialect: Dialect): BoundText {
   const written: string[] = [];
-  let count = 0;
+  const params: unknown[] = [];
   /**
    * Whether the last part written is a placeholder's number, and whether it ends as a word does.
    */
@@ -108,15 +110,19 @@ function textOf(whole: Fragment, dialect: Dialect): string {
       continue;
     }
     const value = values[next];
-    if (isFragment(value)) open.push({ of: value, next: 0 });
-    else if (dialect === "mysql") written.push("?");
+    if (isFragment(value)) {
+      open.push({ of: value, next: 0 });
+      continue;
+    }
+    params.push(value);
+    if (dialect === "mysql") written.push("?");
     else {
-      written.push(`${isAfterWord ? " " : ""}$${++count}`);
+      written.push(`${isAfterWord ? " " : ""}$${params.length}`);
       isAfterNumber = true;
       isAfterWord = true;
     }
   }
-  return written.join("");
+  return { text: written.join(""), params };
 }
 
 function quoted(name: string, dialect: Dialect): string {

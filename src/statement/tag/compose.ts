@@ -1,0 +1,64 @@
+/**
+ * Fragments that are made of names, lists and plain texts.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../errors.ts";
+import {
+  checkedText,
+  fragment,
+  isSqlFragment,
+  type RewritableFragment,
+  type SqlFragment,
+} from "./fragment.ts";
+
+/** `sql.identifier` */
+export function identifier(...names: readonly string[]): SqlFragment {
+  const usable = names.length > 0 &&
+    names.every((name) => typeof name === "string" && name !== "" && !name.includes("\0"));
+  if (!usable) {
+    throw new UsageError(
+      "sql.identifier wants one or more names, none of them empty or with a NUL",
+    );
+  }
+  return fragment(names, [], "identifier");
+}
+
+/** `sql.join` */
+export function join(items: readonly unknown[], separator?: SqlFragment): SqlFragment {
+  if (items.length === 0) return EMPTY;
+  if (separator !== undefined && !isSqlFragment(separator)) {
+    throw new UsageError("The separator of sql.join is a fragment: write sql` and `");
+  }
+  if (separator === undefined) {
+    return fragment(["", ...items.slice(1).map(() => ", "), ""], items);
+  }
+  const values = items.flatMap((item, at) => at === 0 ? [item] : [separator, item]);
+  return fragment(["", ...values.map(() => "")], values);
+}
+
+/** `sql.raw` */
+export function raw(text: string): SqlFragment {
+  return fragment([checkedText(text)], []);
+}
+
+/** `sql.empty` */
+export const EMPTY: SqlFragment = /* @__PURE__ */ raw("");
+
+/** `sql.direction` */
+export function direction(given: string | null | undefined): SqlFragment {
+  const word: unknown = given ?? "";
+  if (typeof word === "string" && /^(?:asc|desc|)$/i.test(word)) {
+    return raw(word.toLowerCase() || "asc");
+  }
+  throw new UsageError('sql.direction takes "asc" or "desc", and was given something else');
+}
+
+/** The same fragment, with a function that may give it another form. */
+export function withRewrite(
+  plain: SqlFragment,
+  rewrite: NonNullable<RewritableFragment["rewrite"]>,
+): RewritableFragment {
+  return Object.freeze({ ...plain, rewrite });
+}

@@ -1,0 +1,114 @@
+/**
+ * Inserts and updates from objects: keys become quoted columns, values become parameters.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../errors.ts";
+import { bulkInsert } from "./bulk-insert.ts";
+import { identifier, join, raw, withRewrite } from "./compose.ts";
+import { fragment, isSqlFragment, type SqlFragment, template as sql } from "./fragment.ts";
+
+/** `sql.insert` */
+export function insert(given: object, ...allowed: readonly unknown[]): SqlFragment {
+  const rows: readonly object[] = Array.isArray(given) ? given : [given];
+  if (rows.length === 0) {
+    throw new UsageError("sql.insert was given no rows: skip the statement for an empty list");
+  }
+  const columns = columnsOf("sql.insert", rows, allowed);
+  const names = join(columns.map((name) => identifier(name)));
+  const tuples = tuplesOf(rows, columns);
+  return withRewrite(sql`(${names}) values ${tuples}`, ({ dialect, isOverLimit, textBefore }) => {
+    if (dialect === "mysql") {
+      return sql`(${names}) values ${fragment(tuples.parts, tuples.values.map(forMysql))}`;
+    }
+    refuseLongNames(columns);
+    return isOverLimit ? bulkInsert(textBefore, columns, tuples.values) : undefined;
+  });
+}
+
+/** `sql.update` */
+export function update(changes: object, ...allowed: readonly unknown[]): SqlFragment {
+  const columns = columnsOf("sql.update", [changes], allowed);
+  const values = columns.map((name) => ownValue(changes, name));
+  const assign = (all: readonly unknown[]): SqlFragment =>
+    join(columns.map((name, at) => sql`${identifier(name)} = ${all[at]}`));
+  return withRewrite(assign(values), ({ dialect }) => {
+    if (dialect === "mysql") return assign(values.map(forMysql));
+    refuseLongNames(columns);
+    return undefined;
+  });
+}
+
+/** The allowed columns for which some row has a value. A list that is `undefined` is refused: it must not allow all. */
+function columnsOf(caller: string, rows: readonly object[], allowed: readonly unknown[]): string[] {
+  const listed = allowed.flat();
+  if (!listed.every((name) => typeof name === "string")) {
+    throw new UsageError(`The columns of ${caller} are a list of names, such as ["name", "email"]`);
+  }
+  const found = new Set<string>();
+  for (const row of rows) {
+    if (typeof row !== "object" || row === null || Symbol.iterator in row || isSqlFragment(row)) {
+      throw new UsageError(`A row of ${caller} is an object with a key for each column`);
+    }
+    for (const name of allowed.length > 0 ? listed : Object.keys(row)) {
+      if (!found.has(name) && ownValue(row, name) !== undefined) found.add(name);
+    }
+  }
+  if (found.size === 0) {
+    const which = allowed.length > 0 ? "any of the listed columns" : "any column";
+    throw new UsageError(`${caller} has no value for ${which}: give one, or skip the statement`);
+  }
+  if ([...found].some((name) => name === "" || name.includes("\0"))) {
+    throw new UsageError(
+      `A key of ${caller} is empty or has a NUL: list the columns to leave it out`,
+    );
+  }
+  return [...found];
+}
+
+function ownValue(row: object, name: string): unknown {
+  return Object.hasOwn(row, name) ? Reflect.get(row, name) : undefined;
+}
+
+/** `($1, $2), ($3, default)`, as one fragment with a value for each column of each row. */
+function tuplesOf(rows: readonly object[], columns: readonly string[]): SqlFragment {
+  const missing = raw("default");
+  const count = rows.length * columns.length;
+  const parts = new Array<string>(count + 1).fill(", ");
+  const values = new Array<unknown>(count);
+  let at = 0;
+  for (const row of rows) {
+    parts[at] = at === 0 ? "(" : "), (";
+    for (const name of columns) {
+      const value = ownValue(row, name);
+      values[at++] = value === undefined ? missing : value;
+    }
+  }
+  parts[count] = ")";
+  return fragment(parts, values);
+}
+
+/** PostgreSQL cuts a longer name (`NAMEDATALEN`), which may then be that of another column. */
+const MAX_NAME_BYTES = 63;
+
+function refuseLongNames(columns: readonly string[]): void {
+  // A UTF-16 unit takes at most three bytes.
+  const isLong = (name: string): boolean =>
+    name.length * 3 > MAX_NAME_BYTES && new TextEncoder().encode(name).length > MAX_NAME_BYTES;
+  if (!columns.some(isLong)) return;
+  throw new UsageError(
+    `A key is longer than the ${MAX_NAME_BYTES} bytes of a column's name in PostgreSQL: list the columns to leave it out`,
+  );
+}
+
+/** As a parameter for MySQL an array is a list of values. As the value of one column it can only be JSON. */
+function forMysql(value: unknown): unknown {
+  try {
+    return Array.isArray(value) ? JSON.stringify(value) : value;
+  } catch {
+    throw new UsageError(
+      "An array for a MySQL column is sent as JSON, which holds no bigint and no circular reference",
+    );
+  }
+}
