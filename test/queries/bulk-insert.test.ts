@@ -185,6 +185,28 @@ describe.skipIf(missing)(`a bulk insert ${missing ?? ""}`, () => {
       expect(result.rows).toEqual([{ jsonb: "null" }, { jsonb: null }]);
     });
 
+    test.each([
+      ["mood", "good"],
+      ["char(3)", "a "],
+      ["bigint", 2n ** 62n],
+      ["bytea", Uint8Array.of(92, 0)],
+      ["bool", true],
+      ["text", '\\"'],
+    ])(
+      "is matched by a list of %s",
+      async (type, value) => {
+        const column = sql.identifier(type);
+        // The short list is not packed.
+        const items = new Array<unknown>(type === "mood" ? 2 : 100).fill(value);
+        const { rows } = await runPacked(
+          db,
+          sql`insert into kinds ${sql.insert({ [type]: value })}
+          returning ${column} ${sql.in([...items, null])} as a, ${column} ${sql.notIn(items)} as b`,
+        );
+        expect(rows).toEqual([{ a: true, b: false }]);
+      },
+    );
+
     test("keeps keys and values that look like syntax as text", async () => {
       const row = Object.fromEntries(SYNTAX_TEXTS.map((key) => [key, key]));
       const { rows } = await runPacked(

@@ -42,14 +42,14 @@ export function bulkInsert(
   if (table === undefined) return refuse('to follow "insert into" and the name of the table');
   const length = values.length / names.length;
   const packed: Column[] = [];
-  const incomplete: string[] = [];
+  const incomplete: SqlFragment[] = [];
   const targets: SqlFragment[] = [];
   const selected: SqlFragment[] = [];
   for (const [at, key] of names.entries()) {
     const name = identifier(key);
     const own = Array.from({ length }, (_, row) => values[row * names.length + at]);
     if (own.every(isDefault)) continue;
-    if (own.some(isDefault)) incomplete.push(key);
+    if (own.some(isDefault)) incomplete.push(name);
     const filled = own.map((value) => isDefault(value) ? null : value);
     const column = { name, typedNull: sql`(null::${table}).${name}`, values: filled };
     const expression = filled.find(isSqlFragment);
@@ -80,12 +80,16 @@ function isDefault(value: unknown): boolean {
 
 /**
  * A SELECT cannot say DEFAULT, so a missing value is sent as NULL. This fails the statement before its first row if a
- * column may have another default, as that of a view may. A failing cast is plain SQL's only way to raise an error.
+ * column may have another default, as that of a view may.
+ * Plain SQL has no RAISE, but an unknown setting's name is reported.
  */
-function checkNoDefault(table: SqlFragment, columns: readonly string[]): SqlFragment {
-  return sql`where (select ('sql.insert of this many rows cannot use a default for only some: give every row or none a value for ' || min(attname::text))::int
+function checkNoDefault(table: SqlFragment, names: readonly SqlFragment[]): SqlFragment {
+  // As parameters, the names would be redacted from the error.
+  const keys = join(names.map((name) => sql`0 as ${name}`));
+  return sql`where (select current_setting('sql.insert of this many rows cannot use a default for only some: give every row or none a value for ' || min(attname::text))
 from pg_class c join pg_attribute on attrelid = c.oid join pg_type t on t.oid = atttypid
-where reltype = pg_typeof(null::${table}) and attname in (${join(columns)})
+where reltype = pg_typeof(null::${table})
+and attname in (select json_object_keys(to_json(k.*)) from (select ${keys}) as k)
 and (atthasdef or attidentity <> '' or typdefault is not null or relkind not in ('r', 'p'))) is null `;
 }
 

@@ -9,6 +9,9 @@ import { UsageError } from "../../errors.ts";
 import { join, raw, withRewrite } from "./compose.ts";
 import { type SqlFragment, template as sql } from "./fragment.ts";
 
+/** A shorter list saves little as an array, and postgres.js 3 cannot write an array of an enum (our choice). */
+const MIN_PACKED = 100;
+
 /** `sql.in` */
 export function inList(items: Iterable<unknown>): SqlFragment {
   return membership(items, "in", "is not null", "= any");
@@ -36,7 +39,7 @@ function membership(
   return withRewrite(
     sql`${raw(operator)} (${join(items)})`,
     ({ isOverLimit }) =>
-      isOverLimit && items.every(isArrayElement)
+      isOverLimit && items.length >= MIN_PACKED && items.every(isArrayElement)
         ? sql`${raw(arrayOperator)} (${items})`
         : undefined,
   );

@@ -93,13 +93,19 @@ function tuplesOf(rows: readonly object[], columns: readonly string[]): SqlFragm
 const MAX_NAME_BYTES = 63;
 
 function refuseLongNames(columns: readonly string[]): void {
-  // A UTF-16 unit takes at most three bytes.
-  const isLong = (name: string): boolean =>
-    name.length * 3 > MAX_NAME_BYTES && new TextEncoder().encode(name).length > MAX_NAME_BYTES;
-  if (!columns.some(isLong)) return;
+  if (columns.every((name) => utf8Length(name) <= MAX_NAME_BYTES)) return;
   throw new UsageError(
     `A key is longer than the ${MAX_NAME_BYTES} bytes of a column's name in PostgreSQL: list the columns to leave it out`,
   );
+}
+
+function utf8Length(text: string): number {
+  let bytes = 0;
+  for (const char of text) {
+    const code = char.codePointAt(0) ?? 0;
+    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+  }
+  return bytes;
 }
 
 /** As a parameter for MySQL an array is a list of values. As the value of one column it can only be JSON. */
