@@ -241,13 +241,14 @@ describe.skipIf(missing)(`a bulk insert ${missing ?? ""}`, () => {
 
   test.each([
     ["kinds", { "varchar(3)": "abcd" }, "22001"],
+    ["kinds", [{ text: "a" }, { text: "\0" }], "22021"],
     ["kinds", { mood: "other" }, "22P02"],
     ["items", { amount: null }, "23502"],
     ["items", { amount: 0 }, "23514"],
     ["items", { id: 1 }, "428C9"],
     ["items", { unknown: 1 }, "42703"],
   ])("into %s of %j fails with the code of a small one", async (table, row, sqlState) => {
-    const insert = sql`insert into ${sql.identifier(table)} ${sql.insert(row)}`;
+    const insert = sql`insert into ${sql.identifier(table)} ${sql.insert<object>(row)}`;
     await expect(own.query(insert)).rejects.toMatchObject({ sqlState });
     await expect(runPacked(own, insert)).rejects.toMatchObject({ sqlState });
   });

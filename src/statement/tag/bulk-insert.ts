@@ -119,7 +119,10 @@ function isSame(one: unknown, other: unknown): boolean {
 
 /** A row for each value. The sample is never evaluated: its parameter tells the connector the column's type. */
 function elements({ name, typedNull, values }: Column): SqlFragment {
-  const value = values.find((one) => typeof one === "string") ?? values.find(takesColumnType);
+  // A NUL is better refused in the sample: the error of JSON's parser would quote the values before it.
+  const texts = values.filter((one) => typeof one === "string");
+  const value = texts.find((text) => text.includes("\0")) ?? texts[0] ??
+    values.find(takesColumnType);
   // `coalesce` gives a domain's base type, which allows NULL.
   const sample = value === undefined
     ? sql`coalesce(${typedNull}, ${null})`
