@@ -13,7 +13,7 @@ import { show } from "./options/inspector.ts";
 import { RESERVED_STATEMENT_KEYS, type ReservedStatementOptions } from "./options/reserve.ts";
 import type { Notice, Notification, TransactionState } from "./ports.ts";
 import { readSql, type Sql } from "./options/statement.ts";
-import { sql } from "./statement/sql-tag.ts";
+import { template } from "./statement/tag/fragment.ts";
 import { inSession } from "./sessions/listener-session.ts";
 import { statementTexts } from "./statement/statements.ts";
 
@@ -91,7 +91,7 @@ export class ReservedConnection implements AsyncDisposable {
 
   /** Runs a template, as `session.sql` does. */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.query<R>(sql(strings, ...values));
+    return this.query<R>(template(strings, ...values));
   }
 
   /**

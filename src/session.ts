@@ -36,7 +36,7 @@ import { reserveTerms } from "./reserving.ts";
 import { send, sendBatch, sendTransaction } from "./sending.ts";
 import { SessionReads } from "./session-reads.ts";
 import { type BatchStatement, readBatch, readSql, type Sql } from "./options/statement.ts";
-import { sql } from "./statement/sql-tag.ts";
+import { template } from "./statement/tag/fragment.ts";
 import { planFor } from "./statement/statement-cache.ts";
 import { tokenFor } from "./options/tokens.ts";
 import { type MarkedTransaction, readTransaction } from "./transaction-call.ts";
@@ -114,7 +114,7 @@ export class Session implements AsyncDisposable {
 
   /** Runs a template. Each `${value}` becomes a parameter, each nested fragment a part of the text. */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.query<R>(sql(strings, ...values));
+    return this.query<R>(template(strings, ...values));
   }
 
   /**

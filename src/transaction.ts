@@ -9,7 +9,7 @@ import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
 import { checkedOptions, STATEMENT_KEYS, type StatementOptions } from "./options/call.ts";
 import { readSql, type Sql } from "./options/statement.ts";
-import { sql } from "./statement/sql-tag.ts";
+import { template } from "./statement/tag/fragment.ts";
 
 /** A transaction, passed to your function. Its statements run in their order; those started together may be sent together. */
 export class Transaction {
@@ -54,7 +54,7 @@ export class Transaction {
 
   /** Runs a template, as `session.sql` does. */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.query<R>(sql(strings, ...values));
+    return this.query<R>(template(strings, ...values));
   }
 
   /**

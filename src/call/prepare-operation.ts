@@ -273,7 +273,7 @@ export function refuseTooMany(client: CallClient, given: number): void {
   }
   if (given <= most) return;
   const instead = client.dialect === "postgres"
-    ? "pass arrays (`insert into t select * from unnest($1::int[], $2::text[])`, `where id = any($1)`)"
+    ? "use sql.insert() or sql.in(), pass arrays (`insert into t select * from unnest($1::int[], $2::text[])`, `where id = any($1)`)"
     : "write fewer rows at a time";
   const message = `A statement can have ${most} parameters here, and ${given} were given. ` +
     `Nothing was sent: ${instead}, or send several statements with db.batch`;

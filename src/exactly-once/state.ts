@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { SessionClient, SessionScope, SessionSettings } from "../sessions/state.ts";
+import type { BookmarkSettings, SessionClient, SessionScope } from "../sessions/state.ts";
 import type { TokenTexts } from "./rules/table.ts";
 
 /** How writes are made idempotent. */
@@ -16,7 +16,7 @@ export interface TokenSettings {
 }
 
 /** The settings that this folder reads, and those of the folders below. */
-export interface ExactlyOnceSettings extends SessionSettings {
+export interface ExactlyOnceSettings extends BookmarkSettings {
   readonly tokens: TokenSettings;
 }
 

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { isPackedColumn } from "../model/packed-column.ts";
+
 /** The depth to which the values of objects and arrays are searched. */
 const MAX_DEPTH = 5;
 
@@ -17,6 +19,7 @@ const PLAIN_KEY = /^[A-Za-z_]\w*$/;
 export function textsOf(value: unknown, found: (text: string) => void, depth = 0): void {
   if (typeof value === "string") textsOfString(value, found);
   else if (typeof value === "bigint" || Number.isFinite(value)) found(String(value));
+  else if (isPackedColumn(value)) value[1].forEach((one) => textsOf(one, found));
   else if (typeof value === "object" && value !== null) textsOfObject(value, found, depth);
   // A boolean has only two values and reveals nothing, like NaN and infinity. Other types cannot be parameters.
 }

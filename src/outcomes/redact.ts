@@ -9,12 +9,6 @@ import { textsOf } from "./parameter-text.ts";
 /** The longest text that is returned. A longer message is a dump. */
 export const MAX_TEXT = 4_096;
 
-/**
- * With more parameter texts than this the message is withheld and not searched. PostgreSQL accepts 65,535
- * parameters.
- */
-export const MAX_VALUES = 100_000;
-
 /** A value of this length or more is removed everywhere, a shorter one only between delimiters. */
 const MIN_ANYWHERE = 3;
 
@@ -31,8 +25,6 @@ const KEY_LENGTH = 16;
  */
 const MAX_SHARING = 64;
 
-const WITHHELD = "(message withheld: too many parameter values to look for)";
-
 /**
  * Replaces every occurrence of a parameter's value in `text` by its placeholder, `$1` for the first.
  *
@@ -43,15 +35,18 @@ const WITHHELD = "(message withheld: too many parameter values to look for)";
  */
 export function redact(text: string, params: readonly unknown[]): string {
   const needles = new Needles();
+  const searched = text.slice(0, MAX_TEXT + KEY_LENGTH);
   for (const [index, value] of params.entries()) {
-    textsOf(value, (found) => needles.add(found, index + 1));
-    if (needles.count > MAX_VALUES) return WITHHELD;
+    // Only what occurs is kept, so the memory depends on the message, and not on the values of a bulk insert.
+    textsOf(value, (found) => {
+      if (searched.includes(found.slice(0, KEY_LENGTH))) needles.add(found, index + 1);
+    });
   }
   if (needles.count === 0) return cut(text);
 
   let redacted = "";
   let copiedTo = 0;
-  for (const span of coveredBy(needles, text.slice(0, MAX_TEXT + KEY_LENGTH))) {
+  for (const span of coveredBy(needles, searched)) {
     redacted += `${text.slice(copiedTo, span.start)}$${span.param}`;
     copiedTo = span.end;
   }

@@ -25,14 +25,14 @@ export interface ReadYourWritesSettings {
 }
 
 /** The settings for sessions, and those of the folders below. */
-export interface SessionSettings extends FailoverSettings {
+export interface BookmarkSettings extends FailoverSettings {
   readonly session: ReadYourWritesSettings;
 }
 
 /** The parts of a client that sessions use. */
 export interface SessionClient extends FailoverClient {
   currentSession?: SessionContext;
-  readonly settings: SessionSettings;
+  readonly settings: BookmarkSettings;
   readonly endpoints: ReadonlyMap<string, SessionEndpoint>;
   readonly scope: SessionScope;
 }

@@ -23,7 +23,7 @@ describe("raw", () => {
     expect(raw).toMatchObject({ rows: [["1", "t", null]], command: "SELECT" });
     const usual = await clock.runUntil(db.query("select 1"));
     expect(usual.rows).toEqual([{ n: 1, ok: true, no: null }]);
-    expect(usual).not.toHaveProperty("command");
+    expect(usual.command).toBe("SELECT");
   });
 
   test("is for a batch, and for one statement of a transaction", async () => {

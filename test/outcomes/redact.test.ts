@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { MAX_TEXT, MAX_VALUES, redact } from "../../src/outcomes/redact.ts";
+import { packColumn } from "../../src/model/packed-column.ts";
+import { MAX_TEXT, redact } from "../../src/outcomes/redact.ts";
 
 describe("redact()", () => {
   test.each([
@@ -69,9 +70,9 @@ describe("redact()", () => {
     expect(redact("x".repeat(MAX_TEXT + 1), [])).toBe("x".repeat(MAX_TEXT) + "…");
   });
 
-  test("redact() withholds a message rather than search it for too many values", () => {
-    const many = Array.from({ length: MAX_VALUES + 1 }, (_, n) => `value-${n}`);
-    expect(redact("duplicate value-9", many)).not.toContain("value-9");
+  test("redact() finds a value among those of a bulk insert", () => {
+    const many = Array.from({ length: 200_000 }, (_, n) => `value-${n}`);
+    expect(redact("duplicate value-199999", [packColumn(many)])).toBe("duplicate $1");
     expect(redact("duplicate value-9 here", many.slice(0, 1_000))).toBe("duplicate $10 here");
   });
 

@@ -173,7 +173,9 @@ describe.skipIf(missing)("a session's role and settings", () => {
       );
     }
     await expect(db.session(as("t1")).query(`${WHO}; ${WHO}`)).rejects.toThrow("use batch()");
-    const connector = postgresJs(place.hyperdrive.binding(), { cached: true });
+    const connector = postgresJs(Object.assign(place.hyperdrive.binding(), { connect() {} }), {
+      cached: true,
+    });
     await using other = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector }] });
     await expect(other.session(as("t1")).query(WHO)).rejects.toThrow("holdfast/postgres-js cannot");
   });
