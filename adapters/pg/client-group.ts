@@ -44,6 +44,8 @@ export class Known {
   readonly catalog: CatalogCache = new CatalogCache();
   /** The application reads `processID`. */
   readsProcessIds = false;
+  /** It uses `prismaSessions`, or was told to. */
+  isAwareOfPrisma = false;
 }
 
 /** Of all clients that use the same connections: those of one holdfast, or in Workers of one request. */
@@ -56,6 +58,13 @@ export class Shared {
 
 const KNOWN = new WeakMap<object, Known>();
 const SHARED = new WeakMap<object, Shared>();
+
+/** That of a holdfast, by its state. */
+export function knownOf(client: object): Known {
+  const known = KNOWN.get(client) ?? new Known();
+  KNOWN.set(client, known);
+  return known;
+}
 
 /** The clients of a pool, or a client without one. */
 export class ClientGroup {
@@ -90,8 +99,7 @@ export class ClientGroup {
       ("session" in db || session.spansRequests);
     if (!("session" in db)) this.#callers.set(db, session);
     this.options = options;
-    this.known = KNOWN.get(client) ?? new Known();
-    KNOWN.set(client, this.known);
+    this.known = knownOf(client);
     const owner = client.runtime.persistentIO || this.spansRequests ? client : session.scope;
     this.shared = SHARED.get(owner) ?? new Shared();
     SHARED.set(owner, this.shared);

@@ -19,6 +19,7 @@ import type { IdleHolder } from "./idle-holders.ts";
 import type { Answered } from "./messages.ts";
 import type { NativeSession, Reservation, StatementListener } from "../../src/native-session.ts";
 import { OwnConnection } from "./own-connection.ts";
+import { warnOfPrisma } from "./prisma-sessions.ts";
 import { SessionLoss } from "./session-loss.ts";
 import type { Needs } from "./state/needs.ts";
 import { leavesAny } from "./state/words.ts";
@@ -158,6 +159,7 @@ export class ClientSession implements IdleHolder, StatementListener {
     const { session, catalog } = this.#group;
     const plan = session.planOf(bound.text);
     this.#caller = this.#group.caller();
+    if (this.#caller.settings !== undefined) warnOfPrisma(this.#group.known, bound.text);
     const limiting = this.#limiting(plan);
     if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#giveBack();
     if (catalog.needsOf(plan).readsSequence) this.#isSpare = false;

@@ -7,3 +7,4 @@
 export { Client, type ClientOptions } from "./client.ts";
 export type { HoldfastPgOptions } from "./client-group.ts";
 export { Pool, type PoolOptions } from "./pool.ts";
+export { type PrismaExtension, prismaSessions } from "./prisma-sessions.ts";

@@ -39,6 +39,8 @@ const env = {
   REPLICA_URL,
   NEON: JSON.stringify(neon.options()),
   PLANETSCALE_URL: planetscale.url(),
+  PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true",
+  CHECKPOINT_DISABLE: "1",
   NO_COLOR: "1",
   WRANGLER_SEND_METRICS: "false",
   WRANGLER_HIDE_BANNER: "true",
@@ -109,6 +111,18 @@ async function tryWorker(): Promise<void> {
   }
 }
 
+/** With the command of the client's version. It would download the schema engine, which only migrations need. */
+async function generatePrismaClient(): Promise<void> {
+  await install(versionsOf(["@prisma/client"]).replace(/.* /, "prisma@"));
+  const blocks = [
+    'generator client {\n provider = "prisma-client-js"\n}',
+    'datasource db {\n provider = "postgresql"\n}',
+    "model owned {\n id Int @id\n}",
+  ];
+  writeFileSync(join(folder, "schema.prisma"), blocks.join("\n"));
+  await tool("prisma", "generate");
+}
+
 async function tryPrograms(files: readonly string[]): Promise<void> {
   for (const file of files) {
     await step(file, PROGRAMS[file] ?? ["drizzle-orm"], () => must(process.execPath, file));
@@ -134,6 +148,7 @@ await step("npm install of holdfast alone", [], async () => {
 });
 const newest = [...Object.values(PROGRAMS).flat(), ...TOOLS].map((name) => `${name}@latest`);
 if (await step("npm install of the newest releases", [], () => install(...newest))) {
+  await step("prisma generate", [], generatePrismaClient);
   await tryPrograms(Object.keys(PROGRAMS));
   const isInstalled = await step("npm install of Drizzle 1.x", ["drizzle-orm"], async () => {
     const { stdout } = await run("npm", ["view", "drizzle-orm", "versions", "--json"], folder);

@@ -16,6 +16,7 @@ export const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   "planetscale.ts": ["@planetscale/database"],
   "postgres-js.ts": ["postgres"],
   "prisma.ts": ["@prisma/adapter-pg"],
+  "prisma-tenants.ts": ["@prisma/client"],
   "vercel.ts": ["@vercel/functions"],
 };
 

@@ -1,13 +1,14 @@
 import { AsyncResource } from "node:async_hooks";
 import { execFile } from "node:child_process";
+import { nextTick } from "node:process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { PrismaPg } from "@prisma/adapter-pg";
 import { Hono } from "hono";
 import Cursor from "pg-cursor";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { holdfastMiddleware } from "../../adapters/http/mod.ts";
-import { Pool } from "../../adapters/pg/mod.ts";
+import { Pool, prismaSessions } from "../../adapters/pg/mod.ts";
 import { type Holdfast, sessionPerRequest } from "../../mod.ts";
 import { startPlace } from "../workerd/place.ts";
 import { streamOf, visitAll, VISITED } from "./tenant-app.ts";
@@ -82,6 +83,39 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
     }, as("t1"));
     await pool.end();
   });
+
+  // `npm run test:latest` tries it with a generated client.
+  test("prismaSessions lets only calls of one session share a tick", async () => {
+    const { query: hooks } = prismaSessions(db);
+    const ticks: string[][] = [];
+    const pending: string[] = [];
+    const query = (args: string) => {
+      if (pending.push(args) === 1) nextTick(() => ticks.push(pending.splice(0)));
+      return who();
+    };
+    const twice = (args: string) =>
+      Promise.all([1, 2].map(() => hooks.$allOperations({ args, query })));
+    const seen = await Promise.all(
+      ["t1", "t2"].map((name) => db.withSession(() => twice(name), as(name))),
+    );
+    expect(seen).toEqual([[of("t1"), of("t1")], [of("t2"), of("t2")]]);
+    expect(ticks).toEqual([["t1", "t1"], ["t2", "t2"]]);
+  });
+
+  test.each([[true, 0], [false, 1]])(
+    "with prismaSessions %s, Prisma's reads get %i warnings",
+    async (isUsed, count) => {
+      using warn = vi.spyOn(console, "warn").mockReturnValue();
+      const pool = new Pool(db);
+      const read = () => pool.query('SELECT "public"."doc"."n" FROM "public"."doc" OFFSET $1', [0]);
+      if (isUsed) prismaSessions(db);
+      await read();
+      expect(warn).not.toHaveBeenCalled();
+      await db.withSession(() => read().then(read), as("t1"));
+      expect(warn).toHaveBeenCalledTimes(count);
+      await pool.end();
+    },
+  );
 
   test("a listener does not get the settings of whoever opened the connection or caused the event", async () => {
     const pool = new Pool(db);

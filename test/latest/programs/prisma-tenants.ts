@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { PrismaPg } from "@prisma/adapter-pg";
+// oxlint-disable-next-line typescript/ban-ts-comment
+// @ts-ignore: only `npm run test:latest` installs and generates it
+import { PrismaClient } from "@prisma/client";
+import { Pool, prismaSessions } from "holdfast/pg";
+import { open } from "./database.ts";
+
+await using db = open({ readPreference: "primary" });
+await db.query(`create table owned as select generate_series(1, 20) as id;
+  alter table owned enable row level security, force row level security;
+  create policy own on owned using (id::text = current_setting('app.tenant'))`);
+const prisma = new PrismaClient({ adapter: new PrismaPg(new Pool(db)) }).$extends(
+  prismaSessions(db),
+);
+
+// All in one tick.
+await Promise.all(
+  Array.from({ length: 20 }, (_, n) => n + 1).map((id) =>
+    db.withSession(async () => {
+      const seen = await Promise.all([
+        prisma.owned.findUnique({ where: { id } }),
+        prisma.owned.findUnique({ where: { id: id % 20 + 1 } }),
+        prisma.$transaction([prisma.owned.count(), prisma.owned.findMany()]),
+      ]);
+      assert.deepEqual(seen, [{ id }, null, [1, [{ id }]]]);
+    }, { settings: { "app.tenant": id } })
+  ),
+);
