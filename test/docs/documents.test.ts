@@ -52,6 +52,7 @@ function fileOf({ where }: Block): string {
 beforeAll(async () => {
   if (missing) return;
   cluster = await startCluster({ replicas: 2, user: "app", database: "shop" });
+  await cluster.primary.query("create role member; grant member to app");
   for (const statement of SCHEMA) await cluster.primary.migrate(statement);
   await cluster.waitCaughtUp();
   const hosts = Object.fromEntries(

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { PrismaPg } from "@prisma/adapter-pg";
-// oxlint-disable-next-line typescript/ban-ts-comment
-// @ts-ignore: only `npm run test:latest` installs and generates it
 import { PrismaClient } from "@prisma/client";
 import { Pool, prismaSessions } from "holdfast/pg";
 import { open } from "./database.ts";
