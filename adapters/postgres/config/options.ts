@@ -53,8 +53,8 @@ export interface PostgresOptions {
   /** The same as `url`, under the name that `pg` has for it. */
   readonly connectionString?: string;
   /**
-   * The server's own URL, where `url` (or `hyperdrive`) leads through a pooler: a failover is carried out over it, whose
-   * locks need a session of their own. Other options hold for both, but for `host`, `port` and `hyperdrive`.
+   * The server's own URL, where `url` (or `hyperdrive`) leads through a pooler: a failover and `db.listen()` use it, which
+   * need a session of their own. Other options hold for both, but for `host`, `port` and `hyperdrive`.
    */
   readonly directUrl?: string;
   /**

@@ -99,7 +99,9 @@ function wordedState(by: string, state: SessionState, dialect: Dialect): string 
     case "setting":
       return `${by} sets something for its connection alone, and the next statement may run on another one. Set it in ` +
         `db.transaction() for that transaction, on ${KEEP}, or ` +
-        (isPostgres ? "for all connections: alter role … set" : "for all connections: set global");
+        (isPostgres
+          ? "for all connections: alter role … set. For one caller there is db.session({ role, settings })"
+          : "for all connections: set global");
     case "variable":
       return `${by} keeps a value on its connection, and the next statement may run on another one. Do both in one ` +
         `db.transaction(), or on ${KEEP}`;
