@@ -45,7 +45,7 @@ import { readSharing } from "./options/sharing.ts";
 import { readTokens } from "./options/tokens.ts";
 import { readSettings } from "./options/session-settings.ts";
 import { reserveFor, reserveOne } from "./reserving.ts";
-import { inSession } from "./sessions/listener-session.ts";
+import { inSession } from "./sessions/session-context.ts";
 import { refuseSettings } from "./sessions/refuse-settings.ts";
 import { awaitPosition, isToAsk, passBy } from "./sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "./sharing/apply-shared-state.ts";

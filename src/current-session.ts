@@ -8,7 +8,7 @@
 import { UsageError } from "./errors.ts";
 import type { AsyncLocal, Runtime } from "./ports.ts";
 import type { Session } from "./session.ts";
-import type { SessionContext } from "./sessions/listener-session.ts";
+import type { SessionContext } from "./sessions/session-context.ts";
 
 /** The current session of one client. */
 export class CurrentSession implements SessionContext {

@@ -198,11 +198,11 @@ export class Holdfast implements AsyncDisposable {
   }
 
   #open(options: SessionOptions, isBound: boolean, outer?: Session): Session {
-    const { waitUntil, context, handed, role, settings: own, ...given } = readSession(options);
+    const { waitUntil, context, handed, ...given } = readSession(options);
     const inherited = this.#scoped.get()?.settings;
-    const settings = role === undefined && own === undefined
-      ? inherited
-      : required(this.#has, "sessionSettings").readOptions({ role, settings: own }, inherited);
+    const settings = "role" in given || "settings" in given
+      ? required(this.#has, "sessionSettings").readOptions(given, inherited)
+      : inherited;
     const defaults = { ...given, settings };
     const source = sourceOfSession(this.#source, { waitUntil, context }, isBound);
     if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {

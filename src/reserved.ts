@@ -14,7 +14,7 @@ import { RESERVED_STATEMENT_KEYS, type ReservedStatementOptions } from "./option
 import type { Notice, Notification, TransactionState } from "./ports.ts";
 import { readSql, type Sql } from "./options/statement.ts";
 import { template } from "./statement/tag/fragment.ts";
-import { inSession } from "./sessions/listener-session.ts";
+import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
 
 /**

@@ -15,7 +15,7 @@ import {
   settingsOf,
   withBodyIn,
 } from "../requests/request-settings.ts";
-import { sessionOf } from "./session-of.ts";
+import { type RequestTerms, sessionOf } from "./session-of.ts";
 
 /** What a request carries: `new Hono<SessionEnv>()`. */
 export interface SessionEnv {
@@ -69,8 +69,15 @@ export function holdfastMiddleware(
   return async (c, next) => {
     const { scope = db.isScopedByDefault || hasSettings(options) } = options;
     const carried = carriedBy((name) => c.req.header(name), carrier);
+    let chosen: RequestTerms | undefined;
+    try {
+      if (hasSettings(options)) chosen = await settingsOf(options, [c]);
+    } catch (thrown) {
+      if (thrown instanceof Response) return respond(c, thrown);
+      throw thrown;
+    }
     const opened = await sessionOf(db, c, {
-      ...(hasSettings(options) ? await settingsOf(options, [c]) : undefined),
+      ...chosen,
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
       ...(readPreference === undefined ? undefined : { readPreference }),

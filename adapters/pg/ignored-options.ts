@@ -8,7 +8,7 @@ const ADDRESS: readonly string[] = "connectionString host port database user pas
   " ",
 );
 const SETTINGS: readonly string[] = [
-  ..."application_name options statement_timeout lock_timeout".split(" "),
+  ..."application_name options statement_timeout lock_timeout role settings".split(" "),
   "idle_in_transaction_session_timeout",
 ];
 
@@ -27,6 +27,7 @@ export function warnOfIgnored(options: object, of: "Pool" | "Client"): void {
     `holdfast: new ${of}(db, options) ignores ${
       names.join(", ")
     }. Give the address and TLS to the connector, ` +
-      "and settings as postgres({ url, statementTimeoutMs, applicationName, connection: { search_path } }).",
+      "and settings as postgres({ url, statementTimeoutMs, applicationName, connection: { search_path } }) " +
+      "or db.withSession(work, { role, settings }).",
   );
 }

@@ -13,7 +13,13 @@ import { type BookmarkCarrier, carriedBy, type Header, headerFor } from "./bookm
 import { contextIn, headersIn, nodeResponseIn, withHeader } from "./exchange.ts";
 import { addHeaderTo } from "./node-response.ts";
 import { bookmarkSoon, sessionWith } from "./request-session.ts";
-import { hasSettings, type RequestSettings, settingsOf, withBodyIn } from "./request-settings.ts";
+import {
+  hasSettings,
+  refuseRequest,
+  type RequestSettings,
+  settingsOf,
+  withBodyIn,
+} from "./request-settings.ts";
 
 /** Those of any handler: a function declares its own. */
 // deno-lint-ignore no-explicit-any
@@ -114,21 +120,27 @@ function checkOptions({ bookmark = "none", ...defaults }: SessionPerRequestOptio
 
 async function handle(
   db: Holdfast,
-  { bookmark: carrier = "none", role, settings, ...defaults }: SessionPerRequestOptions,
+  { bookmark: carrier = "none", ...defaults }: SessionPerRequestOptions,
   args: unknown[],
   handler: () => Promise<unknown>,
 ): Promise<unknown> {
   const ctx = defaults.waitUntil === undefined ? contextIn(args) : undefined;
-  const given = { role, settings } as RequestSettings<unknown[]>; // its functions declare the handler's arguments
-  const chosen = hasSettings(given) ? await settingsOf(given, args) : undefined;
-  const options = { ...defaults, ...chosen, ...(ctx && { ctx }) };
   const headerOf = carrier === "none" ? undefined : headersIn(args);
   const carried = headerOf && carriedBy(headerOf, carrier);
-  const session = db.forRequest(
-    carried === undefined ? db.session(options) : await sessionWith(db, options, carried),
-  );
+  let session: Session;
+  try {
+    const chosen = hasSettings(defaults) ? await settingsOf(defaults, args) : undefined;
+    const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions; // no function is left
+    session = db.forRequest(
+      carried === undefined ? db.session(options) : await sessionWith(db, options, carried),
+    );
+  } catch (error) {
+    if (!hasSettings(defaults)) throw error;
+    return await refuseRequest(error, args);
+  }
   const response = nodeResponseIn(args);
   if (response !== undefined) emitIn(db, session, args[0]);
+  if (response !== undefined && session.settings !== undefined) emitIn(db, session, response);
   if (headerOf === undefined) return withBodyIn(db, session, await db.runIn(session, handler));
   const header = () => headerOfSession(session, carrier, carried);
   if (response !== undefined) addHeaderTo(response, header);
@@ -149,9 +161,15 @@ function headerOfSession(
   );
 }
 
-/** The events of a request of `node:http` come from its socket, outside of the handler's asynchronous context. */
-function emitIn(db: Holdfast, session: Session, request: unknown): void {
-  const emitter = request as { emit: Handler };
+const SESSIONS: unique symbol = Symbol("holdfast.sessions");
+
+/**
+ * The events of a request and a response of `node:http` come from the socket, outside of the handler's asynchronous
+ * context. Of several wrappers the innermost counts, which has the settings of all.
+ */
+function emitIn(db: Holdfast, session: Session, target: unknown): void {
+  const emitter = target as { emit: Handler; [SESSIONS]?: Map<Holdfast, Session> };
   const { emit } = emitter;
-  emitter.emit = (...args) => db.runIn(session, () => emit.apply(request, args));
+  const sessions = (emitter[SESSIONS] ??= new Map<Holdfast, Session>()).set(db, session);
+  emitter.emit = (...args) => db.runIn(sessions.get(db) ?? session, () => emit.apply(target, args));
 }

@@ -1,5 +1,5 @@
 /**
- * Where Bun's `Response` differs from the standard's: a text gets its content type only when it is sent.
+ * Where Bun's `Response` differs from the standard's.
  *
  * @module
  */
@@ -13,4 +13,9 @@ export function hasImplicitType(response: Response): boolean {
   const { Bun: bun } = globalThis as { Bun?: { inspect(value: unknown): string } };
   if (bun === undefined || response.headers.has("content-type")) return false;
   return Number(/^Response \(([\d.]+) /.exec(bun.inspect(response))?.[1]) > 0;
+}
+
+/** Whether a stream's `pull()` runs in the asynchronous context in which the stream was made. */
+export function keepsContextOfBody(): boolean {
+  return "Bun" in globalThis;
 }

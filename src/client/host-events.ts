@@ -12,7 +12,7 @@ import type { EventType, HoldfastEvent } from "../model/event.ts";
 import type { BelievedRole } from "../model/role-event.ts";
 import type { Unstamped } from "../observability/event-bus.ts";
 import type { Observer } from "../ports.ts";
-import { inSession } from "../sessions/listener-session.ts";
+import { inSession } from "../sessions/session-context.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 
 /** `watchHosts` emits these for the whole endpoint. */

@@ -15,5 +15,5 @@ export interface SessionSettings {
 
 /** The message for a statement whose settings differ from those of the open transaction. */
 export const OTHER_SETTINGS: string =
-  "A transaction has the role and the settings of the session that began it, and this statement is of a session with " +
-  "others. Nothing was sent: begin the transaction inside the same db.withSession(), on a client of its own";
+  "A transaction or a reserved connection has the role and the settings of the session that began it, and this " +
+  "statement is of a session with others. Nothing was sent: begin it inside the same db.withSession()";

@@ -159,12 +159,12 @@ export interface SessionOptions extends SessionDefaults {
    * The database role of each call, as by `SET LOCAL ROLE`. The role of the login has to be a member of it.
    * @default {that of the current session, else that of the login}
    */
-  readonly role?: string | undefined;
+  readonly role?: string;
   /**
    * PostgreSQL's settings for each call, as by `SET LOCAL`: `{ "app.tenant": id, search_path: [schema] }`. They are added
    * to those of the current session, and reach no other caller. A call that cannot have them is refused.
    */
-  readonly settings?: Readonly<Record<string, SettingValue>> | undefined;
+  readonly settings?: Readonly<Record<string, SettingValue>>;
   /**
    * The request's execution context (Workers). Work that outlives the response, such as a probe, is passed to
    * its `waitUntil`, and the session refuses calls of other requests. Without it the request is found for each call.

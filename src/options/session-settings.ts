@@ -23,9 +23,11 @@ const LONE_SURROGATE = /[\ud800-\udfff]/u;
 
 /** `undefined`: there are none. Throws an `OptionError`, which shows no value. */
 export function readSettings(
-  { role, settings = {} }: Pick<SessionOptions, "role" | "settings">,
+  given: Pick<SessionOptions, "role" | "settings">,
   outer?: SessionSettings,
 ): SessionSettings | undefined {
+  // An `undefined` is refused: a claim that is missing must not leave a call with the rights of the login.
+  const { role, settings } = { settings: {}, ...given };
   const inspector = new Inspector();
   const values = new Map(outer?.entries);
   const add = (path: string, name: string, value: unknown): void => {
@@ -44,7 +46,7 @@ export function readSettings(
     const shown = /^[\w.$]{1,80}$/.test(name) ? name : "(a name that is not shown)";
     add(`options.settings.${shown}`, name.replace(/[A-Z]/g, (c) => c.toLowerCase()), value);
   }
-  if (role !== undefined) add("options.role", "role", role);
+  if ("role" in given) add("options.role", "role", role);
   const entries = [...values].sort(([a], [b]) => b === "role" || (a !== "role" && a < b) ? -1 : 1);
   const key = entries.flat().join("\0");
   if (entries.length > MAX_SETTINGS || key.length > MAX_LENGTH) {

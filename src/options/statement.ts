@@ -39,7 +39,7 @@ function readFragment(
     const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
     const advice = isOfPg ? '. Give a tool that expects pg a new Pool(db) of "holdfast/pg"' : "";
     inspector.refuse("statement", statement, `a text, or a fragment made by the sql tag${advice}`);
-  } else if (params !== undefined) {
+  } else if (params !== undefined && !(Array.isArray(params) && params.length === 0)) {
     refuseParams(params, "nothing: a fragment brings its own parameters");
   } else {
     const { text, params: own } = render(statement, client.dialect);

@@ -12,7 +12,7 @@ import type {
   FailoverSettings,
 } from "../failover/state.ts";
 import type { PositionQuestions } from "./ask-primary.ts";
-import type { SessionContext } from "./listener-session.ts";
+import type { SessionContext } from "./session-context.ts";
 
 /** The settings for reading your own writes. */
 export interface ReadYourWritesSettings {

@@ -18,6 +18,8 @@ test.each<[string, object]>([
   ["the role none", { role: "none" }],
   ["the role none among the settings", { settings: { ROLE: "none" } }],
   ["an empty role", { role: "" }],
+  ["a role that is missing", { role: undefined }],
+  ["settings that are missing", { settings: undefined }],
   ["a role that is null", { role: null }],
   ["a value that is missing", { settings: { "a.b": undefined } }],
   ["NaN", { settings: { "a.b": NaN } }],

@@ -1,5 +1,8 @@
 import { AsyncResource } from "node:async_hooks";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
 import { nextTick } from "node:process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -34,6 +37,50 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
       expect(await who(db.session({ settings: { "App.Tenant": 2 } }))).toEqual(of("2"));
       expect(await who(outside)).toEqual(NOBODY);
     }, as("t1"));
+  });
+
+  test("a transaction or a reserved connection refuses the statement of a later session", async () => {
+    const system = db.session();
+    const asOther = (on: Parameters<typeof who>[0]) => db.withSession(() => who(on), as("t2"));
+    await expect(db.transaction(asOther)).rejects.toThrow("of the session that began it");
+    await db.withSession(async () => {
+      await expect(db.reserve(asOther)).rejects.toThrow("of the session that began it");
+      expect(await system.transaction(who)).toEqual(NOBODY);
+    }, as("t1"));
+  });
+
+  test("on node:http late events have those of the inner wrapper, and a bad token gets an answer", async () => {
+    using logged = vi.spyOn(console, "error").mockReturnValue();
+    const { promise: heard, resolve } = Promise.withResolvers();
+    const inner = sessionPerRequest(db, (request: IncomingMessage, response: ServerResponse) => {
+      const closed = [request, response].map((one) =>
+        new Promise((got) => one.on("close", () => got(who())))
+      );
+      resolve(Promise.all(closed));
+      response.flushHeaders();
+    }, {
+      settings: ({ url }: IncomingMessage) =>
+        url === "/t1"
+          ? { "app.tenant": "t1" }
+          : Promise.reject(url === "/401" ? new Response("no", { status: 401 }) : new Error()),
+    });
+    const outer = sessionPerRequest(db, inner, { role: "member" });
+    await using server = createServer((...args) => void outer(...args)).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const send = (to: string) =>
+      fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/${to}`);
+    expect([(await send("401")).status, (await send("500")).status]).toEqual([401, 500]);
+    expect(logged).toHaveBeenCalledOnce();
+    await (await send("t1")).body?.cancel();
+    expect(await heard).toEqual([of("t1"), of("t1")]);
+    server.closeAllConnections();
+  });
+
+  test("a Response that a function throws is sent", async () => {
+    const options = { role: () => Promise.reject(new Response(null, { status: 401 })) };
+    const app = new Hono().use(holdfastMiddleware(db, options)).get("/", (c) => c.text("ran"));
+    const handler = sessionPerRequest(db, () => new Response("ran"), options);
+    expect([(await app.request("/")).status, (await handler()).status]).toEqual([401, 401]);
   });
 
   test("a pool that is made in a scope does not keep its settings", async () => {
@@ -160,7 +207,7 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
       const handler = sessionPerRequest(db, () => Promise.reject(new Error("ran")), {
         [name]: () => {},
       });
-      await expect(handler()).rejects.toThrow(`"${name}" returned nothing`);
+      await expect(handler()).rejects.toThrow(`options.${name}`);
     }
   });
 

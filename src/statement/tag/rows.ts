@@ -67,8 +67,17 @@ function columnsOf(caller: string, rows: readonly object[], allowed: readonly un
   return [...found];
 }
 
+/** Of an own key, or of a getter of the row's class. Never of `Object.prototype`, which may be polluted. */
 function ownValue(row: object, name: string): unknown {
-  return Object.hasOwn(row, name) ? Reflect.get(row, name) : undefined;
+  if (Object.hasOwn(row, name)) return Reflect.get(row, name);
+  for (
+    let of = Reflect.getPrototypeOf(row);
+    of && Reflect.getPrototypeOf(of);
+    of = Reflect.getPrototypeOf(of)
+  ) {
+    if (Reflect.getOwnPropertyDescriptor(of, name)?.get) return Reflect.get(row, name);
+  }
+  return undefined;
 }
 
 /** `($1, $2), ($3, default)`, as one fragment with a value for each column of each row. */
