@@ -35,6 +35,11 @@ export type {
   TransactionOptions,
 } from "./src/options/call.ts";
 export type { ReservedStatementOptions, ReserveOptions } from "./src/options/reserve.ts";
+export type {
+  ReservedStreamOptions,
+  StreamOptions,
+  TransactionStreamOptions,
+} from "./src/streaming/options.ts";
 export type { AlertOptions } from "./src/options/alerts.ts";
 export type {
   BalanceOptions,

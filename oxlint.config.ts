@@ -26,6 +26,7 @@ export const LAYERS: readonly string[] = [
   "listening",
   "client",
   "options",
+  "streaming",
 ];
 /** The folders of `adapters/postgres/`, in the same order. */
 export const DRIVER_LAYERS: readonly string[] = [

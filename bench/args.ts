@@ -22,9 +22,10 @@ export type Part =
   | "sessions"
   | "requests"
   | "tools"
+  | "streams"
   | "http";
 
-/** Narrows the parts throughput and http; what is missing means all. */
+/** Narrows the parts throughput, streams and http; what is missing means all. */
 export interface Selection {
   readonly runtimes?: readonly Runtime[] | undefined;
   readonly callers?: readonly number[] | undefined;
@@ -60,6 +61,7 @@ const PARTS: readonly Part[] = [
   "sessions",
   "requests",
   "tools",
+  "streams",
   "http",
 ];
 
@@ -90,6 +92,8 @@ Measures, side by side with what people would use instead:
               bookmark, by reading from the primary for a while, by neither
   requests    POST /query of an edge endpoint on Node and in workerd, beside a bare route of Hono over postgres.js
   tools       Kysely and Drizzle over the pool of holdfast/pg, beside the same over the real pg.Pool
+  streams     ten million rows streamed, copied in and copied out: rate and memory, beside postgres.js and
+              pg-copy-streams; also with a slow consumer, and beside one million
   http        CPU time per call to Neon and PlanetScale by HTTP, beside their own drivers
 
 All but core, fleet and http start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their
@@ -98,7 +102,7 @@ range. Everything takes about half an hour.
   --json          print one JSON object at the end and nothing else
   --quick         fewer and shorter rounds: to see that it works, not to quote
   --only <part>   one of the parts above; may be given several times
-  --runtime <r>   throughput and http: node, deno or bun; may be given several times
+  --runtime <r>   throughput, streams and http: node, deno or bun; may be given several times
   --callers <n>   throughput: instead of 1, 32, 100 and 1000; may be given several times
   --workload <w>  throughput: plain (quick statements alone) or mixed (slow ones among them)
   --help          this text

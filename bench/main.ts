@@ -29,6 +29,7 @@ import { measureSlow, type SlowEffort } from "./slow/measure.ts";
 import { measureSessions, type SessionsEffort } from "./sessions/measure.ts";
 import { sessionsReport } from "./sessions/report.ts";
 import { slowReport } from "./slow/report.ts";
+import { measureStreams, type StreamsEffort } from "./streams/measure.ts";
 import { measureThroughput, type ThroughputEffort } from "./throughput/measure.ts";
 import { throughputReport } from "./throughput/report.ts";
 import { measureTools, type ToolsEffort } from "./tools/measure.ts";
@@ -51,6 +52,7 @@ interface Efforts {
   readonly sessions: SessionsEffort;
   readonly requests: RequestsEffort;
   readonly tools: ToolsEffort;
+  readonly streams: StreamsEffort;
   readonly http: HttpEffort;
 }
 
@@ -69,6 +71,7 @@ const FULL: Efforts = {
   sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
   requests: { rounds: 45, warmUpMs: 100, turnMs: 400 },
   tools: { rounds: 9, turns: 6, turnMs: 100 },
+  streams: { rounds: 7, rows: 1_000_000 },
   http: { rounds: 151, warmUpRounds: 150 },
 };
 const QUICK: Efforts = {
@@ -85,6 +88,7 @@ const QUICK: Efforts = {
   sessions: { rounds: 1, warmUpMs: 300, turnMs: 500 },
   requests: { rounds: 1, warmUpMs: 300, turnMs: 500 },
   tools: { rounds: 3, turns: 2, turnMs: 100 },
+  streams: { rounds: 1, rows: 20_000 },
   http: { rounds: 3, warmUpRounds: 2 },
 };
 
@@ -155,6 +159,7 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<Parts> 
       async () => requestsReport(requests, await measureRequests(requests)),
     ),
     tools: await when("tools", async () => toolsReport(tools, await measureTools(tools))),
+    streams: await when("streams", () => measureStreams(efforts.streams, options)),
     http: await when("http", async () => ({ ...http, cases: await measureHttp(http, options) })),
   };
 }

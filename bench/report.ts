@@ -16,6 +16,8 @@ import { poolFigures, poolLines, type PoolReport } from "./pool/report.ts";
 import { requestsFigures, requestsLines, type RequestsReport } from "./requests/report.ts";
 import { sessionsFigures, sessionsLines, type SessionsReport } from "./sessions/report.ts";
 import { slowFigures, slowLines, type SlowReport } from "./slow/report.ts";
+import type { StreamsReport } from "./streams/measure.ts";
+import { streamsFigures, streamsLines } from "./streams/report.ts";
 import { brief, NAME, show, verdict } from "./text.ts";
 import { throughputFigures, throughputLines, type ThroughputReport } from "./throughput/report.ts";
 import { toolsFigures, toolsLines, type ToolsReport } from "./tools/report.ts";
@@ -46,6 +48,7 @@ export interface Parts {
   readonly sessions?: SessionsReport | undefined;
   readonly requests?: RequestsReport | undefined;
   readonly tools?: ToolsReport | undefined;
+  readonly streams?: StreamsReport | undefined;
   readonly http?: HttpReport | undefined;
 }
 
@@ -68,7 +71,7 @@ export function bundle(place: Place, parts: Parts): BenchResult {
 /** Whether every figure is a number. */
 export function isComplete(result: BenchResult): boolean {
   const { core, throughput, slow, pool, away, fleet, edge, worker, drivers, failover } = result;
-  const { sessions, requests, tools, http } = result;
+  const { sessions, requests, tools, streams, http } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -85,6 +88,7 @@ export function isComplete(result: BenchResult): boolean {
     ...(sessions === undefined ? [] : sessionsFigures(sessions)),
     ...(requests === undefined ? [] : requestsFigures(requests)),
     ...(tools === undefined ? [] : toolsFigures(tools)),
+    ...(streams === undefined ? [] : streamsFigures(streams)),
     ...(http === undefined ? [] : httpFigures(http)),
   ];
   return figures.every(isMeasured);
@@ -107,6 +111,7 @@ export function lines(result: BenchResult): readonly string[] {
     sessions,
     requests,
     tools,
+    streams,
     http,
   } = result;
   const load = `${place.loadBefore.toFixed(2)} → ${place.loadAfter.toFixed(2)}`;
@@ -125,6 +130,7 @@ export function lines(result: BenchResult): readonly string[] {
     ...(sessions === undefined ? [] : sessionsLines(sessions)),
     ...(requests === undefined ? [] : requestsLines(requests)),
     ...(tools === undefined ? [] : toolsLines(tools)),
+    ...(streams === undefined ? [] : streamsLines(streams)),
     ...(http === undefined ? [] : httpLines(http)),
   ];
 }

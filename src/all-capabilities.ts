@@ -18,6 +18,7 @@ import type {
   ReadYourWrites,
   SettingsOfSessions,
   Sharing,
+  Streaming,
   Transactions,
 } from "./capabilities.ts";
 import { runBatchOnce } from "./exactly-once/idempotent-batch.ts";
@@ -57,6 +58,7 @@ import { sharingStats } from "./sharing/sharing-stats.ts";
 import type { SharingOperation, SharingScope } from "./sharing/state.ts";
 import { sync } from "./sharing/sync.ts";
 import { startSharing, syncIfDue, syncWithCall } from "./sharing/sync-schedule.ts";
+import { stream } from "./streaming/stream.ts";
 import { Tokens } from "./tokens.ts";
 import { runBatch } from "./transactions/batch.ts";
 import { queryReadOnly } from "./transactions/read-only-query.ts";
@@ -70,6 +72,8 @@ export const transactions: Transactions = {
   reserveOne,
   reserveFor,
 };
+
+export const streaming: Streaming = { name: "streaming", stream };
 
 export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
@@ -177,6 +181,7 @@ export const listening: Listening = { name: "listening", listenOn, closing: stop
 /** Everything, in the order in which it takes part. */
 export const ALL: Required<Capabilities> = {
   transactions,
+  streaming,
   readYourWrites,
   sessionSettings,
   exactlyOnce,

@@ -6,6 +6,7 @@
 
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Capability } from "./client/capability.ts";
+import type { ClientState } from "./client/client-state.ts";
 import { UsageError } from "./errors.ts";
 import type { runBatchOnce } from "./exactly-once/idempotent-batch.ts";
 import type { runFunctionOnce } from "./exactly-once/idempotent-function.ts";
@@ -19,6 +20,8 @@ import type { readSettings } from "./options/session-settings.ts";
 import type { readTokens } from "./options/tokens.ts";
 import type { reserveFor, reserveOne } from "./reserving.ts";
 import type { isolateEverywhere, releaseHere } from "./sharing/operator-isolation.ts";
+import type { TransferHost } from "./streaming/host.ts";
+import type { stream } from "./streaming/stream.ts";
 import type { Tokens } from "./tokens.ts";
 import type { runBatch } from "./transactions/batch.ts";
 import type { queryReadOnly } from "./transactions/read-only-query.ts";
@@ -32,6 +35,12 @@ export interface Transactions extends Capability {
   readonly queryReadOnly: typeof queryReadOnly;
   readonly reserveOne: typeof reserveOne;
   readonly reserveFor: typeof reserveFor;
+}
+
+/** The function of streams. */
+export interface Streaming extends Capability {
+  readonly name: "streaming";
+  readonly stream: typeof stream;
 }
 
 /** The functions of exactly-once writes. */
@@ -91,6 +100,7 @@ export interface HedgedReads extends Capability {
 /** The capabilities that a client has. */
 export interface Capabilities {
   readonly transactions?: Transactions;
+  readonly streaming?: Streaming;
   readonly readYourWrites?: ReadYourWrites;
   readonly sessionSettings?: SettingsOfSessions;
   readonly exactlyOnce?: ExactlyOnce;
@@ -99,6 +109,12 @@ export interface Capabilities {
   readonly failover?: Failover;
   readonly sharing?: Sharing;
   readonly listening?: Listening;
+}
+
+/** As `required`, for a transaction or a reservation, which knows only its client. */
+export function streamingOf({ owner }: TransferHost): Streaming {
+  const found = (owner.client as ClientState).capabilities.find((one) => "stream" in one);
+  return found as Streaming | undefined ?? required({}, "streaming");
 }
 
 /** A capability that a call needs. Throws a `UsageError` that says how to add it. */

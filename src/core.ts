@@ -37,6 +37,7 @@ export interface CapabilityOf<Name extends string> {
 /** The capabilities that a client may have. */
 export interface ChosenCapabilities {
   readonly transactions?: CapabilityOf<"transactions">;
+  readonly streaming?: CapabilityOf<"streaming">;
   readonly readYourWrites?: CapabilityOf<"readYourWrites">;
   readonly sessionSettings?: CapabilityOf<"sessionSettings">;
   readonly exactlyOnce?: CapabilityOf<"exactlyOnce">;
@@ -49,6 +50,8 @@ export interface ChosenCapabilities {
 
 /** `db.transaction()`, `db.batch()` and `db.reserve()`. */
 export const transactions: CapabilityOf<"transactions"> = values.transactions;
+/** `db.stream()`. */
+export const streaming: CapabilityOf<"streaming"> = values.streaming;
 /**
  * Sessions read their own writes from replicas too, and give bookmarks. Without it a session's read that may go to a replica
  * may miss what the session has just written.

@@ -42,6 +42,8 @@ import { outward } from "./client/host-events.ts";
 import { declaredId } from "./model/endpoint.ts";
 import type { Observer } from "./ports.ts";
 import { allHostsOf } from "./find-endpoint.ts";
+import type { TransferHost } from "./streaming/host.ts";
+import type { StreamOptions } from "./streaming/options.ts";
 import type { Tokens } from "./tokens.ts";
 import type { Transaction } from "./transaction.ts";
 import type { ClientState, EndpointState, ScopeSource } from "./client/client-state.ts";
@@ -106,6 +108,24 @@ export class Holdfast implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Result<R>> {
     return this.#current.execute<R>(statement, params, options);
+  }
+
+  /**
+   * The rows of one statement, for `for await`, in constant memory. It begins with the loop, where `query` would run, and is
+   * retried until its first row. Leaving the loop stops the server. A write is committed only if the loop comes to its end.
+   * It belongs to the session that is current now, wherever it is read.
+   */
+  stream<R = Row>(
+    statement: Sql,
+    params?: readonly unknown[],
+    options?: StreamOptions,
+  ): AsyncIterableIterator<R> {
+    return this.#current.stream<R>(statement, params, options);
+  }
+
+  /** @internal For streams, and for `holdfast/copy`. */
+  get transferHost(): TransferHost {
+    return this.#current.transferHost;
   }
 
   /** Runs a template. Each `${value}` becomes a parameter, each nested fragment a part of the text. */

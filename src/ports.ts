@@ -19,6 +19,7 @@ import type { Signer } from "./model/signer.ts";
 import type { RoleReport } from "./model/role-report.ts";
 import type { ServerView } from "./model/server-view.ts";
 import type { BoundText, TransactionTerms } from "./model/transaction.ts";
+import type { Transfer } from "./model/transfer.ts";
 import type { AlertEventRecord, HoldfastEvent } from "./model/event.ts";
 
 export type { RoleReport };
@@ -163,6 +164,8 @@ export interface RunOptions {
   readonly prepare: boolean;
   /** Whether the prepared statement may stay on its connection for the next call. @default {`prepare`} */
   readonly mayStay?: boolean;
+  /** @internal It is a part of a stream, or a COPY. */
+  readonly transfer?: Transfer;
   /** Whether a query cache between the client and the database may answer with an older result. @default {false} */
   readonly mayBeOld?: boolean;
   /**
@@ -436,6 +439,8 @@ export interface Connector {
   readonly transactions: boolean;
   /** Whether its connections have `runBatch`. @default {false} */
   readonly batches?: boolean;
+  /** @internal Whether its connections heed `RunOptions.transfer`. */
+  readonly streams?: boolean;
   /** @internal Whether its connections have `runSteps` and `runReadOnly`. */
   readonly runsSteps?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { streamingOf } from "./capabilities.ts";
 import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
@@ -16,6 +17,8 @@ import { readSql, type Sql } from "./options/statement.ts";
 import { template } from "./statement/tag/fragment.ts";
 import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
+import type { TransferHost } from "./streaming/host.ts";
+import type { ReservedStreamOptions } from "./streaming/options.ts";
 
 /**
  * A connection that is yours until you release it: one session of the database. You may send any text on it,
@@ -87,6 +90,23 @@ export class ReservedConnection implements AsyncDisposable {
     options?: ReservedStatementOptions,
   ): Promise<Result<R>> {
     return this.query<R>(statement, params, options);
+  }
+
+  /**
+   * The rows of one statement, fetched in batches. Outside a transaction it has one of its own, and other statements are
+   * refused until the loop ends.
+   */
+  stream<R = Row>(
+    statement: Sql,
+    params?: readonly unknown[],
+    options?: ReservedStreamOptions,
+  ): AsyncIterableIterator<R> {
+    return streamingOf(this.transferHost).stream<R>(this.transferHost, statement, params, options);
+  }
+
+  /** @internal For streams, and for `holdfast/copy`. */
+  get transferHost(): TransferHost {
+    return { kind: "reserved", owner: this.#reservation };
   }
 
   /** Runs a template, as `session.sql` does. */

@@ -38,6 +38,8 @@ import { SessionReads } from "./session-reads.ts";
 import { type BatchStatement, readBatch, readSql, type Sql } from "./options/statement.ts";
 import { template } from "./statement/tag/fragment.ts";
 import { planFor } from "./statement/statement-cache.ts";
+import type { TransferHost } from "./streaming/host.ts";
+import type { StreamOptions } from "./streaming/options.ts";
 import { tokenFor } from "./options/tokens.ts";
 import { type MarkedTransaction, readTransaction } from "./transaction-call.ts";
 import type { Tokens } from "./tokens.ts";
@@ -110,6 +112,38 @@ export class Session implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Result<R>> {
     return this.#run(() => ({ ...this.#call(statement, params, options), onPrimary: true }));
+  }
+
+  /**
+   * The rows of one statement, for `for await`, in constant memory. It begins with the loop, where `query` would run, and is
+   * retried until its first row. Leaving the loop stops the server. A write is committed only if the loop comes to its end.
+   */
+  stream<R = Row>(
+    statement: Sql,
+    params?: readonly unknown[],
+    options?: StreamOptions,
+  ): AsyncIterableIterator<R> {
+    return required(this.#has, "streaming").stream<R>(
+      this.transferHost,
+      statement,
+      params,
+      options,
+    );
+  }
+
+  /** @internal For streams, and for `holdfast/copy`. */
+  get transferHost(): TransferHost {
+    return {
+      kind: "session",
+      owner: this.#source,
+      signal: this.#defaults.signal,
+      terms: async (options) => {
+        const terms = (): ReserveTerms =>
+          reserveTerms(this.#client, this.#defaults, this.#reads, options);
+        await this.#begin(terms);
+        return terms();
+      },
+    };
   }
 
   /** Runs a template. Each `${value}` becomes a parameter, each nested fragment a part of the text. */

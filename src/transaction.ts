@@ -4,12 +4,15 @@
  * @module
  */
 
+import { streamingOf } from "./capabilities.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
 import { checkedOptions, STATEMENT_KEYS, type StatementOptions } from "./options/call.ts";
 import { readSql, type Sql } from "./options/statement.ts";
 import { template } from "./statement/tag/fragment.ts";
+import type { TransferHost } from "./streaming/host.ts";
+import type { TransactionStreamOptions } from "./streaming/options.ts";
 
 /** A transaction, passed to your function. Its statements run in their order; those started together may be sent together. */
 export class Transaction {
@@ -50,6 +53,23 @@ export class Transaction {
     options?: StatementOptions,
   ): Promise<Result<R>> {
     return this.query<R>(statement, params, options);
+  }
+
+  /**
+   * The rows of one statement, fetched in batches. Other statements may run in the loop, and after leaving it. A write is
+   * done as a whole before its first row.
+   */
+  stream<R = Row>(
+    statement: Sql,
+    params?: readonly unknown[],
+    options?: TransactionStreamOptions,
+  ): AsyncIterableIterator<R> {
+    return streamingOf(this.transferHost).stream<R>(this.transferHost, statement, params, options);
+  }
+
+  /** @internal For streams, and for `holdfast/copy`. */
+  get transferHost(): TransferHost {
+    return { kind: "transaction", owner: this.#open, savepoint: this.#savepoint };
   }
 
   /** Runs a template, as `session.sql` does. */

@@ -301,7 +301,7 @@ export class ClientSession implements IdleHolder, StatementListener {
       if (ready !== undefined) await ready;
       const options = this.#options.of(bound, plan, limiting);
       const settings = own.settingsFor(plan, this.#caller.settings);
-      const outcome = await own.run(plan, bound.values, needs, { ...options, settings });
+      const outcome = await own.run(plan, bound, needs, { ...options, settings });
       if (own.mayHaveLetGo && this.#group.lacksConnections) await own.checkHolds();
       return outcome;
     } catch (error) {

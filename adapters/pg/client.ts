@@ -103,13 +103,17 @@ function attach(client: pg.Client, connection: ClientConnection): void {
   const emit = client.emit.bind(client);
   client.emit = (event: string | symbol, ...args: unknown[]): boolean =>
     (event !== "error" || client.listenerCount("error") > 0) && emit(event, ...args);
-  followCallers(client as unknown as Queue, connection);
+  const queue = client as unknown as Queue;
+  connection.activeQuery = () => queue._queryQueue ? queue._activeQuery : queue.activeQuery;
+  followCallers(queue, connection);
 }
 
 /** The queue of a client's queries. It has the underscore since `pg` 8.17. */
 interface Queue {
   readonly _queryQueue?: Queued[];
   readonly queryQueue: Queued[];
+  readonly _activeQuery?: Queued | null;
+  readonly activeQuery?: Queued | null;
   readonly readyForQuery?: boolean;
   _pulseQueryQueue(): void;
 }

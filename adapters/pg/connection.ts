@@ -13,6 +13,8 @@ import type { Notice, Notification } from "../../src/ports.ts";
 import { asCallerOf, noteCaller, type Waiting } from "./caller-context.ts";
 import type { ClientGroup } from "./client-group.ts";
 import { ClientSession, type Fate, type Outcome, type SessionListener } from "./client-session.ts";
+import { ClientSocket } from "./client-socket.ts";
+import { isCopyStream, runCopyStream } from "./copy-stream.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { type Answered, tellResult, tellSafely } from "./messages.ts";
 import { parametersOf, wellFormed } from "./parameters.ts";
@@ -29,12 +31,13 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Named statements, by name: queries look them up here. */
   readonly parsedStatements: Record<string, string> = {};
   readonly submittedNamedStatements: Record<string, string> = {};
-  /** Clients end a connection by it when something takes too long. */
-  readonly stream: EventEmitter;
+  readonly stream: ClientSocket = new ClientSocket(() => this.end());
   /** A client reads it to know whether there is something to end. */
   _connecting = false;
   /** Set by the client, which has the listeners. */
   wantsNotices: () => boolean = () => false;
+  /** Set by the client. */
+  activeQuery: () => object | null | undefined = () => undefined;
   /** Set by the pool: removes the client, which is idle there. */
   leavePool: () => void = noop;
   readonly #group: ClientGroup;
@@ -55,12 +58,6 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     super();
     this.#group = group;
     this.#session = new ClientSession(group, this);
-    this.stream = Object.assign(new EventEmitter(), {
-      writable: true,
-      destroy: () => this.end(),
-      ref: noop,
-      unref: noop,
-    });
   }
 
   /** After its end the client has failed all its queries itself, as one whose socket was closed. */
@@ -97,6 +94,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 
   describe(): void {}
+
+  sendCopyFail(reason: string): void {
+    this.stream.copyIn?.fail(reason);
+  }
 
   execute({ rows }: { readonly rows?: number }): void {
     this.#asked = rows ?? 0;
@@ -225,7 +226,15 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       return void this.#waiting.push(bound);
     }
     this.#isRunning = true;
-    this.#session.run(bound).then(
+    const query = bound.protocol === "simple" ? this.activeQuery() : undefined;
+    const running = isCopyStream(query)
+      ? runCopyStream(
+        { group: this.#group, session: this.#session, connection: this },
+        bound.text,
+        query,
+      )
+      : this.#session.run(bound);
+    running.then(
       (outcome) => this.#settle(() => this.#tell(outcome, bound)),
       (error: unknown) => this.#settle(() => this.emit("errorMessage", error)),
     );

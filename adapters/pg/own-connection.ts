@@ -14,6 +14,7 @@ import type { Answered } from "./messages.ts";
 import type { NativeOptions, Reservation } from "../../src/native-session.ts";
 import { LeftState, STILL_HOLDS } from "./state/left-state.ts";
 import type { Needs } from "./state/needs.ts";
+import type { Bound } from "./statement-options.ts";
 
 /** One client's, from its reservation until it is given back. */
 export class OwnConnection {
@@ -68,7 +69,7 @@ export class OwnConnection {
   /** Runs a text. Of a script it resolves to the answer of each statement. */
   async run(
     plan: Plan,
-    params: readonly unknown[],
+    { values: params, transfer }: Bound,
     needs: Needs,
     { native, timeoutMs, signal, settings }: NativeOptions & {
       readonly settings: SessionSettings | undefined;
@@ -107,7 +108,7 @@ export class OwnConnection {
       const isScript = statements !== 1 && native.protocol === "simple";
       return isScript
         ? (await reservation.run<Answer<RawRow>>({ ...call, isScript })).rows
-        : await reservation.run<RawRow>(call);
+        : await reservation.run<RawRow>(transfer === undefined ? call : { ...call, transfer });
     } finally {
       // A BEGIN waits for a statement only in this turn of the event loop: `now()` is the time of the BEGIN.
       if (mayDefer) setImmediate(() => void reservation.flushBegin());

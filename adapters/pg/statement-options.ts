@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Transfer } from "../../src/model/transfer.ts";
 import type { NativeOptions, NativeSession, StatementListener } from "../../src/native-session.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
@@ -13,6 +14,8 @@ export interface Bound {
   readonly text: string;
   readonly values: readonly unknown[];
   readonly protocol: "simple" | "unnamed" | "named";
+  /** Only in a transaction. */
+  readonly transfer?: Transfer;
 }
 
 /** Made once for each protocol. */

@@ -81,6 +81,7 @@ function connectorTo(
     name: "postgres",
     dialect: "postgres",
     transport: "socket",
+    streams: true,
     transactions: true,
     places: true,
     appliesSettings: true,

@@ -263,6 +263,7 @@ export class Attempt<R>
   wake(): void {
     if (this.isSettled) return;
     const now = this.#client.runtime.clock.now();
+    this.#followProgress(now);
     if (now >= this.operation.deadlineAt) return this.#expire();
     if (this.lease && isOnReplaced(this.#endpoint, this.operation, this.lease, now)) {
       return this.giveUp(primaryReplaced("unknown"));
@@ -282,6 +283,16 @@ export class Attempt<R>
       this.#checkAt = now + this.#liveness.run(now);
     }
     this.#arm(now);
+  }
+
+  /** The time in which a stream or a COPY waits for the application is not the endpoint's. */
+  #followProgress(now: number): void {
+    const { transfer, startedAt, timeoutMs } = this.operation;
+    if (transfer === undefined || !("progress" in transfer)) return;
+    const since = Math.max(startedAt, transfer.progress.waitsSince ?? now);
+    this.operation.deadlineAt = since + timeoutMs;
+    this.#runAt = this.#client.deadlineTimers.awake(now) - (now - since);
+    this.#checkAt = Math.max(this.#checkAt, since + this.#client.settings.probe.doubtAfterMs);
   }
 
   #waitFrom(awakeAt: number): void {
@@ -349,6 +360,7 @@ export class Attempt<R>
     if (isAnswerInDoubt(endpoint, operation, lease, now)) {
       return this.giveUp(primaryReplaced("unknown"));
     }
+    if (operation.transfer !== undefined) this.#followProgress(now);
     const awakeAt = this.#client.deadlineTimers.awake(now);
     operation.now = now;
     operation.serviceMs = awakeAt - this.#runAt;
@@ -443,6 +455,7 @@ export class Attempt<R>
   }
 
   #ranMs(now: number): number {
+    this.#followProgress(now);
     return this.#client.deadlineTimers.awake(now) - this.#runAt;
   }
 

@@ -12,6 +12,7 @@ import type { SessionSettings } from "../model/session-settings.ts";
 import type { Safety, Statement } from "../model/statement.ts";
 import type { Trace } from "../model/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
+import type { Transfer } from "../model/transfer.ts";
 import type { Connection, PipelineReceiver, RunOptions } from "../ports.ts";
 import type { HedgeStrategy } from "./rules/hedge.ts";
 import type { Plan } from "../statement/statement-cache.ts";
@@ -80,6 +81,7 @@ export interface Operation {
   readonly statement: Statement;
   /** Runs instead of `statement`, which then only serves messages and the classification. */
   readonly batch: Batch | undefined;
+  readonly transfer: Transfer | undefined;
   /** The cached classification of the text. */
   readonly plan: Plan;
   /** Becomes a write when a replica refuses what was taken for a read. */
@@ -100,7 +102,8 @@ export interface Operation {
   /** The time when the clock was last read for this call. Reading it costs, and between two waits no time passes. */
   now: number;
   readonly timeoutMs: number;
-  readonly deadlineAt: number;
+  /** That of a transfer moves with its progress. */
+  deadlineAt: number;
   readonly signal: AbortSignal | undefined;
   /** The trace span that gets the attempts as events. */
   readonly trace: Trace | undefined;
@@ -247,6 +250,11 @@ export function secretsOf({ statement: { params }, settings }: Operation): reado
 
 function optionsOfFirstCopy(operation: Operation): RunOptions {
   const how = optionsByText(operation);
+  const { transfer, raw } = operation;
+  // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
+  if (transfer !== undefined) {
+    return { ...how, raw, transfer, prepare: transfer.kind !== "copy", mayStay: false };
+  }
   const protocol = operation.native?.protocol;
   if (protocol !== undefined) {
     // Only a simple query may hold several statements.

@@ -11,6 +11,7 @@ import type { Bookmark } from "../model/place.ts";
 import type { RowMode } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Trace } from "../model/trace.ts";
+import type { Transfer } from "../model/transfer.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import { deposit } from "./rules/retry-budget.ts";
 import type { HedgeStrategy } from "./rules/hedge.ts";
@@ -41,6 +42,8 @@ export interface Call {
   readonly trace?: Trace | undefined;
   /** Runs instead of `text` and `params`, which then only serve messages. */
   readonly batch?: Batch;
+  /** It is a part of a stream, or a COPY. Only on a pinned connection. */
+  readonly transfer?: Transfer | undefined;
   /** The pinned connection of the transaction or reservation that the call belongs to. */
   readonly pinnedConnection?: PinnedConnection;
   /** Whether values come back as the texts that the database sent. */
@@ -68,6 +71,7 @@ export type InsideCall = Pick<
   Call,
   | "text"
   | "params"
+  | "transfer"
   | "timeoutMs"
   | "signal"
   | "isControl"
@@ -131,6 +135,7 @@ class CallOperation implements Operation {
   readonly scope;
   readonly statement;
   readonly batch;
+  readonly transfer;
   readonly plan;
   work: Operation["work"];
   safety: Operation["safety"];
@@ -140,7 +145,7 @@ class CallOperation implements Operation {
   readonly startedAt;
   now;
   readonly timeoutMs;
-  readonly deadlineAt;
+  deadlineAt;
   readonly signal;
   readonly trace;
   readonly pinnedConnection;
@@ -180,6 +185,7 @@ class CallOperation implements Operation {
     this.scope = scope;
     this.statement = statement;
     this.batch = call.batch;
+    this.transfer = call.transfer;
     this.plan = plan;
     this.work = isRead && call.onPrimary !== true ? "read" : "write";
     this.safety = isRead ? "read" : call.idempotent === true ? "idempotent" : "write";

@@ -14,6 +14,7 @@ import type { CloseReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Executed } from "../model/outcome.ts";
 import type { Row } from "../model/result.ts";
+import type { ExclusiveUse } from "../model/transfer.ts";
 import type { Notice, Notification, TransactionState } from "../ports.ts";
 import { tellQuietly } from "../observability/event-bus.ts";
 import { findPrimaryAgain, isReplacedPrimary, type PinnedResult } from "./pinned-statement.ts";
@@ -81,6 +82,7 @@ export class Reservation {
   replacements = 0;
   /** Why its connection was lost while nothing ran on it, as the connector reported it. */
   idleFailure: Failure | undefined;
+  exclusiveUse: ExclusiveUse | undefined;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
   readonly #pinned: PinnedConnection;
@@ -188,6 +190,7 @@ export class Reservation {
   /** Runs one statement, after those already asked for. */
   run<R = Row>(call: ReservedCall): Promise<PinnedResult<R>> {
     if (this.#isReleased) return Promise.reject(new ClosedError(RELEASED));
+    if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
     const turn = this.#lastStatement.then(() =>
       this.#deferBegin<R>(call) ?? this.#runInTurn<R>(call)
     );
@@ -208,6 +211,7 @@ export class Reservation {
     if (!this.#isReleased) {
       this.#isReleased = true;
       this.#isDestroyed = destroys;
+      this.exclusiveUse?.stop();
       if (destroys) this.#destroyConnection("abandoned");
       this.#lastStatement = this.#lastStatement.then(() => this.#giveBack());
       this.#scope.keep(this.#lastStatement);

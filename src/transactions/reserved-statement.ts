@@ -87,7 +87,9 @@ export class ReservedRun {
         signal: call.signal ?? this.#terms.signal,
         settings: call.settings ?? (call.text === OPENS_SESSION ? undefined : this.#terms.settings),
         readOnly: !this.#terms.onPrimary,
-        because: "it belongs to a reserved connection",
+        because: call.transfer === undefined
+          ? "it belongs to a reserved connection"
+          : "its stream or COPY had begun",
       });
       this.#note(plan, result.command);
       return result;

@@ -263,6 +263,7 @@ export class TransactionConnection {
   }
 
   #isStep(statement: QueuedStatement): boolean {
+    if ((statement.call.transfer?.kind ?? "open") !== "open") return false;
     return statement.isCommit === true || isStep(this.#planOf(statement));
   }
 

@@ -18,6 +18,7 @@ import {
   UsageError,
 } from "../errors.ts";
 import type { Result, Row } from "../model/result.ts";
+import type { ExclusiveUse } from "../model/transfer.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { endLocks } from "../call/end-locks.ts";
@@ -45,6 +46,7 @@ interface AskedStatement extends QueuedStatement {
 /** The transaction that the caller's function works with. */
 export class OpenTransaction {
   readonly client: SessionClient;
+  exclusiveUse: ExclusiveUse | undefined;
   readonly #scope: SessionScope;
   readonly #connection: TransactionConnection;
   readonly #call: TransactionCall;
@@ -76,6 +78,7 @@ export class OpenTransaction {
    * @param handle the savepoint through whose handle it was asked for
    */
   run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
+    if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
     if (this.#savepoints === undefined) return this.#gather(call) as Promise<Result<R>>;
     const { plans, dialect } = this.client;
     const { intent, callsUnknown } = planFor(plans, call.text, dialect).classification;
@@ -99,6 +102,7 @@ export class OpenTransaction {
 
   /** Runs `work` under a savepoint; when it throws, only what it did is undone. */
   savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
+    if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
     this.#savepoints ??= new Savepoints({
       clock: this.client.runtime.clock,
       context: this.client.runtime.asyncLocal?.(),
@@ -120,6 +124,7 @@ export class OpenTransaction {
 
   /** Runs the deferred statements, and commits. If the connection is lost now, the outcome is unknown. */
   commit(): Promise<void> {
+    this.exclusiveUse?.stop();
     return this.#inTurn(() => this.#commitNow());
   }
 
@@ -165,6 +170,7 @@ export class OpenTransaction {
 
   /** Rolls back. Never rejects: the caller gets the error that led to the rollback. */
   rollback(): Promise<void> {
+    this.exclusiveUse?.stop();
     return this.#inTurn(() => this.#rollBackNow().then(() => this.#end()));
   }
 

@@ -24,6 +24,7 @@ describe("parse()", () => {
         "sessions",
         "requests",
         "tools",
+        "streams",
         "http",
       ],
     };

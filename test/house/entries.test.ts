@@ -14,6 +14,7 @@ import { globalsOf } from "./globals.ts";
 
 /** What is left to be imported. Every other entry: nothing. */
 const IMPORTS: Readonly<Record<string, readonly string[]>> = {
+  "./copy": ["node:buffer", "node:timers"],
   "./drizzle": [
     "drizzle-orm",
     "drizzle-orm/migrator",
@@ -33,6 +34,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./opentelemetry": ["@opentelemetry/api"],
   "./pg": [
     "node:async_hooks",
+    "node:buffer",
     "node:events",
     "node:os",
     "node:process",

@@ -9,6 +9,7 @@ import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { ServerWarning } from "../../../src/model/result.ts";
+import type { Sink } from "../../../src/model/transfer.ts";
 import type { Notification, TransactionState } from "../../../src/ports.ts";
 import { isOfUnknownEnd } from "../config/hyperdrive.ts";
 import {
@@ -39,6 +40,7 @@ import {
 } from "../protocol/failure.ts";
 import { Framer, MAX_MESSAGE_BYTES } from "../protocol/framer.ts";
 import type { RowDecoders } from "../types/row-decoder.ts";
+import type { TypeMap } from "../types/type-map.ts";
 import type { Abandoned } from "./cancel.ts";
 import type { SessionStatus } from "./session-status.ts";
 import { sayGoodbye } from "./socket.ts";
@@ -72,11 +74,19 @@ export interface PipelineListener {
   ended(wasIdle: boolean, isByClient: boolean): void;
 }
 
+/** Takes the messages of a COPY (`adapters/copy/`). */
+export interface CopyHandler {
+  message(pipeline: Pipeline, bytes: Buffer, at: number, end: number): void;
+  /** The server has ended the COPY with an error. Returns the one to report. */
+  refused(fields: ServerFields): ServerFields;
+}
+
 /** What a pipeline is made of. */
 export interface PipelineParts {
   readonly socket: Socket;
   readonly status: SessionStatus;
   readonly decoders: RowDecoders;
+  readonly types: TypeMap;
   readonly listener: PipelineListener;
   readonly isHyperdrive: boolean;
   /** Asks the server, over another socket, to stop what runs here, and closes this socket then. */
@@ -97,7 +107,7 @@ export class Pipeline {
   received = 0;
   /** Gets the body of each Authentication message, and returns whether the login was accepted. Until then no answer is. */
   authenticate: ((body: Buffer) => boolean) | undefined;
-  readonly #parts: PipelineParts;
+  readonly parts: PipelineParts;
   readonly #framer: Framer = new Framer((bytes, at, end) => this.#handle(bytes, at, end));
   /** The request that is being answered, and its step. */
   #request: Request | undefined;
@@ -105,13 +115,14 @@ export class Pipeline {
   #isAnswering = false;
   /** How many requests were added outside a transaction. */
   #transactions = 0;
+  #isPaused = false;
   #error: ServerFields | Failure | undefined;
   #warning: ServerWarning | undefined;
   /** Called when the server is done with what nobody waits for any more. */
   #abandoned: (() => void) | undefined;
 
   constructor(parts: PipelineParts) {
-    const { socket } = this.#parts = parts;
+    const { socket } = this.parts = parts;
     this.status = parts.status;
     this.writes = new WriteBuffer(socket);
     const closed = (): void => this.end(lineFailure("CONNECTION_CLOSED", this.#phase));
@@ -136,11 +147,25 @@ export class Pipeline {
     this.last = request;
   }
 
+  /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
+  pause(sink: Sink<never>): void {
+    if (this.#isPaused || this.#request === undefined) return;
+    this.#isPaused = true;
+    this.parts.socket.pause();
+    void sink.drained().then(() => this.#resume());
+  }
+
+  #resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.parts.socket.resume();
+  }
+
   /** Ends the connection at once, and has the server cancel what runs. */
   destroy(): void {
     if (this.state === "ended") return;
     const { key } = this.status;
-    const { socket: line, cancel } = this.#parts;
+    const { socket: line, cancel } = this.parts;
     const failure = lineFailure("CONNECTION_DESTROYED", this.#phase);
     const isRunning = this.#request !== undefined && this.state === "open" &&
       this.writes.size === 0;
@@ -162,7 +187,7 @@ export class Pipeline {
       return Promise.resolve(this.destroy());
     }
     this.state = "closing";
-    return sayGoodbye(this.#parts.socket, this.writes.terminate().take());
+    return sayGoodbye(this.parts.socket, this.writes.terminate().take());
   }
 
   /** The only end there is, whoever saw it first. */
@@ -175,14 +200,19 @@ export class Pipeline {
     this.state = "ended";
     this.endedBy = failure;
     this.#answerNext(undefined);
-    if (this.#abandoned === undefined) this.#parts.socket.destroy();
+    if (this.#abandoned === undefined) this.parts.socket.destroy();
     request?.lost(failure);
     for (let follower = request?.follower; follower !== undefined; follower = follower.follower) {
       const unknown = lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message);
       follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
     }
     const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
-    this.#parts.listener.ended(request === undefined && state === "open", isByClient);
+    this.parts.listener.ended(request === undefined && state === "open", isByClient);
+  }
+
+  get #copy(): CopyHandler | undefined {
+    const transfer = this.#step?.options.transfer;
+    return transfer?.kind === "copy" ? transfer.handler as CopyHandler : undefined;
   }
 
   get #phase(): FailurePhase {
@@ -198,7 +228,7 @@ export class Pipeline {
       const isOfLogin = error instanceof Failure && error.phase === "connecting";
       this.end(isOfLogin ? error : lineFailure("PROTOCOL", this.#phase));
       // What follows cannot be cut into messages any more.
-      this.#parts.socket.destroy();
+      this.parts.socket.destroy();
     }
   }
 
@@ -208,6 +238,8 @@ export class Pipeline {
     if (type === MESSAGE.dataRow && this.#step !== undefined && this.authenticate === undefined) {
       return this.#row(this.#step, bytes, at, end);
     }
+    const copy = type === MESSAGE.copyData || type === MESSAGE.copyDone ? this.#copy : undefined;
+    if (copy !== undefined) return copy.message(this, bytes, at, end);
     if (this.state === "ended") {
       return type === MESSAGE.readyForQuery ? this.#abandoned?.() : undefined;
     }
@@ -226,11 +258,11 @@ export class Pipeline {
       case MESSAGE.parameterStatus:
         return this.status.set(...readParameterStatus(bytes, at, end));
       case MESSAGE.notificationResponse:
-        return this.#parts.listener.notification(readNotification(bytes, at, end));
+        return this.parts.listener.notification(readNotification(bytes, at, end));
       case MESSAGE.backendKeyData:
         if (this.state !== "startup") throw malformed();
         // Nobody has said what a cancel does that goes to Hyperdrive.
-        if (!this.#parts.isHyperdrive) this.status.key = readBackendKeyData(bytes, at, end);
+        if (!this.parts.isHyperdrive) this.status.key = readBackendKeyData(bytes, at, end);
         return;
       default:
         // An answer that nobody asked for would be taken for the next statement's.
@@ -246,7 +278,7 @@ export class Pipeline {
         return;
       case MESSAGE.commandComplete: {
         const tag = readCommandTag(bytes, at, end);
-        if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") this.#parts.listener.deallocated();
+        if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") this.parts.listener.deallocated();
         return this.#complete(step, tag);
       }
       case MESSAGE.emptyQueryResponse:
@@ -259,18 +291,19 @@ export class Pipeline {
         step.types = readParameterDescription(bytes, at, end);
         return;
       case MESSAGE.noData:
-        step.source.decoder = this.#parts.decoders.none;
+        step.source.decoder = this.parts.decoders.none;
         return;
       case MESSAGE.rowDescription:
         try {
-          step.source.decoder = this.#parts.decoders.read(bytes, at, end);
+          step.source.decoder = this.parts.decoders.read(bytes, at, end);
         } catch (error) {
           this.end(unreadable(error, "broken"));
         }
         return;
       case MESSAGE.copyInResponse:
-        return this.end(copyRefused("from"));
       case MESSAGE.copyOutResponse:
+        if (this.#copy !== undefined) return this.#copy.message(this, bytes, at, end);
+        return this.end(copyRefused(bytes[at] === MESSAGE.copyInResponse ? "from" : "to"));
       case MESSAGE.copyBothResponse:
         return this.end(copyRefused("to"));
       default:
@@ -319,6 +352,7 @@ export class Pipeline {
 
   #answerNext(request: Request | undefined): void {
     this.#request = request;
+    this.#resume();
     this.#isAnswering = false;
     this.#error = this.#warning = undefined;
     this.#turnTo(request?.steps[request.next]);
@@ -334,17 +368,18 @@ export class Pipeline {
 
   #noticed(fields: ServerFields): void {
     this.#warning = syncWaitWarning(fields) ?? this.#warning;
-    this.#parts.listener.notice(fields);
+    this.parts.listener.notice(fields);
   }
 
-  #refused(fields: ServerFields): void {
+  #refused(told: ServerFields): void {
+    const fields = this.#copy?.refused(told) ?? told;
     // During the login, an error is about the connection until a server has answered something.
     const isAnswer = this.state !== "startup" || (this.#request?.next ?? 0) > 0 ||
       (this.status.key !== undefined && isUnanswerable(fields.code));
     if (!isAnswer || isEnding(fields) || this.#step === undefined) {
       return this.end(serverFailure(fields, this.#phase));
     }
-    if (this.#parts.isHyperdrive && isOfUnknownEnd(fields)) {
+    if (this.parts.isHyperdrive && isOfUnknownEnd(fields)) {
       return this.end(serverFailure({ ...fields, severity: "FATAL" }, this.#phase));
     }
     this.#isAnswering = true;

@@ -134,6 +134,11 @@ export class Step implements RowSource {
     else if (limit.size > limit.read.maxBytes) limit.exceeded = "bytes";
   }
 
+  /** Removes the row that was just added. */
+  protected takeRow(): Row {
+    return this.#rows?.pop() as Row;
+  }
+
   /** Takes the end of one of `commandsAhead`. */
   skipCommand(): void {
     this.commandsAhead--;

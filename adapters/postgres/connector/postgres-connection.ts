@@ -27,6 +27,7 @@ import { SessionStatus } from "../connection/session-status.ts";
 import { type Pipelining, type Question, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
+import { continuePortal } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
 import { type Receiver, Run } from "../connection/statements/run.ts";
@@ -82,6 +83,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     this.#pipeline = new Pipeline({
       ...parts,
       status,
+      types,
       isHyperdrive,
       decoders: new RowDecoders({ types, ownTypes, transform: target.transform }),
       listener: {
@@ -164,6 +166,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     params: readonly unknown[],
     options: port.RunOptions,
   ): Promise<Answer<R>> {
+    const { transfer } = options;
+    if (transfer?.kind === "fetch" || transfer?.kind === "close") {
+      return continuePortal(this.#pipeline, transfer, options);
+    }
     const check = this.#takeCheck();
     const { readOnly, prepare, protocol } = options;
     // A simple query cannot share a request with the check.

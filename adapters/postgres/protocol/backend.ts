@@ -33,6 +33,8 @@ export const MESSAGE = {
   copyInResponse: 71, // G
   copyOutResponse: 72, // H
   copyBothResponse: 87, // W
+  copyData: 100, // d
+  copyDone: 99, // c
 } as const;
 
 /** One column of a RowDescription. `table` is 0 if it is none of a table's; `number` is its number in there. */

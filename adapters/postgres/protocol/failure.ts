@@ -162,7 +162,8 @@ export function isSessionEnd({ origin, report }: Failure): boolean {
  * once it is sent, the server may run it to its end, with the rest of its script, and commit.
  */
 export function copyRefused(copy: "unsent" | "from" | "to"): Failure {
-  const message = "COPY from or to the client is not possible in a query";
+  const message =
+    'COPY from or to the client is not possible in a query: use "holdfast/copy", or pg-copy-streams with "holdfast/pg"';
   if (copy === "unsent") return clientFailure(message, "COPY_UNSUPPORTED", "connecting", "usable");
   const phase = copy === "from" ? "sent" : "answering";
   return clientFailure(message, "COPY_UNSUPPORTED", phase, "broken");

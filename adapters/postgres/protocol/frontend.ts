@@ -89,9 +89,9 @@ export class MessageWriter {
     return this.#ofString("D", kind + name);
   }
 
-  /** Bind of a statement to the unnamed portal. All results come in the text format. */
-  bind(name: string, values: readonly BindValue[]): this {
-    let size = 8 + name.length + 16 * values.length;
+  /** Bind of a statement to a portal. All results come in the text format. */
+  bind(name: string, values: readonly BindValue[], portal = ""): this {
+    let size = 8 + portal.length + name.length + 16 * values.length;
     let formats = 0;
     for (let i = 0; i < values.length; i++) {
       const value = values[i];
@@ -102,8 +102,7 @@ export class MessageWriter {
     }
     let at = this.#begin("B", size);
     const bytes = this.#bytes;
-    bytes[at] = 0;
-    at = putInt16(bytes, putString(bytes, at + 1, name), formats);
+    at = putInt16(bytes, putString(bytes, putString(bytes, at, portal), name), formats);
     for (let i = 0; i < formats; i++) {
       at = putInt16(bytes, at, values[i] instanceof Uint8Array ? BINARY_FORMAT : TEXT_FORMAT);
     }
@@ -112,16 +111,15 @@ export class MessageWriter {
     return this.#finish(putInt16(bytes, at, 0));
   }
 
-  /** Execute of the unnamed portal. 0 rows means all. */
-  execute(maxRows: number): this {
-    const at = this.#begin("E", 5);
-    this.#bytes[at] = 0;
-    return this.#finish(putInt32(this.#bytes, at + 1, maxRows));
+  /** Execute of a portal. 0 rows means all. */
+  execute(maxRows: number, portal = ""): this {
+    const at = this.#begin("E", 5 + portal.length);
+    return this.#finish(putInt32(this.#bytes, putString(this.#bytes, at, portal), maxRows));
   }
 
-  /** Close of a prepared statement. */
-  close(name: string): this {
-    return this.#ofString("C", `S${name}`);
+  /** Close of a prepared statement, or of a portal. */
+  close(name: string, kind: "S" | "P" = "S"): this {
+    return this.#ofString("C", kind + name);
   }
 
   sync(): this {

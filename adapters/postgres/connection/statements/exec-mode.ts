@@ -48,7 +48,7 @@ export interface Knowledge {
 export function planStep(step: Step, known: Knowledge, risk: Risk, isDescribed = false): Plan {
   const statement = isDescribed ? step.plan?.statement : undefined;
   const plan = statement === undefined ? choose(step, known, risk) : asDescribed(statement);
-  if (plan.facts.copiesToClient) throw copyRefused("unsent");
+  if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, known.types);
   else {
     const checked = withCheck(step, plan, known);

@@ -136,6 +136,12 @@ export class StatementSender implements Knowledge {
     if (mode !== "prepared") writes.parse(name, text, declared).describe("S", name);
     if (mode === "describe") return;
     if (check !== undefined) step.commandsAhead += writeCheck(writes, check, isInTransaction);
+    const { transfer } = step.options;
+    if (transfer?.kind === "open") {
+      const portal = transfer.portal.name = this.cache.newName();
+      transfer.portal.source = step.source;
+      return void writes.bind(name, values, portal).execute(1, portal);
+    }
     writes.bind(name, values);
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     if (mode === "prepared" && isPooled) writes.describe("P");

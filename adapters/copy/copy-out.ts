@@ -1,0 +1,57 @@
+/**
+ * The messages of `COPY … TO STDOUT` (PostgreSQL manual, "COPY Operations").
+ *
+ * @module
+ */
+
+import type { Buffer } from "node:buffer";
+import type { Sink } from "../../src/model/transfer.ts";
+import type { CopyHandler, Pipeline } from "../postgres/connection/pipeline.ts";
+import { malformed, MESSAGE } from "../postgres/protocol/backend.ts";
+import type { ServerFields } from "../postgres/protocol/error-fields.ts";
+
+/** Up to this length a loop is faster than a call into the runtime. */
+const SHORT_ROW = 24;
+
+/** The server sends a message for each row. Those of one read become one chunk, in place, by moving them over their headers. */
+export class CopyOut implements CopyHandler {
+  readonly #sink: Sink<Uint8Array>;
+  #pipeline: Pipeline | undefined;
+  #bytes: Buffer | undefined;
+  #from = 0;
+  #to = 0;
+
+  constructor(sink: Sink<Uint8Array>) {
+    this.#sink = sink;
+  }
+
+  message(pipeline: Pipeline, bytes: Buffer, at: number, end: number): void {
+    if (bytes[at] !== MESSAGE.copyData) {
+      if (bytes[at] === MESSAGE.copyInResponse) throw malformed();
+      this.#pipeline = pipeline;
+      return this.#flush();
+    }
+    if (bytes !== this.#bytes) {
+      this.#flush();
+      [this.#bytes, this.#from, this.#to] = [bytes, at + 5, end];
+      return void Promise.resolve().then(() => this.#flush());
+    }
+    let to = this.#to;
+    this.#to += end - at - 5;
+    if (end - at > SHORT_ROW) bytes.copyWithin(to, at + 5, end);
+    else for (let from = at + 5; from < end; from++) bytes[to++] = bytes[from] ?? 0;
+  }
+
+  refused(fields: ServerFields): ServerFields {
+    this.#flush();
+    return fields;
+  }
+
+  #flush(): void {
+    if (this.#bytes === undefined) return;
+    // A copy: the consumer may transfer its memory, and the rest of the read is still needed.
+    const chunk = new Uint8Array(this.#bytes.subarray(this.#from, this.#to));
+    this.#bytes = undefined;
+    if (!this.#sink.push(chunk, chunk.length)) this.#pipeline?.pause(this.#sink);
+  }
+}

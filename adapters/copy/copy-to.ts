@@ -1,0 +1,56 @@
+/**
+ * `COPY … TO STDOUT` as a Web stream.
+ *
+ * @module
+ */
+
+import type { Sql } from "../../src/options/statement.ts";
+import { BufferedIterator } from "../../src/streaming/buffered-iterator.ts";
+import { isPlainRead, type RunInside } from "../../src/streaming/host.ts";
+import { readTransferOptions, type TransferOptions } from "../../src/streaming/options.ts";
+import { activityOn, runTransfer } from "../../src/streaming/run-transfer.ts";
+import { CopyOut } from "./copy-out.ts";
+import { planOfCopy } from "./statement.ts";
+import { type CopyTarget, hostOf } from "./target.ts";
+
+/**
+ * The data of a `COPY … TO STDOUT`, for a `Response`, `pipeTo` or `for await`. Each chunk holds whole rows. It begins with
+ * the first read, where the read preference allows, and is retried until its first chunk.
+ *
+ * Cancelling it stops the server. In a transaction or on a reserved connection the rest is read and dropped, so that they
+ * stay usable.
+ *
+ * @throws an `OptionError` or a `UsageError`; all other errors are the stream's
+ */
+export function copyTo(
+  target: CopyTarget,
+  statement: Sql,
+  given: TransferOptions = {},
+): ReadableStream<Uint8Array> & AsyncIterable<Uint8Array> {
+  const host = hostOf(target);
+  const options = readTransferOptions(given, host.kind);
+  const activity = activityOn(host, options);
+  const plan = planOfCopy(host, statement, "to stdout");
+  const chunks = new BufferedIterator<Uint8Array>(activity, (sink) => {
+    const work = async (run: RunInside): Promise<void> => {
+      const transfer = { kind: "copy", handler: new CopyOut(sink), progress: activity } as const;
+      await run({ text: plan.text, params: [], transfer });
+      // On the caller's connection other statements are refused up to the last chunk, however small the table is.
+      if (host.kind !== "session" || !isPlainRead(plan, options)) await sink.drained();
+    };
+    return runTransfer(host, { plan, options, activity, work });
+  });
+  let isCancelled = false;
+  return new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      const next = await chunks.next();
+      if (isCancelled) return;
+      if (next.done === true) controller.close();
+      else controller.enqueue(next.value);
+    },
+    async cancel() {
+      isCancelled = true;
+      await chunks.return();
+    },
+  }, { highWaterMark: 0 });
+}

@@ -1,0 +1,115 @@
+/**
+ * Rows of JavaScript values in COPY's text format. Each value is written as a parameter for its column would be.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { UsageError } from "../../src/errors.ts";
+import type { RawRow } from "../../src/model/result.ts";
+import { isSqlFragment, render, sql, type SqlFragment } from "../../src/statement/sql-tag.ts";
+import type { RunInside } from "../../src/streaming/host.ts";
+import { parameterProblem } from "../postgres/protocol/unsendable.ts";
+import type { TypeMap } from "../postgres/types/type-map.ts";
+
+/** Where rows are copied to. */
+export interface CopyTable {
+  /** One name, as it is spelled; with a schema: `sql.identifier("app", "users")`. */
+  readonly table: string | SqlFragment;
+  /** The columns that are filled. Other keys of a row are ignored. */
+  readonly columns: readonly string[];
+}
+
+/** Not a `select` from the table, which a role that may only insert is refused. */
+const COLUMN_TYPES =
+  "select attname, atttypid from pg_catalog.pg_attribute where attrelid = $1::pg_catalog.text::pg_catalog.regclass";
+const SPECIAL = /[\\\t\n\r]/g;
+/** The same, and what may be half of a character. */
+const NOT_PLAIN = /[\\\t\n\r\ud800-\udfff]/;
+const ESCAPES: Readonly<Record<string, string>> = {
+  "\\": "\\\\",
+  "\t": "\\t",
+  "\n": "\\n",
+  "\r": "\\r",
+};
+
+/** Writes the rows of one COPY. */
+export class RowEncoder {
+  readonly statement: string;
+  readonly #table: string;
+  readonly #columns: readonly string[];
+  #types: readonly number[] = [];
+  #count = 0;
+
+  /** Throws a `UsageError`. */
+  constructor(into: CopyTable) {
+    const { table, columns } = { ...into };
+    const name = typeof table === "string" ? sql.identifier(table) : table;
+    if (
+      !isSqlFragment(name) || name.kind !== "identifier" || !Array.isArray(columns) ||
+      columns.length === 0
+    ) {
+      throw new UsageError(
+        "copyFrom() needs a statement, or { table, columns }: a name or an sql.identifier(), and one or more names",
+      );
+    }
+    this.#table = render(name, "postgres").text;
+    this.#columns = [...into.columns];
+    const list = sql.join(this.#columns.map((column) => sql.identifier(column)));
+    this.statement = render(sql`copy ${name} (${list}) from stdin`, "postgres").text;
+  }
+
+  /** Asks for the types of the columns. One that does not exist is left to the COPY's error. */
+  async describe(run: RunInside): Promise<void> {
+    const { rows } = await run({ text: COLUMN_TYPES, params: [this.#table], raw: true });
+    const types = new Map(
+      (rows as unknown[] as RawRow[]).map(([name, type]) => [name, Number(type)]),
+    );
+    this.#types = this.#columns.map((column) => types.get(column) ?? 0);
+  }
+
+  /** Throws a `UsageError` that names the row and the column, and not the value. */
+  line(row: unknown, map: TypeMap): string {
+    const columns = this.#columns;
+    const isList = Array.isArray(row);
+    this.#count++;
+    if (isList ? row.length !== columns.length : typeof row !== "object" || row === null) {
+      throw this.#refusal(`is neither an object nor a list of ${columns.length} values`);
+    }
+    let line = "";
+    for (let i = 0; i < columns.length; i++) {
+      const value: unknown = isList ? row[i] : (row as Record<string, unknown>)[columns[i] ?? ""];
+      let field: string | undefined;
+      try {
+        field = fieldOf(value, this.#types[i] ?? 0, map);
+      } catch {
+        // A codec's message may quote the value.
+      }
+      if (field === undefined) {
+        const what = value === undefined
+          ? "no value (for NULL, give null)"
+          : `a ${typeof value} value that cannot be written`;
+        throw this.#refusal(`has ${what} for the column "${columns[i]}"`);
+      }
+      line = i === 0 ? field : `${line}\t${field}`;
+    }
+    return `${line}\n`;
+  }
+
+  #refusal(what: string): UsageError {
+    return new UsageError(`Row ${this.#count} of the COPY ${what}; nothing of the COPY is kept`);
+  }
+}
+
+/** `undefined`: it would be refused as a parameter. */
+function fieldOf(value: unknown, type: number, map: TypeMap): string | undefined {
+  const isScalar = typeof value === "string" || typeof value === "number";
+  if (!isScalar && parameterProblem([value]) !== undefined) return undefined;
+  const encoded = map.encode(value, type);
+  if (encoded === null) return "\\N";
+  if (typeof encoded === "number") return `${encoded}`;
+  if (typeof encoded !== "string") return `\\\\x${Buffer.from(encoded).toString("hex")}`;
+  if (!NOT_PLAIN.test(encoded)) return encoded;
+  if (parameterProblem([encoded]) !== undefined) return undefined;
+  return encoded.replace(SPECIAL, (char) => ESCAPES[char] ?? char);
+}

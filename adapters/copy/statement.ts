@@ -1,0 +1,46 @@
+/**
+ * Which texts are a COPY from or to the client.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../src/errors.ts";
+import { readSql, type Sql } from "../../src/options/statement.ts";
+import { type Plan, planFor } from "../../src/statement/statement-cache.ts";
+import type { TransferHost } from "../../src/streaming/host.ts";
+import { tokenize } from "../postgres/connection/sql/tokens.ts";
+
+/** Where the data of a COPY comes from, or goes to. */
+export type Direction = "from stdin" | "to stdout";
+
+/** `undefined`: the text is not one such COPY. */
+export function directionOf({ text, classification }: Plan): Direction | undefined {
+  if (classification.queryType !== "copy" || classification.statements !== 1) return undefined;
+  let depth = 0;
+  const words = tokenize(text).map((token) => token.kind === "plain" ? token.text : "?");
+  const at = words.findIndex((word) => {
+    depth += word === "(" ? 1 : word === ")" ? -1 : 0;
+    return depth === 0 && (word === "from" || word === "to");
+  });
+  const found = `${words[at]} ${words[at + 1]}`;
+  return found === "from stdin" || found === "to stdout" ? found : undefined;
+}
+
+/** Throws a `UsageError` for any other statement. */
+export function planOfCopy(
+  { owner: { client } }: TransferHost,
+  statement: Sql,
+  direction: Direction,
+): Plan {
+  const { text, params } = readSql(client, statement, undefined);
+  if (params.length > 0) {
+    throw new UsageError(
+      "PostgreSQL takes no parameters in a COPY. Use db.stream(), or give the value as a setting of the session " +
+        "and read it with current_setting()",
+    );
+  }
+  const plan = planFor(client.plans, text, client.dialect);
+  if (directionOf(plan) === direction) return plan;
+  const name = direction === "to stdout" ? "copyTo" : "copyFrom";
+  throw new UsageError(`${name}() takes one statement of the form "copy ... ${direction}"`);
+}

@@ -1,0 +1,25 @@
+/**
+ * What a COPY runs on.
+ *
+ * @module
+ */
+
+import { UsageError } from "../../src/errors.ts";
+import type { Holdfast } from "../../src/holdfast.ts";
+import type { ReservedConnection } from "../../src/reserved.ts";
+import type { Session } from "../../src/session.ts";
+import type { TransferHost } from "../../src/streaming/host.ts";
+import type { Transaction } from "../../src/transaction.ts";
+
+/** A client, whose current session is used; a session; a transaction; or a reserved connection. */
+export type CopyTarget = Holdfast | Session | Transaction | ReservedConnection;
+
+/** Throws a `UsageError` for anything else. */
+export function hostOf(target: CopyTarget): TransferHost {
+  const host = (target as Partial<CopyTarget> | undefined)?.transferHost;
+  if (host !== undefined) return host;
+  throw new UsageError(
+    "The first argument of a COPY is a holdfast, a session, a transaction or a reserved connection. With a " +
+      'client of "holdfast/pg", use pg-copy-streams',
+  );
+}

@@ -1,0 +1,90 @@
+/**
+ * The COPY of a stream of pg-copy-streams. Outside a transaction it gets one of its own, so that it keeps nothing unless it
+ * comes to its end.
+ *
+ * @module
+ */
+
+import type { EventEmitter } from "node:events";
+import { UsageError } from "../../src/errors.ts";
+import { Activity } from "../../src/streaming/activity.ts";
+import { refuseConnector } from "../../src/streaming/host.ts";
+import { CopyIn } from "../copy/copy-in.ts";
+import { CopyOut } from "../copy/copy-out.ts";
+import { withoutData } from "../copy/redact.ts";
+import { directionOf } from "../copy/statement.ts";
+import { MESSAGE } from "../postgres/protocol/backend.ts";
+import type { ClientGroup } from "./client-group.ts";
+import type { ClientSession, Outcome } from "./client-session.ts";
+import type { ClientSocket } from "./client-socket.ts";
+import { type Answered, tellCommand, tellSafely } from "./messages.ts";
+
+/** A query of `pg` that is a stream of Node's. */
+export interface CopyStream extends EventEmitter {
+  readonly destroyed: boolean;
+}
+
+/** The client that runs it. */
+export interface CopyClient {
+  readonly group: ClientGroup;
+  readonly session: ClientSession;
+  readonly connection: EventEmitter & { readonly stream: ClientSocket };
+}
+
+/** By what it has of both: pg-copy-streams exports no class. */
+export function isCopyStream(query: object | null | undefined): query is CopyStream {
+  return typeof query === "object" && query !== null && "pipe" in query && "rowCount" in query;
+}
+
+/** Tells the stream all but its error. Rejects with the error that `pg` would have. */
+export async function runCopyStream(
+  { group, session, connection }: CopyClient,
+  text: string,
+  stream: CopyStream,
+): Promise<Outcome> {
+  const { client } = group.session;
+  const socket = connection.stream;
+  const activity = new Activity(client.runtime.clock, { idleTimeoutMs: Infinity });
+  const control = (text: string) => session.run({ text, values: [], protocol: "simple" });
+  const begins = session.transactionState === "idle";
+  const isIn = "write" in stream;
+  // Nobody reads the rest, and the client has to become ready all the same.
+  const drop = (): void => {
+    activity.stop();
+    socket.reset();
+  };
+  try {
+    refuseConnector(client);
+    const direction = isIn ? "from stdin" : "to stdout";
+    if (directionOf(group.session.planOf(text)) !== direction) {
+      throw new UsageError(`This stream takes one statement of the form "copy ... ${direction}"`);
+    }
+    if (isIn) {
+      socket.copyIn = new CopyIn(activity, {
+        ready: () =>
+          tellSafely(() => connection.emit("copyInResponse", { name: "copyInResponse" })),
+        refused: (fields) => group.options.redactErrors === true ? withoutData(fields) : fields,
+      });
+    } else if (stream.destroyed) drop();
+    else stream.once("close", drop);
+    const handler = socket.copyIn ?? new CopyOut(socket.sinkFor(activity));
+    const transfer = { kind: "copy", handler, progress: activity } as const;
+    if (begins) await control("begin");
+    activity.awaitServer();
+    const answer = await session.run({ text, values: [], protocol: "simple", transfer });
+    if (begins) await control(activity.isStopped ? "rollback" : "commit");
+    // Before the end of the data: `rowCount` is read when the stream ends.
+    tellCommand(connection, answer as Answered); // of one statement
+    if (!isIn && !activity.isStopped) socket.offer(MESSAGE.copyDone);
+    await socket.allRead();
+  } catch (error) {
+    socket.copyIn?.fail();
+    // If this fails, the connection is lost, and its transaction with it.
+    if (begins && session.transactionState !== "idle") await control("rollback").catch(() => {});
+    if (!activity.isStopped) throw error;
+  } finally {
+    stream.off("close", drop);
+    socket.reset();
+  }
+  return [];
+}

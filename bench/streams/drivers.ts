@@ -1,0 +1,73 @@
+/**
+ * How each contestant streams and copies. A process loads only its own driver, whose memory is measured.
+ *
+ * @module
+ */
+
+import type { Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import type { PoolClient } from "pg";
+
+/** A row of the tables `source` and `target`. */
+export interface Item {
+  readonly id: number;
+  readonly name: string;
+  readonly score: number;
+}
+
+/** One open connection. */
+export interface Driver {
+  /** Single rows, or batches of them. */
+  stream(text: string): AsyncIterable<Item | readonly Item[]>;
+  copyOut(text: string): AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>;
+  copyIn(chunks: Iterable<string | Uint8Array>): Promise<unknown>;
+  /** Absent: the application has to write the text format itself. */
+  copyRows?(rows: Iterable<Item>): Promise<unknown>;
+}
+
+/** A contestant. */
+export type DriverName = "holdfast" | "postgres.js 4" | "pg" | "holdfast/pg";
+
+const COPY_IN = "copy target from stdin";
+/** For the rivals' cursors, whose defaults of 1 and 100 rows are much slower. */
+const BATCH_ROWS = 5_000;
+
+export async function openDriver(name: DriverName, url: string): Promise<Driver> {
+  if (name === "postgres.js 4") {
+    const sql = (await import("postgres-4")).default(url, { max: 1 });
+    await sql`select 1`;
+    return {
+      stream: (text) => sql.unsafe<Item[]>(text).cursor(BATCH_ROWS),
+      copyOut: (text) => sql.unsafe(text).readable(),
+      copyIn: async (chunks) =>
+        await pipeline(chunks, await sql.unsafe(COPY_IN).writable() as Writable),
+    };
+  }
+  if (name === "pg") {
+    const { Pool } = await import("pg");
+    return await overPg(await new Pool({ connectionString: url }).connect());
+  }
+  const db = (await import("../../adapters/postgres/mod.ts")).connect(url);
+  await db.query("select 1");
+  if (name === "holdfast/pg") {
+    const { Pool } = await import("../../adapters/pg/mod.ts");
+    return await overPg(await new Pool(db).connect());
+  }
+  const { copyFrom, copyTo } = await import("../../adapters/copy/mod.ts");
+  return {
+    stream: (text) => db.stream<Item>(text),
+    copyOut: (text) => copyTo(db, text),
+    copyIn: (chunks) => copyFrom(db, COPY_IN, chunks),
+    copyRows: (rows) => copyFrom(db, { table: "target", columns: ["id", "name", "score"] }, rows),
+  };
+}
+
+async function overPg(client: PoolClient): Promise<Driver> {
+  const { default: copy } = await import("pg-copy-streams");
+  const { default: QueryStream } = await import("pg-query-stream");
+  return {
+    stream: (text) => client.query(new QueryStream(text, [], { batchSize: BATCH_ROWS })),
+    copyOut: (text) => client.query(copy.to(text)),
+    copyIn: (chunks) => pipeline(chunks, client.query(copy.from(COPY_IN))),
+  };
+}

@@ -1,0 +1,158 @@
+/**
+ * Streams and COPY: their rates beside the rivals', and holdfast's memory and time for ten times as many rows.
+ *
+ * @module
+ */
+
+import { execFile } from "node:child_process";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import process from "node:process";
+import { promisify } from "node:util";
+import { build } from "esbuild";
+import { ROOT } from "../../scripts/step.ts";
+import { type ClusterNode, startCluster } from "../../test/cluster/mod.ts";
+import type { Selection } from "../args.ts";
+import { type Figure, figureBeside, figureOf, isMeasured } from "../figure.ts";
+import { interleaveEach } from "../rounds.ts";
+import { commandOf, type Runtime } from "../runtimes.ts";
+import type { DriverName } from "./drivers.ts";
+
+/** `rows`: a multiple of 1,000. */
+export interface StreamsEffort {
+  readonly rounds: number;
+  readonly rows: number;
+}
+
+/** One turn. */
+export interface StreamsJob {
+  readonly driver: DriverName;
+  readonly url: string;
+  readonly task: "stream" | "copy out" | "copy in" | "copy rows in";
+  readonly rows: number;
+  readonly isSlow: boolean;
+}
+
+/** `peakMb`: the resident memory of the whole process. */
+export interface StreamsSample {
+  readonly ms: number;
+  readonly peakMb: number;
+}
+
+/** One task on one runtime. */
+export interface TaskResult extends Pick<StreamsJob, "task"> {
+  readonly runtime: Runtime;
+  /** In thousands of rows per second. `ratio`: holdfast's rate to this one, round by round. */
+  readonly rates: readonly {
+    readonly name: string;
+    readonly rate: Figure;
+    readonly ratio: Figure;
+    readonly peakMb: Figure;
+  }[];
+  /** holdfast with `SCALE` times the rows: how many times as long it takes, and its memory for each consumer. */
+  readonly growth: Figure;
+  readonly memory: readonly { readonly name: string; readonly peakMb: Figure }[];
+}
+
+/** The part as it stands in the JSON. */
+export interface StreamsReport extends StreamsEffort {
+  readonly largeRows: number;
+  readonly tasks: readonly TaskResult[];
+}
+
+const SCALE = 10;
+const TASKS = ["stream", "copy out", "copy in", "copy rows in"] as const;
+const DRIVERS: readonly DriverName[] = ["holdfast", "postgres.js 4", "pg", "holdfast/pg"];
+const TURN_LIMIT_MS = 300_000;
+const BUILT = join(ROOT, ".tmp", `bench-streams-${process.pid}`);
+
+/** On Node, unless runtimes are named. */
+export async function measureStreams(
+  effort: StreamsEffort,
+  { runtimes = ["Node"] }: Selection,
+): Promise<StreamsReport> {
+  const largeRows = SCALE * effort.rows;
+  await using cluster = await startCluster({ replicas: 0 });
+  await cluster.primary.migrate(`create unlogged table source (id int, name text, score float8);
+    create unlogged table target (like source) with (autovacuum_enabled = off)`);
+  for (let from = 0; from < largeRows; from += effort.rows) {
+    await cluster.primary.query(
+      `insert into source select id, 'the customer with the number ' || id, id / 4::float8
+      from generate_series(${from + 1}, ${from + effort.rows}) id`,
+    );
+  }
+  await cluster.primary.query("vacuum analyze source");
+  // As JavaScript, like the package: the runtime's TypeScript compiler would count as holdfast's memory.
+  await build({
+    entryPoints: [join(import.meta.dirname, "program.ts")],
+    outdir: BUILT,
+    bundle: true,
+    splitting: true,
+    format: "esm",
+    platform: "node",
+    packages: "external",
+  });
+  const tasks: TaskResult[] = [];
+  try {
+    for (const runtime of runtimes) {
+      for (const task of TASKS) {
+        tasks.push(await measureTask(cluster.primary, effort, runtime, task));
+      }
+    }
+  } finally {
+    await rm(BUILT, { recursive: true });
+  }
+  return { ...effort, largeRows, tasks };
+}
+
+async function measureTask(
+  server: ClusterNode,
+  { rounds, rows }: StreamsEffort,
+  runtime: Runtime,
+  task: StreamsJob["task"],
+): Promise<TaskResult> {
+  const isIn = task.endsWith(" in");
+  const [command, args] = commandOf(runtime);
+  const turn = async (driver: DriverName, rows: number, isSlow = false): Promise<StreamsSample> => {
+    const job: StreamsJob = { driver, url: server.url(), task, rows, isSlow };
+    await server.query("truncate target");
+    const all = [...args, join(BUILT, "program.js"), JSON.stringify(job)];
+    const { stdout } = await promisify(execFile)(command, all, { timeout: TURN_LIMIT_MS });
+    const count = Number((await server.query("select count(*) from target"))[0]?.["count"]);
+    if (isIn && count !== rows) throw new Error(`${count} of ${rows} rows were copied`);
+    return JSON.parse(stdout) as StreamsSample;
+  };
+  const small = await interleaveEach(
+    DRIVERS.map((name) => ({ name })),
+    rounds,
+    ({ name }) => turn(name, rows),
+  );
+  const paces = [{ name: "at full speed", isSlow: false }, {
+    name: "with a slow consumer",
+    isSlow: true,
+  }]
+    .slice(0, isIn ? 1 : 2);
+  const large = await interleaveEach(
+    paces,
+    1,
+    ({ isSlow }) => turn("holdfast", SCALE * rows, isSlow),
+  );
+  const usual = figureOf(small, "holdfast", ({ ms }) => ms);
+  return {
+    runtime,
+    task,
+    rates: DRIVERS.map((name) => ({
+      name,
+      rate: figureOf(small, name, ({ ms }) => rows / ms),
+      ratio: figureBeside(small, name, ["holdfast"], ({ ms }, [own]) => ms / (own?.ms ?? NaN)),
+      peakMb: figureOf(small, name, ({ peakMb }) => peakMb),
+    })),
+    growth: isMeasured(usual)
+      ? figureOf(large, "at full speed", ({ ms }) => ms / usual.median)
+      : usual,
+    memory: paces.map(({ name }) => ({
+      name,
+      peakMb: figureOf(large, name, ({ peakMb }) => peakMb),
+    })),
+  };
+}

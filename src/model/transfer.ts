@@ -1,0 +1,50 @@
+/**
+ * A statement whose data is not held as a whole: a part of a stream, or a COPY from or to the client.
+ *
+ * @module
+ */
+
+import type { Row } from "./result.ts";
+
+/** Takes data as it arrives. */
+export interface Sink<T> {
+  /** `false`: it is full, and nothing more should be read until `drained` resolves. */
+  push(item: T, bytes: number): boolean;
+  drained(): Promise<void>;
+}
+
+/** A result that the server keeps until its transaction ends. Its fields are the driver's. */
+export interface Portal {
+  name?: string;
+  source?: unknown;
+}
+
+/** What `Connection.run` does with such a statement. It runs in a transaction, on a connector with `streams`. */
+export type Transfer =
+  /** Opens a portal, and answers with its first row. */
+  | { readonly kind: "open"; readonly portal: Portal }
+  /** Gives the next rows to the sink; 0: all. */
+  | {
+    readonly kind: "fetch";
+    readonly portal: Portal;
+    readonly maxRows: number;
+    readonly sink: Sink<Row>;
+    readonly progress?: Progress;
+  }
+  | { readonly kind: "close"; readonly portal: Portal }
+  /** `handler` is the driver's `CopyHandler`. */
+  | { readonly kind: "copy"; readonly handler: unknown; readonly progress: Progress };
+
+/** Of a statement that goes at the application's pace: its timeout and its latency count for each wait by itself. */
+export interface Progress {
+  /** Since when the application waits for the server; `undefined`: it does not. */
+  readonly waitsSince: number | undefined;
+}
+
+/** A stream or COPY beside which no other statement can run on its connection. */
+export interface ExclusiveUse {
+  /** The message for such a statement. */
+  readonly refusal: string;
+  /** Ends it, because its transaction or reservation ends. */
+  stop(): void;
+}

@@ -1,0 +1,72 @@
+/**
+ * What a stream or a COPY is started on, and what it asks of that.
+ *
+ * @module
+ */
+
+import type { InsideCall } from "../call/prepare-operation.ts";
+import type { ReserveTerms } from "../call/take-connection.ts";
+import type { ScopeSource } from "../client/client-state.ts";
+import { UsageError } from "../errors.ts";
+import type { Result } from "../model/result.ts";
+import type { ReserveOptions } from "../options/reserve.ts";
+import type { SessionClient } from "../sessions/state.ts";
+import type { Plan } from "../statement/statement-cache.ts";
+import type { Reservation } from "../transactions/reservation.ts";
+import type { Scope } from "../transactions/rules/savepoint-scope.ts";
+import type { OpenTransaction } from "../transactions/transaction.ts";
+import type { Activity } from "./activity.ts";
+import type { TransferOptions } from "./options.ts";
+
+/** A session, which has to reserve a connection first. */
+export interface SessionHost {
+  readonly kind: "session";
+  readonly owner: ScopeSource;
+  readonly signal: AbortSignal | undefined;
+  /** Resolves when the session's bookmark is checked. */
+  readonly terms: (options: ReserveOptions) => Promise<ReserveTerms>;
+}
+
+/** A session, a transaction or a reserved connection. */
+export type TransferHost =
+  | SessionHost
+  | {
+    readonly kind: "transaction";
+    readonly owner: OpenTransaction;
+    readonly savepoint: Scope | undefined;
+  }
+  | { readonly kind: "reserved"; readonly owner: Reservation };
+
+/** Runs a statement in the transfer's transaction. */
+export type RunInside = (call: InsideCall) => Promise<Result>;
+
+/** One stream or COPY. */
+export interface TransferCall<T> {
+  readonly plan: Plan;
+  readonly options: TransferOptions;
+  readonly activity: Activity;
+  /** Runs again after a failure, until `activity.hasBegun`. A transaction of its own is committed when it resolves. */
+  readonly work: (run: RunInside) => Promise<T>;
+}
+
+/** Whether it makes no difference if the statement is committed or rolled back. */
+export function isPlainRead(
+  { classification }: Plan,
+  { intent = "read" }: TransferOptions,
+): boolean {
+  return intent === "read" && classification.intent === "read" &&
+    classification.callsUnknown !== true;
+}
+
+/** Throws a `UsageError` if the endpoint's connector can neither stream nor copy; without an id, if none can. */
+export function refuseConnector({ endpoints }: SessionClient, id?: string): void {
+  const named = id === undefined ? undefined : endpoints.get(id);
+  const among = named === undefined ? [...endpoints.values()] : [named];
+  if (among[0] === undefined || among.some(({ connector }) => connector.streams)) return;
+  throw new UsageError(
+    `The connector "${
+      among[0].connector.name
+    }" has neither streams nor COPY. Read and write in pages, or reach ` +
+      'PostgreSQL with postgres() of "holdfast/postgres"',
+  );
+}

@@ -1,0 +1,51 @@
+/**
+ * The options of a stream, and of a COPY.
+ *
+ * @module
+ */
+
+import { checkedOptions, type QueryOptions } from "../options/call.ts";
+import { readReserve } from "../options/reserve.ts";
+
+/** The options that streams and COPY share. */
+export interface TransferOptions
+  extends Pick<QueryOptions, "intent" | "bulk" | "signal" | "readPreference"> {
+  /** The timeout for each wait for the server, not for all of them together. @default {`execution.timeout.queryMs`} */
+  readonly timeoutMs?: number;
+  /**
+   * How long your side may take or give no data. Then the statement is ended, because it was probably forgotten. 0: for
+   * ever.
+   *
+   * @default {300_000}
+   */
+  readonly idleTimeoutMs?: number;
+}
+
+/** The options of `stream()`. */
+export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw"> {}
+
+/** The options of a stream on a reserved connection. */
+export type ReservedStreamOptions = Omit<StreamOptions, "intent" | "bulk" | "readPreference">;
+
+/** The options of a stream in a transaction, whose own timeout and signal apply. */
+export type TransactionStreamOptions = Omit<ReservedStreamOptions, "timeoutMs" | "signal">;
+
+const KEYS = {
+  transaction: ["idleTimeoutMs"],
+  reserved: ["idleTimeoutMs", "timeoutMs", "signal"],
+  session: ["idleTimeoutMs", "timeoutMs", "signal", "intent", "bulk", "readPreference"],
+} as const;
+
+/** As for a reserved connection. */
+const IDLE_MS = 300_000;
+
+/** Checks the options, and completes `idleTimeoutMs`. Throws an `OptionError`. */
+export function readTransferOptions<O extends TransferOptions>(
+  options: O,
+  kind: "session" | "transaction" | "reserved",
+  moreKeys: readonly string[] = [],
+): O & { readonly idleTimeoutMs: number } {
+  checkedOptions(options, [...KEYS[kind], ...moreKeys]);
+  const { idleTimeoutMs = IDLE_MS } = options;
+  return { ...options, idleTimeoutMs, ...readReserve({ idleTimeoutMs }) };
+}

@@ -1,0 +1,99 @@
+/**
+ * A session's stream or COPY: on a connection that is reserved for it, in a transaction of its own. So it stays on one server
+ * behind a pooler, and keeps nothing unless it comes to its end.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import { deposit, withdraw } from "../call/rules/retry-budget.ts";
+import { delayBefore } from "../call/rules/retry-delay.ts";
+import { isHoldfastError, UsageError } from "../errors.ts";
+import { reportGivenUp } from "../health/record-attempt.ts";
+import { type Reservation, reserve } from "../transactions/reservation.ts";
+import { tellRerun } from "../transactions/retry-transaction.ts";
+import { isPlainRead, refuseConnector, type SessionHost, type TransferCall } from "./host.ts";
+
+/** The kinds of failure that another attempt may not meet. */
+const TRANSIENT = /^(?:unavailable|disconnected|overloaded|conflict)$/;
+
+/** Resolves to `undefined` if it was stopped. */
+export async function runOnOwnConnection<T>(
+  host: SessionHost,
+  call: TransferCall<T>,
+): Promise<T | undefined> {
+  const { plan, activity, options: { intent, bulk, readPreference, timeoutMs: givenMs } } = call;
+  const { client } = host.owner;
+  const { runtime: { clock, random }, settings: { execution: { retry, timeout } } } = client;
+  if (plan.refusal !== undefined) throw new UsageError(plan.refusal);
+  if (plan.session?.some(({ leaves }) => leaves === "lock") === true) {
+    throw new UsageError(
+      "A lock of the session would outlast this statement: run it on db.reserve()",
+    );
+  }
+  const timeoutMs = givenMs ?? (bulk === true ? timeout.bulkMs : undefined);
+  const controller = new AbortController();
+  const { signal } = controller;
+  const cancel = (): void => controller.abort();
+  let readOnly = (intent ?? plan.classification.intent) === "read";
+  let delayMs = 0;
+  activity.onStop.add(() => activity.reason && cancel());
+  deposit(client.budget, clock.now());
+  for (let attempt = 1;; attempt++) {
+    activity.onStop.add(cancel);
+    const terms = await host.terms({
+      readOnly,
+      signal,
+      idleTimeoutMs: 0,
+      ...(timeoutMs !== undefined && { timeoutMs }),
+      ...(readOnly && readPreference !== undefined && { readPreference }),
+    });
+    const scope = host.owner.current();
+    const reservation = await reserve(scope, { ...terms, onPrimary: !readOnly });
+    try {
+      return await runOnce(reservation, call, cancel);
+    } catch (error) {
+      if (!isHoldfastError(error) || activity.isStopped) throw error;
+      // As with a query: what a replica refuses as a write goes to the primary.
+      const isWrite = readOnly && error.kind === "readOnly";
+      const mayRetry = !activity.hasBegun && error.executed === "no" &&
+        (isWrite || TRANSIENT.test(error.kind ?? "") && attempt < retry.maxAttempts &&
+            withdraw(client.budget, clock.now()));
+      if (!mayRetry) {
+        reportGivenUp(client, attempt, error);
+        throw Object.assign(error, { attempts: attempt });
+      }
+      if (isWrite) readOnly = false;
+      delayMs = isWrite ? 0 : delayBefore(retry, attempt, delayMs, random);
+      tellRerun(client, error, attempt, delayMs);
+    } finally {
+      await reservation.release(false);
+    }
+    await wait(scope, signal, delayMs);
+    if (activity.isStopped) return undefined;
+  }
+}
+
+/** A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then. */
+async function runOnce<T>(
+  reservation: Reservation,
+  { plan, options, activity, work }: TransferCall<T>,
+  cancel: () => void,
+): Promise<T | undefined> {
+  refuseConnector(reservation.client, reservation.endpoint);
+  await reservation.run({ text: "begin", params: [], mayDefer: true });
+  const value = await work((statement) => {
+    activity.onStop.add(cancel);
+    return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
+  });
+  if (activity.isStopped) return undefined;
+  try {
+    await reservation.run({ text: "commit", params: [] });
+  } catch (error) {
+    // All rows of the read have come.
+    if (!(reservation.isLost && isPlainRead(plan, options))) throw error;
+  }
+  // A signal that fires from now on must not report a write as undone.
+  if (!isPlainRead(plan, options)) activity.end();
+  return value;
+}

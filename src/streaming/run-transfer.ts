@@ -1,0 +1,96 @@
+/**
+ * Runs a stream or a COPY in a transaction: its caller's, or else one of its own.
+ *
+ * @module
+ */
+
+import { ClosedError, UsageError } from "../errors.ts";
+import type { ExclusiveUse } from "../model/transfer.ts";
+import { Activity, type ActivityLimits } from "./activity.ts";
+import {
+  refuseConnector,
+  type RunInside,
+  type SessionHost,
+  type TransferCall,
+  type TransferHost,
+} from "./host.ts";
+import { runOnOwnConnection } from "./own-connection.ts";
+
+const IN_COPY =
+  "A COPY is running on this connection, which takes no other statement until its end. Await the COPY first, or use " +
+  "another connection";
+const IN_STREAM =
+  "A stream is open on this connection, in a transaction of its own. To run other statements in its loop, begin a " +
+  "transaction before it";
+
+/** The activity of a new transfer. Throws a `UsageError` if no connector of the client can do it. */
+export function activityOn(
+  host: TransferHost,
+  { signal, idleTimeoutMs }: ActivityLimits,
+): Activity {
+  const { client } = host.owner;
+  refuseConnector(client);
+  signal ??= host.kind === "session" ? host.signal : undefined;
+  return new Activity(client.runtime.clock, { signal, idleTimeoutMs });
+}
+
+/** May resolve to `undefined` if it was stopped. */
+export async function runTransfer<T>(
+  host: TransferHost,
+  call: TransferCall<T>,
+): Promise<T | undefined> {
+  if (call.activity.isStopped) return undefined;
+  return await (host.kind === "session" ? runOnOwnConnection(host, call) : runOnPinned(host, call));
+}
+
+async function runOnPinned<T>(
+  host: Exclude<TransferHost, SessionHost>,
+  { plan, options: { timeoutMs, signal }, activity, work }: TransferCall<T>,
+): Promise<T | undefined> {
+  const { owner } = host;
+  // A `begin` or `commit` that was not awaited decides whether a transaction is open.
+  if (host.kind === "reserved" && owner.exclusiveUse === undefined) await host.owner.flushBegin();
+  refuseConnector(owner.client, owner.endpoint);
+  if (owner.exclusiveUse !== undefined) throw new UsageError(owner.exclusiveUse.refusal);
+  const begins = host.kind === "reserved" && host.owner.transactionState === "idle";
+  const isCopy = plan.classification.queryType === "copy";
+  const run: RunInside = (call) => {
+    if (host.kind === "transaction") return host.owner.run(call, host.savepoint);
+    // Its clean-up has to be sent after the signal has fired.
+    return host.owner.run({ ...call, timeoutMs, signal: activity.isStopped ? undefined : signal });
+  };
+  if (!begins && !isCopy) return await work(run);
+  let isEnding = false;
+  const use: ExclusiveUse = owner.exclusiveUse = {
+    refusal: isCopy ? IN_COPY : IN_STREAM,
+    stop: () => {
+      if (isEnding) return;
+      activity.stop(
+        new ClosedError("The transaction or reservation ended before its stream or COPY"),
+      );
+    },
+  };
+  const runAlone: RunInside = (call) => {
+    owner.exclusiveUse = undefined;
+    const result = run(call);
+    owner.exclusiveUse = use;
+    return result;
+  };
+  try {
+    if (!begins) return await work(runAlone);
+    await runAlone({ text: "begin", params: [] });
+    const value = await work(runAlone);
+    isEnding = true;
+    const { isStopped } = activity;
+    await runAlone({ text: isStopped ? "rollback" : "commit", params: [] });
+    return isStopped ? undefined : value;
+  } catch (error) {
+    // If this fails, the connection is lost, and its transaction with it.
+    if (begins && host.owner.transactionState !== "idle") {
+      await runAlone({ text: "rollback", params: [] }).catch(() => undefined);
+    }
+    throw error;
+  } finally {
+    owner.exclusiveUse = undefined;
+  }
+}

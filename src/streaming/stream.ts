@@ -1,0 +1,98 @@
+/**
+ * The rows of a statement, from a portal. The first row comes by itself, as the answer of an ordinary statement: up to there
+ * it can be retried, and the driver can ask for the types of its columns.
+ *
+ * On a connection of the stream's own the server then sends all others, and waits whenever the socket is not read. On its
+ * caller's connection they are fetched in batches, between which other statements can run.
+ *
+ * @module
+ */
+
+import { UsageError } from "../errors.ts";
+import type { Row } from "../model/result.ts";
+import type { Portal, Sink, Transfer } from "../model/transfer.ts";
+import { readSql, type Sql } from "../options/statement.ts";
+import { planFor } from "../statement/statement-cache.ts";
+import type { Activity } from "./activity.ts";
+import { BufferedIterator } from "./buffered-iterator.ts";
+import { isPlainRead, type RunInside, type TransferHost } from "./host.ts";
+import { readTransferOptions, type StreamOptions } from "./options.ts";
+import { activityOn, runTransfer } from "./run-transfer.ts";
+
+/** A batch is so many times as large as the one before, up to so many rows, or to about so many bytes (our choices). */
+const GROWTH = 8;
+const MAX_BATCH_ROWS = 2_000;
+const MAX_BATCH_BYTES = 1_048_576;
+
+/** Nothing is sent or held before the first `next()`. Throws an `OptionError` or a `UsageError`. */
+export function stream<R>(
+  host: TransferHost,
+  statement: Sql,
+  params: readonly unknown[] | undefined,
+  given: StreamOptions = {},
+): AsyncIterableIterator<R> {
+  const { client } = host.owner;
+  const options = readTransferOptions(given, host.kind, ["raw"]);
+  const { text, params: values } = readSql(client, statement, params);
+  const call = { text, params: [...values], raw: options.raw === true };
+  const activity = activityOn(host, options);
+  const plan = planFor(client.plans, text, client.dialect);
+  const { statements, intent, queryType } = plan.classification;
+  if (statements !== 1 || intent === "transaction" || queryType === "copy") {
+    throw new UsageError(
+      'stream() takes one statement that returns rows. For COPY there is "holdfast/copy"',
+    );
+  }
+  const work = async (run: RunInside, sink: Sink<Row>): Promise<void> => {
+    const portal: Portal = {};
+    const send = (transfer: Transfer) => run({ ...call, transfer });
+    const { rows } = await send({ kind: "open", portal });
+    for (const row of rows) sink.push(row, 0);
+    await sink.drained();
+    if (host.kind !== "session") {
+      if (rows.length > 0) await fetchBatches(send, portal, sink, activity);
+      await send({ kind: "close", portal });
+    } else if (rows.length > 0 && !activity.isStopped) {
+      await send({ kind: "fetch", portal, maxRows: 0, sink, progress: activity });
+      // A write is committed only if the loop comes to its end.
+      if (!isPlainRead(plan, options)) await sink.drained();
+    }
+  };
+  const rows = new BufferedIterator<Row>(
+    activity,
+    (sink) => runTransfer(host, { plan, options, activity, work: (run) => work(run, sink) }),
+  );
+  // The caller says what its rows look like.
+  return rows as AsyncIterableIterator<R>;
+}
+
+/** No batch is read ahead, or handed out before its end: an error would abort the transaction under the loop's statements. */
+async function fetchBatches(
+  send: (transfer: Transfer) => Promise<unknown>,
+  portal: Portal,
+  sink: Sink<Row>,
+  activity: Activity,
+): Promise<void> {
+  for (let maxRows = GROWTH; !activity.isStopped;) {
+    const rows: Row[] = [];
+    let bytes = 0;
+    const push = (row: Row, size: number): boolean => {
+      rows.push(row);
+      bytes += size;
+      return true;
+    };
+    await send({
+      kind: "fetch",
+      portal,
+      maxRows,
+      sink: { push, drained: () => Promise.resolve() },
+    });
+    for (const row of rows) sink.push(row, 0);
+    await sink.drained();
+    if (rows.length < maxRows) return;
+    maxRows = Math.min(
+      MAX_BATCH_ROWS,
+      Math.ceil(maxRows * Math.min(GROWTH, MAX_BATCH_BYTES / bytes)),
+    );
+  }
+}
