@@ -47,6 +47,7 @@ export class CopyIn implements CopyHandler {
   message({ parts: { socket, types } }: Pipeline, bytes: Buffer, at: number): void {
     if (bytes[at] !== MESSAGE.copyInResponse) throw malformed();
     this.#socket = socket;
+    this.#activity.isUpload = true;
     if (this.#activity.isStopped) return this.fail();
     this.#activity.onStop.add(() => this.fail());
     this.#activity.awaitApplication();

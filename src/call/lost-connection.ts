@@ -51,9 +51,11 @@ export async function findLost(
   lease: Lease,
   isOver: () => boolean,
 ): Promise<Failure | undefined> {
-  const { scope } = operation;
+  const { scope, transfer } = operation;
   const { backend } = lease.connection;
   if (backend === undefined) return undefined;
+  // Behind a slow network the server of a COPY FROM waits for its client, as that of a lost connection does.
+  if (transfer?.kind === "copy" && transfer.progress.isUpload) return undefined;
   const { received } = backend;
   const { clock } = scope.runtime;
   const doubtedAt = clock.now();

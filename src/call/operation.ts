@@ -238,7 +238,7 @@ function withSettings(how: RunOptions, { plan, statement, settings }: Operation)
   const mayCommit = queryType === "procedure" || intent === "unknown";
   // A simple query could not share their round trip.
   const isSimple = how.protocol === "simple" || (!how.prepare && statement.params.length === 0);
-  const protocol = isSimple && statements === 1 ? "unnamed" : how.protocol;
+  const protocol = isSimple && statements === 1 && !how.transfer ? "unnamed" : how.protocol;
   return { ...how, settings, mayCommit, protocol, mayBeOld: false };
 }
 

@@ -39,6 +39,8 @@ export type Transfer =
 export interface Progress {
   /** Since when the application waits for the server; `undefined`: it does not. */
   readonly waitsSince: number | undefined;
+  /** The data goes to the server, which answers nothing before its end. */
+  readonly isUpload: boolean;
 }
 
 /** A stream or COPY beside which no other statement can run on its connection. */

@@ -20,6 +20,7 @@ export interface ActivityLimits {
 /** One transfer's. */
 export class Activity implements Progress {
   waitsSince: number | undefined;
+  isUpload = false;
   /** Data was handed to the application, or taken from it: there can be no other attempt. */
   hasBegun = false;
   /** The checks since the application last took or gave data. */

@@ -22,7 +22,7 @@ export interface TransferOptions
 }
 
 /** The options of `stream()`. */
-export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw"> {}
+export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw" | "rowMode"> {}
 
 /** The options of a stream on a reserved connection. */
 export type ReservedStreamOptions = Omit<StreamOptions, "intent" | "bulk" | "readPreference">;

@@ -32,9 +32,9 @@ export function stream<R>(
   given: StreamOptions = {},
 ): AsyncIterableIterator<R> {
   const { client } = host.owner;
-  const options = readTransferOptions(given, host.kind, ["raw"]);
+  const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const { text, params: values } = readSql(client, statement, params);
-  const call = { text, params: [...values], raw: options.raw === true };
+  const call = { text, params: [...values], raw: options.raw === true, rowMode: options.rowMode };
   const activity = activityOn(host, options);
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;

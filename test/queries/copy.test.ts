@@ -1,4 +1,5 @@
 import { createReadStream } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { inspect } from "node:util";
 import fc from "fast-check";
@@ -6,6 +7,7 @@ import copyStreams from "pg-copy-streams";
 import { describe, expect, test } from "vitest";
 import { copyFrom, copyTo } from "../../adapters/copy/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { sql } from "../../mod.ts";
 import { until, whyNoCluster } from "../cluster/mod.ts";
 import { collect, ENDLESS, TransferServers, WAYS } from "./transfer-servers.ts";
@@ -280,6 +282,23 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
     await servers.waitsFor("PgSleep");
     controller.abort();
     await expect(committing).rejects.toMatchObject({ executed: "unknown" });
+  });
+
+  test("FROM over a slow network is not taken for a lost connection", async () => {
+    const url = new URL(servers.cluster.primary.url());
+    await using network = createServer((client) => {
+      const server = connect(servers.cluster.primary.port, "127.0.0.1").on("error", () => {});
+      server.pipe(client).on("error", () => {}).on("close", () => server.destroy());
+      client.on(
+        "data",
+        (bytes) => setTimeout(() => server.write(bytes), bytes.includes("delayed") ? 2_000 : 0),
+      );
+    });
+    await new Promise<void>((resolve) => network.listen(0, "127.0.0.1", resolve));
+    url.port = String((network.address() as AddressInfo).port);
+    const endpoints = [{ id: "a", connector: postgres(url.href) }];
+    await using db = servers.open("direct", { endpoints, probe: { doubtAfterMs: 100 } });
+    expect(await copyFrom(db, IN, "1\tdelayed\n")).toMatchObject({ rowsAffected: 1 });
   });
 
   test("TO of a plain read may use a replica, unless that lacks the session's COPY FROM", async () => {

@@ -44,7 +44,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
         Uint8Array.of(0, 255)
       }::bytea as bytes, n::int8, null as nothing
         from generate_series(1, 20) n`;
-      for (const options of [{}, { raw: true }]) {
+      for (const options of [{}, { raw: true }, { rowMode: "array" }] as const) {
         const streamed = await collect(db.stream(statement, undefined, options));
         expect(streamed).toEqual((await db.query(statement, undefined, options)).rows);
         expect(await db.transaction((tx) => collect(tx.stream(statement, undefined, options))))
@@ -159,7 +159,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
   });
 
   test("has timeoutMs for each wait for the server, and its own pauses do not count against the endpoint", async () => {
-    await using db = servers.open();
+    await using db = servers.open("direct", { circuit: { slowCallMs: 1_500, slowCallRatio: 0.5 } });
     await using other = servers.open();
     const options = { timeoutMs: 1_500 };
     const paused = db.stream(`${ENDLESS} limit 5000`, [], options);
@@ -168,7 +168,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
     await hanging.next();
     await expect(hanging.next()).rejects.toMatchObject({ code: "DEADLINE", executed: "no" });
     expect(await collect(paused)).toHaveLength(4998);
-    console.log(JSON.stringify(db.stats().endpoints));
+    expect(db.stats().endpoints[0]).toMatchObject({ failed: 0, window: { failures: 0, slow: 0 } });
     await servers.idle();
   });
 
@@ -250,7 +250,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
     for (
       const connector of [
         postgresJs(url),
-        neon(url),
+        neon({ url, sqlUrl: `http://${host}/sql` }),
         planetscale(`mysql://app:secret@${host}/shop`),
         remote({ url: `http://${host}`, token: "t".repeat(32) }),
         pooled(postgres(url), { by, endpoint: "a" }),

@@ -53,6 +53,7 @@ export class TransferServers {
       : [primary];
     const endpoints = servers.map((server, at) => ({
       id: `e${at}`,
+      role: at === 0 ? "primary" as const : "replica" as const,
       connector: postgres(server?.url() ?? ""),
     }));
     return createHoldfast({ endpoints, ...options });
