@@ -55,7 +55,8 @@ export async function copyFrom(
   const work = async (run: RunInside): Promise<Result> => {
     await rows?.describe(run);
     const handler: CopyIn = new CopyIn(activity, {
-      ready: (types) => void source.send(handler, (item) => rows?.line(item, types) ?? item),
+      ready: (types) =>
+        void source.send(handler, rows && ((row, data) => rows.write(row, types, data))),
       refused: withoutData,
     });
     const transfer = { kind: "copy", handler, progress: activity } as const;

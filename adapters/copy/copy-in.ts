@@ -62,6 +62,8 @@ export class CopyIn implements CopyHandler {
 
   /** Takes data. If it returns a promise, that has to settle before more is given; it never rejects. */
   write(data: Uint8Array): Promise<void> | undefined {
+    // The socket may still hold the message.
+    if (this.isOver) return undefined;
     if (this.#size + data.length > this.#message.length) return this.#writeInParts(data);
     this.#message.set(data, this.#size);
     this.#size += data.length;

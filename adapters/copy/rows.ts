@@ -11,6 +11,7 @@ import { isSqlFragment, render, sql, type SqlFragment } from "../../src/statemen
 import type { RunInside } from "../../src/streaming/host.ts";
 import { parameterProblem } from "../postgres/protocol/unsendable.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
+import type { DataBuffer } from "./data-buffer.ts";
 
 /** Where rows are copied to. */
 export interface CopyTable {
@@ -23,6 +24,7 @@ export interface CopyTable {
 /** Not a `select` from the table, which a role that may only insert is refused. */
 const COLUMN_TYPES =
   "select attname, atttypid from pg_catalog.pg_attribute where attrelid = $1::pg_catalog.text::pg_catalog.regclass";
+const [TAB, NEWLINE] = [9, 10];
 const SPECIAL = /[\\\t\n\r]/g;
 /** The same, and what may be half of a character. */
 const NOT_PLAIN = /[\\\t\n\r\ud800-\udfff]/;
@@ -69,31 +71,29 @@ export class RowEncoder {
   }
 
   /** Throws a `UsageError` that names the row and the column, and not the value. */
-  line(row: unknown, map: TypeMap): string {
+  write(row: unknown, map: TypeMap, data: DataBuffer): void {
     const columns = this.#columns;
     const isList = Array.isArray(row);
     this.#count++;
     if (isList ? row.length !== columns.length : typeof row !== "object" || row === null) {
       throw this.#refusal(`is neither an object nor a list of ${columns.length} values`);
     }
-    let line = "";
     for (let i = 0; i < columns.length; i++) {
       const value: unknown = isList ? row[i] : (row as Record<string, unknown>)[columns[i] ?? ""];
-      let field: string | undefined;
+      let isWritten = false;
       try {
-        field = fieldOf(value, this.#types[i] ?? 0, map);
+        isWritten = writeField(value, this.#types[i] ?? 0, map, data);
       } catch {
         // A codec's message may quote the value.
       }
-      if (field === undefined) {
+      if (!isWritten) {
         const what = value === undefined
           ? "no value (for NULL, give null)"
-          : `a ${typeof value} value that cannot be written`;
+          : `a value of type ${typeof value} that cannot be written`;
         throw this.#refusal(`has ${what} for the column "${columns[i]}"`);
       }
-      line = i === 0 ? field : `${line}\t${field}`;
+      data.addByte(i + 1 < columns.length ? TAB : NEWLINE);
     }
-    return `${line}\n`;
   }
 
   #refusal(what: string): UsageError {
@@ -101,15 +101,20 @@ export class RowEncoder {
   }
 }
 
-/** `undefined`: it would be refused as a parameter. */
-function fieldOf(value: unknown, type: number, map: TypeMap): string | undefined {
+/** `false`: it would be refused as a parameter. */
+function writeField(value: unknown, type: number, map: TypeMap, data: DataBuffer): boolean {
   const isScalar = typeof value === "string" || typeof value === "number";
-  if (!isScalar && parameterProblem([value]) !== undefined) return undefined;
+  if (!isScalar && parameterProblem([value]) !== undefined) return false;
   const encoded = map.encode(value, type);
-  if (encoded === null) return "\\N";
-  if (typeof encoded === "number") return `${encoded}`;
-  if (typeof encoded !== "string") return `\\\\x${Buffer.from(encoded).toString("hex")}`;
-  if (!NOT_PLAIN.test(encoded)) return encoded;
-  if (parameterProblem([encoded]) !== undefined) return undefined;
-  return encoded.replace(SPECIAL, (char) => ESCAPES[char] ?? char);
+  if (typeof encoded === "string") return data.addIfPlain(encoded) || writeText(encoded, data);
+  if (typeof encoded === "number") data.addDigits(encoded);
+  else data.addText(encoded === null ? "\\N" : `\\\\x${Buffer.from(encoded).toString("hex")}`);
+  return true;
+}
+
+function writeText(text: string, data: DataBuffer): boolean {
+  const isPlain = !NOT_PLAIN.test(text);
+  if (!isPlain && parameterProblem([text]) !== undefined) return false;
+  data.addText(isPlain ? text : text.replace(SPECIAL, (char) => ESCAPES[char] ?? char));
+  return true;
 }

@@ -4,17 +4,14 @@
  * @module
  */
 
-import { Buffer } from "node:buffer";
 import { AbortedError, UsageError } from "../../src/errors.ts";
 import type { Activity } from "../../src/streaming/activity.ts";
 import { parameterProblem } from "../postgres/protocol/unsendable.ts";
-import type { CopyIn } from "./copy-in.ts";
+import { type CopyIn, MAX_DATA_BYTES } from "./copy-in.ts";
+import { DataBuffer } from "./data-buffer.ts";
 
 /** A Web stream, a stream of Node's, a generator or an array. */
 export type CopySource<T> = ReadableStream<T> | AsyncIterable<T> | Iterable<T>;
-
-/** Texts are joined up to this length before they are encoded (our choice). */
-const MAX_TEXT_LENGTH = 16_384;
 
 /** What is read of a source. */
 interface Reader {
@@ -28,7 +25,9 @@ export class SourceReader {
   readonly #activity: Activity;
   /** Set from the first read until the source has ended. */
   #reader: Reader | undefined;
-  #text = "";
+  readonly #data = new DataBuffer();
+  /** The first half of a character with which the last text ended. */
+  #half = "";
 
   /** Throws a `UsageError`. */
   constructor(given: unknown, activity: Activity) {
@@ -45,7 +44,7 @@ export class SourceReader {
   }
 
   /** Sends all of it. Never rejects: a failure stops the activity. */
-  async send(copy: CopyIn, encode: (item: unknown) => unknown): Promise<void> {
+  async send(copy: CopyIn, writeRow?: (row: unknown, data: DataBuffer) => void): Promise<void> {
     let isReading = true;
     try {
       const reader = this.#reader = readerOf(this.#source);
@@ -57,16 +56,16 @@ export class SourceReader {
         this.#activity.idleChecks = 0;
         if (next.done === true) this.#reader = undefined;
         if (next.done === true || copy.isOver) break;
-        const data = encode(next.value);
-        if (typeof data === "string") {
-          this.#text += data;
-          if (this.#text.length >= MAX_TEXT_LENGTH) await copy.write(this.#takeText(true));
-        } else if (data instanceof Uint8Array) {
-          if (this.#text !== "") await copy.write(this.#takeText(false));
-          await copy.write(data);
+        const item = next.value;
+        if (writeRow !== undefined) writeRow(item, this.#data);
+        else if (typeof item === "string") this.#addText(this.#half + item);
+        else if (item instanceof Uint8Array) {
+          await copy.write(this.#takeAll());
+          await copy.write(item);
         } else throw new UsageError(NO_DATA);
+        if (this.#data.size >= MAX_DATA_BYTES) await copy.write(this.#data.take());
       }
-      if (!copy.isOver) await copy.write(this.#takeText(false));
+      if (!copy.isOver) await copy.write(this.#takeAll());
       copy.done();
     } catch (cause) {
       if (copy.isOver) return;
@@ -80,19 +79,22 @@ export class SourceReader {
     Promise.resolve().then(() => this.#reader?.return?.()).catch(() => {});
   }
 
-  /** `moreFollows`: the other half of its last character may come with the next text. */
-  #takeText(moreFollows: boolean): Buffer {
-    const all = this.#text;
-    const isCut = moreFollows && (all.charCodeAt(all.length - 1) & 0xfc00) === 0xd800;
-    const text = isCut ? all.slice(0, -1) : all;
-    this.#text = all.slice(text.length);
-    if (parameterProblem([text]) === undefined) return Buffer.from(text);
-    throw new UsageError(
-      "The data of the COPY has invalid Unicode (a lone surrogate); nothing of it is kept",
-    );
+  #addText(given: string): void {
+    const isCut = (given.charCodeAt(given.length - 1) & 0xfc00) === 0xd800;
+    const text = isCut ? given.slice(0, -1) : given;
+    if (parameterProblem([text]) !== undefined) throw new UsageError(NOT_UNICODE);
+    this.#half = given.slice(text.length);
+    this.#data.addText(text);
+  }
+
+  #takeAll(): Uint8Array {
+    if (this.#half !== "") throw new UsageError(NOT_UNICODE);
+    return this.#data.take();
   }
 }
 
+const NOT_UNICODE =
+  "The data of the COPY has invalid Unicode (a lone surrogate); nothing of it is kept";
 const NO_DATA =
   "The data for a COPY statement is texts or bytes; nothing of it is kept. For rows of values, give " +
   "{ table, columns } in place of the statement";

@@ -1,0 +1,62 @@
+/**
+ * Where texts and rows become the bytes of a COPY. The memory is used again and again: joined strings and a buffer for each
+ * chunk would let the heap grow by tens of megabytes between collections.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+
+const BACKSLASH = 92;
+/** Up to this length a loop is faster than a regular expression and a call into the runtime. */
+const SHORT_TEXT = 24;
+
+/** Grows to the largest piece that is added between two `take`s. */
+export class DataBuffer {
+  size = 0;
+  #bytes: Buffer = Buffer.alloc(0);
+
+  addByte(byte: number): void {
+    this.#reserve(1)[this.size++] = byte;
+  }
+
+  addText(text: string): void {
+    this.size += this.#reserve(3 * text.length).write(text, this.size);
+  }
+
+  /** A positive 32-bit integer. */
+  addDigits(value: number): void {
+    const bytes = this.#reserve(10);
+    for (let power = 1; power <= value; power *= 10) this.size++;
+    for (let rest = value | 0, at = this.size; rest > 0; rest = rest / 10 | 0) {
+      bytes[--at] = 48 + rest % 10;
+    }
+  }
+
+  /** Adds a short text of printable ASCII without a backslash. `false`: it is none, and nothing was added. */
+  addIfPlain(text: string): boolean {
+    if (text.length > SHORT_TEXT) return false;
+    const bytes = this.#reserve(SHORT_TEXT);
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i);
+      if (code < 32 || code > 126 || code === BACKSLASH) return false;
+      bytes[this.size + i] = code;
+    }
+    this.size += text.length;
+    return true;
+  }
+
+  /** The bytes so far, which are valid until more are added. */
+  take(): Uint8Array {
+    const taken = this.#bytes.subarray(0, this.size);
+    this.size = 0;
+    return taken;
+  }
+
+  #reserve(more: number): Buffer {
+    if (this.size + more <= this.#bytes.length) return this.#bytes;
+    const larger = Buffer.allocUnsafe(2 * this.size + more);
+    this.#bytes.copy(larger, 0, 0, this.size);
+    return this.#bytes = larger;
+  }
+}
