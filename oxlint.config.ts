@@ -385,6 +385,12 @@ const config: OxlintConfig = {
       regex: "^\\.\\./[^.q]",
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
+    // pg-copy-streams speaks the protocol itself.
+    forbidImports(["adapters/pg/{client-socket,copy-stream}.ts"], {
+      group: ["**/{connectors,stores,cloudflare,connector}/**", "**/mod.ts"],
+      message:
+        "The COPY of a client uses src/streaming/, adapters/copy/ and the driver's protocol/.",
+    }),
     // What is built on a holdfast, and not under one, has what users have.
     forbidImports(["adapters/{http,telemetry,command,wire}/**/*.ts"], {
       group: ["**/src/**", "**/{connectors,postgres,stores,cloudflare}/**"],

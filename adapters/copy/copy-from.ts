@@ -6,7 +6,7 @@
 
 import type { Result } from "../../src/model/result.ts";
 import type { Sql } from "../../src/options/statement.ts";
-import { isSqlFragment } from "../../src/statement/sql-tag.ts";
+import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
 import { readTransferOptions, type TransferOptions } from "../../src/streaming/options.ts";
 import { activityOn, runTransfer } from "../../src/streaming/run-transfer.ts";

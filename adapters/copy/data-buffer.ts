@@ -7,7 +7,9 @@
 
 import { Buffer } from "node:buffer";
 
-const BACKSLASH = 92;
+const [MINUS, POINT, ZERO, BACKSLASH] = [45, 46, 48, 92];
+/** Numbers with up to four decimal places are written digit by digit. */
+const SCALE = 10_000;
 /** Up to this length a loop is faster than a regular expression and a call into the runtime. */
 const SHORT_TEXT = 24;
 
@@ -24,12 +26,26 @@ export class DataBuffer {
     this.size += this.#reserve(3 * text.length).write(text, this.size);
   }
 
-  /** A positive 32-bit integer. */
-  addDigits(value: number): void {
+  /** A finite number, as `String` writes it. V8 caches the results of that, which makes its young generation grow by 40 MB. */
+  addNumber(value: number): void {
+    const size = Math.abs(value);
+    const scaled = Math.round(size * SCALE);
+    if (size >= 2 ** 31 || scaled / SCALE !== size) return this.addText(JSON.stringify(value));
+    if (value < 0) this.addByte(MINUS);
+    if (size < 1) this.addByte(ZERO);
+    else this.#addDigits(size | 0);
+    let fraction = scaled - (size | 0) * SCALE | 0;
+    if (fraction > 0) this.addByte(POINT);
+    for (; fraction > 0; fraction = fraction * 10 % SCALE) {
+      this.addByte(ZERO + (fraction * 10 / SCALE | 0));
+    }
+  }
+
+  #addDigits(value: number): void {
     const bytes = this.#reserve(10);
     for (let power = 1; power <= value; power *= 10) this.size++;
     for (let rest = value | 0, at = this.size; rest > 0; rest = rest / 10 | 0) {
-      bytes[--at] = 48 + rest % 10;
+      bytes[--at] = ZERO + rest % 10;
     }
   }
 

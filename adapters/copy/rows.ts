@@ -7,7 +7,9 @@
 import { Buffer } from "node:buffer";
 import { UsageError } from "../../src/errors.ts";
 import type { RawRow } from "../../src/model/result.ts";
-import { isSqlFragment, render, sql, type SqlFragment } from "../../src/statement/sql-tag.ts";
+import { sql, type SqlFragment } from "../../src/statement/sql-tag.ts";
+import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
+import { render } from "../../src/statement/tag/render.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
 import { parameterProblem } from "../postgres/protocol/unsendable.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
@@ -24,6 +26,8 @@ export interface CopyTable {
 /** Not a `select` from the table, which a role that may only insert is refused. */
 const COLUMN_TYPES =
   "select attname, atttypid from pg_catalog.pg_attribute where attrelid = $1::pg_catalog.text::pg_catalog.regclass";
+/** int8, int2, int4, float4, float8, numeric. */
+const NUMBER_TYPES: ReadonlySet<number> = new Set([20, 21, 23, 700, 701, 1700]);
 const [TAB, NEWLINE] = [9, 10];
 const SPECIAL = /[\\\t\n\r]/g;
 /** The same, and what may be half of a character. */
@@ -103,11 +107,15 @@ export class RowEncoder {
 
 /** `false`: it would be refused as a parameter. */
 function writeField(value: unknown, type: number, map: TypeMap, data: DataBuffer): boolean {
+  if (Number.isFinite(value) && NUMBER_TYPES.has(type) && map.isBuiltIn(type)) {
+    data.addNumber(value as number);
+    return true;
+  }
   const isScalar = typeof value === "string" || typeof value === "number";
   if (!isScalar && parameterProblem([value]) !== undefined) return false;
   const encoded = map.encode(value, type);
   if (typeof encoded === "string") return data.addIfPlain(encoded) || writeText(encoded, data);
-  if (typeof encoded === "number") data.addDigits(encoded);
+  if (typeof encoded === "number") data.addNumber(encoded);
   else data.addText(encoded === null ? "\\N" : `\\\\x${Buffer.from(encoded).toString("hex")}`);
   return true;
 }

@@ -18,9 +18,12 @@ const { driver: name, url, task, rows, isSlow } = JSON.parse(process.argv[2] ?? 
 const driver = await openDriver(name, url);
 const select = `select * from source limit ${rows}`;
 
+/** Made once: to make a text of each row's number takes V8 40 MB by itself, without any driver. */
+const names = Array.from({ length: CHUNK_ROWS }, (_, at) => `the customer with the number ${at}`);
+
 function* items(count: number): Generator<Item> {
   for (let id = 1; id <= count; id++) {
-    yield { id, name: `the customer with the number ${id}`, score: id / 4 };
+    yield { id, name: names[id % CHUNK_ROWS] ?? "", score: id / 4 };
   }
 }
 

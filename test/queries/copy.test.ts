@@ -198,6 +198,34 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
     expect(rows).toEqual([rows[0], rows[0]]);
   });
 
+  test("writes numbers with all their digits", async () => {
+    await using db = servers.open();
+    const decimal = fc.tuple(fc.integer(), fc.nat(6)).map(([digits, places]) =>
+      digits / 10 ** places
+    );
+    const numbers = [
+      0,
+      -0,
+      0.0001,
+      2 ** 31,
+      2 ** 31 - 0.0001,
+      NaN,
+      ...fc.sample(fc.oneof(decimal, fc.double()), { seed: 1, numRuns: 5_000 }),
+    ];
+    const { rows } = await db.transaction(async (tx) => {
+      await tx.query("create table numbers (exact numeric, near float8, written text)");
+      await copyFrom(
+        tx,
+        { table: "numbers", columns: ["exact", "near", "written"] },
+        numbers.map((n) => [n, n, String(n)]),
+      );
+      return await tx.query(
+        "select from numbers where exact::text = written::numeric::text and near = written::float8",
+      );
+    });
+    expect(rows).toHaveLength(numbers.length);
+  });
+
   test("takes names as text, and only the listed keys", async () => {
     await using db = servers.open();
     const [table, column] = ['a "?" $1', "b\t'\\.?"];
