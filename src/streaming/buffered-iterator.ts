@@ -8,8 +8,8 @@
 import type { Sink } from "../model/transfer.ts";
 import type { Activity } from "./activity.ts";
 
-/** With so many bytes in the buffer the socket is no longer read (our choice). */
-const MAX_BUFFERED_BYTES = 131_072;
+/** With so many bytes the buffer is full (our choice). */
+const MAX_BUFFERED_BYTES = 8_192;
 
 /** Calls `produce` at the first `next()`. Its error is thrown after the items that came before it. */
 export class BufferedIterator<T> implements AsyncIterableIterator<T>, Sink<T> {

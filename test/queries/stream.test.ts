@@ -128,6 +128,20 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
     expect(seen).toEqual(ids(3));
   });
 
+  test.each([3, 30_000])("fails if a parser throws for row %i", async (bad) => {
+    const parse = (text: string): number =>
+      text === String(bad) ? JSON.parse("") as number : Number(text);
+    const types = { id: { to: 23, from: [23], serialize: String, parse } };
+    const connector = postgres({ url: servers.cluster.primary.url(), types });
+    await using db = servers.open("direct", { endpoints: [{ id: "a", connector }] });
+    const seen: Row[] = [];
+    await expect(collect(db.stream(SERIES, [30_000]), seen)).rejects.toThrow("JSON");
+    expect(seen).toHaveLength(bad - 1);
+    await expect(db.transaction((tx) => collect(tx.stream(SERIES, [30_000])))).rejects.toThrow(
+      "JSON",
+    );
+  });
+
   test("is retried until its first row, and never after", async () => {
     await using db = servers.open();
     const rows = db.stream(`${ENDLESS} from (select count(*) from t) locked`);

@@ -148,7 +148,7 @@ export class Pipeline {
   }
 
   /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
-  pause(sink: Sink<never>): void {
+  pause(sink: Pick<Sink<never>, "drained">): void {
     if (this.#isPaused || this.#request === undefined) return;
     this.#isPaused = true;
     this.parts.socket.pause();
@@ -384,5 +384,6 @@ export class Pipeline {
     }
     this.#isAnswering = true;
     this.#error = fields;
+    this.#step.decodeRest();
   }
 }

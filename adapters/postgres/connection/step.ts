@@ -134,6 +134,9 @@ export class Step implements RowSource {
     else if (limit.size > limit.read.maxBytes) limit.exceeded = "bytes";
   }
 
+  /** For a step that decodes its rows late: no more will come, and the style of dates may change next. */
+  decodeRest(): void {}
+
   /** Removes the row that was just added. */
   protected takeRow(): Row {
     return this.#rows?.pop() as Row;

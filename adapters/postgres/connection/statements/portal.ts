@@ -6,18 +6,25 @@
 
 import type { Buffer } from "node:buffer";
 import { Failure } from "../../../../src/model/failure.ts";
-import type { Answer, Row } from "../../../../src/model/result.ts";
+import type { Answer, Row, ServerWarning } from "../../../../src/model/result.ts";
 import type { Sink, Transfer } from "../../../../src/model/transfer.ts";
 import type { RunOptions } from "../../../../src/ports.ts";
-import { afterwards, serverFailure } from "../../protocol/failure.ts";
+import { int32At } from "../../protocol/backend.ts";
+import { afterwards, serverFailure, unreadable } from "../../protocol/failure.ts";
 import type { RowSource } from "../../types/row-decoder.ts";
 import type { Pipeline } from "../pipeline.ts";
 import { Step } from "../step.ts";
 
-/** Gives its rows to a sink, and keeps none. */
+/**
+ * Gives its rows to a sink, and keeps none. They wait as bytes: the objects for a whole read would survive collections, and
+ * make the heap grow.
+ */
 class FetchStep extends Step {
   readonly #pipeline: Pipeline;
   readonly #sink: Sink<Row>;
+  /** Runs of DataRow messages that are not decoded yet. With a second one, the socket is paused. */
+  readonly #backlog: { readonly bytes: Buffer; at: number; end: number }[] = [];
+  #caughtUp: Promise<void> | undefined;
 
   constructor(pipeline: Pipeline, sink: Sink<Row>, options: RunOptions) {
     super("", [], options);
@@ -26,8 +33,43 @@ class FetchStep extends Step {
   }
 
   override addRow(bytes: Buffer, at: number, end: number): void {
-    super.addRow(bytes, at, end);
-    if (!this.#sink.push(this.takeRow(), end - at)) this.#pipeline.pause(this.#sink);
+    const last = this.#backlog.at(-1);
+    if (last?.bytes === bytes && last.end === at) return void (last.end = end);
+    this.#backlog.push({ bytes, at, end });
+    const caughtUp = this.#caughtUp ??= this.#catchUp();
+    if (last !== undefined) this.#pipeline.pause({ drained: () => caughtUp });
+  }
+
+  override complete(tag: string, warning: ServerWarning | undefined): void {
+    this.decodeRest();
+    super.complete(tag, warning);
+  }
+
+  override decodeRest(): void {
+    while (this.#backlog.length > 0) this.#decode();
+  }
+
+  async #catchUp(): Promise<void> {
+    while (this.#backlog.length > 0) {
+      await this.#sink.drained();
+      this.#decode();
+    }
+    this.#caughtUp = undefined;
+  }
+
+  /** Until the sink is full. */
+  #decode(): void {
+    try {
+      for (let run = this.#backlog[0]; run !== undefined; run = this.#backlog[0]) {
+        const size = 1 + int32At(run.bytes, run.at + 1);
+        super.addRow(run.bytes, run.at, run.at += size);
+        if (run.at === run.end) this.#backlog.shift();
+        if (!this.#sink.push(this.takeRow(), size)) return;
+      }
+    } catch (error) {
+      this.#backlog.length = 0;
+      this.#pipeline.end(unreadable(error, "broken"));
+    }
   }
 }
 
@@ -51,7 +93,10 @@ export function continuePortal<R>(
       steps: [step],
       next: 0,
       end: 1,
-      lost: reject,
+      lost: (failure) => {
+        step.decodeRest();
+        reject(failure);
+      },
       ready: (error) => {
         if (error === undefined) resolve({ rows: [], fields: [], rowsAffected: 0 });
         else reject(error instanceof Failure ? error : serverFailure(error, "answering"));
