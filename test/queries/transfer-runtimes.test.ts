@@ -6,6 +6,7 @@ import { postgres } from "../../adapters/postgres/mod.ts";
 import { commandOf, RUNTIMES } from "../../bench/runtimes.ts";
 import { createHoldfast } from "../../mod.ts";
 import { whyNoCluster } from "../cluster/mod.ts";
+import { startEncrypted } from "../guide/encrypted.ts";
 import { startDouble } from "../hyperdrive/double.ts";
 import { startPlace } from "../workerd/place.ts";
 import { ROWS } from "./transfer-scenario.ts";
@@ -14,23 +15,35 @@ import { collect, TransferServers } from "./transfer-servers.ts";
 const OUTCOME = { copiedIn: ROWS, copiedOut: ROWS, streamWaits: true, copyWaits: true };
 
 describe.skipIf(whyNoCluster() !== undefined)("streams and COPY", () => {
-  const servers = new TransferServers("create sequence produced");
+  const servers = new TransferServers(
+    "create sequence streamed; create sequence copied",
+    () => startEncrypted(0),
+  );
+  const urlWith = (sslmode: string): string =>
+    Object.assign(new URL(servers.cluster.primary.url()), { search: `sslmode=${sslmode}` }).href;
+  const places = RUNTIMES.flatMap((runtime) =>
+    [[runtime, "disable"], [runtime, "require"]] as const
+  );
 
-  test.each(RUNTIMES)("have back pressure on %s, and let the process end", async (runtime) => {
-    const [command, args] = commandOf(runtime);
-    const all = [
-      ...args,
-      join(import.meta.dirname, "transfer-program.ts"),
-      servers.cluster.primary.url(),
-    ];
-    const { stdout } = await promisify(execFile)(command, all, { timeout: 50_000 });
-    expect(JSON.parse(stdout)).toEqual(OUTCOME);
-  });
+  test.each(places)(
+    "have back pressure on %s with sslmode=%s, and let the process end",
+    async (runtime, sslmode) => {
+      const [command, args] = commandOf(runtime);
+      const all = [
+        ...args,
+        join(import.meta.dirname, "transfer-program.ts"),
+        urlWith(sslmode),
+      ];
+      const { stdout } = await promisify(execFile)(command, all, { timeout: 50_000 });
+      expect(JSON.parse(stdout)).toEqual(OUTCOME);
+      await servers.idle();
+    },
+  );
 
   test("have back pressure in workerd, and take and give the bodies of a request", async () => {
     await using place = await startPlace({
       entry: new URL("../workerd/transfer-worker.ts", import.meta.url),
-      bindings: { URL: servers.cluster.primary.url() },
+      bindings: { URL: urlWith("disable") },
     });
     const body = Array.from({ length: ROWS }, (_, id) => `${id}\ta note of some length\n`).join("");
     expect(await (await place.fetch("/", { method: "POST", body })).text()).toBe(body);

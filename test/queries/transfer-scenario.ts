@@ -1,18 +1,23 @@
-/** What every runtime has to do with streams and COPY. It needs the table `t` and the sequence `produced`. */
+/** What every runtime has to do with streams and COPY. It needs the table `t` and the sequences `streamed` and `copied`. */
 
 import { copyFrom, copyTo } from "../../adapters/copy/mod.ts";
 import type { Holdfast } from "../../mod.ts";
 
 export const ROWS = 20_000;
 /** 200 MB: far more than the buffers of two sockets. */
-const LARGE = `select nextval('produced'), repeat('x', 10000) from generate_series(1, ${ROWS})`;
+const large = (sequence: string): string =>
+  `select nextval('${sequence}'), repeat('x', 10000) from generate_series(1, ${ROWS})`;
 /** The server stands still if so many looks find it at the same row. */
 const LOOKS = 100;
 
 /** Whether the server stops before the end while the loop does, and goes on with it. */
-async function hasBackPressure(db: Holdfast, source: AsyncIterable<unknown>): Promise<boolean> {
+async function hasBackPressure(
+  db: Holdfast,
+  sequence: string,
+  source: AsyncIterable<unknown>,
+): Promise<boolean> {
   const produced = async () =>
-    Number((await db.query("select last_value from produced")).rows[0]?.["last_value"]);
+    Number((await db.query(`select last_value from ${sequence}`)).rows[0]?.["last_value"]);
   const before = await produced();
   let [count, last] = [0, 0];
   for await (const _ of source) {
@@ -21,7 +26,7 @@ async function hasBackPressure(db: Holdfast, source: AsyncIterable<unknown>): Pr
         const now = await produced();
         if (now !== last) [last, looks] = [now, 0];
       }
-    } else if (count > 2 && count % 20 === 0 && await produced() > last) break;
+    } else if (count % 50 === 0 && await produced() > last + ROWS / 10) break;
   }
   return last - before < ROWS / 2;
 }
@@ -33,7 +38,11 @@ export async function runScenario(db: Holdfast): Promise<object> {
   return {
     copiedIn: rowsAffected,
     copiedOut: text.match(/^\d+\té{20}$/gm)?.length,
-    streamWaits: await hasBackPressure(db, db.stream(LARGE)),
-    copyWaits: await hasBackPressure(db, copyTo(db, `copy (${LARGE}) to stdout`)),
+    streamWaits: await hasBackPressure(db, "streamed", db.stream(large("streamed"))),
+    copyWaits: await hasBackPressure(
+      db,
+      "copied",
+      copyTo(db, `copy (${large("copied")}) to stdout`),
+    ),
   };
 }

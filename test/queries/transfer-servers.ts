@@ -28,9 +28,9 @@ export class TransferServers {
   cluster!: Cluster;
   #pooler: Pooler | undefined;
 
-  constructor(schema = "") {
+  constructor(schema = "", start: () => Promise<Cluster> = () => startCluster({ replicas: 1 })) {
     beforeAll(async () => {
-      this.cluster = await startCluster({ replicas: 1 });
+      this.cluster = await start();
       await this.cluster.primary.migrate(
         `create table t (id int primary key, note text); ${schema}`,
       );

@@ -43,7 +43,7 @@ import type { RowDecoders } from "../types/row-decoder.ts";
 import type { TypeMap } from "../types/type-map.ts";
 import type { Abandoned } from "./cancel.ts";
 import type { SessionStatus } from "./session-status.ts";
-import { sayGoodbye } from "./socket.ts";
+import { sayGoodbye, setReading } from "./socket.ts";
 import type { Step } from "./step.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
@@ -149,16 +149,18 @@ export class Pipeline {
 
   /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
   pause(sink: Pick<Sink<never>, "drained">): void {
-    if (this.#isPaused || this.#request === undefined) return;
+    if (this.#request === undefined) return;
+    // Also if it is paused: a part of `resume()` runs a tick later, and starts reading again.
+    setReading(this.parts.socket, false);
+    if (this.#isPaused) return;
     this.#isPaused = true;
-    this.parts.socket.pause();
     void sink.drained().then(() => this.#resume());
   }
 
   #resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    this.parts.socket.resume();
+    setReading(this.parts.socket, true);
   }
 
   /** Ends the connection at once, and has the server cancel what runs. */

@@ -188,6 +188,18 @@ function next<T = void>(
   });
 }
 
+/** The handle of the TCP socket below a TLS socket. */
+interface OverTcp {
+  readonly _handle?: { readonly _parent?: { readStart?(): void; readStop?(): void } } | null;
+}
+
+/** Pauses or resumes a socket. Below a paused TLS socket Deno (2.9.6) reads on, into memory without a limit. */
+export function setReading(socket: Socket, isOn: boolean): void {
+  socket[isOn ? "resume" : "pause"]();
+  if (!("Deno" in globalThis) || socket.destroyed) return;
+  (socket as OverTcp)._handle?._parent?.[isOn ? "readStart" : "readStop"]?.();
+}
+
 /** How long a goodbye may take before the line is cut. */
 const GOODBYE_MS = 1000;
 
