@@ -71,7 +71,7 @@ const FULL: Efforts = {
   sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
   requests: { rounds: 45, warmUpMs: 100, turnMs: 400 },
   tools: { rounds: 9, turns: 6, turnMs: 100 },
-  streams: { rounds: 7, rows: 1_000_000 },
+  streams: { rounds: 11, rows: 1_000_000 },
   http: { rounds: 151, warmUpRounds: 150 },
 };
 const QUICK: Efforts = {

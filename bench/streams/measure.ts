@@ -18,7 +18,7 @@ import { interleaveEach } from "../rounds.ts";
 import { commandOf, type Runtime } from "../runtimes.ts";
 import type { DriverName } from "./drivers.ts";
 
-/** `rows`: a multiple of 1,000. */
+/** `rows`: a multiple of 1,000, from 10,000. */
 export interface StreamsEffort {
   readonly rounds: number;
   readonly rows: number;
@@ -30,6 +30,7 @@ export interface StreamsJob {
   readonly url: string;
   readonly task: "stream" | "copy out" | "copy in" | "copy rows in";
   readonly rows: number;
+  readonly warmUpRows: number;
   readonly isSlow: boolean;
 }
 
@@ -61,9 +62,10 @@ export interface StreamsReport extends StreamsEffort {
 }
 
 const SCALE = 10;
+const WARM_UP_ROWS = 100_000;
 const TASKS = ["stream", "copy out", "copy in", "copy rows in"] as const;
 const DRIVERS: readonly DriverName[] = ["holdfast", "postgres.js 4", "pg", "holdfast/pg"];
-const TURN_LIMIT_MS = 300_000;
+const TURN_LIMIT_MS = 120_000;
 const BUILT = join(ROOT, ".tmp", `bench-streams-${process.pid}`);
 
 /** On Node, unless runtimes are named. */
@@ -114,11 +116,19 @@ async function measureTask(
   const isIn = task.endsWith(" in");
   const [command, args] = commandOf(runtime);
   const turn = async (driver: DriverName, rows: number, isSlow = false): Promise<StreamsSample> => {
-    const job: StreamsJob = { driver, url: server.url(), task, rows, isSlow };
+    const job: StreamsJob = {
+      driver,
+      url: server.url(),
+      task,
+      rows,
+      warmUpRows: WARM_UP_ROWS,
+      isSlow,
+    };
     await server.query("truncate target");
     const all = [...args, join(BUILT, "program.js"), JSON.stringify(job)];
     const { stdout } = await promisify(execFile)(command, all, { timeout: TURN_LIMIT_MS });
-    const count = Number((await server.query("select count(*) from target"))[0]?.["count"]);
+    const count = Number((await server.query("select count(*) from target"))[0]?.["count"]) -
+      WARM_UP_ROWS;
     if (isIn && count !== rows) throw new Error(`${count} of ${rows} rows were copied`);
     return JSON.parse(stdout) as StreamsSample;
   };

@@ -14,9 +14,10 @@ const CHUNK_ROWS = 1_000;
 const STOPS = 10;
 const STOP_MS_PER_ROW = 0.001;
 
-const { driver: name, url, task, rows, isSlow } = JSON.parse(process.argv[2] ?? "") as StreamsJob;
+const { driver: name, url, task, rows: timedRows, warmUpRows, isSlow } = JSON.parse(
+  process.argv[2] ?? "",
+) as StreamsJob;
 const driver = await openDriver(name, url);
-const select = `select * from source limit ${rows}`;
 
 /** Made once: to make a text of each row's number takes V8 40 MB by itself, without any driver. */
 const names = Array.from({ length: CHUNK_ROWS }, (_, at) => `the customer with the number ${at}`);
@@ -38,7 +39,11 @@ function* texts(count: number): Generator<string> {
   }
 }
 
-async function consume<T>(source: AsyncIterable<T>, rowsIn: (item: T) => number): Promise<void> {
+async function consume<T>(
+  rows: number,
+  source: AsyncIterable<T>,
+  rowsIn: (item: T) => number,
+): Promise<void> {
   let count = 0;
   let stopAt = isSlow ? 2 : Infinity;
   for await (const item of source) {
@@ -57,17 +62,31 @@ function linesIn({ buffer, byteOffset, length }: Uint8Array): number {
 }
 
 const chunk = Buffer.from([...texts(CHUNK_ROWS)].join(""));
+
+async function run(rows: number): Promise<unknown> {
+  const select = `select * from source limit ${rows}`;
+  switch (task) {
+    case "stream":
+      return await consume(
+        rows,
+        driver.stream(select),
+        (got) => Array.isArray(got) ? got.length : 1,
+      );
+    case "copy out":
+      return await consume(rows, await driver.copyOut(`copy (${select}) to stdout`), linesIn);
+    case "copy in":
+      return await driver.copyIn(new Array<Uint8Array>(rows / CHUNK_ROWS).fill(chunk));
+    case "copy rows in":
+      return await (driver.copyRows?.(items(rows)) ?? driver.copyIn(texts(rows)));
+  }
+}
+
 let peakBytes = 0;
 const noteMemory = (): void => void (peakBytes = Math.max(peakBytes, process.memoryUsage().rss));
 setInterval(noteMemory, 20);
+await run(warmUpRows);
 const startedAt = performance.now();
-if (task === "stream") {
-  await consume(driver.stream(select), (got) => Array.isArray(got) ? got.length : 1);
-} else if (task === "copy out") {
-  await consume(await driver.copyOut(`copy (${select}) to stdout`), linesIn);
-} else if (task === "copy in") {
-  await driver.copyIn(new Array<Uint8Array>(rows / CHUNK_ROWS).fill(chunk));
-} else await (driver.copyRows?.(items(rows)) ?? driver.copyIn(texts(rows)));
+await run(timedRows);
 noteMemory();
 const sample: StreamsSample = { ms: performance.now() - startedAt, peakMb: peakBytes / 1e6 };
 process.stdout.write(JSON.stringify(sample), () => process.exit());
