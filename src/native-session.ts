@@ -23,6 +23,7 @@ import { type Plan, planFor } from "./statement/statement-cache.ts";
 import { Reservation, reserve } from "./transactions/reservation.ts";
 
 export type { RequestScope, Reservation };
+export { inSession } from "./sessions/session-context.ts";
 export { suspensionOf } from "./client/suspension.ts";
 
 /** Hears what becomes of a statement. */

@@ -13,6 +13,7 @@ import { readReserve, type ReserveOptions } from "./options/reserve.ts";
 import { MAX_MS } from "./options/row.ts";
 import { ReservedConnection } from "./reserved.ts";
 import type { SessionReads } from "./session-reads.ts";
+import { settingsGuard } from "./sessions/session-context.ts";
 import type { ClientState, IoScope } from "./client/client-state.ts";
 
 /** The terms of a session's reservation. Throws an `OptionError`. */
@@ -40,7 +41,7 @@ export function reserveTerms(
 
 /** Reserves a connection until it is released. */
 export async function reserveOne(scope: IoScope, terms: ReserveTerms): Promise<ReservedConnection> {
-  return new ReservedConnection(await reserve(scope, terms));
+  return new ReservedConnection(await reserveGuarded(scope, terms));
 }
 
 /** Reserves a connection for the duration of `work`. Settles as `work` does, once the connection is returned. */
@@ -49,7 +50,7 @@ export async function reserveFor<T>(
   terms: ReserveTerms,
   work: (connection: ReservedConnection) => Promise<T>,
 ): Promise<T> {
-  const reservation = await reserve(scope, terms);
+  const reservation = await reserveGuarded(scope, terms);
   // The async wrapper turns an error that the caller's function throws at once into a rejection.
   const working = (async () => await work(new ReservedConnection(reservation)))();
   const limitMs = Math.min(terms.maxDurationMs, MAX_MS);
@@ -61,6 +62,12 @@ export async function reserveFor<T>(
   } finally {
     await reservation.release(false);
   }
+}
+
+async function reserveGuarded(scope: IoScope, terms: ReserveTerms): Promise<Reservation> {
+  const reservation = await reserve(scope, terms);
+  reservation.otherSettings = settingsGuard(scope.client, terms.settings);
+  return reservation;
 }
 
 async function endReason(reservation: Reservation): Promise<Error> {

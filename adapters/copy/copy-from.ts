@@ -10,6 +10,7 @@ import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
 import { readTransferOptions, type TransferOptions } from "../../src/streaming/options.ts";
 import { activityOn, runTransfer } from "../../src/streaming/run-transfer.ts";
+import type { TypeMap } from "../postgres/types/type-map.ts";
 import { CopyIn } from "./copy-in.ts";
 import { withoutData } from "./redact.ts";
 import { type CopyTable, RowEncoder } from "./rows.ts";
@@ -54,11 +55,11 @@ export async function copyFrom(
   const plan = planOfCopy(host, rows?.statement ?? into as Sql, "from stdin");
   const work = async (run: RunInside): Promise<Result> => {
     await rows?.describe(run);
-    const handler: CopyIn = new CopyIn(activity, {
-      ready: (types) =>
-        void source.send(handler, rows && ((row, data) => rows.write(row, types, data))),
-      refused: withoutData,
-    });
+    let ready: (types: TypeMap) => void = () => {};
+    // By a promise, so that the source runs in the caller's session, and not in that of whoever opened the socket.
+    void new Promise<TypeMap>((resolve) => ready = resolve)
+      .then((types) => source.send(handler, rows && ((row, data) => rows.write(row, types, data))));
+    const handler = new CopyIn(activity, { ready, refused: withoutData });
     const transfer = { kind: "copy", handler, progress: activity } as const;
     return await run({ text: plan.text, params: [], transfer }).finally(() => handler.fail());
   };

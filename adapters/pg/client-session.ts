@@ -11,13 +11,17 @@ import { isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
 import type { Notice, Notification, TransactionState } from "../../src/ports.ts";
-import { inSession } from "../../src/sessions/session-context.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { IdleHolder } from "./idle-holders.ts";
 import type { Answered } from "./messages.ts";
-import type { NativeSession, Reservation, StatementListener } from "../../src/native-session.ts";
+import {
+  inSession,
+  type NativeSession,
+  type Reservation,
+  type StatementListener,
+} from "../../src/native-session.ts";
 import { OwnConnection } from "./own-connection.ts";
 import { warnOfPrisma } from "./prisma-sessions.ts";
 import { SessionLoss } from "./session-loss.ts";

@@ -5,8 +5,10 @@
  * @module
  */
 
+import { AsyncResource } from "node:async_hooks";
 import type { EventEmitter } from "node:events";
 import { UsageError } from "../../src/errors.ts";
+import type { Sink } from "../../src/model/transfer.ts";
 import { Activity } from "../../src/streaming/activity.ts";
 import { refuseConnector } from "../../src/streaming/host.ts";
 import { CopyIn } from "../copy/copy-in.ts";
@@ -48,6 +50,8 @@ export async function runCopyStream(
   const control = (text: string) => session.run({ text, values: [], protocol: "simple" });
   const begins = session.transactionState === "idle";
   const isIn = "write" in stream;
+  // The stream's listeners run in the caller's session, and not in that of whoever opened the socket.
+  const caller = new AsyncResource("holdfast/pg");
   // Nobody reads the rest, and the client has to become ready all the same.
   const drop = (): void => {
     activity.stop();
@@ -62,12 +66,14 @@ export async function runCopyStream(
     if (isIn) {
       socket.copyIn = new CopyIn(activity, {
         ready: () =>
-          tellSafely(() => connection.emit("copyInResponse", { name: "copyInResponse" })),
+          caller.runInAsyncScope(() =>
+            tellSafely(() => connection.emit("copyInResponse", { name: "copyInResponse" }))
+          ),
         refused: (fields) => group.options.redactErrors === true ? withoutData(fields) : fields,
       });
     } else if (stream.destroyed) drop();
     else stream.once("close", drop);
-    const handler = socket.copyIn ?? new CopyOut(socket.sinkFor(activity));
+    const handler = socket.copyIn ?? new CopyOut(asCaller(caller, socket.sinkFor(activity)));
     const transfer = { kind: "copy", handler, progress: activity } as const;
     if (begins) await control("begin");
     activity.awaitServer();
@@ -87,4 +93,11 @@ export async function runCopyStream(
     socket.reset();
   }
   return [];
+}
+
+function asCaller(caller: AsyncResource, sink: Sink<Uint8Array>): Sink<Uint8Array> {
+  return {
+    push: (chunk, bytes) => caller.runInAsyncScope(() => sink.push(chunk, bytes)),
+    drained: () => sink.drained(),
+  };
 }

@@ -83,6 +83,8 @@ export class Reservation {
   /** Why its connection was lost while nothing ran on it, as the connector reported it. */
   idleFailure: Failure | undefined;
   exclusiveUse: ExclusiveUse | undefined;
+  /** For the application's own reservation: the error of a statement whose caller has other settings. */
+  otherSettings: (() => UsageError | undefined) | undefined;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
   readonly #pinned: PinnedConnection;
@@ -191,6 +193,8 @@ export class Reservation {
   run<R = Row>(call: ReservedCall): Promise<PinnedResult<R>> {
     if (this.#isReleased) return Promise.reject(new ClosedError(RELEASED));
     if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
+    const refusal = this.otherSettings?.();
+    if (refusal !== undefined) return Promise.reject(refusal);
     const turn = this.#lastStatement.then(() =>
       this.#deferBegin<R>(call) ?? this.#runInTurn<R>(call)
     );

@@ -21,6 +21,7 @@ import type { Result, Row } from "../model/result.ts";
 import type { ExclusiveUse } from "../model/transfer.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import { settingsGuard } from "../sessions/session-context.ts";
 import { endLocks } from "../call/end-locks.ts";
 import { planFor } from "../statement/statement-cache.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
@@ -47,6 +48,7 @@ interface AskedStatement extends QueuedStatement {
 export class OpenTransaction {
   readonly client: SessionClient;
   exclusiveUse: ExclusiveUse | undefined;
+  readonly #otherSettings: () => UsageError | undefined;
   readonly #scope: SessionScope;
   readonly #connection: TransactionConnection;
   readonly #call: TransactionCall;
@@ -63,6 +65,7 @@ export class OpenTransaction {
     this.#scope = scope;
     this.#connection = connection;
     this.#call = call;
+    this.#otherSettings = settingsGuard(scope.client, call.settings);
     this.#session = new SessionUseInTransaction(scope.client);
   }
 
@@ -79,6 +82,8 @@ export class OpenTransaction {
    */
   run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
     if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
+    const refusal = this.#otherSettings();
+    if (refusal !== undefined) return Promise.reject(refusal);
     if (this.#savepoints === undefined) return this.#gather(call) as Promise<Result<R>>;
     const { plans, dialect } = this.client;
     const { intent, callsUnknown } = planFor(plans, call.text, dialect).classification;

@@ -57,10 +57,11 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 169_000,
+  ".": 177_000,
   "./alerts": 2_700,
   "./cell": 8_100,
-  "./cloudflare": 17_500,
+  "./cloudflare": 17_800,
+  "./copy": 8_300,
   "./core": 1_200,
   "./deno": 10_800,
   "./drizzle": 8_500,
@@ -71,10 +72,10 @@ const MOST: Readonly<Record<string, number>> = {
   "./memory": 6_300,
   "./neon": 26_200,
   "./opentelemetry": 1_600,
-  "./pg": 13_900,
+  "./pg": 17_500,
   "./planetscale": 9_500,
-  "./postgres": 52_000,
-  "./postgres-js": 18_600,
+  "./postgres": 54_200,
+  "./postgres-js": 19_500,
   "./prometheus": 2_400,
   "./redis": 10_600,
   "./remote": 11_700,
@@ -167,9 +168,14 @@ describe("an entry's weight", () => {
       core: small.bytes,
     };
     console.log("alone, in bytes:", bytes);
-    expect(bytes.sql).toBeLessThan(1_000);
+    expect(bytes.sql).toBeLessThan(6_200);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
     expect(bytes.core).toBeLessThan(116_000);
+    const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
+    const ofCapabilities = ["options.settings", "stream() takes one", "Cannot listen on"];
+    const marks = [...ofCapabilities, "copyFrom() needs", "sql.insert was given"];
+    expect(marks.filter((mark) => small.text.includes(mark))).toEqual([]);
+    expect(marks.filter((mark) => usual.text.includes(mark))).toEqual(ofCapabilities);
   });
 });

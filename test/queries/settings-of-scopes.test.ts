@@ -51,12 +51,12 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
 
   test("on node:http late events have those of the inner wrapper, and a bad token gets an answer", async () => {
     using logged = vi.spyOn(console, "error").mockReturnValue();
-    const { promise: heard, resolve } = Promise.withResolvers();
+    let heard: Promise<unknown> | undefined;
     const inner = sessionPerRequest(db, (request: IncomingMessage, response: ServerResponse) => {
       const closed = [request, response].map((one) =>
         new Promise((got) => one.on("close", () => got(who())))
       );
-      resolve(Promise.all(closed));
+      heard = Promise.all(closed);
       response.flushHeaders();
     }, {
       settings: ({ url }: IncomingMessage) =>
@@ -228,7 +228,7 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
 
   test("in workerd it has them too, also through a pool object", async () => {
     const worker = await startPlace({
-      entry: new URL("tenant-worker.ts", import.meta.url),
+      entry: new URL("../workerd/tenant-worker.ts", import.meta.url),
       objects: ["HoldfastPool"],
       bindings: { DATABASE_URL: place.cluster.primary.url() },
     });

@@ -237,7 +237,7 @@ describe.skipIf(missing)("a session's role and settings", () => {
       trips.count = 0;
       const turns = Array.from({ length: 100 }, (_, i) => i === 50 ? 2 : [0, 1, 3][i % 3] ?? 0);
       const seen = turns.map((at) =>
-        callers[at]?.query(WHO).then(
+        (callers[at] ?? db).query(WHO).then(
           ({ rows }) => rows,
           (error: { sqlState: string }) => error.sqlState,
         )

@@ -1,6 +1,6 @@
 /** Streams and COPY under a session's role and settings, with row-level security. */
 
-import { pipeline } from "node:stream/promises";
+import { finished, pipeline } from "node:stream/promises";
 import copyStreams from "pg-copy-streams";
 import { beforeAll, describe, expect, test } from "vitest";
 import { copyFrom, type CopyTarget, copyTo } from "../../adapters/copy/mod.ts";
@@ -66,6 +66,28 @@ describe.skipIf(whyNoCluster() !== undefined)("a session's role and settings", (
       const refused = db.withSession(() => use(3), { role: "missing" });
       await expect(refused).rejects.toThrow("does not exist");
       client.release();
+      await pool.end();
+    });
+
+    test("hold for a source or a listener that queries, on a connection that another tenant has opened", async () => {
+      await using db = servers.open(way, { pool: { max: 3 } });
+      const open = () => db.execute("select pg_sleep(0.05)");
+      await db.withSession(() => Promise.all([open(), open(), open()]), sessionOf(1));
+      const who = async () => (await db.query(`select ${WHO} as who`)).rows[0]?.["who"];
+      const seen: Promise<unknown>[] = [];
+      function* source(): Generator<string> {
+        seen.push(who());
+        yield "2\n";
+      }
+      const pool = new Pool(db);
+      await db.withSession(async () => {
+        await copyFrom(db, "copy t (id) from stdin", source());
+        const client = await pool.connect();
+        const out = client.query(copyStreams.to(`copy (${READ}) to stdout`));
+        await finished(out.once("data", () => void seen.push(who())));
+        client.release();
+      }, sessionOf(2));
+      expect(await Promise.all(seen)).toEqual(["tenant 2", "tenant 2"]);
       await pool.end();
     });
 

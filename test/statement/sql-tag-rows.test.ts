@@ -101,3 +101,17 @@ test("packing does not change a fingerprint", () => {
     fingerprint({ text, params: rows.map(({ a }) => a) }),
   );
 });
+
+test("a listed column may be a getter of the row's class, but nothing else that it inherits", () => {
+  class Entity {
+    get name(): string {
+      return "Ann";
+    }
+  }
+  const columns = ["name", "constructor", "__proto__"] as "name"[];
+  expect(read(sql.insert(new Entity(), columns)).params).toEqual(["Ann"]);
+});
+
+test("a fragment takes an empty list of parameters, so that options can follow", () => {
+  expect(readSql({ dialect: "postgres" }, sql`select ${1}`, []).params).toEqual([1]);
+});

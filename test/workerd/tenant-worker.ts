@@ -8,7 +8,7 @@ import {
   type PoolNamespace,
 } from "../../adapters/cloudflare/mod.ts";
 import { connect, postgres } from "../../adapters/postgres/mod.ts";
-import { tenantApp } from "./tenant-app.ts";
+import { tenantApp } from "../queries/tenant-app.ts";
 
 type Env = { readonly HoldfastPool: PoolNamespace };
 
