@@ -18,7 +18,7 @@ import { type CopySource, SourceReader } from "./source.ts";
 import { planOfCopy } from "./statement.ts";
 import { type CopyTarget, hostOf } from "./target.ts";
 
-/** The options of {@link copyFrom}. In a transaction its own timeout and signal apply. */
+/** The options of {@link copyFrom}. In a transaction its own timeout applies. */
 export type CopyFromOptions = Omit<TransferOptions, "intent" | "readPreference">;
 
 /**

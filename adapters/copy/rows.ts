@@ -12,8 +12,12 @@ import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
 import { render } from "../../src/statement/tag/render.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
 import { parameterProblem } from "../postgres/protocol/unsendable.ts";
+import { isDate } from "../postgres/types/is-date.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
+import { TIMESTAMPTZ } from "../postgres/types/type-oids.ts";
+import { isAssignable, typeHint } from "../postgres/types/typed-value.ts";
 import type { DataBuffer } from "./data-buffer.ts";
+import { LocalTime } from "./local-time.ts";
 
 /** Where rows are copied to. */
 export interface CopyTable {
@@ -25,7 +29,8 @@ export interface CopyTable {
 
 /** Not a `select` from the table, which a role that may only insert is refused. */
 const COLUMN_TYPES =
-  "select attname, atttypid from pg_catalog.pg_attribute where attrelid = $1::pg_catalog.text::pg_catalog.regclass";
+  "select attname, atttypid, pg_catalog.current_setting('TimeZone') from pg_catalog.pg_attribute " +
+  "where attrelid = pg_catalog.to_regclass($1)";
 /** int8, int2, int4, float4, float8, numeric. */
 const NUMBER_TYPES: ReadonlySet<number> = new Set([20, 21, 23, 700, 701, 1700]);
 const [TAB, NEWLINE] = [9, 10];
@@ -45,6 +50,7 @@ export class RowEncoder {
   readonly #table: string;
   readonly #columns: readonly string[];
   #types: readonly number[] = [];
+  #localTime = new LocalTime("");
   #count = 0;
 
   /** Throws a `UsageError`. */
@@ -65,12 +71,12 @@ export class RowEncoder {
     this.statement = render(sql`copy ${name} (${list}) from stdin`, "postgres").text;
   }
 
-  /** Asks for the types of the columns. One that does not exist is left to the COPY's error. */
+  /** Asks for the types of the columns. A table or column that does not exist is left to the COPY's error. */
   async describe(run: RunInside): Promise<void> {
     const { rows } = await run({ text: COLUMN_TYPES, params: [this.#table], raw: true });
-    const types = new Map(
-      (rows as unknown[] as RawRow[]).map(([name, type]) => [name, Number(type)]),
-    );
+    const told = rows as unknown[] as RawRow[];
+    const types = new Map(told.map(([name, type]) => [name, Number(type)]));
+    this.#localTime = new LocalTime(told[0]?.[2] ?? "");
     this.#types = this.#columns.map((column) => types.get(column) ?? 0);
   }
 
@@ -86,13 +92,15 @@ export class RowEncoder {
       const value: unknown = isList ? row[i] : (row as Record<string, unknown>)[columns[i] ?? ""];
       let isWritten = false;
       try {
-        isWritten = writeField(value, this.#types[i] ?? 0, map, data);
+        isWritten = this.#writeField(value, this.#types[i] ?? 0, map, data);
       } catch {
         // A codec's message may quote the value.
       }
       if (!isWritten) {
         const what = value === undefined
           ? "no value (for NULL, give null)"
+          : isDate(value)
+          ? "a Date that is invalid, does not fit the type, or needs a session's time zone with an IANA name,"
           : `a value of type ${typeof value} that cannot be written`;
         throw this.#refusal(`has ${what} for the column "${columns[i]}"`);
       }
@@ -100,24 +108,31 @@ export class RowEncoder {
     }
   }
 
+  /** `false`: it would be refused as a parameter. */
+  #writeField(value: unknown, type: number, map: TypeMap, data: DataBuffer): boolean {
+    if (Number.isFinite(value) && NUMBER_TYPES.has(type) && map.isBuiltIn(type)) {
+      data.addNumber(value as number);
+      return true;
+    }
+    const isScalar = typeof value === "string" || typeof value === "number";
+    if (!isScalar) {
+      if (!isAssignable(typeHint(value), type) || parameterProblem([value]) !== undefined) {
+        return false;
+      }
+      if (isDate(value) && type !== TIMESTAMPTZ) {
+        return writeText(this.#localTime.text(value), data);
+      }
+    }
+    const encoded = map.encode(value, type);
+    if (typeof encoded === "string") return data.addIfPlain(encoded) || writeText(encoded, data);
+    if (typeof encoded === "number") data.addNumber(encoded);
+    else data.addText(encoded === null ? "\\N" : `\\\\x${Buffer.from(encoded).toString("hex")}`);
+    return true;
+  }
+
   #refusal(what: string): UsageError {
     return new UsageError(`Row ${this.#count} of the COPY ${what}; nothing of the COPY is kept`);
   }
-}
-
-/** `false`: it would be refused as a parameter. */
-function writeField(value: unknown, type: number, map: TypeMap, data: DataBuffer): boolean {
-  if (Number.isFinite(value) && NUMBER_TYPES.has(type) && map.isBuiltIn(type)) {
-    data.addNumber(value as number);
-    return true;
-  }
-  const isScalar = typeof value === "string" || typeof value === "number";
-  if (!isScalar && parameterProblem([value]) !== undefined) return false;
-  const encoded = map.encode(value, type);
-  if (typeof encoded === "string") return data.addIfPlain(encoded) || writeText(encoded, data);
-  if (typeof encoded === "number") data.addNumber(encoded);
-  else data.addText(encoded === null ? "\\N" : `\\\\x${Buffer.from(encoded).toString("hex")}`);
-  return true;
 }
 
 function writeText(text: string, data: DataBuffer): boolean {

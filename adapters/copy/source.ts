@@ -19,6 +19,9 @@ interface Reader {
   return?(): unknown;
 }
 
+/** Marks a source that can be read only once. A transaction that runs again would find it empty, and commit. */
+const IS_READ: unique symbol = Symbol("holdfast.isRead");
+
 /** One COPY's. It is not touched before the server waits for data. */
 export class SourceReader {
   readonly #source: CopySource<unknown>;
@@ -37,6 +40,12 @@ export class SourceReader {
     if (!("getReader" in source || Symbol.asyncIterator in source || Symbol.iterator in source)) {
       throw new UsageError("copyFrom() needs its data: a stream, an iterable, a text or bytes");
     }
+    if (IS_READ in source) {
+      throw new UsageError(
+        "The source of this COPY was read before, and would give only its rest. In a transaction that may run " +
+          "again, make the source inside its function",
+      );
+    }
     // An error of a Node stream that nobody reads yet would end the process. The first read reports it.
     (source as { on?(event: string, listener: () => void): void }).on?.("error", () => {});
     this.#source = source as CopySource<unknown>;
@@ -48,6 +57,9 @@ export class SourceReader {
     let isReading = true;
     try {
       const reader = this.#reader = readerOf(this.#source);
+      if (["next", "getReader", "on"].some((method) => method in this.#source)) {
+        Reflect.defineProperty(this.#source, IS_READ, {});
+      }
       while (!copy.isOver) {
         isReading = true;
         const asked = reader.next();

@@ -288,8 +288,11 @@ export class Attempt<R>
   /** The time in which a stream or a COPY waits for the application is not the endpoint's. */
   #followProgress(now: number): void {
     const { transfer, startedAt, timeoutMs } = this.operation;
-    if (transfer === undefined || !("progress" in transfer)) return;
-    const since = Math.max(startedAt, transfer.progress.waitsSince ?? now);
+    const progress = transfer !== undefined && "progress" in transfer
+      ? transfer.progress
+      : undefined;
+    if (progress === undefined) return;
+    const since = Math.max(startedAt, progress.waitsSince ?? now);
     this.operation.deadlineAt = since + timeoutMs;
     this.#runAt = this.#client.deadlineTimers.awake(now) - (now - since);
     this.#checkAt = Math.max(this.#checkAt, since + this.#client.settings.probe.doubtAfterMs);

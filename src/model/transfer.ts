@@ -47,6 +47,8 @@ export interface Progress {
 export interface ExclusiveUse {
   /** The message for such a statement. */
   readonly refusal: string;
+  /** Its transaction must not be committed without it. */
+  readonly writes: boolean;
   /** Ends it, because its transaction or reservation ends. */
   stop(): void;
 }

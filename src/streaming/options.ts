@@ -27,11 +27,11 @@ export interface StreamOptions extends TransferOptions, Pick<QueryOptions, "raw"
 /** The options of a stream on a reserved connection. */
 export type ReservedStreamOptions = Omit<StreamOptions, "intent" | "bulk" | "readPreference">;
 
-/** The options of a stream in a transaction, whose own timeout and signal apply. */
-export type TransactionStreamOptions = Omit<ReservedStreamOptions, "timeoutMs" | "signal">;
+/** The options of a stream in a transaction, whose own timeout applies. */
+export type TransactionStreamOptions = Omit<ReservedStreamOptions, "timeoutMs">;
 
 const KEYS = {
-  transaction: ["idleTimeoutMs"],
+  transaction: ["idleTimeoutMs", "signal"],
   reserved: ["idleTimeoutMs", "timeoutMs", "signal"],
   session: ["idleTimeoutMs", "timeoutMs", "signal", "intent", "bulk", "readPreference"],
 } as const;

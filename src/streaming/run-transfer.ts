@@ -63,6 +63,7 @@ async function runOnPinned<T>(
   let isEnding = false;
   const use: ExclusiveUse = owner.exclusiveUse = {
     refusal: isCopy ? IN_COPY : IN_STREAM,
+    writes: plan.classification.intent !== "read",
     stop: () => {
       if (isEnding) return;
       activity.stop(

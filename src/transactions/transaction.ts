@@ -129,6 +129,11 @@ export class OpenTransaction {
 
   /** Runs the deferred statements, and commits. If the connection is lost now, the outcome is unknown. */
   commit(): Promise<void> {
+    if (this.exclusiveUse?.writes === true) {
+      const message =
+        "The transaction was rolled back, because its function returned during a COPY. Await copyFrom()";
+      return this.rollback().then(() => Promise.reject(new UsageError(message)));
+    }
     this.exclusiveUse?.stop();
     return this.#inTurn(() => this.#commitNow());
   }

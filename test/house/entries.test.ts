@@ -61,7 +61,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./alerts": 2_700,
   "./cell": 8_100,
   "./cloudflare": 17_800,
-  "./copy": 8_300,
+  "./copy": 9_400,
   "./core": 1_200,
   "./deno": 10_800,
   "./drizzle": 8_500,
@@ -173,7 +173,11 @@ describe("an entry's weight", () => {
     expect(bytes.errors).toBeLessThan(1_500);
     expect(bytes.core).toBeLessThan(116_000);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
-    const ofCapabilities = ["options.settings", "stream() takes one", "Cannot listen on"];
+    const ofCapabilities = [
+      "a plain object of names and values",
+      "stream() takes one",
+      "Cannot listen on",
+    ];
     const marks = [...ofCapabilities, "copyFrom() needs", "sql.insert was given"];
     expect(marks.filter((mark) => small.text.includes(mark))).toEqual([]);
     expect(marks.filter((mark) => usual.text.includes(mark))).toEqual(ofCapabilities);

@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
+import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { inspect } from "node:util";
 import fc from "fast-check";
@@ -196,6 +197,71 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
     }, [row]);
     const { rows } = await db.query("table kinds", [], { raw: true });
     expect(rows).toEqual([rows[0], rows[0]]);
+  });
+
+  test.each(["UTC", "Asia/Kolkata", "America/New_York"])(
+    "stores a Date as an insert does in %s",
+    async (timezone) => {
+      await using db = servers.open("direct");
+      await using own = await db.session({ settings: { timezone } }).reserve();
+      await own.query(
+        "create temp table times (a date, b timestamp, c time, d timetz, e text, f timestamptz)",
+      );
+      const into = { table: "times", columns: ["a", "b", "c", "d", "e", "f"] };
+      const rows = [
+        "2026-03-01T23:30:00",
+        "2026-07-01T02:00:10.100",
+        "-000044-03-15T12:00:00.123",
+        "+012345-01-01T00:00:00",
+      ]
+        .map((text) => into.columns.map(() => new Date(`${text}Z`)));
+      const take = async () =>
+        (await own.query("delete from times returning *", [], { raw: true })).rows;
+      for (const row of rows) await own.sql`insert into times values (${sql.join(row)})`;
+      const inserted = await take();
+      await copyFrom(own, into, rows);
+      expect(await take()).toEqual(inserted);
+      await expect(copyFrom(own, { ...into, columns: ["a"] }, [[true]])).rejects.toThrow(
+        'column "a"',
+      );
+    },
+  );
+
+  test("a transaction that runs again does not take a used source for an empty one", async () => {
+    await using db = servers.open("direct");
+    const conflict = "do $$ begin raise serialization_failure; end $$";
+    const importTwice = (source: Iterable<string> | AsyncIterable<string>) => {
+      let runs = 0;
+      return db.transaction(async (tx) => {
+        await copyFrom(tx, IN, source);
+        if (++runs === 1) await tx.query(conflict);
+      }, { attempts: 2 });
+    };
+    for (const source of [lines(3), Readable.from(lines(3))]) {
+      await expect(importTwice(source)).rejects.toThrow("was read before");
+    }
+    await importTwice([...lines(3)]);
+    expect(await servers.count()).toBe(3);
+  });
+
+  test("a transaction is not committed without a COPY that was not awaited, or was aborted", async () => {
+    await using db = servers.open("direct");
+    await expect(db.transaction(async (tx) => {
+      await tx.query("insert into t values (1)");
+      copyFrom(tx, T, [[2, "b"]]).catch(() => {});
+    })).rejects.toThrow("Await");
+    const controller = new AbortController();
+    const source = linesThen(() => Promise.resolve(controller.abort()).then(never));
+    await expect(db.transaction((tx) => copyFrom(tx, IN, source, { signal: controller.signal })))
+      .rejects.toMatchObject({ code: "ABORTED", executed: "no" });
+    expect(await servers.count()).toBe(0);
+  });
+
+  test("names a table that does not exist", async () => {
+    await using db = servers.open("direct");
+    await expect(copyFrom(db, { ...T, table: "public.t" }, [])).rejects.toThrow(
+      '"public.t" does not exist',
+    );
   });
 
   test("writes numbers with all their digits", async () => {

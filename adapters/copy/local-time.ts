@@ -1,0 +1,41 @@
+/**
+ * A `Date` in the session's time zone. As a parameter it is a `timestamptz`, which the server casts in that zone to a
+ * `date`, a `timestamp`, a `time` or a text. A COPY has no casts, and these types would ignore an offset.
+ *
+ * @module
+ */
+
+import { offsetMs } from "../postgres/types/date-styles.ts";
+
+const UTC = /^(?:Etc\/)?(?:UTC|GMT|UCT|Zulu)$/i;
+
+/** Writes instants as the server does. */
+export class LocalTime {
+  readonly #zone: string;
+  #format: Intl.DateTimeFormat | undefined;
+
+  constructor(zone: string) {
+    this.#zone = zone;
+  }
+
+  /** Throws a `RangeError` for an invalid date, and for a zone that the runtime does not know. */
+  text(date: Date): string {
+    const offset = this.#offsetAt(date);
+    const local = new Date(date.getTime() + offsetMs(offset));
+    const year = local.getUTCFullYear();
+    const rest = local.toISOString().slice(-20, -1).replace("T", " ").replace(/\.?0{1,3}$/, "");
+    return String(year > 0 ? year : 1 - year).padStart(4, "0") + rest + offset.replace(/:00$/, "") +
+      (year > 0 ? "" : " BC");
+  }
+
+  #offsetAt(date: Date): string {
+    if (UTC.test(this.#zone)) return "+00";
+    // For PostgreSQL `+09:00` lies west of Greenwich, and for `Intl` east of it.
+    if (!/^[a-z]/i.test(this.#zone)) throw new RangeError("The time zone has no name");
+    this.#format ??= new Intl.DateTimeFormat("en", {
+      timeZone: this.#zone,
+      timeZoneName: "longOffset",
+    });
+    return this.#format.format(date).split("GMT")[1] || "+00";
+  }
+}
