@@ -27,19 +27,20 @@ export function toResult<R>(
     endpoint.member.load.wroteAt = operation.startedAt;
     endpoint.member.load.acknowledgedAt = operation.now;
   }
+  const { lastInsertId, command = commandOf(operation.statement.classification) } = answer;
   const result: { -readonly [Key in keyof Result<R>]: Result<R>[Key] } = {
     kind: answer.fields.length > 0 ? "rows" : "command",
     rows: operation.rowMode === "array" ? asArrays(answer) : answer.rows,
     fields: answer.fields,
     rowsAffected: answer.rowsAffected,
+    command: command ?? "",
     servedBy: endpoint.member.endpoint.host?.of.id ?? endpoint.id,
     attempts: operation.attempts,
     elapsedMs: operation.now - operation.startedAt,
   };
-  const { lastInsertId, command = commandOf(operation.statement.classification) } = answer;
-  // Assigned: a spread would cost each call.
+  // Nearly every result has a command and no id: a spread, or a later assignment, would cost each call.
+  if (command === undefined) delete result.command;
   if (lastInsertId !== undefined) result.lastInsertId = lastInsertId;
-  if (command !== undefined) result.command = command;
   return result;
 }
 
