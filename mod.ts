@@ -183,3 +183,4 @@ export type { Ticked } from "./src/client/tick.ts";
 export type { FailoverReport } from "./src/failover/failover-report.ts";
 export type { BoundText, Isolation, TransactionTerms } from "./src/model/transaction.ts";
 export type { EventOf } from "./src/observability/event-bus.ts";
+export type { RequestSettings } from "./adapters/requests/request-settings.ts";

@@ -14,7 +14,7 @@ import { planOfCopy } from "./statement.ts";
 import { type CopyTarget, hostOf } from "./target.ts";
 
 /** `Uint8Array<ArrayBuffer>`, which a `CompressionStream` asks for, in a form that TypeScript before 5.7 reads too. */
-type Chunk = ReturnType<Uint8Array["slice"]>;
+export type CopyChunk = ReturnType<Uint8Array["slice"]>;
 
 /**
  * The data of a `COPY … TO STDOUT`, for a `Response`, `pipeTo` or `for await`. Each chunk holds whole rows. It begins with
@@ -29,12 +29,12 @@ export function copyTo(
   target: CopyTarget,
   statement: Sql,
   given: TransferOptions = {},
-): ReadableStream<Chunk> & AsyncIterable<Chunk> {
+): ReadableStream<CopyChunk> & AsyncIterable<CopyChunk> {
   const host = hostOf(target);
   const options = readTransferOptions(given, host.kind);
   const activity = activityOn(host, options);
   const plan = planOfCopy(host, statement, "to stdout");
-  const chunks = new BufferedIterator<Chunk>(activity, (sink) => {
+  const chunks = new BufferedIterator<CopyChunk>(activity, (sink) => {
     const work = async (run: RunInside): Promise<void> => {
       const transfer = { kind: "copy", handler: new CopyOut(sink), progress: activity } as const;
       await run({ text: plan.text, params: [], transfer });
@@ -44,7 +44,7 @@ export function copyTo(
     return runTransfer(host, { plan, options, activity, work });
   });
   let isCancelled = false;
-  return new ReadableStream<Chunk>({
+  return new ReadableStream<CopyChunk>({
     async pull(controller) {
       const next = await chunks.next();
       if (isCancelled) return;

@@ -15,7 +15,7 @@
 
 export type { TransferOptions as CopyToOptions } from "../../src/streaming/options.ts";
 export { copyFrom, type CopyFromOptions } from "./copy-from.ts";
-export { copyTo } from "./copy-to.ts";
+export { type CopyChunk, copyTo } from "./copy-to.ts";
 export type { CopyTable } from "./rows.ts";
 export type { CopySource } from "./source.ts";
 export type { CopyTarget } from "./target.ts";

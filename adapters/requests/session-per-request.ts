@@ -21,15 +21,11 @@ import {
   withBodyIn,
 } from "./request-settings.ts";
 
-/** Those of any handler: a function declares its own. */
-// deno-lint-ignore no-explicit-any
-type AnyArguments = any[]; // oxlint-disable-line typescript/no-explicit-any
-
 /** The options of {@link sessionPerRequest}: the defaults of each request's session, and how its bookmark travels. */
-export interface SessionPerRequestOptions
-  extends
-    RequestSettings<AnyArguments>,
-    Pick<SessionOptions, "readPreference" | "timeoutMs" | "exactlyOnce" | "waitUntil"> {
+export interface SessionPerRequestOptions extends
+  // deno-lint-ignore no-explicit-any
+  RequestSettings<any[]>, // oxlint-disable-line typescript/no-explicit-any -- a function declares its handler's arguments
+  Pick<SessionOptions, "readPreference" | "timeoutMs" | "exactlyOnce" | "waitUntil"> {
   /**
    * How a caller's next request sees what this one wrote: by the cookie `__Host-holdfast-bookmark` (`HttpOnly`,
    * `Secure`, `SameSite=Lax`), for browsers; or by the header `holdfast-bookmark`, which the caller sends back.

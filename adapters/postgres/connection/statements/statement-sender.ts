@@ -41,8 +41,8 @@ const OF_A_PARAMETER = /^(?:22|23|42|P0)/;
 /** The row limit of an Execute has 32 bits. */
 const MAX_ROW_LIMIT = 0x7fffffff;
 const NO_SCRIPT =
-  "A text of several statements cannot have a session's settings where Hyperdrive's cache may answer it: " +
-  "use batch(), or a binding without a cache (cached: false)";
+  "A COPY, or a text of several statements, cannot have a session's settings where Hyperdrive's cache may answer it: " +
+  "use batch() or stream(), or a binding without a cache (cached: false)";
 
 /** What a sender is given by its connection. */
 export interface SenderParts {
