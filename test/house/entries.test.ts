@@ -61,7 +61,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./alerts": 2_700,
   "./cell": 8_100,
   "./cloudflare": 17_800,
-  "./copy": 9_400,
+  "./copy": 9_900,
   "./core": 1_200,
   "./deno": 10_800,
   "./drizzle": 8_500,

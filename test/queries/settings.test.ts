@@ -82,12 +82,6 @@ describe.skipIf(missing)("a session's role and settings", () => {
       expect(await entries()).toEqual(ownEntries("a", "c", "d"));
     });
 
-    test.runIf(way !== "Hyperdrive")("a script has them", async () => {
-      expect((await session.query(`insert into entry values ('a'); ${WHO}`)).rows).toEqual(OWN);
-      await session.transaction((tx) => tx.query("select 1; call add('b', false)"));
-      expect(await entries()).toEqual(ownEntries("a", "b"));
-    });
-
     test("a transaction keeps them across a savepoint, and may override one", async () => {
       await session.transaction(async (tx) => {
         await tx.savepoint((inner) => inner.query("select 1 / 0")).catch(() => {});
@@ -109,6 +103,18 @@ describe.skipIf(missing)("a session's role and settings", () => {
         await expect(connection.query("commit")).rejects.toMatchObject({ sqlState: "23505" });
         expect((await connection.query(WHO)).rows).toEqual(OWN);
       }
+    });
+
+    test("a client of holdfast/pg refuses them in a transaction that began without", async () => {
+      const pool = new Pool(db);
+      const client = await pool.connect();
+      await client.query("begin");
+      await client.query("savepoint early");
+      const seen = await db.withSession(() => client.query(WHO), as("t1")).catch(String);
+      await client.query("rollback");
+      client.release();
+      await pool.end();
+      expect(seen).toMatch("of the session that began it");
     });
 
     test("what would go on without them is refused", async () => {
@@ -156,6 +162,14 @@ describe.skipIf(missing)("a session's role and settings", () => {
       );
       await expect(failed).rejects.toThrow('type integer: "$1"');
     });
+  });
+
+  test.each(WAYS.filter((way) => way !== "Hyperdrive"))("%s: a script has them", async (way) => {
+    await using db = place.open(way);
+    const session = db.session(as("t1"));
+    expect((await session.query(`insert into entry values ('a'); ${WHO}`)).rows).toEqual(OWN);
+    await session.transaction((tx) => tx.query("select 1; call add('b', false)"));
+    expect(await entries()).toEqual(ownEntries("a", "b"));
   });
 
   test("Hyperdrive's cache never answers, even if it keeps every read", async () => {

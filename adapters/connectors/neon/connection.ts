@@ -113,13 +113,17 @@ export class NeonConnection implements Connection {
   get #own(): CheckedConnection {
     return {
       ask: (text, prepare, params = []) => this.#run(text, params, { prepare, isAside: true }),
-      isInTransaction: () => this.#session?.isInTransaction ?? false,
+      isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
     };
   }
 
   get usable(): boolean {
     return !this.#isOver;
+  }
+
+  get inTransaction(): boolean {
+    return this.#session?.isInTransaction === true;
   }
 
   run<R = Row>(
@@ -191,7 +195,7 @@ export class NeonConnection implements Connection {
   #takeCheck(): PositionCheck | undefined {
     const check = this.positionCheck;
     this.positionCheck = undefined;
-    return this.#session?.isInTransaction === true ? undefined : check;
+    return this.inTransaction ? undefined : check;
   }
 
   async #runChecked(

@@ -19,7 +19,12 @@ const NO_NODE = "Vercel's edge runtime has no TCP, and none of Node's modules";
 
 /** Entries that cannot be imported in a place, and why. */
 export const NO_IMPORT: Partial<Record<RuntimeName, Readonly<Record<string, string>>>> = {
-  edge: { "holdfast/pg": NO_NODE, "holdfast/postgres": NO_NODE, "holdfast/postgres-js": NO_NODE },
+  edge: {
+    "holdfast/copy": NO_NODE,
+    "holdfast/pg": NO_NODE,
+    "holdfast/postgres": NO_NODE,
+    "holdfast/postgres-js": NO_NODE,
+  },
 };
 
 /** What the packed manifest lists. */
