@@ -11,11 +11,9 @@ import { unsupported } from "../listening/listen-errors.ts";
 import { canListen } from "../listening/listening-connection.ts";
 import { subscribe } from "../listening/subscribe.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "../listening/types.ts";
+import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import { checkedOptions } from "./call.ts";
 import { Inspector, show } from "./inspector.ts";
-
-/** `LISTEN` cuts a longer name off, so that two channels could become one; `pg_notify()` refuses it. */
-const MAX_CHANNEL_BYTES = 63;
 
 /** Checks the arguments, and subscribes. Throws a `UsageError` or an `OptionError`. */
 export function listenOn(
@@ -26,7 +24,7 @@ export function listenOn(
 ): Promise<Subscription> {
   if (!isChannel(channel)) {
     throw new UsageError(
-      `listen() needs a channel's name of 1 to ${MAX_CHANNEL_BYTES} bytes of UTF-8, without NUL; got ${
+      `listen() needs a channel's name of 1 to ${MAX_NAME_BYTES} bytes of UTF-8, without NUL; got ${
         show(channel)
       }`,
     );
@@ -61,5 +59,5 @@ function readListen(options: ListenOptions): ListenOptions {
 function isChannel(name: unknown): boolean {
   // With the flag `u`, the range matches only a surrogate without its pair.
   if (typeof name !== "string" || name === "" || /[\0\ud800-\udfff]/u.test(name)) return false;
-  return encodeURIComponent(name).replace(/%../g, "x").length <= MAX_CHANNEL_BYTES;
+  return fitsAsName(name);
 }

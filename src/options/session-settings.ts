@@ -5,14 +5,13 @@
  */
 
 import type { SessionSettings } from "../model/session-settings.ts";
+import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
 import { Inspector } from "./inspector.ts";
 
 /** They are sent with every call (our choices). */
 const MAX_SETTINGS = 100;
 const MAX_LENGTH = 1_000_000;
-/** The server cuts a longer name, and two tenants could get the same schema. */
-const MAX_NAME_BYTES = 63;
 
 /** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
 const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;
@@ -92,6 +91,5 @@ function isSendable(text: string): boolean {
 }
 
 function isName(name: unknown): name is string {
-  return typeof name === "string" && name !== "" && isSendable(name) &&
-    encodeURIComponent(name).replace(/%../g, "%").length <= MAX_NAME_BYTES;
+  return typeof name === "string" && name !== "" && isSendable(name) && fitsAsName(name);
 }

@@ -8,6 +8,7 @@ import { UsageError } from "../../errors.ts";
 import { bulkInsert } from "./bulk-insert.ts";
 import { identifier, join, raw, withRewrite } from "./compose.ts";
 import { fragment, isSqlFragment, type SqlFragment, template as sql } from "./fragment.ts";
+import { fitsAsName, MAX_NAME_BYTES } from "./name-length.ts";
 
 /** `sql.insert` */
 export function insert(given: object, ...allowed: readonly unknown[]): SqlFragment {
@@ -98,23 +99,11 @@ function tuplesOf(rows: readonly object[], columns: readonly string[]): SqlFragm
   return fragment(parts, values);
 }
 
-/** PostgreSQL cuts a longer name (`NAMEDATALEN`), which may then be that of another column. */
-const MAX_NAME_BYTES = 63;
-
 function refuseLongNames(columns: readonly string[]): void {
-  if (columns.every((name) => utf8Length(name) <= MAX_NAME_BYTES)) return;
+  if (columns.every(fitsAsName)) return;
   throw new UsageError(
     `A key is longer than the ${MAX_NAME_BYTES} bytes of a column's name in PostgreSQL: list the columns to leave it out`,
   );
-}
-
-function utf8Length(text: string): number {
-  let bytes = 0;
-  for (const char of text) {
-    const code = char.codePointAt(0) ?? 0;
-    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-  }
-  return bytes;
 }
 
 /** As a parameter for MySQL an array is a list of values. As the value of one column it can only be JSON. */
