@@ -23,7 +23,7 @@ export type CopyFromOptions = Omit<TransferOptions, "intent" | "readPreference">
 
 /**
  * Runs a `COPY … FROM STDIN` with data in the statement's format, cut into chunks anywhere. It is retried until the data
- * is first read. The result's `rowsAffected` is the number of rows.
+ * is first sent. The result's `rowsAffected` is the number of rows.
  *
  * @throws a `HoldfastError`. Nothing is kept if its `executed` is `no`, as it is for all that happens before the commit.
  * An error of the source is the `cause` of an `AbortedError`.
@@ -65,7 +65,9 @@ export async function copyFrom(
   };
   activity.start();
   try {
-    const result = await runTransfer(host, { plan, options, activity, work });
+    const running = runTransfer(host, { plan, options, activity, work });
+    source.open();
+    const result = await running;
     if (result === undefined) throw activity.reason as Error; // only a reason stops it
     return result;
   } catch (error) {

@@ -22,12 +22,13 @@ interface Reader {
 /** Marks a source that can be read only once. A transaction that runs again would find it empty, and commit. */
 const IS_READ: unique symbol = Symbol("holdfast.isRead");
 
-/** One COPY's. It is not touched before the server waits for data. */
+/** One COPY's, for all of its attempts. */
 export class SourceReader {
   readonly #source: CopySource<unknown>;
   readonly #activity: Activity;
   /** Set from the first read until the source has ended. */
   #reader: Reader | undefined;
+  #first: Promise<IteratorResult<unknown>> | undefined;
   readonly #data = new DataBuffer();
   /** The first half of a character with which the last text ended. */
   #half = "";
@@ -52,17 +53,30 @@ export class SourceReader {
     this.#activity = activity;
   }
 
-  /** Sends all of it. Never rejects: a failure stops the activity. */
-  async send(copy: CopyIn, writeRow?: (row: unknown, data: DataBuffer) => void): Promise<void> {
-    let isReading = true;
-    try {
-      const reader = this.#reader = readerOf(this.#source);
+  /**
+   * Asks for the first item, which is kept until the server waits for data. A source that is fed by events, as `readline`
+   * is, drops all that comes before its first read.
+   */
+  open(): void {
+    this.#first = new Promise((resolve) => {
+      this.#reader = readerOf(this.#source);
       if (["next", "getReader", "on"].some((method) => method in this.#source)) {
         Reflect.defineProperty(this.#source, IS_READ, {});
       }
+      resolve(this.#reader.next());
+    });
+    // `send` reports it.
+    this.#first.catch(() => {});
+  }
+
+  /** Sends all of it, after `open`. Never rejects: a failure stops the activity. */
+  async send(copy: CopyIn, writeRow?: (row: unknown, data: DataBuffer) => void): Promise<void> {
+    let isReading = true;
+    try {
       while (!copy.isOver) {
         isReading = true;
-        const asked = reader.next();
+        const asked = this.#first ?? (this.#reader as Reader).next();
+        this.#first = undefined;
         const next = "then" in asked ? await asked : asked;
         isReading = false;
         this.#activity.idleChecks = 0;

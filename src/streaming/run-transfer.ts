@@ -48,18 +48,20 @@ async function runOnPinned<T>(
   { plan, options: { timeoutMs, signal }, activity, work }: TransferCall<T>,
 ): Promise<T | undefined> {
   const { owner } = host;
+  const isCopy = plan.classification.queryType === "copy";
   // A `begin` or `commit` that was not awaited decides whether a transaction is open.
-  if (host.kind === "reserved" && owner.exclusiveUse === undefined) await host.owner.flushBegin();
+  const earlier = host.kind === "reserved" && !owner.exclusiveUse && host.owner.flushBegin();
+  // A COPY takes the connection before it waits: its source is running already.
+  if (earlier && !isCopy) await earlier;
   refuseConnector(owner.client, owner.endpoint);
   if (owner.exclusiveUse !== undefined) throw new UsageError(owner.exclusiveUse.refusal);
-  const begins = host.kind === "reserved" && host.owner.transactionState === "idle";
-  const isCopy = plan.classification.queryType === "copy";
+  const isIdle = (): boolean => host.kind === "reserved" && host.owner.transactionState === "idle";
   const run: RunInside = (call) => {
     if (host.kind === "transaction") return host.owner.run(call, host.savepoint);
     // Its clean-up has to be sent after the signal has fired.
     return host.owner.run({ ...call, timeoutMs, signal: activity.isStopped ? undefined : signal });
   };
-  if (!begins && !isCopy) return await work(run);
+  if (!isIdle() && !isCopy) return await work(run);
   let isEnding = false;
   const use: ExclusiveUse = owner.exclusiveUse = {
     refusal: isCopy ? IN_COPY : IN_STREAM,
@@ -77,6 +79,8 @@ async function runOnPinned<T>(
     owner.exclusiveUse = use;
     return result;
   };
+  if (earlier) await earlier;
+  const begins = isIdle();
   try {
     if (!begins) return await work(runAlone);
     await runAlone({ text: "begin", params: [] });
@@ -87,7 +91,7 @@ async function runOnPinned<T>(
     return isStopped ? undefined : value;
   } catch (error) {
     // If this fails, the connection is lost, and its transaction with it.
-    if (begins && host.owner.transactionState !== "idle") {
+    if (begins && !isIdle()) {
       await runAlone({ text: "rollback", params: [] }).catch(() => undefined);
     }
     throw error;

@@ -1,7 +1,9 @@
 import { createReadStream } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { Readable } from "node:stream";
+import { createInterface } from "node:readline";
+import { PassThrough, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { ReadableStream as WebStream } from "node:stream/web";
 import { inspect } from "node:util";
 import fc from "fast-check";
 import copyStreams from "pg-copy-streams";
@@ -9,7 +11,7 @@ import { describe, expect, test } from "vitest";
 import { copyFrom, copyTo } from "../../adapters/copy/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import { sql } from "../../mod.ts";
+import { sql, type Transaction } from "../../mod.ts";
 import { until, whyNoCluster } from "../cluster/mod.ts";
 import { collect, ENDLESS, TransferServers, WAYS } from "./transfer-servers.ts";
 
@@ -359,7 +361,53 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
     await expect(copyFrom(db, IN, file)).rejects.toMatchObject({ cause: { code: "ENOENT" } });
   });
 
-  test("FROM is retried until its data is read, and is ambiguous only during its commit", async () => {
+  test.for<[string, (rows: AsyncIterable<object>) => AsyncIterable<object>]>([
+    ["a generator", (rows) => rows],
+    ["a Node stream", (rows) => Readable.from(rows)],
+    ["a Web stream", (rows) => WebStream.from(rows)],
+  ])("keeps the lines that readline gives %s before the server is ready", async ([, wrap]) => {
+    await using db = servers.open();
+    const input = new PassThrough();
+    const reader = createInterface({ input });
+    async function* rows() {
+      for await (const line of reader) yield [line, null];
+    }
+    const [copying] = await db.transaction(async (tx) => {
+      await tx.query("lock t");
+      const blocked = copyFrom(db, T, wrap(rows()));
+      await servers.waitsFor("relation");
+      input.write("1\n2\n");
+      return [blocked];
+    });
+    await until(() => reader.listenerCount("line") > 0, { what: "the first read" });
+    input.end("3\n");
+    expect(await copying).toMatchObject({ rowsAffected: 3 });
+  });
+
+  test("closes its source when the server refuses the statement", async () => {
+    await using db = servers.open();
+    const file = createReadStream(new URL(import.meta.url), { highWaterMark: 16 });
+    await expect(copyFrom(db, "copy missing from stdin", file)).rejects.toThrow("does not exist");
+    await until(() => file.closed, { what: "the file to be closed" });
+  });
+
+  test("refuses a source that queries the connection of the COPY", async () => {
+    await using db = servers.open();
+    await using reserved = await db.reserve();
+    type Pinned = Transaction | typeof reserved;
+    async function* queried(on: Pinned) {
+      yield* (await on.query("select 1 as id, '' as note")).rows;
+    }
+    const refusal = { cause: { message: expect.stringContaining("A COPY is running") } };
+    for (const source of [queried, (on: Pinned) => on.stream("select 1 as id, '' as note")]) {
+      await expect(db.transaction((tx) => copyFrom(tx, T, source(tx)))).rejects.toMatchObject(
+        refusal,
+      );
+      await expect(copyFrom(reserved, T, source(reserved))).rejects.toMatchObject(refusal);
+    }
+  });
+
+  test("FROM is retried until its data is sent, and is ambiguous only during its commit", async () => {
     await using db = servers.open();
     const [retried] = await db.transaction(async (tx) => {
       await tx.query("lock t");
@@ -415,6 +463,14 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
     await copyFrom(reserved, T, [[1, "a"]]);
     expect(await textOf(copyTo(reserved, OUT))).toBe("1\ta\n");
     expect([reserved.transactionState, await servers.count()]).toEqual(["idle", 0]);
+  });
+
+  test("on a reserved connection is a part of a transaction whose begin was not awaited", async () => {
+    await using db = servers.open();
+    await using reserved = await db.reserve();
+    await Promise.all([reserved.query("begin"), copyFrom(reserved, IN, lines(2))]);
+    await reserved.query("rollback");
+    expect(await servers.count()).toBe(0);
   });
 
   test("refuses other statements, parameters and data", async () => {
