@@ -21,6 +21,9 @@ export interface Outcome {
 /** The message of what a program's own function throws. */
 export const THROWN = "thrown";
 
+/** The errors that holdfast reports after several attempts. */
+export const RETRIED: RegExp = /^(?:40001|40P01|55P03|25006)$/;
+
 /** All fields of `pg.DatabaseError` but `length`, which counts the bytes of the protocol's message. */
 const REPORTED = [
   "message",

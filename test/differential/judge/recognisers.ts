@@ -7,7 +7,7 @@
 import { isHoldfastError } from "../../../mod.ts";
 import { has, type Statement, type Trait } from "../program.ts";
 import { type Difference, needsSession } from "./compare.ts";
-import { ownError } from "./outcome.ts";
+import { ownError, RETRIED } from "./outcome.ts";
 
 interface Recogniser {
   matches(difference: Difference): boolean;
@@ -50,6 +50,12 @@ function showsSequence(difference: Difference): boolean {
 function isRefused(difference: Difference): boolean {
   const error = difference.outcomes && ownError(difference.outcomes[1]);
   return ends(difference, /^/, /^USAGE$/) && error?.executed === "no";
+}
+
+/** Whether holdfast ran out of time after an error that `pg` reported at once. The pauses of its retries are random. */
+function timesOutInRetry(difference: Difference): boolean {
+  const error = difference.outcomes && ownError(difference.outcomes[1]);
+  return ends(difference, RETRIED, /^timeout$/) && (error?.attempts ?? 0) > 1;
 }
 
 /** Whether `pg` has changed nothing by a call that holdfast did not run. */
@@ -196,6 +202,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Retries": {
     matches: (difference) =>
       isSingle(difference) && ends(difference, /^(?:55P03|57P01)$/) ||
+      isSingle(difference) && timesOutInRetry(difference) ||
       difference.point.history.includes("retried") && showsSequence(difference),
   },
   "Idle clients": {

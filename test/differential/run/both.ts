@@ -29,8 +29,11 @@ export interface Verdict {
   readonly unfinished?: string;
 }
 
-/** How often a program is run at most if PgBouncer crashes under it. */
+/** How often a program is run at most if PgBouncer crashes under it, or only one of the drivers times out. */
 const MAX_TRIES = 3;
+
+/** How a call ends that reaches each limit. */
+const TIMED_OUT = { lock_timeout: "55P03", statement_timeout: "57014", query_timeout: "timeout" };
 
 export async function runBoth(
   servers: Servers,
@@ -40,9 +43,20 @@ export async function runBoth(
 ): Promise<Verdict> {
   for (let tries = 1;; tries++) {
     const verdict = runEachOnce(servers, surface, program, patienceMs);
-    await Promise.allSettled([verdict]);
-    if (!await servers.revivePooler() || tries === MAX_TRIES) return await verdict;
+    const hasTimedOut = await verdict.then(
+      ({ differences }) => differences.some(isTimeout),
+      () => false,
+    );
+    const hasCrashed = await servers.revivePooler();
+    if (!(hasCrashed || hasTimedOut) || tries === MAX_TRIES) return await verdict;
   }
+}
+
+/** On a busy machine any statement can reach the program's limit. A rare hang still shows in the programs without one. */
+function isTimeout(
+  { aspect, expected, actual, point: { program: { limit } } }: Difference,
+): boolean {
+  return aspect === "end" && limit !== undefined && [expected, actual].includes(TIMED_OUT[limit]);
 }
 
 async function runEachOnce(

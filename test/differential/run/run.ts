@@ -6,7 +6,7 @@
 
 import { type Event, needsSession, type Point } from "../judge/compare.ts";
 import type { Ledger } from "../judge/ledger.ts";
-import { failed, type Outcome, succeeded, THROWN } from "../judge/outcome.ts";
+import { failed, type Outcome, RETRIED, succeeded, THROWN } from "../judge/outcome.ts";
 import {
   has,
   MARK,
@@ -29,9 +29,6 @@ import type { Witness } from "./witness.ts";
 export const WARM_UP = 20;
 /** Long enough for holdfast to send the reads behind it again. */
 export const SLOW_SECONDS = 0.04;
-
-/** The errors that holdfast reports after several attempts. */
-const RETRIED = /^(?:40001|40P01|55P03|25006)$/;
 
 export interface Scene {
   readonly setting: Setting;
