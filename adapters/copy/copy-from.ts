@@ -10,11 +10,10 @@ import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
 import { readTransferOptions, type TransferOptions } from "../../src/streaming/options.ts";
 import { activityOn, runTransfer } from "../../src/streaming/run-transfer.ts";
-import type { TypeMap } from "../postgres/types/type-map.ts";
 import { CopyIn } from "./copy-in.ts";
 import { withoutData } from "./redact.ts";
 import { type CopyTable, RowEncoder } from "./rows.ts";
-import { type CopySource, SourceReader } from "./source.ts";
+import { type CopySource, type Destination, SourceReader } from "./source.ts";
 import { planOfCopy } from "./statement.ts";
 import { type CopyTarget, hostOf } from "./target.ts";
 
@@ -53,20 +52,22 @@ export async function copyFrom(
   const source = new SourceReader(data, activity);
   const rows = typeof into === "string" || isSqlFragment(into) ? undefined : new RowEncoder(into);
   const plan = planOfCopy(host, rows?.statement ?? into as Sql, "from stdin");
+  let onReady: (to: Destination) => void;
+  // No attempt follows the one that gets this far.
+  const ready = new Promise<Destination>((resolve) => onReady = resolve);
   const work = async (run: RunInside): Promise<Result> => {
     await rows?.describe(run);
-    let ready: (types: TypeMap) => void = () => {};
-    // By a promise, so that the source runs in the caller's session, and not in that of whoever opened the socket.
-    void new Promise<TypeMap>((resolve) => ready = resolve)
-      .then((types) => source.send(handler, rows && ((row, data) => rows.write(row, types, data))));
-    const handler = new CopyIn(activity, { ready, refused: withoutData });
+    const handler: CopyIn = new CopyIn(activity, {
+      ready: (types) => onReady({ copy: handler, types }),
+      refused: withoutData,
+    });
     const transfer = { kind: "copy", handler, progress: activity } as const;
     return await run({ text: plan.text, params: [], transfer }).finally(() => handler.fail());
   };
   activity.start();
   try {
     const running = runTransfer(host, { plan, options, activity, work });
-    source.open();
+    if (!activity.isStopped) void source.send(ready, rows);
     const result = await running;
     if (result === undefined) throw activity.reason as Error; // only a reason stops it
     return result;

@@ -22,6 +22,11 @@ export class DataBuffer {
     this.#reserve(1)[this.size++] = byte;
   }
 
+  addBytes(bytes: Uint8Array): void {
+    this.#reserve(bytes.length).set(bytes, this.size);
+    this.size += bytes.length;
+  }
+
   addText(text: string): void {
     this.size += this.#reserve(3 * text.length).write(text, this.size);
   }

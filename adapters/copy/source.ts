@@ -4,14 +4,23 @@
  * @module
  */
 
+import type { Readable } from "node:stream";
 import { AbortedError, UsageError } from "../../src/errors.ts";
 import type { Activity } from "../../src/streaming/activity.ts";
 import { parameterProblem } from "../postgres/protocol/unsendable.ts";
+import type { TypeMap } from "../postgres/types/type-map.ts";
 import { type CopyIn, MAX_DATA_BYTES } from "./copy-in.ts";
 import { DataBuffer } from "./data-buffer.ts";
+import type { RowEncoder } from "./rows.ts";
 
 /** A Web stream, a stream of Node's, a generator or an array. */
 export type CopySource<T> = ReadableStream<T> | AsyncIterable<T> | Iterable<T>;
+
+/** A COPY whose server waits for data. */
+export interface Destination {
+  readonly copy: CopyIn;
+  readonly types: TypeMap;
+}
 
 /** What is read of a source. */
 interface Reader {
@@ -28,7 +37,7 @@ export class SourceReader {
   readonly #activity: Activity;
   /** Set from the first read until the source has ended. */
   #reader: Reader | undefined;
-  #first: Promise<IteratorResult<unknown>> | undefined;
+  #isClosed = false;
   readonly #data = new DataBuffer();
   /** The first half of a character with which the last text ended. */
   #half = "";
@@ -41,10 +50,10 @@ export class SourceReader {
     if (!("getReader" in source || Symbol.asyncIterator in source || Symbol.iterator in source)) {
       throw new UsageError("copyFrom() needs its data: a stream, an iterable, a text or bytes");
     }
-    if (IS_READ in source) {
+    if (IS_READ in source || hasLostData(source as Partial<Readable>)) {
       throw new UsageError(
-        "The source of this COPY was read before, and would give only its rest. In a transaction that may run " +
-          "again, make the source inside its function",
+        "The source of this COPY was read before, and would give only its rest. Make it just before " +
+          "copyFrom(), and inside the function of a transaction, which may run again",
       );
     }
     // An error of a Node stream that nobody reads yet would end the process. The first read reports it.
@@ -54,47 +63,48 @@ export class SourceReader {
   }
 
   /**
-   * Asks for the first item, which is kept until the server waits for data. A source that is fed by events, as `readline`
-   * is, drops all that comes before its first read.
+   * Sends all of it. Never rejects: a failure stops the activity.
+   *
+   * Until the server is `ready` it reads one buffer ahead, as a `Writable` would, or one row: a source that is fed by events,
+   * as `readline` is, drops all that comes before its first read.
    */
-  open(): void {
-    this.#first = new Promise((resolve) => {
-      this.#reader = readerOf(this.#source);
+  async send(ready: Promise<Destination>, rows: RowEncoder | undefined): Promise<void> {
+    const data = this.#data;
+    let to: Destination | undefined;
+    let isReading = true;
+    const isOver = (): boolean => this.#isClosed || to?.copy.isOver === true;
+    try {
+      const reader = this.#reader = readerOf(this.#source);
       if (["next", "getReader", "on"].some((method) => method in this.#source)) {
         Reflect.defineProperty(this.#source, IS_READ, {});
       }
-      resolve(this.#reader.next());
-    });
-    // `send` reports it.
-    this.#first.catch(() => {});
-  }
-
-  /** Sends all of it, after `open`. Never rejects: a failure stops the activity. */
-  async send(copy: CopyIn, writeRow?: (row: unknown, data: DataBuffer) => void): Promise<void> {
-    let isReading = true;
-    try {
-      while (!copy.isOver) {
+      while (!isOver()) {
         isReading = true;
-        const asked = this.#first ?? (this.#reader as Reader).next();
-        this.#first = undefined;
+        const asked = reader.next();
         const next = "then" in asked ? await asked : asked;
         isReading = false;
         this.#activity.idleChecks = 0;
         if (next.done === true) this.#reader = undefined;
-        if (next.done === true || copy.isOver) break;
+        if (next.done === true || isOver()) break;
         const item = next.value;
-        if (writeRow !== undefined) writeRow(item, this.#data);
+        if (rows !== undefined) rows.write(item, (to ??= await ready).types, data);
         else if (typeof item === "string") this.#addText(this.#half + item);
-        else if (item instanceof Uint8Array) {
-          await copy.write(this.#takeAll());
-          await copy.write(item);
-        } else throw new UsageError(NO_DATA);
-        if (this.#data.size >= MAX_DATA_BYTES) await copy.write(this.#data.take());
+        else if (!(item instanceof Uint8Array)) throw new UsageError(NO_DATA);
+        else if (to === undefined && this.#half === "" && item.length < MAX_DATA_BYTES) {
+          data.addBytes(item);
+        } else {
+          await (to ??= await ready).copy.write(this.#takeAll());
+          await to.copy.write(item);
+        }
+        if (data.size >= MAX_DATA_BYTES) await (to ??= await ready).copy.write(data.take());
       }
-      if (!copy.isOver) await copy.write(this.#takeAll());
-      copy.done();
+      to ??= await ready;
+      if (isOver()) return;
+      await to.copy.write(this.#takeAll());
+      to.copy.done();
     } catch (cause) {
-      if (copy.isOver) return;
+      // To stop a COPY that has not begun would cost its connection.
+      if ((await ready).copy.isOver) return;
       const message = "The source of the COPY failed (see the cause); nothing of the COPY is kept";
       this.#activity.stop(isReading ? new AbortedError(message, { cause }) : cause as Error);
     }
@@ -102,6 +112,7 @@ export class SourceReader {
 
   /** Ends a source that was read in part. Nobody waits for that: it may be the source that hangs. */
   close(): void {
+    this.#isClosed = true;
     Promise.resolve().then(() => this.#reader?.return?.()).catch(() => {});
   }
 
@@ -124,6 +135,12 @@ const NOT_UNICODE =
 const NO_DATA =
   "The data for a COPY statement is texts or bytes; nothing of it is kept. For rows of values, give " +
   "{ table, columns } in place of the statement";
+
+/** A Node stream that has flowed: to a `data` listener, or to nobody, as the output of a process that has ended does. */
+function hasLostData(source: Partial<Readable>): boolean {
+  return source.readableDidRead === true &&
+    (source.readableFlowing === true || source.readableEnded === true);
+}
 
 function readerOf(source: CopySource<unknown>): Reader {
   if ("getReader" in source) {

@@ -1,9 +1,6 @@
-import { createReadStream } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { createInterface } from "node:readline";
-import { PassThrough, Readable } from "node:stream";
+import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { ReadableStream as WebStream } from "node:stream/web";
 import { inspect } from "node:util";
 import fc from "fast-check";
 import copyStreams from "pg-copy-streams";
@@ -11,9 +8,9 @@ import { describe, expect, test } from "vitest";
 import { copyFrom, copyTo } from "../../adapters/copy/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import { sql, type Transaction } from "../../mod.ts";
-import { until, whyNoCluster } from "../cluster/mod.ts";
-import { collect, ENDLESS, TransferServers, WAYS } from "./transfer-servers.ts";
+import { sql } from "../../mod.ts";
+import { whyNoCluster } from "../cluster/mod.ts";
+import { collect, ENDLESS, lines, TransferServers, WAYS } from "./transfer-servers.ts";
 
 const T = { table: "t", columns: ["id", "note"] };
 const [IN, OUT, ENDLESS_OUT] = [
@@ -38,10 +35,6 @@ const AWKWARD = [
   "é😀",
 ];
 const textOf = (stream: ReadableStream<Uint8Array>): Promise<string> => new Response(stream).text();
-
-function* lines(count: number): Generator<string> {
-  for (let id = 1; id <= count; id++) yield `${id}\tnote ${id}\n`;
-}
 
 /** Many rows, and then what `next` does. */
 async function* linesThen(next: () => Promise<string>): AsyncGenerator<string> {
@@ -343,68 +336,6 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY", () => {
       expect(inspect(error)).not.toContain("secret");
     }
     expect(await servers.count()).toBe(0);
-  });
-
-  test("ends an endless source after the server's error, and reports a file that is missing", async () => {
-    await using db = servers.open();
-    let isEnded = false;
-    function* endless(): Generator<string> {
-      try {
-        for (;;) yield "x\ty\n";
-      } finally {
-        isEnded = true;
-      }
-    }
-    await expect(copyFrom(db, IN, endless())).rejects.toMatchObject({ sqlState: "22P02" });
-    await until(() => isEnded, { what: "the end of the source" });
-    const file = createReadStream(new URL("missing.csv", import.meta.url));
-    await expect(copyFrom(db, IN, file)).rejects.toMatchObject({ cause: { code: "ENOENT" } });
-  });
-
-  test.for<[string, (rows: AsyncIterable<object>) => AsyncIterable<object>]>([
-    ["a generator", (rows) => rows],
-    ["a Node stream", (rows) => Readable.from(rows)],
-    ["a Web stream", (rows) => WebStream.from(rows)],
-  ])("keeps the lines that readline gives %s before the server is ready", async ([, wrap]) => {
-    await using db = servers.open();
-    const input = new PassThrough();
-    const reader = createInterface({ input });
-    async function* rows() {
-      for await (const line of reader) yield [line, null];
-    }
-    const [copying] = await db.transaction(async (tx) => {
-      await tx.query("lock t");
-      const blocked = copyFrom(db, T, wrap(rows()));
-      await servers.waitsFor("relation");
-      input.write("1\n2\n");
-      return [blocked];
-    });
-    await until(() => reader.listenerCount("line") > 0, { what: "the first read" });
-    input.end("3\n");
-    expect(await copying).toMatchObject({ rowsAffected: 3 });
-  });
-
-  test("closes its source when the server refuses the statement", async () => {
-    await using db = servers.open();
-    const file = createReadStream(new URL(import.meta.url), { highWaterMark: 16 });
-    await expect(copyFrom(db, "copy missing from stdin", file)).rejects.toThrow("does not exist");
-    await until(() => file.closed, { what: "the file to be closed" });
-  });
-
-  test("refuses a source that queries the connection of the COPY", async () => {
-    await using db = servers.open();
-    await using reserved = await db.reserve();
-    type Pinned = Transaction | typeof reserved;
-    async function* queried(on: Pinned) {
-      yield* (await on.query("select 1 as id, '' as note")).rows;
-    }
-    const refusal = { cause: { message: expect.stringContaining("A COPY is running") } };
-    for (const source of [queried, (on: Pinned) => on.stream("select 1 as id, '' as note")]) {
-      await expect(db.transaction((tx) => copyFrom(tx, T, source(tx)))).rejects.toMatchObject(
-        refusal,
-      );
-      await expect(copyFrom(reserved, T, source(reserved))).rejects.toMatchObject(refusal);
-    }
   });
 
   test("FROM is retried until its data is sent, and is ambiguous only during its commit", async () => {

@@ -83,6 +83,11 @@ export class TransferServers {
   }
 }
 
+/** Rows of `t` in COPY's text format. */
+export function* lines(count: number): Generator<string> {
+  for (let id = 1; id <= count; id++) yield `${id}\tnote ${id}\n`;
+}
+
 export async function collect<T>(source: AsyncIterable<T>, into: T[] = []): Promise<T[]> {
   for await (const item of source) into.push(item);
   return into;
