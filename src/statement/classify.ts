@@ -9,9 +9,9 @@ import type { Rules } from "./contents.ts";
 import { add, outranks } from "./finding.ts";
 import { readList } from "./functions/function-rules.ts";
 import { readStatement } from "./intent.ts";
-import { skipElements } from "./lists.ts";
+import { scan } from "./lists.ts";
 import { splitStatements } from "./statements.ts";
-import { tokenize } from "./lexer.ts";
+import type { Tokens } from "./lexer.ts";
 import { notUnderstood, type Reading } from "./verbs.ts";
 
 /** The options of `classify`. */
@@ -61,7 +61,15 @@ const EMPTY: Classification = {
  */
 export function classify(sql: string, options: ClassifyOptions = {}): Classification {
   const dialect = options.dialect ?? "postgres";
-  const { tokens, complete } = tokenize(sql, dialect, skipElements);
+  return classifyTokens(scan(sql, dialect), dialect, options);
+}
+
+/** As `classify`, for a text that was scanned. */
+export function classifyTokens(
+  { tokens, complete }: Tokens,
+  dialect: Dialect,
+  options: ClassifyOptions,
+): Classification {
   const spans = splitStatements(tokens, dialect);
   if (!complete) {
     const reading = notUnderstood("ends inside a string, a quoted name or a comment");

@@ -6,7 +6,9 @@
  * @module
  */
 
+import type { Dialect } from "../model/statement.ts";
 import { isDigit, isSpace, isWordPart } from "./chars.ts";
+import { tokenize, type Tokens } from "./lexer.ts";
 
 const COMMA = 44;
 const OPEN = 40;
@@ -23,6 +25,18 @@ export interface Skipped {
   highest: number;
   /** The position of each `?`. */
   readonly marks: number[];
+}
+
+/** A text's tokens without the plain elements of its lists. */
+export interface Scanned extends Tokens {
+  readonly skipped: Skipped;
+}
+
+/** Reads a text once, for its classification and its placeholders. */
+export function scan(text: string, dialect: Dialect): Scanned {
+  const skipped = nothingSkipped();
+  const { tokens, complete } = tokenize(text, dialect, (all, at) => skipElements(all, at, skipped));
+  return { tokens, complete, skipped };
 }
 
 /** The result before any element was skipped. */

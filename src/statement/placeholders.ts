@@ -11,7 +11,7 @@ import { ParameterError } from "../errors.ts";
 import type { Dialect } from "../model/statement.ts";
 import { isWordPart } from "./chars.ts";
 import { type Edit, findQuestionMarks } from "./question-marks.ts";
-import { nothingSkipped, skipElements, type Skipped } from "./lists.ts";
+import { nothingSkipped, scan, type Scanned, type Skipped } from "./lists.ts";
 import { isWord, type Span } from "./span.ts";
 import { splitStatements } from "./statements.ts";
 import { type Token, tokenize } from "./lexer.ts";
@@ -34,11 +34,10 @@ export interface PlaceholderPlan {
  * and operators are not changed; `question-marks.ts` says which `?` is which. A text with `$n` is never
  * changed. A text with neither `?` nor `$` costs next to nothing.
  */
-export function analyse(text: string, dialect: Dialect): PlaceholderPlan {
+export function analyse(text: string, dialect: Dialect, scanned?: Scanned): PlaceholderPlan {
   const none: PlaceholderPlan = { text, expected: 0, style: "none" };
   if (!text.includes("?") && (dialect === "mysql" || !text.includes("$"))) return none;
-  const skipped = nothingSkipped();
-  const { tokens, complete } = tokenize(text, dialect, (all, at) => skipElements(all, at, skipped));
+  const { tokens, complete, skipped } = scanned ?? scan(text, dialect);
   if (!complete) return { ...none, expected: undefined };
   if (dialect === "mysql") {
     const marks = tokens.filter((token) => token.kind === "operator" && token.text === "?");

@@ -6,7 +6,10 @@
  */
 
 import type { Classification, Dialect } from "../model/statement.ts";
-import { classify } from "./classify.ts";
+import { TextCache } from "../model/text-cache.ts";
+import { classifyTokens } from "./classify.ts";
+import { scan } from "./lists.ts";
+import { queryIdOf } from "./query-id.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
 import { lossOf, refusalOf, sessionUses } from "./session/session-loss.ts";
 import { readTransactionControl, type TransactionControl } from "./transaction-control.ts";
@@ -15,10 +18,10 @@ import { analyse, type PlaceholderPlan } from "./placeholders.ts";
 import { freshPace, type Pace } from "../time/pace.ts";
 import { type StatementCost, unknownCost } from "../time/statement-cost.ts";
 
-/** The most texts in the cache. Beyond that the oldest one is removed. */
-const MAX_PLANS = 1_000;
-/** A longer text is not cached: it was probably built by a program and will not come again. */
-const MAX_TEXT_LENGTH = 20_000;
+/** So often a text is looked up before it has a cost of its own (our choice). */
+const USES_WITH_SHARED_COST = 64;
+/** The most costs that are kept by query identifier; then all are forgotten. */
+const MAX_SHARED_COSTS = 8_192;
 
 /** The plan of a statement: everything that depends on its text alone. */
 export interface Plan {
@@ -26,13 +29,13 @@ export interface Plan {
   readonly classification: Classification;
   readonly placeholders: PlaceholderPlan;
   /** How the statements use their session; `undefined`: in no way that a caller would notice. */
-  readonly session?: readonly SessionUse[];
+  readonly session?: readonly SessionUse[] | undefined;
   /** The message if the text needs a session that lasts, for all of its effect or a part, with what to do instead. */
-  readonly loss?: string;
+  readonly loss?: string | undefined;
   /** The error message if the text cannot run in a call of its own: nothing of its effect would remain. */
-  readonly refusal?: string;
+  readonly refusal?: string | undefined;
   /** How the text begins, ends or needs transactions, if it may. */
-  readonly control?: TransactionControl;
+  readonly control?: TransactionControl | undefined;
   /** The usual duration, on any endpoint. It is updated in place with every call. */
   readonly pace: Pace;
   /** The usual duration of several statements that are sent together, of which this is the first. */
@@ -48,6 +51,13 @@ export interface Plan {
   summary?: string;
 }
 
+/** A new text shares its cost with those that differ only in their values, so it can be pipelined from its first run. */
+interface CachedPlan extends Plan {
+  cost: StatementCost;
+  /** Until it has a cost of its own. */
+  usesLeft: number;
+}
+
 /** The caller's own functions that write, and those that only read. */
 export interface OwnFunctions {
   readonly writingFunctions: readonly string[];
@@ -56,43 +66,62 @@ export interface OwnFunctions {
 
 /** The cached plans of each dialect. */
 export interface Plans extends OwnFunctions {
-  readonly postgres: Map<string, Plan>;
-  readonly mysql: Map<string, Plan>;
+  readonly postgres: TextCache<CachedPlan>;
+  readonly mysql: TextCache<CachedPlan>;
+  /** By query identifier. */
+  readonly costs: Map<number, StatementCost>;
 }
 
 /** Creates an empty cache. */
 export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions): Plans {
-  return { writingFunctions, readingFunctions, postgres: new Map(), mysql: new Map() };
+  return {
+    writingFunctions,
+    readingFunctions,
+    postgres: new TextCache(),
+    mysql: new TextCache(),
+    costs: new Map(),
+  };
 }
 
 /** The plan of a text, from the cache or new. */
 export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   const known = plans[dialect].get(text);
-  if (known !== undefined) return known;
-  const classification = classify(text, {
-    dialect,
-    writingFunctions: plans.writingFunctions,
-    readingFunctions: plans.readingFunctions,
-  });
+  if (known === undefined) return newPlan(plans, text, dialect);
+  if (known.usesLeft > 0 && --known.usesLeft === 0) known.cost = { ...known.cost };
+  return known;
+}
+
+function newPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
+  const scanned = scan(text, dialect);
+  const classification = classifyTokens(scanned, dialect, plans);
   const session = sessionUses(text, classification, dialect);
   const loss = session && lossOf(session, dialect);
   const refusal = session && refusalOf(session, dialect);
   const { intent, statements } = classification;
   // A script that mixes transaction control with other statements is classified as unknown.
   const mayControl = intent === "transaction" || intent === "unknown" && statements > 1;
-  const plan: Plan = {
+  const plan: CachedPlan = {
     text,
     classification,
-    ...(session === undefined ? undefined : { session }),
-    ...(loss === undefined ? undefined : { loss }),
-    ...(refusal === undefined ? undefined : { refusal }),
-    ...(mayControl ? { control: readTransactionControl(text, dialect) } : undefined),
-    placeholders: analyse(text, dialect),
+    session,
+    loss,
+    refusal,
+    control: mayControl ? readTransactionControl(text, dialect) : undefined,
+    placeholders: analyse(text, dialect, scanned),
     pace: freshPace(),
-    cost: unknownCost(),
+    cost: sharedCost(plans, queryIdOf(scanned.tokens)),
+    usesLeft: USES_WITH_SHARED_COST,
   };
-  if (text.length <= MAX_TEXT_LENGTH) remember(plans[dialect], plan);
+  plans[dialect].set(text, plan);
   return plan;
+}
+
+function sharedCost({ costs }: Plans, queryId: number): StatementCost {
+  let cost = costs.get(queryId);
+  if (cost !== undefined) return cost;
+  if (costs.size === MAX_SHARED_COSTS) costs.clear();
+  costs.set(queryId, cost = unknownCost());
+  return cost;
 }
 
 /** As a plan's `refusal`, for the statements of a batch. */
@@ -108,18 +137,11 @@ export function refusalTogether(
 
 /** Records that a text writes, because a replica refused it. From now on it goes to the primary. */
 export function learnWrite(plans: Plans, plan: Plan, dialect: Dialect): void {
-  if (plans[dialect].get(plan.text) !== plan) return;
+  const cached = plans[dialect].get(plan.text);
+  if (cached !== plan) return;
   const because = "a replica refused to run it";
-  remember(plans[dialect], {
-    ...plan,
+  plans[dialect].set(plan.text, {
+    ...cached,
     classification: { ...plan.classification, intent: "write", because },
   });
-}
-
-function remember(plans: Map<string, Plan>, plan: Plan): void {
-  if (plans.size >= MAX_PLANS && !plans.has(plan.text)) {
-    const [oldest] = plans.keys();
-    if (oldest !== undefined) plans.delete(oldest);
-  }
-  plans.set(plan.text, plan);
 }

@@ -40,7 +40,7 @@ describe.skipIf(whyNoCluster() !== undefined)("pipelining", () => {
     await using off = await server.client({ max: 1, maxPipeline: 1 });
     await ids(off, READ, 50);
     await using on = await server.client({ max: 1 });
-    await ids(on, `${READ} -- new`, 10);
+    await ids(on, `${READ} where true`, 10);
     expect([off.pool.pipelined, on.pool.pipelined]).toEqual([0, 0]);
   });
 

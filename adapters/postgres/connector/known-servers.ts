@@ -6,6 +6,7 @@
  */
 
 import type { Failure } from "../../../src/model/failure.ts";
+import { TextCache } from "../../../src/model/text-cache.ts";
 import type { Connection } from "../../../src/ports.ts";
 import type { Target } from "../config/options.ts";
 import type { Description } from "../connection/statements/descriptions.ts";
@@ -18,14 +19,14 @@ const MAX_SERVERS = 16;
 export interface KnownServer {
   readonly logins: LoginHistory;
   /** The descriptions of statements, by their text. */
-  readonly statements: Map<string, Description>;
+  readonly statements: TextCache<Description>;
 }
 
 const servers = new Map<string, KnownServer>();
 
 /** The entry for the target's address. */
 export function knownServer(target: Target): KnownServer {
-  const fresh: KnownServer = { logins: new LoginHistory(), statements: new Map() };
+  const fresh: KnownServer = { logins: new LoginHistory(), statements: new TextCache() };
   // Where the user is not known in advance, the same text may mean other tables.
   const { hyperdrive, credentials, user } = target;
   if (hyperdrive !== undefined || credentials !== undefined || typeof user !== "string") {

@@ -327,23 +327,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const { last, writes } = this.#pipeline;
     const isTaken = this.usable && this.pipelines && !this.inTransaction &&
       (last === undefined || writes.size > 0);
-    if (!isTaken || parameterProblem(step.params) !== undefined) return undefined;
-    const { raw = false, protocol } = step.options;
-    let plan: Plan;
-    try {
-      plan = this.#sender.plan(step, "none");
-    } catch {
-      // `run` reports what is wrong.
-      return undefined;
-    }
-    const { mode, facts, basis, statement } = plan;
-    const { unknownTypes, fields } = statement?.decoder ?? {};
-    if (facts.changes.length > 0) return undefined;
-    if (protocol !== undefined) return textProblem(step.text) === undefined ? plan : undefined;
-    if (mode === "prepared") return raw || unknownTypes?.length === 0 ? plan : undefined;
-    // A text that is parsed anew may have a column of a new type.
-    const isUnnamed = mode === "unnamed" && basis === "remembered" && facts.hasTimeLiteral;
-    return isUnnamed && (raw || fields?.length === 0) ? plan : undefined;
+    return isTaken ? this.#sender.planAmongOthers(step) : undefined;
   }
 
   /** Why it cannot be sent now, or never. */

@@ -4,15 +4,11 @@
  * @module
  */
 
+import { TextCache } from "../../../../src/model/text-cache.ts";
 import { columnValues } from "./column-values.ts";
 import { type Argument, type Change, changesOf, changesToParsing } from "./session-changes.ts";
 import { hasTimeLiteral } from "./time-literals.ts";
 import { tokenize } from "./tokens.ts";
-
-/** Longer texts are mostly made for one call, and nothing of them is remembered. */
-export const LONGEST_TEXT = 32_768;
-/** Most characters in the texts that are remembered; then all are forgotten. */
-const MAX_LENGTH = 1_048_576;
 
 /** What a statement sets of the way in which dates are written: `DateStyle`, perhaps that, or `TimeZone`. */
 export type OutputChange = "style" | "perhaps" | "zone" | undefined;
@@ -62,17 +58,11 @@ export class TextFacts {
 }
 
 /** Results of pure functions, which all connections share. */
-const known = new Map<string, TextFacts>();
-let length = 0;
+const known = /* @__PURE__ */ new TextCache<TextFacts>();
 
 /** The facts of a text. */
 export function factsOf(text: string): TextFacts {
-  const facts = known.get(text) ?? new TextFacts(text);
-  if (text.length > LONGEST_TEXT || known.has(text)) return facts;
-  if ((length += text.length) > MAX_LENGTH) {
-    known.clear();
-    length = text.length;
-  }
-  known.set(text, facts);
+  let facts = known.get(text);
+  if (facts === undefined) known.set(text, facts = new TextFacts(text));
   return facts;
 }

@@ -29,7 +29,7 @@ const CHARACTER_CODE = /\\[\dxu+]/i;
 
 /** Whether a string in the text may be such a literal, alone or inside an array, a range or a row. */
 export function hasTimeLiteral(text: string): boolean {
-  return /['$]/.test(text) &&
+  return /'|\$\D/.test(text) &&
     tokenize(text).some((token, at, tokens) =>
       token.text === "uescape" || (mayBeTime(token) && !isWithoutZone(tokens, at))
     );

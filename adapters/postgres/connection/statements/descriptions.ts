@@ -9,13 +9,12 @@
  */
 
 import { createHash, randomUUID } from "node:crypto";
+import { TextCache } from "../../../../src/model/text-cache.ts";
 import { typeHint } from "../../types/typed-value.ts";
-import { LONGEST_TEXT, type TextFacts } from "../sql/text-facts.ts";
+import type { TextFacts } from "../sql/text-facts.ts";
 
 /** After this time a statement is described and parsed anew (our choice). */
 const MAX_AGE_MS = 60_000;
-/** Most texts that are remembered; the oldest goes. */
-const MAX_TEXTS = 512;
 
 /** The parameters of a text, for one mix of values. Plain data. */
 export interface Description {
@@ -67,11 +66,11 @@ export class Descriptions {
   checksTypes = true;
   /** That of the last login, for statements that are sent before the next one has told its own. */
   dateStyle: string | undefined;
-  readonly #byKey: Map<string, Description>;
+  readonly #byKey: TextCache<Description>;
   #salt = "";
 
   /** `byKey` may be shared with other connectors. */
-  constructor(byKey: Map<string, Description> = new Map()) {
+  constructor(byKey: TextCache<Description> = new TextCache()) {
     this.#byKey = byKey;
   }
 
@@ -81,10 +80,7 @@ export class Descriptions {
   }
 
   add(key: string, description: Description): void {
-    if (description.types.length === 0 || key.length > LONGEST_TEXT) return;
     this.#byKey.set(key, description);
-    const [oldest = key] = this.#byKey.keys();
-    if (this.#byKey.size > MAX_TEXTS) this.#byKey.delete(oldest);
   }
 
   delete(key: string): void {

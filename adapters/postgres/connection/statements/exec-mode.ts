@@ -20,10 +20,10 @@ import {
   isGuessWrong,
   typesAgainstGuess,
 } from "./parameter-types.ts";
-import { Plan, type Statement } from "./plan.ts";
+import { Plan, Statement } from "./plan.ts";
 import { type SessionTracker, setsZone } from "./session-tracker.ts";
 import type { StatementCache } from "./statement-cache.ts";
-import { MAX_CHECKED_PARAMS } from "./type-check.ts";
+import { MAX_CHECKED_PARAMS, MAX_CHECKED_STATEMENTS } from "./type-check.ts";
 
 /**
  * What may be risked to save a round trip. `none`: an error would undo a transaction that cannot be begun again.
@@ -68,7 +68,8 @@ function withCheck(step: Step, { statement, declared }: Plan, known: Knowledge):
   // A server that reports its role is PostgreSQL itself, with a session that keeps a statement under the name it was given.
   const isAble = status.role !== undefined && descriptions.checksTypes && known.prepares &&
     !types.isCustom && status.isUtf8;
-  const isSuitable = prepare && mayStay !== false && params.length <= MAX_CHECKED_PARAMS;
+  const isSuitable = prepare && mayStay !== false && params.length <= MAX_CHECKED_PARAMS &&
+    cache.preparedCount <= MAX_CHECKED_STATEMENTS;
   if (!isAble || !isSuitable || statement === undefined) return undefined;
   if (cache.find(statement.key, params, now) !== undefined) return undefined;
   const told = descriptions.find(statement.key, params, now);
@@ -77,7 +78,12 @@ function withCheck(step: Step, { statement, declared }: Plan, known: Knowledge):
     return undefined;
   }
   const description = { ...statement.description, types: told?.types ?? declared };
-  const plan = new Plan("checked", "certain", description.facts, { ...statement, description });
+  const plan = new Plan(
+    "checked",
+    "certain",
+    description.facts,
+    new Statement(statement.key, description),
+  );
   plan.check = {
     name: cache.newName(),
     expected: description.types,
@@ -107,39 +113,61 @@ function asDescribed(statement: Statement): Plan {
 
 function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   const { text, params, options: { prepare, mayStay, protocol, settings, raw = false } } = step;
-  const { status, descriptions } = known;
+  const { status, descriptions, cache, now } = known;
   if (step.isSimple) return new Plan("simple", "certain", factsOf(text));
   // As `pg` sends it: its literals, names, types and plan are always those of this moment.
   if (protocol === "unnamed") return new Plan("unnamed", "certain", factsOf(text));
   const parsedBy = known.settings.keyWith(settings);
   // No text contains a NUL.
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
-  const own = known.cache.find(key, params, known.now);
+  const own = cache.find(key, params, now);
   const keeps = !status.isPooled || descriptions.keepsStatements === true;
   const mayPrepare = prepare && mayStay !== false && known.prepares && keeps;
   const isUtc = status.isUtc && !setsZone(settings);
   if (own !== undefined && mayPrepare && areLasting(own.description, params, raw, isUtc)) {
     const { facts, types } = own.description;
     if (own.name !== "") return own.plan ??= new Plan("prepared", "remembered", facts, own);
-    if (!facts.hasTimeLiteral) {
+    if (!facts.hasTimeLiteral && cache.admits(own, status.isPooled, now)) {
       return new Plan("prepare", "remembered", facts, own).declaring(types);
     }
-    const declared = declaredTypes(own.description, params, raw) ?? types;
-    return new Plan("unnamed", "remembered", facts, own).declaring(declared);
+    return again(own, declaredTypes(own.description, params, raw) ?? types);
   }
   // What another connection was told may be outdated. Where nothing can be prepared, to ask would cost a round trip for each.
   const told = own?.description ??
-    (risk === "none" && keeps ? undefined : descriptions.find(key, params, known.now));
-  const declared = params.length > 0 && told && declaredTypes(told, params, raw);
-  if (!declared) {
+    (risk === "none" && keeps ? undefined : descriptions.find(key, params, now));
+  const declared = told && declaredTypes(told, params, raw);
+  if (!told || !declared) {
     return withoutTypes(step, key, known, told && isGuessWrong(told, params, raw) ? "none" : risk);
   }
-  const statement = { key, name: "", description: told, decoder: own?.decoder, plan: undefined };
-  return new Plan("unnamed", "remembered", told.facts, statement).declaring(declared);
+  if (own !== undefined) return again(own, declared);
+  // The text repeats. Its Parse is the same with a name and without one, and the server tells its types anew.
+  const statement = new Statement(key, told);
+  const isPrepared = mayPrepare && cache.hasMany && !status.isPooled &&
+    !told.facts.hasTimeLiteral &&
+    areLasting(told, params, raw, isUtc) && cache.admits(statement, false, now);
+  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", told.facts, statement)
+    .declaring(declared);
+}
+
+/** For a statement that the connection knows, and that is parsed again as the unnamed one. */
+function again({ key, description }: Statement, declared: readonly number[]): Plan {
+  const plan = new Plan(
+    "unnamed",
+    "remembered",
+    description.facts,
+    new Statement(key, description),
+  );
+  plan.isKnown = true;
+  return plan.declaring(declared);
 }
 
 /** For a statement of whose parameters nothing useful is known. */
-function withoutTypes(step: Step, key: string, { types, status }: Knowledge, risk: Risk): Plan {
+function withoutTypes(
+  step: Step,
+  key: string,
+  { types, status, now }: Knowledge,
+  risk: Risk,
+): Plan {
   const { text, params } = step;
   const facts = factsOf(text);
   const hints = params.map(typeHint);
@@ -152,10 +180,10 @@ function withoutTypes(step: Step, key: string, { types, status }: Knowledge, ris
     hints,
     types: declared,
     columnValues: undefined,
-    at: Date.now(),
+    at: now,
     schema: schemaVersion(),
   };
-  const statement = { key, name: "", description, decoder: undefined, plan: undefined };
+  const statement = new Statement(key, description);
   const open = openValues(step, declared);
   const mayGuess = risk !== "none" && !types.isCustom && status.isUtf8 &&
     open.every((value) => canBeGuessed(value, risk === "rerun"));

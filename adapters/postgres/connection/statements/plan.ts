@@ -4,19 +4,27 @@
  * @module
  */
 
-import type { RowSource } from "../../types/row-decoder.ts";
+import type { RowDecoder, RowSource } from "../../types/row-decoder.ts";
 import type { TextFacts } from "../sql/text-facts.ts";
 import type { Description } from "./descriptions.ts";
 
 /** A statement on one connection. */
-export interface Statement extends RowSource {
+export class Statement implements RowSource {
   /** Its text, after the settings that it was parsed under (`parse-settings.ts`). */
   readonly key: string;
   /** Empty: it is not prepared. */
-  name: string;
+  name = "";
   description: Description;
+  decoder: RowDecoder | undefined = undefined;
   /** The one that all its runs in the mode `prepared` share. */
-  plan: Plan | undefined;
+  plan: Plan | undefined = undefined;
+  /** How often its cache has found it lately. */
+  uses = 0;
+
+  constructor(key: string, description: Description) {
+    this.key = key;
+    this.description = description;
+  }
 }
 
 /**
@@ -54,6 +62,8 @@ export class Plan {
   declared: readonly number[] = NOTHING;
   /** The statements that were closed ahead of its Parse. */
   closed: readonly string[] = NOTHING;
+  /** Its connection has a description of its own, which the run need not replace if the server tells the same. */
+  isKnown = false;
   /** In the mode `checked`. */
   check: TypeCheck | undefined = undefined;
 

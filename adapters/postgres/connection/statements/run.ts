@@ -61,6 +61,7 @@ export class Run implements Request {
     const { steps } = this;
     const { pipeline } = this.#sender;
     if (pipeline.state === "ended") return this.lost(lineFailure("CONNECTION_CLOSED", "answering"));
+    const isFollowUp = this.end > 0;
     this.#from = this.end = this.next;
     let checks = 0;
     for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
@@ -83,6 +84,8 @@ export class Run implements Request {
     if (steps[this.next]?.isSimple === false) pipeline.writes.sync();
     pipeline.add(this);
     pipeline.writes.send(moreFollow);
+    // Other callers may add requests to an unwritten one. If this run needs yet another, theirs would end before it.
+    if (isFollowUp) pipeline.writes.flush();
   }
 
   ready(error: ServerFields | Failure | undefined): void {
@@ -98,7 +101,8 @@ export class Run implements Request {
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
     }
     if (doubt !== "none" && sender.pipeline.last !== undefined) {
-      return this.#settle(notRun("usable"), 0);
+      this.next = 0;
+      return this.#finish(notRun("usable"));
     }
     if (doubt !== "none" && this.#mayRestart) return this.#restart();
     if (error instanceof Failure) return this.#finish(error);
@@ -115,7 +119,8 @@ export class Run implements Request {
   }
 
   lost(failure: Failure): void {
-    this.#decode(failure);
+    if (this.#isHeld) this.#sender.held?.push(() => this.lost(failure));
+    else this.#decode(failure);
   }
 
   get #risk(): Risk {
@@ -177,6 +182,7 @@ export class Run implements Request {
    * one that is new to the connector. So the first answer is as right as all others. Where it does not tell, arrays stay text.
    */
   #finish(failure: Failure | undefined): void {
+    if (this.#isHeld) return void this.#sender.held?.push(() => this.#finish(failure));
     const { ownTypes, pipeline } = this.#sender;
     let isDeferred = false;
     for (let at = 0; at < this.next; at++) isDeferred ||= this.steps[at]?.hasDeferred === true;
@@ -184,13 +190,23 @@ export class Run implements Request {
     const results = this.steps.slice(0, this.next).flatMap((step) => step.results);
     const types = [...new Set(results.flatMap(({ deferred }) => deferred?.unknownTypes ?? []))];
     if (types.length === 0 || pipeline.transactionState === "failed") return this.#decode(failure);
-    ask(this.#sender, typeQuery(types), (refusal, rows) => {
+    const sender = this.#sender;
+    const held: (() => void)[] = sender.held = [];
+    ask(sender, typeQuery(types), (refusal, rows) => {
+      sender.held = undefined;
       if (refusal === undefined) ownTypes.learn(types, rows);
       else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
       // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
       if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
       else this.#decode(failure);
+      for (const end of held) end();
     });
+    pipeline.writes.flush();
+  }
+
+  /** Other callers' runs wait while one before them asks for types. */
+  get #isHeld(): boolean {
+    return this.#sender.held !== undefined && this.steps[0]?.options !== OWN_QUERY;
   }
 
   #decode(failure: Failure | undefined): void {

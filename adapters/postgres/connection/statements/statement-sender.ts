@@ -10,6 +10,7 @@ import { uncacheable } from "../../config/hyperdrive.ts";
 import type { Target } from "../../config/options.ts";
 import type { ServerFields } from "../../protocol/error-fields.ts";
 import { clientFailure } from "../../protocol/failure.ts";
+import { parameterProblem, textProblem } from "../../protocol/unsendable.ts";
 import type { TypeMap } from "../../types/type-map.ts";
 import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
 import type { Pipeline } from "../pipeline.ts";
@@ -67,6 +68,8 @@ export class StatementSender implements Knowledge {
   readonly settings: SessionTracker = new SessionTracker();
   /** The clock is read once for the steps of one write. */
   now = 0;
+  /** While a run asks for the types of its result: what ends the runs behind it, which have to end in their order. */
+  held: (() => void)[] | undefined = undefined;
   #generation: number;
   /** The last transaction that was given a session's settings. */
   #withSettings = 0;
@@ -97,6 +100,24 @@ export class StatementSender implements Knowledge {
     this.#generation = this.descriptions.generation;
     if (this.pipeline.writes.size === 0 || this.now === 0) this.now = Date.now();
     return planStep(step, this, risk, isDescribed);
+  }
+
+  /**
+   * The plan of a step that is a transaction of its own, among those of other callers. `undefined`: it needs a second round
+   * trip, changes how the others are parsed, or cannot be sent at all, which its run alone will report.
+   */
+  planAmongOthers(step: Step): Plan | undefined {
+    if (parameterProblem(step.params) !== undefined) return undefined;
+    let plan: Plan;
+    try {
+      plan = this.plan(step, step.options.safety === "read" ? "rerun" : "refusal");
+    } catch {
+      return undefined;
+    }
+    const { mode, facts, basis } = plan;
+    if (facts.changes.length > 0 || mode === "describe" || mode === "checked") return undefined;
+    if (mode === "simple" && step.options.protocol === undefined) return undefined;
+    return basis === "remembered" || textProblem(step.text) === undefined ? plan : undefined;
   }
 
   /** Writes a step's messages, without a Sync. */
@@ -178,11 +199,16 @@ export class StatementSender implements Knowledge {
     else if (check !== undefined && result === undefined) this.cache.closing.push(check.name);
     if (mode === "prepared" || statement === undefined) return;
     if (types === undefined || statement.decoder === undefined) return this.cache.close(statement);
-    if (mode === "prepare") return;
-    const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
-    statement.description = { ...statement.description, types, columnValues };
-    this.cache.add(statement);
-    this.descriptions.add(statement.key, statement.description);
+    if (mode === "prepare" && statement.name === "") return;
+    const { hints, types: assumed, at, schema } = statement.description;
+    const isConfirmed = plan.basis === "remembered" &&
+      types.every((type, i) => type === assumed[i]);
+    if (!isConfirmed) {
+      const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
+      statement.description = { facts, hints, types, columnValues, at, schema };
+      this.descriptions.add(statement.key, statement.description);
+    }
+    if (!isConfirmed || !plan.isKnown) this.cache.add(statement);
   }
 
   /** For a step that has succeeded, or has failed with this error. Forgets what is in doubt. */
@@ -195,6 +221,8 @@ export class StatementSender implements Knowledge {
     }
     const code = error?.code ?? "";
     if (isBound || (mode === "unnamed" && params.length === 0)) return "none";
+    // It was sent behind its own Parse, in another caller's request, which has failed.
+    if (code === "26000" && mode === "prepared" && statement.name === "") return "outdated";
     if (OUTDATED.test(code)) {
       // Whatever else was remembered may be as old.
       this.descriptions.clear();

@@ -19,6 +19,8 @@ import type { TypeCheck } from "./plan.ts";
 
 /** A check's text grows with the parameters: beyond this number a Describe is used (our choice). */
 export const MAX_CHECKED_PARAMS = 100;
+/** The check reads all prepared statements of the session: beyond this number a Describe is used (our choice). */
+export const MAX_CHECKED_STATEMENTS = 512;
 /** Most checks in one request: the steps of a long batch mostly share their texts, which are known after it (our choice). */
 export const MAX_CHECKS = 16;
 

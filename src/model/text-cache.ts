@@ -1,0 +1,58 @@
+/**
+ * A cache by the text of a statement. It has two generations: when the newer one is full, the older one is dropped, and an
+ * entry that is read moves to the newer one. So a hit costs one lookup, and texts that never repeat cannot displace those
+ * that do. Removing a `Map`'s oldest entry instead takes time in proportion to the entries that were removed before it.
+ *
+ * @module
+ */
+
+/** A longer text is not cached. An insert of 1,000 rows with 15 parameters each is shorter. */
+export const MAX_CACHED_TEXT = 131_072;
+/** The weight of about 3,000 short texts, or of 500 with 2,000 characters (our choice). */
+export const MAX_CACHED_WEIGHT = 1_048_576;
+
+/** Stands for the memory that a text takes, with all that is kept of it. */
+export function weightOf(text: string): number {
+  return text.length + 256;
+}
+
+/** Keeps the most recently used texts up to `maxWeight`, and at most as many again. */
+export class TextCache<V> {
+  readonly #maxWeight: number;
+  #newer = new Map<string, V>();
+  #older: Map<string, V> | undefined = undefined;
+  #weight = 0;
+
+  constructor(maxWeight: number = MAX_CACHED_WEIGHT) {
+    this.#maxWeight = maxWeight;
+  }
+
+  get(text: string): V | undefined {
+    const recent = this.#newer.get(text);
+    if (recent !== undefined) return recent;
+    const old = this.#older?.get(text);
+    if (old !== undefined) this.set(text, old);
+    return old;
+  }
+
+  set(text: string, value: V): void {
+    if (text.length > MAX_CACHED_TEXT) return;
+    const { size } = this.#newer;
+    if (this.#newer.set(text, value).size === size) return;
+    if ((this.#weight += weightOf(text)) <= this.#maxWeight) return;
+    this.#older = this.#newer;
+    this.#newer = new Map();
+    this.#weight = 0;
+  }
+
+  delete(text: string): void {
+    if (this.#newer.delete(text)) this.#weight -= weightOf(text);
+    this.#older?.delete(text);
+  }
+
+  clear(): void {
+    this.#newer.clear();
+    this.#older = undefined;
+    this.#weight = 0;
+  }
+}
