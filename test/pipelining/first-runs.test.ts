@@ -111,7 +111,6 @@ describe.skipIf(whyNoCluster())("first runs in a pipeline", () => {
     await using other = await connect();
     const text = "select * from altered where $1::jsonb is not null";
     for (let run = 0; run < 2; run++) await connection.run(text, [{}], READ);
-    for (let run = 0; run < 2; run++) await connection.run("select 2", [], READ);
     await server.admin.query("alter table altered add b int");
     // With another connection at work, a write waits for the end of the event loop's turn.
     const waiting = other.run("select pg_advisory_xact_lock(3)", [], READ);
@@ -119,7 +118,9 @@ describe.skipIf(whyNoCluster())("first runs in a pipeline", () => {
     const outcomes = together(connection, [text, {}]).finally(() => state.isOver = true);
     const receiver = { resolve() {}, reject() {}, expectsMore: false };
     for (await setImmediate(); !state.isOver; await setImmediate()) {
-      state.hasJoined ||= connection.runPipelined?.("select 2", [], READ, receiver) === true;
+      state.hasJoined ||=
+        connection.runPipelined?.("select 2", [], { ...READ, protocol: "unnamed" }, receiver) ===
+          true;
     }
     await server.unlock();
     await waiting;

@@ -155,7 +155,7 @@ describe.skipIf(whyNoCluster() !== undefined)("pipelining", () => {
 
   test("slow statements leave one connection to quick ones, for as long as those arrive", async () => {
     await using client = await server.client({ max: 5 });
-    const report = () => client.db.query(`${READ} -- a report`, [1, "hang"]);
+    const report = () => client.db.query(`${READ} from (select) as report`, [1, "hang"]);
     const first = report();
     await server.hanging(1);
     await client.clock.advance(50);
