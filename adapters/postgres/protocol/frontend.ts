@@ -10,9 +10,11 @@ import { Buffer } from "node:buffer";
 export type BindValue = string | number | Uint8Array | null;
 
 const SLAB_BYTES = 16_384;
+/** A buffer up to this size is used again: it holds a bulk insert of some thousand parameters. */
+const MAX_KEPT_BYTES = 262_144;
 const EMPTY: Buffer = Buffer.alloc(0);
 /** Up to this length three bytes are reserved for each character; a longer text is measured. */
-const MEASURED_FROM = 512;
+const MEASURED_FROM = 65_536;
 /** Up to this length a loop over ASCII is faster than a call into the runtime. */
 const SHORT_TEXT = 40;
 const PROTOCOL_3_0 = 0x30000;
@@ -40,7 +42,7 @@ export class MessageWriter {
   /** Drops the messages, and writes the next ones over those that were taken. */
   clear(): void {
     // The memory of a large parameter must not stay with an idle connection.
-    if (this.#bytes.length > SLAB_BYTES) this.#bytes = EMPTY;
+    if (this.#bytes.length > MAX_KEPT_BYTES) this.#bytes = EMPTY;
     this.#start = this.#end = 0;
   }
 
@@ -95,7 +97,9 @@ export class MessageWriter {
     let formats = 0;
     for (let i = 0; i < values.length; i++) {
       const value = values[i];
-      if (typeof value === "string") size += roomFor(value);
+      if (typeof value === "string") {
+        size += size > MAX_KEPT_BYTES ? Buffer.byteLength(value) : roomFor(value);
+      }
       if (typeof value !== "object" || value === null) continue;
       size += value.length;
       formats = values.length;

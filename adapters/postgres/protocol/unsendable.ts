@@ -7,15 +7,12 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import { clientFailure } from "./failure.ts";
 
-/** Half of a letter, for which UTF-8 has no bytes: an encoder would quietly send U+FFFD in its place. */
-const LONE_SURROGATE = /[\ud800-\udfff]/u;
-
 /** Why a statement's text cannot be sent. */
 export function textProblem(text: string): Failure | undefined {
   if (text.includes("\0")) {
     return clientFailure("A statement cannot hold a NUL", "NUL", "sent", "usable");
   }
-  if (!LONE_SURROGATE.test(text)) return undefined;
+  if (text.isWellFormed()) return undefined;
   return notUnicode("The statement's text");
 }
 
@@ -23,6 +20,7 @@ export function textProblem(text: string): Failure | undefined {
 export function parameterProblem(params: readonly unknown[]): Failure | undefined {
   for (let i = 0; i < params.length; i++) {
     const value = params[i];
+    if (typeof value === "number") continue;
     const odd = Array.isArray(value) ? oddInside(value) : oddity(value);
     if (odd === "half") return notUnicode(`Parameter ${i + 1}`);
     if (odd !== undefined) {
@@ -57,7 +55,7 @@ function oddInside(array: readonly unknown[]): Oddity {
 
 function oddity(value: unknown): Oddity {
   if (typeof value === "function" || typeof value === "symbol") return "no value";
-  if (typeof value === "string") return LONE_SURROGATE.test(value) ? "half" : undefined;
+  if (typeof value === "string") return value.isWellFormed() ? undefined : "half";
   if (typeof value !== "object" || !(value instanceof Object)) return undefined;
   if (value instanceof String) return oddity(String(value));
   // A promise, or a fragment of postgres.js. Its `sql.json()` and the like have a `catch` too, but also a type.
@@ -65,6 +63,7 @@ function oddity(value: unknown): Oddity {
   return hasCatch && !("type" in value) ? "no value" : undefined;
 }
 
+/** UTF-8 has no bytes for a lone surrogate: an encoder would quietly send U+FFFD in its place. */
 function notUnicode(what: string): Failure {
   const message = `${what} contains invalid Unicode (a lone surrogate)`;
   return clientFailure(message, "NOT_UNICODE", "sent", "usable");

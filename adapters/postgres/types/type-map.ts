@@ -75,14 +75,21 @@ export class TypeMap {
 
   /** A parameter for a type, which is 0 if unknown. Call it in the order of the parameters. Throws what a codec throws. */
   encode(given: unknown, type: number): BindValue {
+    // The most frequent values, in a function that is small enough to be inlined.
+    const isAsGiven = typeof given === "string"
+      ? type === 25 || type === 1043 // text, varchar
+      : typeof given === "number" && given > 0 && (given | 0) === given && isInteger(type);
+    if (!isAsGiven || !this.isBuiltIn(type)) return this.#convert(given, type);
+    this.#previousType = type;
+    return given as BindValue;
+  }
+
+  #convert(given: unknown, type: number): BindValue {
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType);
     this.#previousType = type;
     const value = typeof given === "object" ? unwrapped(given) : given;
     if (value === null) return null;
     if (value === undefined) throw new TypeError("Undefined values are not allowed");
-    if (typeof value === "number" && value > 0 && (value | 0) === value) {
-      if (isInteger(type) && this.isBuiltIn(type)) return value;
-    }
     // Beyond 64 bits it is declared as no type, and a text keeps its digits in any.
     const isHuge = typeof value === "bigint" && typeHint(value) === 0;
     if (isHuge && this.isBuiltIn(type)) return this.encode(String(value), type);

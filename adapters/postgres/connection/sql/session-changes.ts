@@ -42,11 +42,12 @@ export const PARSE_SETTINGS: readonly string[] = [
 const MAY_CHANGE =
   /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
 
+const NONE: readonly Change[] = [];
 const UNKNOWN: Change = setToUnknown(undefined);
 
 /** The changes of a text, in their order. */
 export function changesOf(text: string): readonly Change[] {
-  if (!MAY_CHANGE.test(text)) return [];
+  if (!MAY_CHANGE.test(text)) return NONE;
   const statements: Token[][] = [[]];
   // The END of a function's body ends no transaction.
   const hasBody = /\bbegin\s+atomic\b/i.test(text);

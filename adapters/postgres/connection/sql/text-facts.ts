@@ -4,7 +4,7 @@
  * @module
  */
 
-import { TextCache } from "../../../../src/model/text-cache.ts";
+import { MAX_CACHED_TEXT, TextCache } from "../../../../src/model/text-cache.ts";
 import { columnValues } from "./column-values.ts";
 import { type Argument, type Change, changesOf, changesToParsing } from "./session-changes.ts";
 import { hasTimeLiteral } from "./time-literals.ts";
@@ -12,6 +12,8 @@ import { tokenize } from "./tokens.ts";
 
 /** What a statement sets of the way in which dates are written: `DateStyle`, perhaps that, or `TimeZone`. */
 export type OutputChange = "style" | "perhaps" | "zone" | undefined;
+
+const NONE: readonly Argument[] = [];
 
 /** What a text says. Most texts with literals run once, so the last two are read when they are needed. */
 export class TextFacts {
@@ -29,9 +31,11 @@ export class TextFacts {
     this.#text = text;
     const all = changesOf(text);
     this.changes = changesToParsing(all, text);
-    this.#settings = all.flatMap((change) =>
-      change.kind === "set" ? [change.name] : change.kind === "rollback to" ? [undefined] : []
-    );
+    this.#settings = all.length === 0
+      ? NONE
+      : all.flatMap((change) =>
+        change.kind === "set" ? [change.name] : change.kind === "rollback to" ? [undefined] : []
+      );
     this.copiesToClient = /stdout/i.test(text) && /(?:^|; )copy [^;]* to stdout\b/.test(
       tokenize(text).map((token) => token.kind === "plain" ? token.text : "?").join(" "),
     );
@@ -57,8 +61,8 @@ export class TextFacts {
   }
 }
 
-/** Results of pure functions, which all connections share. */
-const known = /* @__PURE__ */ new TextCache<TextFacts>();
+/** Results of pure functions, which all connections share. Few are needed: a description keeps its own. */
+const known = /* @__PURE__ */ new TextCache<TextFacts>(MAX_CACHED_TEXT);
 
 /** The facts of a text. */
 export function factsOf(text: string): TextFacts {

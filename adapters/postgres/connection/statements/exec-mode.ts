@@ -4,12 +4,14 @@
  * @module
  */
 
+import { MAX_CACHED_TEXT } from "../../../../src/model/text-cache.ts";
 import { copyRefused, unencodable } from "../../protocol/failure.ts";
 import type { BindValue } from "../../protocol/frontend.ts";
 import type { TypeMap } from "../../types/type-map.ts";
 import { BYTEA } from "../../types/type-oids.ts";
 import { typeHint } from "../../types/typed-value.ts";
 import type { SessionStatus } from "../session-status.ts";
+import { normalise } from "../sql/normalise.ts";
 import { factsOf } from "../sql/text-facts.ts";
 import type { Step } from "../step.ts";
 import { type Description, type Descriptions, schemaVersion } from "./descriptions.ts";
@@ -78,11 +80,13 @@ function withCheck(step: Step, { statement, declared }: Plan, known: Knowledge):
     return undefined;
   }
   const description = { ...statement.description, types: told?.types ?? declared };
+  const assumed = new Statement(statement.key, description);
+  assumed.normalKey = statement.normalKey;
   const plan = new Plan(
     "checked",
     "certain",
     description.facts,
-    new Statement(statement.key, description),
+    assumed,
   );
   plan.check = {
     name: cache.newName(),
@@ -137,7 +141,13 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
     (risk === "none" && keeps ? undefined : descriptions.find(key, params, now));
   const declared = told && declaredTypes(told, params, raw);
   if (!told || !declared) {
-    return withoutTypes(step, key, known, told && isGuessWrong(told, params, raw) ? "none" : risk);
+    const plan = withoutTypes(
+      step,
+      key,
+      known,
+      told && isGuessWrong(told, params, raw) ? "none" : risk,
+    );
+    return plan.mode === "describe" && own === undefined ? bySimilarText(step, plan, known) : plan;
   }
   if (own !== undefined) return again(own, declared);
   // The text repeats. Its Parse is the same with a name and without one, and the server tells its types anew.
@@ -159,6 +169,24 @@ function again({ key, description }: Statement, declared: readonly number[]): Pl
   );
   plan.isKnown = true;
   return plan.declaring(declared);
+}
+
+/** In place of a Describe: by what the connection was told of a text that differs only in its literals and comments. */
+function bySimilarText(
+  { text, params, options }: Step,
+  plan: Plan,
+  { cache, now }: Knowledge,
+): Plan {
+  const { facts, statement } = plan;
+  const normal = cache.hasMany && text.length <= MAX_CACHED_TEXT ? normalise(text) : text;
+  if (normal === text || statement === undefined) return plan;
+  // No other key begins with a NUL.
+  statement.normalKey = `\0${statement.key.slice(0, -text.length)}\0${normal}`;
+  const told = cache.find(statement.normalKey, params, now)?.description;
+  const declared = told && declaredTypes(told, params, options.raw === true);
+  if (!told || !declared) return plan;
+  statement.description = { ...told, facts };
+  return new Plan("unnamed", "remembered", facts, statement).declaring(declared);
 }
 
 /** For a statement of whose parameters nothing useful is known. */
@@ -195,7 +223,7 @@ function withoutTypes(
 /** The texts of a `raw` statement go as they are. So do the bytes of one without a description, whatever their type. */
 function encode({ params, options }: Step, { statement }: Plan, map: TypeMap): BindValue[] {
   const types = statement?.description.types;
-  const values = [...params];
+  const values = params.slice();
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
     if (typeof value === "string" ? options.raw : !types && value instanceof Uint8Array) continue;

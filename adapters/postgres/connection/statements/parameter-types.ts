@@ -33,7 +33,7 @@ const WHOLE: ReadonlyMap<number, readonly [number, number]> = new Map([
   [26, [0, 2 ** 32 - 1]],
   [20, [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]],
 ]);
-const [FLOAT4, FLOAT8, NUMERIC] = [700, 701, 1700];
+const [INT4, FLOAT4, FLOAT8, NUMERIC] = [23, 700, 701, 1700];
 const [TEXT, VARCHAR, BPCHAR] = [25, 1043, 1042];
 const [UUID, TIME] = [2950, 1083];
 /** "char", name, xml, pg_lsn, regclass, regtype, regconfig: their text stays as it came. */
@@ -111,11 +111,14 @@ export function isGuessWrong(
   return types.some((type, i) => typesAgainstGuess(params[i], raw).includes(type));
 }
 
+const AGAINST_TEXT: readonly number[] = [JSON_TYPE, JSONB];
+const AGAINST_NUMBER: readonly number[] = [BYTEA, DATE, TIMESTAMP, TIMESTAMPTZ];
+
 /** The types for which such a value has to be encoded otherwise. */
 export function typesAgainstGuess(value: unknown, raw: boolean): readonly number[] {
-  if (typeof value === "string") return raw ? [] : [JSON_TYPE, JSONB];
+  if (typeof value === "string") return raw ? [] : AGAINST_TEXT;
   if (typeof value !== "number") return [];
-  return [BYTEA, ...DATE_TYPES, ...Number.isFinite(value) ? [] : [JSON_TYPE, JSONB]];
+  return Number.isFinite(value) ? AGAINST_NUMBER : [...AGAINST_NUMBER, ...AGAINST_TEXT];
 }
 
 function isLasting(value: unknown, type: number, isUtc: boolean): boolean {
@@ -143,6 +146,7 @@ function changesForm(value: unknown, type: number, raw: boolean): boolean {
 }
 
 function isLastingNumber(value: number, type: number): boolean {
+  if (type === INT4) return (value | 0) === value;
   const range = WHOLE.get(type);
   if (range !== undefined) {
     return Number.isInteger(value) && value >= range[0] && value <= range[1];

@@ -12,6 +12,8 @@ import type { Description } from "./descriptions.ts";
 export class Statement implements RowSource {
   /** Its text, after the settings that it was parsed under (`parse-settings.ts`). */
   readonly key: string;
+  /** The key that it shares with similar texts (`sql/normalise.ts`), if its types had to be asked for. */
+  normalKey: string | undefined = undefined;
   /** Empty: it is not prepared. */
   name = "";
   description: Description;

@@ -20,7 +20,7 @@ import { withNonce } from "./cache-nonce.ts";
 import type { Descriptions } from "./descriptions.ts";
 import { type Knowledge, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
-import type { Plan } from "./plan.ts";
+import { type Plan, Statement } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { writeCheck } from "./type-check.ts";
@@ -114,10 +114,10 @@ export class StatementSender implements Knowledge {
     } catch {
       return undefined;
     }
-    const { mode, facts, basis } = plan;
+    const { mode, facts } = plan;
     if (facts.changes.length > 0 || mode === "describe" || mode === "checked") return undefined;
     if (mode === "simple" && step.options.protocol === undefined) return undefined;
-    return basis === "remembered" || textProblem(step.text) === undefined ? plan : undefined;
+    return mode === "prepared" || textProblem(step.text) === undefined ? plan : undefined;
   }
 
   /** Writes a step's messages, without a Sync. */
@@ -200,14 +200,15 @@ export class StatementSender implements Knowledge {
     if (mode === "prepared" || statement === undefined) return;
     if (types === undefined || statement.decoder === undefined) return this.cache.close(statement);
     if (mode === "prepare" && statement.name === "") return;
-    const { hints, types: assumed, at, schema } = statement.description;
+    const { key, normalKey, description: { hints, types: assumed, at, schema } } = statement;
     const isConfirmed = plan.basis === "remembered" &&
       types.every((type, i) => type === assumed[i]);
     if (!isConfirmed) {
       const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
       statement.description = { facts, hints, types, columnValues, at, schema };
-      this.descriptions.add(statement.key, statement.description);
+      if (normalKey !== undefined) this.cache.add(new Statement(normalKey, statement.description));
     }
+    if (!isConfirmed || normalKey !== undefined) this.descriptions.add(key, statement.description);
     if (!isConfirmed || !plan.isKnown) this.cache.add(statement);
   }
 
@@ -233,6 +234,7 @@ export class StatementSender implements Knowledge {
     }
     if (mode === "prepared" || params.length === 0 || !OF_A_PARAMETER.test(code)) return "none";
     this.cache.delete(statement.key);
+    if (statement.normalKey !== undefined) this.cache.delete(statement.normalKey);
     this.descriptions.delete(statement.key);
     return "perhaps";
   }
