@@ -25,12 +25,13 @@ export class CopyOut implements CopyHandler {
     this.#sink = sink;
   }
 
-  message(pipeline: Pipeline, bytes: Buffer, at: number, end: number): void {
-    if (bytes[at] !== MESSAGE.copyData) {
-      if (bytes[at] === MESSAGE.copyInResponse) throw malformed();
+  message(pipeline: Pipeline, read: Buffer, at: number, end: number): void {
+    if (read[at] !== MESSAGE.copyData) {
+      if (read[at] === MESSAGE.copyInResponse) throw malformed();
       this.#pipeline = pipeline;
       return this.#flush();
     }
+    const bytes = pipeline.retain(read);
     if (bytes !== this.#bytes) {
       this.#flush();
       [this.#bytes, this.#from, this.#to] = [bytes, at + 5, end];

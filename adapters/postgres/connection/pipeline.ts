@@ -127,7 +127,8 @@ export class Pipeline {
     this.writes = new WriteBuffer(socket);
     const closed = (): void => this.end(lineFailure("CONNECTION_CLOSED", this.#phase));
     socket.on("error", (error) => this.end(socketFailure(error, this.#phase)));
-    socket.on("end", closed).on("close", closed).on("data", (chunk: Buffer) => this.#read(chunk));
+    socket.on("end", closed).on("close", closed);
+    socket.on("data", (chunk: Buffer, size?: number) => this.#read(chunk, size));
   }
 
   get inTransaction(): boolean {
@@ -145,6 +146,11 @@ export class Pipeline {
     if (this.last === undefined) this.#answerNext(request);
     else this.last.follower = request;
     this.last = request;
+  }
+
+  /** For a step or a COPY that needs the bytes of a message after it was handled: the next read overwrites them. */
+  retain(bytes: Buffer): Buffer {
+    return this.#framer.retain(bytes);
   }
 
   /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
@@ -222,10 +228,10 @@ export class Pipeline {
     return this.#isAnswering || this.#step?.hasAnswered === true ? "answering" : "sent";
   }
 
-  #read(chunk: Buffer): void {
+  #read(chunk: Buffer, size: number | undefined): void {
     this.received++;
     try {
-      this.#framer.push(chunk);
+      this.#framer.push(chunk, size);
     } catch (error) {
       const isOfLogin = error instanceof Failure && error.phase === "connecting";
       this.end(isOfLogin ? error : lineFailure("PROTOCOL", this.#phase));

@@ -21,7 +21,10 @@ const LANDING_SIZE = 65_536;
 /** Room for a login's answers and for a few rows (our choice). */
 const SMALL_LANDING_SIZE = 4_096;
 
-/** Opens a line. Rejects with a `Failure` in phase `connecting`; nothing stays open then. */
+/**
+ * Opens a line. Rejects with a `Failure` in phase `connecting`; nothing stays open then. Where its `data` event has a second
+ * argument, only so many bytes of the first are valid, and only until the listener returns.
+ */
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
   const socket = dial(address);
   // A socket without a listener for `error` ends the process.
@@ -40,11 +43,11 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
   let room = SMALL_LANDING_SIZE;
   const landed = (size: number, bytes: Uint8Array): boolean => {
     if (size === room) room = LANDING_SIZE;
-    // A copy, because the next answer is read into the same place.
-    socket.emit("data", copyOf(bytes, size));
+    const chunk = bytes === shared ? shared : Buffer.from(bytes.buffer, bytes.byteOffset, size);
+    socket.emit("data", chunk, size);
     return true;
   };
-  // What is to be wrapped in TLS has to stay an ordinary stream. On Bun `onread` only adds copies.
+  // `tls.connect` ignores `onread` for a socket that it wraps. On Bun `onread` only adds copies.
   const reading = tls.on || "Bun" in globalThis
     ? {}
     : { onread: { buffer: landing(() => room), callback: landed } };
@@ -57,16 +60,6 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
   };
   const socket: Socket = connect({ ...place, ...reading });
   return socket;
-}
-
-/** Up to this size a loop is faster than a view and its copy: 0.13 µs against 0.97 for 40 bytes on Deno 2.9. */
-const SHORT_COPY = 96;
-
-function copyOf(bytes: Uint8Array, size: number): Buffer {
-  if (size > SHORT_COPY) return Buffer.from(bytes.subarray(0, size));
-  const copy = Buffer.allocUnsafe(size);
-  for (let i = 0; i < size; i++) copy[i] = bytes[i] ?? 0;
-  return copy;
 }
 
 let shared: Buffer | undefined;

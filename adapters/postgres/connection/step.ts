@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import type { LimitedRead } from "../../../src/model/limited-read.ts";
 import type { Answer, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports.ts";
@@ -124,7 +124,7 @@ export class Step implements RowSource {
     const row = isRaw
       ? decoder.texts(bytes, at, end) as unknown as Row
       : this.#isDeferred
-      ? { message: bytes.subarray(at, end) }
+      ? { message: Buffer.from(bytes.subarray(at, end)) }
       : decoder.decode(bytes, at, end, this.options.rowMode);
     if (this.#rows === undefined) this.#rows = [row];
     else this.#rows.push(row);

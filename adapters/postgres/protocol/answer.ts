@@ -18,16 +18,28 @@ export interface Reply {
 /** The commands whose count is of rows changed, also where they return rows. */
 const CHANGING: ReadonlySet<string> = new Set(["INSERT", "UPDATE", "DELETE", "MERGE", "COPY"]);
 
+/** What a tag says. */
+interface Completion {
+  readonly command: string;
+  readonly count: number;
+  readonly isChanging: boolean;
+}
+
+/** Most tags that are remembered; then all are forgotten. */
+const MAX_COMPLETIONS = 256;
+const completions = new Map<string, Completion>();
+
 export function answerOf({ rows, fields, tag, warning }: Reply): Answer {
-  // The most frequent answer, without the cost of the spreads below.
-  if (rows.length > 0 && warning === undefined && tag.startsWith("SELECT ")) {
-    return { rows, fields, rowsAffected: 0, command: "SELECT" };
-  }
-  const command = commandOf(tag);
+  const { command, count, isChanging } = completions.get(tag) ?? readCompletion(tag);
   // Without rows to return, `SELECT 3` made a table of them (CREATE TABLE AS, SELECT INTO), and `MOVE 3` passed over them.
-  const counts = rows.length === 0 || CHANGING.has(command);
-  const rowsAffected = counts ? countOf(tag, command) : 0;
-  const id = command === "INSERT" ? lastId(rows) : undefined;
+  const rowsAffected = isChanging || rows.length === 0 ? count : 0;
+  const id = isChanging && rows.length > 0 && command === "INSERT" ? lastId(rows) : undefined;
+  // The frequent answers, without the cost of the spreads below.
+  if (warning === undefined && command !== "") {
+    return id === undefined
+      ? { rows, fields, rowsAffected, command }
+      : { rows, fields, rowsAffected, lastInsertId: id, command };
+  }
   return {
     rows,
     fields,
@@ -36,6 +48,14 @@ export function answerOf({ rows, fields, tag, warning }: Reply): Answer {
     ...(command === "" ? undefined : { command }),
     ...(warning === undefined ? undefined : { warning }),
   };
+}
+
+function readCompletion(tag: string): Completion {
+  const command = commandOf(tag);
+  const completion = { command, count: countOf(tag, command), isChanging: CHANGING.has(command) };
+  if (completions.size === MAX_COMPLETIONS) completions.clear();
+  completions.set(tag, completion);
+  return completion;
 }
 
 /** The words before the numbers: `CREATE TABLE AS` has no number, `INSERT 0 1` has two. */

@@ -78,16 +78,18 @@ export function readReadyForQuery(bytes: Buffer, at: number, end: number): Trans
   throw malformed();
 }
 
-let lastTag = "";
+/** Recent tags, by a hash of their bytes: to compare costs less than to decode. */
+const MAX_TAGS = 64;
+const tags: string[] = /* @__PURE__ */ Array.from({ length: MAX_TAGS }, () => "");
 
-/** The tag of a CommandComplete. It is mostly the same as the last one, and to compare costs less than to decode. */
+/** The tag of a CommandComplete. */
 export function readCommandTag(bytes: Buffer, at: number, end: number): string {
-  const from = at + 5;
-  let isSame = lastTag.length === end - 1 - from;
-  for (let i = 0; isSame && i < lastTag.length; i++) {
-    isSame = bytes[from + i] === lastTag.charCodeAt(i);
-  }
-  return isSame ? lastTag : lastTag = bytes.toString("latin1", from, end - 1);
+  const from = at + 5, length = end - 1 - from;
+  const slot = (7 * (bytes[from] ?? 0) + 3 * length + (bytes[end - 2] ?? 0)) & (MAX_TAGS - 1);
+  const tag = tags[slot] ?? "";
+  let isSame = tag.length === length;
+  for (let i = 0; isSame && i < length; i++) isSame = bytes[from + i] === tag.charCodeAt(i);
+  return isSame ? tag : tags[slot] = bytes.toString("latin1", from, end - 1);
 }
 
 export function readRowDescription(bytes: Buffer, at: number, end: number): FieldDescription[] {

@@ -30,6 +30,24 @@ test("Framer.push() finds the same frames however the stream is cut", () => {
   );
 });
 
+test("messages and their retained copies are whole when each read overwrites the last", () => {
+  const size = fc.oneof(fc.integer({ min: 1, max: 30 }), fc.integer({ min: 1, max: 100_000 }));
+  fc.assert(fc.property(fc.array(size), fc.array(size), (sizes, cuts) => {
+    const stream = Buffer.concat(sizes.map((one) => frame("D", Buffer.alloc(one, `${one}.`))));
+    const kept: Buffer[] = [];
+    const framer: Framer = new Framer((bytes, at, end) => {
+      kept.push(framer.retain(bytes).subarray(at, end));
+    });
+    const read = Buffer.alloc(100_000);
+    for (let at = 0, i = 0; at < stream.length; i++) {
+      framer.push(read, stream.copy(read, 0, at, at += cuts[i] ?? read.length));
+      read.fill(0xff);
+    }
+    expect(kept.map(({ length }) => length - 5)).toEqual(sizes);
+    expect(Buffer.concat(kept).equals(stream)).toBe(true);
+  }));
+});
+
 test("Framer.push() says when a length makes no sense", () => {
   for (const length of [0, 3, 0x40000001, 0xffffffff]) {
     const { framer, heard } = listen();

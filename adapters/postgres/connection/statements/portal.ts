@@ -22,8 +22,9 @@ import { Step } from "../step.ts";
 class FetchStep extends Step {
   readonly #pipeline: Pipeline;
   readonly #sink: Sink<Row>;
-  /** Runs of DataRow messages that are not decoded yet. With a second one, the socket is paused. */
-  readonly #backlog: { readonly bytes: Buffer; at: number; end: number }[] = [];
+  /** Runs of DataRow messages that are not decoded yet. With those of a second read, the socket is paused. */
+  readonly #backlog: { readonly bytes: Buffer; readonly read: number; at: number; end: number }[] =
+    [];
   #caughtUp: Promise<void> | undefined;
 
   constructor(pipeline: Pipeline, sink: Sink<Row>, options: RunOptions) {
@@ -32,12 +33,14 @@ class FetchStep extends Step {
     this.#sink = sink;
   }
 
-  override addRow(bytes: Buffer, at: number, end: number): void {
+  override addRow(chunk: Buffer, at: number, end: number): void {
+    const bytes = this.#pipeline.retain(chunk);
     const last = this.#backlog.at(-1);
     if (last?.bytes === bytes && last.end === at) return void (last.end = end);
-    this.#backlog.push({ bytes, at, end });
+    const read = this.#pipeline.received;
+    this.#backlog.push({ bytes, read, at, end });
     const caughtUp = this.#caughtUp ??= this.#catchUp();
-    if (last !== undefined) this.#pipeline.pause({ drained: () => caughtUp });
+    if (this.#backlog[0]?.read !== read) this.#pipeline.pause({ drained: () => caughtUp });
   }
 
   override complete(tag: string, warning: ServerWarning | undefined): void {
