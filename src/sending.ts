@@ -53,10 +53,10 @@ export function sendTransaction<T>(
   asked: TransactionCall & { readonly token: Token | undefined },
   work: (open: OpenTransaction) => Promise<T>,
 ): Promise<T> {
-  const { token, ...terms } = asked;
+  const { token } = asked;
   const describe = () => togetherOf(scope.client, "transaction");
   return traced(scope.client, describe, undefined, (trace) => {
-    const call = { ...terms, trace };
+    const call = trace === undefined ? asked : { ...asked, trace };
     return token === undefined
       ? required(has, "transactions").runTransaction(scope, call, work)
       : required(has, "exactlyOnce").runFunctionOnce(scope, call, token, work);
@@ -71,9 +71,9 @@ export function sendBatch(
   asked: BatchCall & { readonly token: Token | undefined },
 ): Promise<Result[]> {
   const describe = () => togetherOf(scope.client, "batch", texts.map(({ text }) => text));
-  const { token, ...terms } = asked;
+  const { token } = asked;
   return traced(scope.client, describe, undefined, (trace) => {
-    const call = { ...terms, trace };
+    const call = trace === undefined ? asked : { ...asked, trace };
     // As for a single write, the option for all writes leaves an idempotent one without a key.
     return token === undefined || !token.explicit && call.idempotent === true
       ? required(has, "transactions").runBatch(scope, texts, call)

@@ -102,7 +102,7 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    return this.#run(() => this.#call(statement, params, options));
+    return this.#run(() => this.#call(statement, params, options, false));
   }
 
   /** As `query`, but always on the primary. */
@@ -111,7 +111,7 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    return this.#run(() => ({ ...this.#call(statement, params, options), onPrimary: true }));
+    return this.#run(() => this.#call(statement, params, options, true));
   }
 
   /**
@@ -159,7 +159,7 @@ export class Session implements AsyncDisposable {
    */
   async transaction<T>(
     work: (tx: Transaction) => Promise<T>,
-    options: TransactionOptions = {},
+    options: TransactionOptions = NO_OPTIONS,
   ): Promise<T> {
     if (typeof work !== "function") {
       throw new UsageError("transaction() needs a function: transaction(async (tx) => { … })");
@@ -171,7 +171,9 @@ export class Session implements AsyncDisposable {
     startBackgroundTasks(this.#client);
     const inside = (open: OpenTransaction): Promise<T> => work(new Transaction(open));
     const transaction = sendTransaction(this.#scope(), this.#has, call, inside);
-    return await (call.readOnly ? transaction : this.#noting(transaction));
+    return await (call.readOnly || this.#bookmarks === undefined
+      ? transaction
+      : this.#noting(transaction));
   }
 
   /**
@@ -185,7 +187,7 @@ export class Session implements AsyncDisposable {
    */
   async batch(
     statements: readonly BatchStatement[],
-    options: BatchOptions = {},
+    options: BatchOptions = NO_OPTIONS,
   ): Promise<Result[]> {
     let call = this.#transactionCall(options, BATCH_KEYS);
     if (!this.#isReady) call = await this.#ready(() => this.#transactionCall(options, BATCH_KEYS));
@@ -199,7 +201,7 @@ export class Session implements AsyncDisposable {
       idempotent: options.idempotent === true,
       onResult: options.onResult,
     });
-    return await (call.readOnly ? batch : this.#noting(batch));
+    return await (call.readOnly || this.#bookmarks === undefined ? batch : this.#noting(batch));
   }
 
   /**
@@ -447,17 +449,18 @@ export class Session implements AsyncDisposable {
     statement: Sql,
     params: readonly unknown[] | undefined,
     options: QueryOptions | undefined,
+    onPrimary: boolean,
   ): Call | MarkedCall {
     const { text, params: bound, fragment } = readSql(this.#client, statement, params);
     const isPlain = options === undefined && this.#bookmarks === undefined;
     if (isPlain && !this.#client.settings.tokens.exactlyOnce && this.#defaults === NO_OPTIONS) {
-      return { text, params: bound };
+      return { text, params: bound, onPrimary };
     }
     const given = options === undefined ? NO_OPTIONS : checkedOptions(options, QUERY_KEYS);
     const token = tokenFor(this.#client, given, this.#defaults);
     if (token !== undefined) required(this.#has, "exactlyOnce");
-    return {
-      ...(token === undefined ? undefined : { token, fragment }),
+    const { preference, bookmark } = this.#reads.where(given.readPreference);
+    const call = {
       text,
       params: bound,
       intent: given.intent,
@@ -469,9 +472,12 @@ export class Session implements AsyncDisposable {
       prepare: given.prepare,
       timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : this.#defaults.timeoutMs),
       signal: given.signal ?? this.#defaults.signal,
-      ...this.#reads.where(given.readPreference),
+      preference,
+      bookmark,
+      onPrimary,
       hedge: parseHedge(given.hedge, this.#client.settings.execution.retry),
     };
+    return token === undefined ? call : { ...call, token, fragment };
   }
 
   #writes(call: Call): boolean {

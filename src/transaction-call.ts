@@ -30,14 +30,17 @@ export function readTransaction(
     const allowed = "nothing: MySQL has no such transactions";
     throw new OptionError([{ path: "options.deferrable", value: "true", allowed }]);
   }
+  // SQLSTATE 0A000: "cannot use serializable mode in a hot standby".
+  const needsPrimary = isolation === "serializable" && isPostgres;
+  const { preference, bookmark } = reads.where(needsPrimary ? "primary" : given.readPreference);
   return {
     readOnly,
     isolation,
     deferrable,
     timeoutMs: given.timeoutMs ?? client.settings.execution.timeout.transactionMs,
     signal: given.signal ?? defaults.signal,
-    // SQLSTATE 0A000: "cannot use serializable mode in a hot standby".
-    ...reads.where(isolation === "serializable" && isPostgres ? "primary" : given.readPreference),
+    preference,
+    bookmark,
     attempts: given.attempts ?? (token === undefined ? 1 : TO_THE_DEADLINE),
     settings: defaults.settings,
     token,

@@ -43,7 +43,10 @@ export class Transaction {
     const call = readSql(this.#open.client, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
     const { raw = false, rowMode, prepare } = checkedOptions(options, STATEMENT_KEYS);
-    return this.#open.run<R>({ ...call, raw, rowMode, prepare }, this.#savepoint);
+    return this.#open.run<R>(
+      { text: call.text, params: call.params, raw, rowMode, prepare },
+      this.#savepoint,
+    );
   }
 
   /** The same as `query`, because a transaction runs on one endpoint. */

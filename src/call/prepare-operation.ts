@@ -41,13 +41,13 @@ export interface Call {
   readonly hedge?: HedgeStrategy | false | undefined;
   readonly trace?: Trace | undefined;
   /** Runs instead of `text` and `params`, which then only serve messages. */
-  readonly batch?: Batch;
+  readonly batch?: Batch | undefined;
   /** It is a part of a stream, or a COPY. Only on a pinned connection. */
   readonly transfer?: Transfer | undefined;
   /** The pinned connection of the transaction or reservation that the call belongs to. */
   readonly pinnedConnection?: PinnedConnection;
   /** Whether values come back as the texts that the database sent. */
-  readonly raw?: boolean;
+  readonly raw?: boolean | undefined;
   readonly rowMode?: RowMode | undefined;
   /** The role and the settings of its session. */
   readonly settings?: SessionSettings | undefined;
@@ -55,11 +55,11 @@ export interface Call {
   readonly prepare?: boolean | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
   readonly isScript?: boolean;
-  readonly native?: NativeStatement;
+  readonly native?: NativeStatement | undefined;
   /** The read was sent before, on a connection that was lost. */
-  readonly isSecondCopy?: boolean;
+  readonly isSecondCopy?: boolean | undefined;
   /** Our own BEGIN, COMMIT or ROLLBACK. */
-  readonly isControl?: boolean;
+  readonly isControl?: boolean | undefined;
   /** The COMMIT of a transaction: even if it is safe to repeat, its error has to say whether it may have run. */
   readonly mayCommit?: boolean;
   /** The call carries an idempotency key: its outcome can be found out later, so it need not wait for a silent endpoint. */

@@ -12,6 +12,7 @@ import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
 import { probe } from "../health/probe.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
+import type { Lease } from "../pool/lease.ts";
 import type { SessionScope } from "../sessions/state.ts";
 
 /** The statements that begin a transaction, in order, on one connection. */
@@ -42,6 +43,17 @@ export function plainBeginCommand(text: string, onPrimary: boolean): string | un
     : undefined;
 }
 
+/** Whether a transaction that may write has begun in a session that only reads. If not, that is noted on its lease. */
+export function mayBeOnReadOnly(
+  call: { readonly readOnly: boolean },
+  lease: Lease | undefined,
+): boolean {
+  if (call.readOnly || lease === undefined) return false;
+  if (lease.connection.onlyReads === true) return true;
+  lease.onlyReads = false;
+  return false;
+}
+
 /**
  * Whether the transaction has to begin again, on another connection or endpoint. PostgreSQL accepts a BEGIN also where it
  * will refuse all writes, and after the caller has seen a result it is too late to change the endpoint. A probe shows
@@ -54,11 +66,7 @@ export async function isBegunOnReadOnly(
   leftMs: number,
 ): Promise<boolean> {
   const { client } = scope;
-  if (call.readOnly || endpoint === undefined || lease === undefined) return false;
-  if (lease.connection.onlyReads !== true) {
-    lease.onlyReads = false;
-    return false;
-  }
+  if (endpoint === undefined || lease === undefined || !mayBeOnReadOnly(call, lease)) return false;
   const asked = takesWritesOnNewSession(scope, endpoint);
   if ((await wait(scope, call.signal, leftMs, asked)) === "done" && await asked) return true;
   const isOld = endpoint.refusesWritesSince !== undefined && !isRefusing(client, endpoint);

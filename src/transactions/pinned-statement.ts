@@ -38,7 +38,7 @@ export interface PinnedCall extends Call {
 }
 
 /** A statement that was checked, and can be sent. */
-export interface PreparedStep {
+interface PreparedStep {
   readonly call: PinnedCall;
   readonly operation: Operation;
 }

@@ -19,7 +19,8 @@ import type { SessionScope } from "../sessions/state.ts";
 import { planFor } from "../statement/statement-cache.ts";
 import { checkStatement, planOfBatch, withIndex } from "./batch.ts";
 import { runsSteps } from "./steps.ts";
-import { tooLate, type TransactionCall } from "./transaction-connection.ts";
+import type { TransactionCall } from "./queued-statement.ts";
+import { tooLate } from "./transaction-connection.ts";
 
 /** Resolves to `undefined`, with nothing sent, if a connector cannot do this. */
 export async function queryReadOnly(

@@ -11,7 +11,7 @@ import type { TransactionState } from "../ports.ts";
 import { commitsItself, commitsOpen } from "../statement/implicit-commit.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import { type PinnedCall, type PinnedResult, transactionLost } from "./pinned-statement.ts";
-import { judgeSteps, sendSteps } from "./steps.ts";
+import { Steps } from "./steps.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { beginTrace, endTrace, statementOf } from "../observability/trace.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
@@ -117,9 +117,10 @@ export class ReservedRun {
     }
     let failure: { readonly error: unknown } | undefined;
     try {
-      const sent = await sendSteps(scope, endpoint, calls);
-      if (isBehind(sent.failed?.thrown)) throw sent.failed.thrown;
-      const { results, failed } = judgeSteps(scope, sent);
+      const steps = new Steps(scope, endpoint, calls);
+      await steps.send();
+      if (isBehind(steps.failed?.thrown)) throw steps.failed.thrown;
+      const { results, failed } = steps.judge();
       if (failed?.at !== 0) this.begin = undefined;
       if (failed !== undefined) throw failed.error;
       const result = results[calls.length - 1] as PinnedResult<R> | undefined;

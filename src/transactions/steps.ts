@@ -7,7 +7,7 @@
 
 import { attempt } from "../call/attempt.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
-import { type Batch, type Operation, runOptionsFor } from "../call/operation.ts";
+import { type Operation, runOptionsFor } from "../call/operation.ts";
 import { prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
 import { reportSuccess } from "../health/record-attempt.ts";
@@ -20,33 +20,18 @@ import type { Connection, Step, StepsOutcome } from "../ports.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { freshPace } from "../time/pace.ts";
-import {
-  type PinnedCall,
-  pinnedError,
-  type PinnedResult,
-  type PreparedStep,
-} from "./pinned-statement.ts";
+import { type PinnedCall, pinnedError, type PinnedResult } from "./pinned-statement.ts";
 
 /** The most steps of one attempt: the largest batch fits, with BEGIN, its key and COMMIT (our choice). */
 export const MAX_STEPS = 1_024;
 
-/** What became of steps. Nothing of it is reported yet: see `judgeSteps`. */
-export interface SentSteps {
-  readonly endpoint: HealthEndpoint;
-  readonly steps: readonly PreparedStep[];
-  /** The operation of the attempt as a whole. */
-  readonly whole: Operation;
-  readonly answers: readonly Answer[];
-  /** The step that the failure counts for. `isKnown`: no other one can have been running. */
-  readonly failed?: FailedStep & { readonly thrown: unknown };
-}
-
 /** The results of the first steps, and the caller's error for the one that failed. */
 export interface JudgedSteps {
   readonly results: readonly PinnedResult<Row>[];
-  readonly failed?: FailedStep & { readonly error: unknown };
+  readonly failed: FailedStep & { readonly error: unknown } | undefined;
 }
 
+/** The step that a failure counts for. `isKnown`: no other one can have been running. */
 interface FailedStep {
   readonly at: number;
   readonly isKnown: boolean;
@@ -83,154 +68,182 @@ export function isStep({ classification, control }: Plan): boolean {
     queryType !== "copy" && control?.movesBoundary !== true;
 }
 
-/** Sends BEGIN and statements on a connection that is logging in. `sendSteps` has to follow, with the same calls. */
+/** Sends BEGIN and statements on a connection that is logging in. `Steps` of the same calls have to follow. */
 export function sendAhead(
   scope: SessionScope,
   connection: Connection,
-  calls: readonly [PinnedCall, ...PinnedCall[]],
+  calls: readonly PinnedCall[],
 ): SentAhead | undefined {
-  let steps: readonly PreparedStep[];
+  let operations: readonly Operation[];
   try {
-    steps = prepareSteps(scope, calls);
+    operations = prepareSteps(scope, calls);
   } catch {
-    // `sendSteps` refuses it again.
+    // `Steps` refuses it again.
     return undefined;
   }
-  const outcome = steps.length > 1 ? connection.runSteps?.(steps.map(portStep)) : undefined;
+  const outcome = operations.length > 1
+    ? connection.runSteps?.(operations.map(portStep))
+    : undefined;
   return outcome && { connection, outcome, sentAt: scope.client.runtime.clock.now() };
 }
 
-function portStep({ operation }: PreparedStep): Step {
-  const { text, params } = operation.statement;
-  return { text, params, options: runOptionsFor(operation) };
-}
+/** One or more calls, up to the first one that is refused unsent. Only the first may be BEGIN, and only the last COMMIT. */
+export class Steps {
+  readonly operations: readonly [Operation, ...Operation[]];
+  failed: FailedStep & { readonly thrown: unknown } | undefined;
+  readonly #scope: SessionScope;
+  readonly #endpoint: HealthEndpoint;
+  readonly #calls: readonly PinnedCall[];
+  /** The operation of the attempt as a whole. */
+  readonly #whole: Operation;
+  #outcome: StepsOutcome | undefined;
+  #answers = NO_ANSWERS;
 
-/**
- * Sends the calls in one attempt, up to the first one that is refused before it is sent. Only the first may be BEGIN, and
- * only the last COMMIT. Rejects only if the first call is refused.
- */
-export async function sendSteps(
-  scope: SessionScope,
-  endpoint: HealthEndpoint,
-  calls: readonly [PinnedCall, ...PinnedCall[]],
-  ahead?: SentAhead,
-): Promise<SentSteps> {
-  const steps = prepareSteps(scope, calls);
-  const [first] = steps;
-  const last = steps.at(-1) ?? first;
-  let outcome: StepsOutcome | undefined;
-  const run = async (connection: Connection): Promise<Answer> => {
+  /** Throws if the first call is refused. */
+  constructor(
+    scope: SessionScope,
+    endpoint: HealthEndpoint,
+    calls: readonly PinnedCall[],
+    ahead?: SentAhead,
+  ) {
+    this.#scope = scope;
+    this.#endpoint = endpoint;
+    this.#calls = calls;
+    this.operations = prepareSteps(scope, calls);
+    this.#whole = this.operations.length === 1 ? this.operations[0] : this.#together(ahead);
+  }
+
+  /** Makes the attempt. Never rejects, and reports nothing: see `judge`. */
+  send(): Promise<void> {
+    const whole = this.#whole;
+    whole.attempts = 1;
+    whole.circuitRound = this.#endpoint.circuit.round;
+    return attempt<Row>(this.#scope.client, this.#endpoint, whole).then(
+      (answer) => this.#ended(this.#outcome?.answers ?? [answer]),
+      (thrown: unknown) => {
+        const outcome = this.#outcome;
+        this.#ended(
+          outcome !== undefined && outcome.failure === thrown ? outcome.answers : NO_ANSWERS,
+        );
+        this.failed = { thrown, ...this.#failedStep(thrown) };
+      },
+    );
+  }
+
+  /** Reports the steps, and makes their results. Those before `from` get none, and `failed.at` counts from there. */
+  judge(from = 0): JudgedSteps {
+    const endpoint = this.#endpoint;
+    const results: PinnedResult<Row>[] = [];
+    let { failed } = this;
+    const answered = Math.min(this.#answers.length, this.operations.length);
+    for (let at = 0; at < answered; at++) {
+      const operation = this.operations[at] as Operation;
+      try {
+        const result = toResult(endpoint, operation, this.#answers[at] as Answer);
+        if (at >= from) results.push(result);
+      } catch (thrown) {
+        failed = { thrown, at, isKnown: true };
+        break;
+      }
+      // The attempt is one sample of the endpoint's latency, however many statements it has answered.
+      if (at === 0 && failed === undefined) {
+        reportSuccess(this.#scope.client, endpoint, this.#whole);
+      } else {
+        endpoint.answered++;
+        tellAttempt(operation, endpoint, undefined);
+      }
+    }
+    if (failed === undefined) return { results, failed };
+    const { at, isKnown, thrown } = failed;
+    const step = {
+      call: this.#calls[at] as PinnedCall,
+      operation: this.operations[at] as Operation,
+    };
+    const error = pinnedError(this.#scope, endpoint, step, thrown);
+    return { results, failed: { at: at - from, isKnown, error } };
+  }
+
+  /** The operation that sends several steps. It is as safe to give up as the last of them. */
+  #together(ahead: SentAhead | undefined): Operation {
+    const { operations } = this;
+    const first = operations[0].plan;
+    const begins = first.control?.leavesOpen === true;
+    const { plan } = operations[begins ? 1 : 0] as Operation;
+    // The time of several statements must not become the usual time of one of them.
+    const pace = begins && operations.length === 2 ? plan.pace : plan.paceOfSteps ??= freshPace();
+    return prepareOperation(this.#scope, {
+      ...this.#calls[0] as PinnedCall,
+      idempotent: operations.every(({ safety }) => safety !== "write"),
+      batch: {
+        statements: operations.map(({ statement }) => statement),
+        plan: { ...first, pace },
+        run: (connection) => this.#runOn(connection, ahead),
+        aheadMs: ahead && this.#scope.client.runtime.clock.now() - ahead.sentAt,
+      },
+    });
+  }
+
+  async #runOn(connection: Connection, ahead: SentAhead | undefined): Promise<Answer> {
     if (connection.runSteps === undefined) {
       throw clientFailure("NO_STEPS", "This endpoint runs one statement at a time");
     }
-    outcome = await (ahead?.outcome ?? connection.runSteps(steps.map(portStep)));
-    if (outcome.failure !== undefined) throw outcome.failure;
+    this.#outcome = await (ahead?.outcome ?? connection.runSteps(this.operations.map(portStep)));
+    if (this.#outcome.failure !== undefined) throw this.#outcome.failure;
     return NO_ANSWER;
-  };
-  const aheadMs = ahead && scope.client.runtime.clock.now() - ahead.sentAt;
-  const whole = first === last ? first.operation : wholeOf(scope, steps, { run, aheadMs });
-  whole.attempts = 1;
-  whole.circuitRound = endpoint.circuit.round;
-  try {
-    const answer = await attempt<Row>(scope.client, endpoint, whole);
-    return { endpoint, steps, whole, answers: outcome?.answers ?? [answer] };
-  } catch (thrown) {
-    const answers = outcome !== undefined && outcome.failure === thrown ? outcome.answers : [];
-    const sent = { endpoint, steps, whole, answers };
-    return { ...sent, failed: { thrown, ...failedStep(sent, last, thrown) } };
-  } finally {
-    for (const { operation } of steps) {
-      const { now, serviceMs, circuitRound, attemptBeganAt } = whole;
-      Object.assign(operation, { now, serviceMs, circuitRound, attemptBeganAt, attempts: 1 });
-    }
   }
-}
 
-/** Reports the steps, and makes their results. */
-export function judgeSteps(scope: SessionScope, sent: SentSteps): JudgedSteps {
-  const { endpoint, steps, whole, answers } = sent;
-  const results: PinnedResult<Row>[] = [];
-  let { failed } = sent;
-  for (const [at, { operation }] of steps.entries()) {
-    const answer = answers[at];
-    if (answer === undefined) break;
-    try {
-      results.push(toResult(endpoint, operation, answer));
-    } catch (thrown) {
-      failed = { thrown, at, isKnown: true };
-      break;
-    }
-    // The attempt is one sample of the endpoint's latency, however many statements it has answered.
-    if (at === 0 && failed === undefined) reportSuccess(scope.client, endpoint, whole);
-    else {
-      endpoint.answered++;
-      tellAttempt(operation, endpoint, undefined);
+  #ended(answers: readonly Answer[]): void {
+    const whole = this.#whole;
+    this.#answers = answers;
+    if (this.operations.length === 1) return;
+    for (const operation of this.operations) {
+      operation.now = whole.now;
+      operation.serviceMs = whole.serviceMs;
+      operation.circuitRound = whole.circuitRound;
+      operation.attemptBeganAt = whole.attemptBeganAt;
+      operation.attempts = 1;
     }
   }
-  const step = failed && steps[failed.at];
-  if (failed === undefined || step === undefined) return { results };
-  const error = pinnedError(scope, endpoint, step, failed.thrown);
-  return { results, failed: { at: failed.at, isKnown: failed.isKnown, error } };
+
+  /**
+   * The server holds its answers back until the last step has run. So without an error for one of them, any of the
+   * unanswered ones may have run, and a COMMIT among them decides what the caller is told.
+   */
+  #failedStep(thrown: unknown): FailedStep {
+    const { operations } = this;
+    const lastAt = operations.length - 1;
+    const last = operations[lastAt] as Operation;
+    const at = Math.min(this.#answers.length, lastAt);
+    if (thrown instanceof Failure && thrown.connection === "usable") return { at, isKnown: true };
+    const isAttemptError = thrown instanceof Failure || thrown instanceof LocalFailure;
+    const outcome = isAttemptError
+      ? classifyAttempt(thrown, this.#endpoint, last).outcome
+      : undefined;
+    if (last.mayCommit && outcome?.executed !== "no") return { at: lastAt, isKnown: false };
+    const isCallers = thrown instanceof LocalFailure && outcome?.kind !== "disconnected";
+    // A timeout or a signal ends the caller's statement, not the BEGIN before it.
+    const skips = isCallers && lastAt > 0 && operations[0].plan.control?.leavesOpen;
+    const from = skips === true ? 1 : at;
+    const isReported = thrown instanceof Failure && thrown.origin === "server";
+    return { at: from, isKnown: isReported || from === lastAt };
+  }
 }
 
 const NO_ANSWER: Answer = { rows: [], fields: [], rowsAffected: 0 };
+const NO_ANSWERS: readonly Answer[] = [];
 
-function prepareSteps(
-  scope: SessionScope,
-  [first, ...others]: readonly [PinnedCall, ...PinnedCall[]],
-): readonly [PreparedStep, ...PreparedStep[]] {
-  const steps: [PreparedStep, ...PreparedStep[]] = [
-    { call: first, operation: prepareOperation(scope, first) },
-  ];
+function prepareSteps(scope: SessionScope, calls: readonly PinnedCall[]): Steps["operations"] {
+  const operations: Operation[] = [];
   try {
-    for (const call of others) steps.push({ call, operation: prepareOperation(scope, call) });
-  } catch {
-    // It is refused again when it is the first.
+    for (const call of calls) operations.push(prepareOperation(scope, call));
+  } catch (error) {
+    // A later one is refused again when it is the first.
+    if (operations.length === 0) throw error;
   }
-  return steps;
+  return operations as [Operation, ...Operation[]];
 }
 
-/** The operation that sends the steps. It is as safe to give up as the last of them. */
-function wholeOf(
-  scope: SessionScope,
-  steps: readonly [PreparedStep, ...PreparedStep[]],
-  how: Pick<Batch, "run" | "aheadMs">,
-): Operation {
-  const [first, second = first] = steps;
-  const begins = first.operation.plan.control?.leavesOpen === true;
-  const { plan } = (begins ? second : first).operation;
-  // The time of several statements must not become the usual time of one of them.
-  const pace = begins && steps.length === 2 ? plan.pace : plan.paceOfSteps ??= freshPace();
-  const statements = steps.map(({ operation }) => operation.statement);
-  return prepareOperation(scope, {
-    ...first.call,
-    idempotent: steps.every(({ operation }) => operation.safety !== "write"),
-    batch: { statements, plan: { ...first.operation.plan, pace }, ...how },
-  });
-}
-
-/**
- * The server holds its answers back until the last step has run. So without an error for one of them, any of the
- * unanswered ones may have run, and a COMMIT among them decides what the caller is told.
- */
-function failedStep(
-  { endpoint, steps, answers }: SentSteps,
-  last: PreparedStep,
-  thrown: unknown,
-): FailedStep {
-  const at = Math.min(answers.length, steps.length - 1);
-  if (thrown instanceof Failure && thrown.connection === "usable") return { at, isKnown: true };
-  const isAttemptError = thrown instanceof Failure || thrown instanceof LocalFailure;
-  const outcome = isAttemptError
-    ? classifyAttempt(thrown, endpoint, last.operation).outcome
-    : undefined;
-  if (last.call.mayCommit === true && outcome?.executed !== "no") {
-    return { at: steps.length - 1, isKnown: false };
-  }
-  const isCallers = thrown instanceof LocalFailure && outcome?.kind !== "disconnected";
-  // A timeout or a signal ends the caller's statement, not the BEGIN before it.
-  const skips = isCallers && steps.length > 1 && steps[0]?.operation.plan.control?.leavesOpen;
-  const from = skips === true ? 1 : at;
-  const isReported = thrown instanceof Failure && thrown.origin === "server";
-  return { at: from, isKnown: isReported || from === steps.length - 1 };
+function portStep(operation: Operation): Step {
+  const { text, params } = operation.statement;
+  return { text, params, options: runOptionsFor(operation) };
 }

@@ -22,50 +22,30 @@ import {
 } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
-import type { Bookmark } from "../model/place.ts";
-import type { ReadPreference } from "../model/read-preference.ts";
-import type { SessionSettings } from "../model/session-settings.ts";
-import type { Safety } from "../model/statement.ts";
-import type { Trace } from "../model/trace.ts";
-import type { TransactionTerms } from "../model/transaction.ts";
 import { beginTrace, inTrace, statementOf } from "../observability/trace.ts";
 import type { Connection } from "../ports.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
-import { beginTexts, isBegunOnReadOnly } from "./begin.ts";
+import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly } from "./begin.ts";
 import { isReplacedPrimary, type PinnedCall, transactionLost } from "./pinned-statement.ts";
-import { endStatement, type QueuedStatement } from "./queued-statement.ts";
+import {
+  callOf,
+  controlCall,
+  endStatement,
+  mayCommit,
+  type QueuedStatement,
+  type TransactionCall,
+} from "./queued-statement.ts";
 import {
   isStep,
   type JudgedSteps,
-  judgeSteps,
   MAX_STEPS,
   mayDeferBegin,
   runsSteps,
   sendAhead,
-  sendSteps,
   type SentAhead,
+  Steps,
 } from "./steps.ts";
-
-/** The options of a transaction, after they were checked. */
-export interface TransactionCall extends TransactionTerms {
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | undefined;
-  readonly preference: ReadPreference | undefined;
-  /** The position that a replica has to have replayed for a read-only transaction. */
-  readonly bookmark: Bookmark | undefined;
-  /** The role and the settings of its session. */
-  readonly settings: SessionSettings | undefined;
-  /** How often the caller's function may run. */
-  readonly attempts: number;
-  /** It carries an idempotency key: whether it was committed can be found out later. */
-  readonly hasIdempotencyKey?: boolean;
-  /** How safe it is to commit it twice. @default {"write"} */
-  readonly safety?: Safety;
-  /** It is taken for a read, and may have been committed before: the database has to refuse it if it writes. */
-  readonly isSecondCopy?: boolean;
-  readonly trace?: Trace | undefined;
-}
 
 /** One for each run of a transaction. */
 export class TransactionConnection {
@@ -88,8 +68,14 @@ export class TransactionConnection {
     this.#scope = scope;
     this.#call = call;
     this.#deadlineAt = deadlineAt;
-    const needsPrimary = !call.readOnly;
-    this.pinned = { endpoint: undefined, lease: undefined, tainted: false, needsPrimary };
+    this.pinned = {
+      endpoint: undefined,
+      lease: undefined,
+      tainted: false,
+      needsPrimary: !call.readOnly,
+      isOpening: false,
+      onLogin: undefined,
+    };
   }
 
   /** Whether the server knows of the transaction. */
@@ -98,16 +84,16 @@ export class TransactionConnection {
   }
 
   /** Takes a connection, and begins the transaction unless BEGIN can go with the first statement. */
-  async open(): Promise<void> {
-    const { pinned } = this;
-    if (!runsSteps(this.#scope)) {
-      await this.#beginAnew();
-      if (await this.#isOnReadOnly()) await this.#beginElsewhere();
-      return;
-    }
+  open(): Promise<void> {
+    if (!runsSteps(this.#scope)) return this.#beginAnew().then(() => this.#leaveIfReadOnly());
     const begin = this.#begin = this.#beginStatement();
-    pinned.isOpening = true;
-    if (this.#scope.connectionBudget === undefined) return await this.#take(begin);
+    return this.#scope.connectionBudget === undefined
+      ? this.#take(begin)
+      : this.#takeAtLogin(begin);
+  }
+
+  async #takeAtLogin(begin: QueuedStatement): Promise<void> {
+    const { pinned } = this;
     const login = new Promise<void>((resolve) => {
       pinned.onLogin = (endpoint, connection) => {
         pinned.endpoint = endpoint;
@@ -126,10 +112,13 @@ export class TransactionConnection {
 
   async #take(begin: QueuedStatement): Promise<void> {
     const { pinned } = this;
-    await this.#route(begin).finally(() => {
+    pinned.isOpening = true;
+    try {
+      await this.#route(begin);
+    } finally {
       pinned.isOpening = false;
       pinned.onLogin = this.#loggingIn = undefined;
-    });
+    }
     if (this.state === "lost") return this.destroy();
     const { endpoint, lease } = pinned;
     if (endpoint === undefined || lease === undefined) return;
@@ -147,8 +136,7 @@ export class TransactionConnection {
       isCommit !== true && call.signal === undefined && call.timeoutMs === undefined
     );
     if (connection !== undefined && begin !== undefined && this.state === "open" && isPlain) {
-      const calls = group.map((statement) => this.#callOf(statement));
-      this.#ahead = sendAhead(this.#scope, connection, [this.#beginCall(begin), ...calls]);
+      this.#ahead = sendAhead(this.#scope, connection, this.#callsOf(group, begin));
     }
     await this.opening;
     if (this.beginFailure !== undefined) throw this.beginFailure.error;
@@ -162,37 +150,37 @@ export class TransactionConnection {
     if (this.opening !== undefined) await this.#awaitLogin(queue);
     while (queue.length > 0) {
       const group = this.#nextGroup(queue);
-      for (const statement of group) this.#trace(statement);
+      if (this.#isTraced) this.#trace(group);
       let judged: JudgedSteps | undefined;
       try {
-        judged = this.#begin === undefined
-          ? await this.#send(group)
-          : await this.#sendBegin(this.#begin, group);
+        if (this.#begin === undefined) {
+          const steps = new Steps(this.#scope, this.#endpointOrThrow(), this.#callsOf(group));
+          await steps.send();
+          judged = steps.judge();
+        } else judged = await this.#sendBegin(this.#begin, group);
       } catch (thrown) {
         const toError = this.beginFailure === undefined ? queue[0]?.toError : undefined;
         const error = toError === undefined ? thrown : toError(thrown);
         endStatement(queue[0], { error });
         throw error;
       }
-      if (judged === undefined) continue;
-      const { results, failed } = judged;
-      const answered = queue.splice(0, results.length);
-      for (const statement of answered) endStatement(statement);
-      const error = failed && this.#errorOf(group[failed.at], failed.error, failed.isKnown);
-      if (failed !== undefined) endStatement(queue[0], { error });
-      for (const [at, result] of results.entries()) answered[at]?.onResult?.(result);
-      if (failed !== undefined) throw error;
+      if (judged !== undefined) this.#deliver(queue, judged);
     }
   }
 
   /** As `run`, but the statements after one that fails are dropped. */
-  async runAll(queue: QueuedStatement[]): Promise<void> {
-    try {
-      await this.run(queue);
-    } catch (error) {
-      for (const statement of queue) endStatement(statement, { error });
-      throw error;
-    }
+  runAll(queue: QueuedStatement[]): Promise<void> {
+    return this.#endingOnError(queue, this.run(queue));
+  }
+
+  #deliver(queue: QueuedStatement[], { results, failed }: JudgedSteps): void {
+    const culprit = failed && queue[failed.at];
+    const answered = queue.splice(0, results.length);
+    if (this.#isTraced) { for (const statement of answered) endStatement(statement); }
+    const error = failed && this.#errorOf(culprit, failed.error, failed.isKnown);
+    if (failed !== undefined) endStatement(queue[0], { error });
+    results.forEach((result, at) => answered[at]?.onResult?.(result));
+    if (failed !== undefined) throw error;
   }
 
   /** Throws a `ClosedError` if the connection is lost. */
@@ -268,14 +256,15 @@ export class TransactionConnection {
   }
 
   /** The first statements of the queue that can be sent together. */
-  #nextGroup(queue: readonly QueuedStatement[]): QueuedStatement[] {
+  #nextGroup(queue: readonly QueuedStatement[]): readonly QueuedStatement[] {
+    if (queue.length === 1) return queue;
     const { endpoint, lease } = this.pinned;
     // In a failed transaction the server would skip all but the first. Before BEGIN has its result, a failure is that of
     // the statements that were sent with the login, and they have to stay one group.
     const hasFailed = this.#begin === undefined && lease?.connection.transactionState === "failed";
     const isAble = endpoint?.connector.runsSteps === true &&
       lease?.connection.runSteps !== undefined && !hasFailed;
-    const group = isAble && queue.length > 1 ? this.#stepsOf(queue) : [];
+    const group = isAble ? this.#stepsOf(queue) : [];
     return group.length > 0 ? group : queue.slice(0, 1);
   }
 
@@ -288,37 +277,35 @@ export class TransactionConnection {
     return group;
   }
 
-  #trace(statement: QueuedStatement): void {
+  get #isTraced(): boolean {
+    return this.#scope.client.settings.tracer !== undefined;
+  }
+
+  #trace(statements: readonly QueuedStatement[]): void {
     const { client } = this.#scope;
-    const describe = () => statementOf(client, statement.call.text);
-    statement.trace ??= beginTrace(client, describe, this.#call.trace);
+    for (const statement of statements) {
+      const describe = () => statementOf(client, statement.call.text);
+      statement.trace ??= beginTrace(client, describe, this.#call.trace);
+    }
   }
 
-  async #send(group: readonly QueuedStatement[]): Promise<JudgedSteps | undefined> {
-    const endpoint = this.#endpointOrThrow();
-    const [first, ...others] = group.map((statement) => this.#callOf(statement));
-    if (first === undefined) return undefined;
-    return judgeSteps(this.#scope, await sendSteps(this.#scope, endpoint, [first, ...others]));
+  /** Ends the statements' traces if `work` fails. */
+  #endingOnError<T>(statements: readonly QueuedStatement[], work: Promise<T>): Promise<T> {
+    if (!this.#isTraced) return work;
+    return work.catch((error: unknown) => {
+      for (const statement of statements) endStatement(statement, { error });
+      throw error;
+    });
   }
 
-  #callOf({ call, isCommit = false, trace }: QueuedStatement): PinnedCall {
-    const { readOnly, safety = "write", signal, hasIdempotencyKey = false } = this.#call;
-    const keepsNothing = readOnly && safety === "read";
+  #callsOf(group: readonly QueuedStatement[], begin?: QueuedStatement): PinnedCall[] {
     const remainingMs = this.#remainingMs;
-    return {
-      ...call,
-      trace,
-      settings: this.#call.settings,
-      pinnedConnection: this.pinned,
-      intent: !isCommit ? undefined : keepsNothing ? "read" : readOnly ? undefined : "write",
-      idempotent: !isCommit || safety !== "write",
-      mayCommit: isCommit && !keepsNothing,
-      hasIdempotencyKey,
-      timeoutMs: Math.min(call.timeoutMs ?? remainingMs, remainingMs),
-      signal: call.signal ?? signal,
-      readOnly,
-      because: "it belongs to a transaction",
-    };
+    const calls: PinnedCall[] = [];
+    if (begin !== undefined) calls.push(callOf(begin, this.#call, this.pinned, remainingMs));
+    for (const statement of group) {
+      calls.push(callOf(statement, this.#call, this.pinned, remainingMs));
+    }
+    return calls;
   }
 
   #errorOf(statement: QueuedStatement | undefined, error: unknown, isKnown: boolean): unknown {
@@ -329,7 +316,7 @@ export class TransactionConnection {
     let told = error;
     if (lease === undefined && isHoldfastError(error)) {
       this.state = "lost";
-      if (this.#callOf(statement).mayCommit === true) return error;
+      if (mayCommit(statement, this.#call)) return error;
       told = error instanceof DeadlineError
         ? tooLate(this.#call.timeoutMs, { attempts: 1, endpoint: endpoint.id })
         : transactionLost(endpoint, error);
@@ -339,33 +326,25 @@ export class TransactionConnection {
 
   get #beginTexts(): readonly [string, ...string[]] {
     const call = this.#call;
-    const readOnly = call.readOnly || call.isSecondCopy === true;
-    return beginTexts(this.#scope.client.dialect, { ...call, readOnly });
+    const terms = call.isSecondCopy === true ? { ...call, readOnly: true } : call;
+    return beginTexts(this.#scope.client.dialect, terms);
   }
 
   #beginStatement(): QueuedStatement {
-    const statement = { call: { text: this.#beginTexts[0], params: [], isControl: true } };
-    this.#trace(statement);
+    const statement = { call: controlCall(this.#beginTexts[0]), isBegin: true };
+    if (this.#isTraced) this.#trace([statement]);
     return statement;
   }
 
-  /** BEGIN itself can be repeated. Its intent selects the endpoint for all statements that follow. */
-  #beginCall(begin: QueuedStatement): PinnedCall {
-    const { readOnly, preference, bookmark } = this.#call;
-    return { ...this.#callOf(begin), intent: readOnly ? "read" : "write", preference, bookmark };
-  }
-
   /** Selects an endpoint and a connection for a BEGIN, with all retries. */
-  async #route(
+  #route(
     begin: QueuedStatement,
-    run = (): Promise<unknown> => query(this.#scope, this.#beginCall(begin)),
-  ): Promise<void> {
-    try {
-      await (begin.trace === undefined ? run() : inTrace(begin.trace, run));
-    } catch (error) {
-      endStatement(begin, { error });
-      throw error;
-    }
+    run = (): Promise<unknown> =>
+      query(this.#scope, callOf(begin, this.#call, this.pinned, this.#remainingMs)),
+  ): Promise<unknown> {
+    return begin.trace === undefined
+      ? run()
+      : this.#endingOnError([begin], inTrace(begin.trace, run));
   }
 
   /** Sends BEGIN by itself, on any suitable connection. */
@@ -377,7 +356,7 @@ export class TransactionConnection {
       // MySQL: the first statement may have set the isolation level for the whole session, which is not used again.
       this.pinned.tainted = true;
       try {
-        await this.run([{ call: { text, params: [], isControl: true } }]);
+        await this.run([{ call: controlCall(text) }]);
       } catch (error) {
         this.release();
         throw error;
@@ -389,15 +368,25 @@ export class TransactionConnection {
     return isBegunOnReadOnly(this.#scope, this.#call, this.pinned, this.#remainingMs);
   }
 
+  async #leaveIfReadOnly(): Promise<void> {
+    if (await this.#isOnReadOnly()) await this.#beginElsewhere();
+  }
+
   /** Leaves a transaction that was begun on a read-only session, and begins another one. */
   async #beginElsewhere(): Promise<void> {
     const { endpoint, lease } = this.pinned;
     if (this.state !== "open") return;
     if (endpoint !== undefined && lease !== undefined) {
-      const rollback = { call: { text: "rollback", params: [], isControl: true } };
-      this.#trace(rollback);
-      const failure = await sendSteps(this.#scope, endpoint, [this.#callOf(rollback)])
-        .then((sent) => judgeSteps(this.#scope, sent).failed, (error: unknown) => ({ error }));
+      const rollback = { call: controlCall("rollback") };
+      this.#trace([rollback]);
+      let failure: { readonly error: unknown } | undefined;
+      try {
+        const steps = new Steps(this.#scope, endpoint, this.#callsOf([rollback]));
+        await steps.send();
+        failure = steps.judge().failed;
+      } catch (error) {
+        failure = { error };
+      }
       endStatement(rollback, failure);
       this.pinned.tainted ||= failure !== undefined;
     }
@@ -415,50 +404,51 @@ export class TransactionConnection {
   ): Promise<JudgedSteps | undefined> {
     const endpoint = this.#endpointOrThrow();
     this.#begin = undefined;
-    let judged: JudgedSteps | undefined;
     try {
-      const steps = group.every((statement) => this.#isStep(statement)) ? group : [];
-      judged = await this.#beginWith(endpoint, begin, steps);
+      if (this.#isReplaced(endpoint)) return await this.#beginAgain(begin, "destroy");
+      const along = group[0] !== undefined && this.#isStep(group[0]) ? group : [];
+      const steps = new Steps(this.#scope, endpoint, this.#callsOf(along, begin), this.#ahead);
+      await steps.send();
+      const { failed, operations } = steps;
+      if (failed?.at === 0 && this.state === "open") {
+        const retry = () => retryQuery(operations[0], endpoint, failed.thrown);
+        return await this.#beginAgain(
+          begin,
+          isBehind(failed.thrown) ? "release" : "destroy",
+          retry,
+        );
+      }
+      const isOver = along[(failed?.at ?? operations.length - 1) - 1]?.isCommit === true;
+      if (!isOver && mayBeOnReadOnly(this.#call, this.pinned.lease) && await this.#isOnReadOnly()) {
+        endStatement(begin);
+        await this.#beginElsewhere();
+        return undefined;
+      }
+      const judged = steps.judge(1);
+      if (judged.failed?.at === -1) throw judged.failed.error;
+      endStatement(begin);
+      return judged;
     } catch (error) {
       endStatement(begin, { error });
       this.beginFailure = { error };
-      this.destroy();
+      this.state = "lost";
       throw error;
+    } finally {
+      // Also if the transaction was given up while it waited for another connection.
+      if (this.state === "lost") this.destroy();
     }
-    // The transaction was given up while it waited for another connection.
-    if (this.state === "lost") this.destroy();
-    return judged;
   }
 
-  async #beginWith(
-    endpoint: HealthEndpoint,
+  /** Sends a BEGIN by itself, on another connection. */
+  async #beginAgain(
     begin: QueuedStatement,
-    group: readonly QueuedStatement[],
-  ): Promise<JudgedSteps | undefined> {
-    if (this.#isReplaced(endpoint)) {
-      this.#giveBack("destroy");
-      await this.#route(begin);
-    } else {
-      const calls = group.map((statement) => this.#callOf(statement));
-      const all = [this.#beginCall(begin), ...calls] as const;
-      const sent = await sendSteps(this.#scope, endpoint, all, this.#ahead);
-      const { failed, steps: [first] } = sent;
-      if (failed?.at === 0 && first !== undefined && this.state === "open") {
-        this.#giveBack(isBehind(failed.thrown) ? "release" : "destroy");
-        await this.#route(begin, () => retryQuery(first.operation, endpoint, failed.thrown));
-      } else {
-        const isOver = group[(failed?.at ?? sent.steps.length - 1) - 1]?.isCommit === true;
-        const isOnReadOnly = !isOver && await this.#isOnReadOnly();
-        const judged = isOnReadOnly ? undefined : judgeSteps(this.#scope, sent);
-        if (judged?.failed?.at === 0) throw judged.failed.error;
-        endStatement(begin);
-        if (isOnReadOnly) await this.#beginElsewhere();
-        return judged && withoutFirst(judged);
-      }
-    }
+    how: "release" | "destroy",
+    run?: () => Promise<unknown>,
+  ): Promise<undefined> {
+    this.#giveBack(how);
+    await this.#route(begin, run);
     endStatement(begin);
-    if (await this.#isOnReadOnly()) await this.#beginElsewhere();
-    return undefined;
+    await this.#leaveIfReadOnly();
   }
 }
 
@@ -469,8 +459,4 @@ export function tooLate(timeoutMs: number, facts: ErrorFacts): DeadlineError {
     timeoutMs,
     facts,
   );
-}
-
-function withoutFirst({ results, failed }: JudgedSteps): JudgedSteps {
-  return { results: results.slice(1), ...(failed && { failed: { ...failed, at: failed.at - 1 } }) };
 }

@@ -27,12 +27,8 @@ import { planFor } from "../statement/statement-cache.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
 import { Savepoints } from "./savepoints.ts";
 import { SessionUseInTransaction } from "./session-use.ts";
-import type { QueuedStatement } from "./queued-statement.ts";
-import {
-  tooLate,
-  type TransactionCall,
-  type TransactionConnection,
-} from "./transaction-connection.ts";
+import { controlCall, type QueuedStatement, type TransactionCall } from "./queued-statement.ts";
+import { tooLate, type TransactionConnection } from "./transaction-connection.ts";
 
 export type { TransactionCall };
 
@@ -155,7 +151,7 @@ export class OpenTransaction {
     }
     let command: string | undefined;
     queue.push({
-      call: { text: "commit", params: [], isControl: true },
+      call: controlCall("commit"),
       isCommit: true,
       onResult: (result) => command = result.command,
     });
@@ -167,7 +163,8 @@ export class OpenTransaction {
       else connection.pinned.tainted = true;
       throw error;
     } finally {
-      await this.#end();
+      if (this.#session.hasLocked) await this.#end();
+      else connection.release();
     }
     // PostgreSQL answers ROLLBACK, and no error, to the COMMIT of a transaction in which a statement failed.
     if (command === "ROLLBACK") {
@@ -222,19 +219,25 @@ export class OpenTransaction {
   #gather(call: InsideCall): Promise<Result> {
     this.#session.note(call.text);
     if (this.#gathered === undefined) {
-      const queue: AskedStatement[] = [];
-      void this.#inTurn(() => this.#runGathered(queue));
-      this.#gathered = queue;
+      this.#gathered = [];
+      this.#lastStatement = this.#runGathered(this.#gathered);
     }
     return new Promise((onResult, reject) => this.#gathered?.push({ call, onResult, reject }));
   }
 
+  /** Never rejects. */
   async #runGathered(queue: AskedStatement[]): Promise<void> {
-    for (let count = 0; count < GATHER_MICROTASKS; count++) await Promise.resolve();
+    const before = this.#lastStatement;
+    // Once the turn before has ended, each further wait for it takes one microtask.
+    for (let count = 0; count <= GATHER_MICROTASKS; count++) await before;
     if (this.#gathered === queue) this.#gathered = undefined;
     // The statements that the server skipped after a failure are sent again: each caller gets the server's own answer.
     while (queue.length > 0) {
-      await this.#connection.run(queue).catch((error: unknown) => queue.shift()?.reject(error));
+      try {
+        await this.#connection.run(queue);
+      } catch (error) {
+        queue.shift()?.reject(error);
+      }
     }
   }
 
@@ -249,7 +252,7 @@ export class OpenTransaction {
     if (connection.opening !== undefined) await connection.opening;
     if (connection.state !== "open" || !connection.isBegun) return;
     try {
-      await this.#runNow({ text: "rollback", params: [], isControl: true });
+      await this.#runNow(controlCall("rollback"));
     } catch {
       connection.pinned.tainted = true;
     }
