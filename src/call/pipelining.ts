@@ -11,18 +11,26 @@ import type { Pipeline } from "../pool/pipeline.ts";
 import type { Pool } from "../pool/pool.ts";
 import { type Lane, MIN_TIMEOUT_MS } from "../pool/rules/pipelining.ts";
 import {
+  isNew,
   isQuick,
   isSlow,
+  mayBeQuick,
   recordIfSlow,
   recordLoneRun,
   recordPipelinedRun,
 } from "../time/statement-cost.ts";
 import { type Operation, runOptionsFor } from "./operation.ts";
 
+/** An application that has sent so many texts generates them, and few will run often enough to count as quick (our choice). */
+const MANY_TEXTS = 256;
+
 /** How the call's statement may use a connection. */
 export function laneOf(operation: Operation, { pipelines }: Pool): Lane {
   const { plan: { cost, session, classification }, pinnedConnection, signal } = operation;
   if (pinnedConnection !== undefined || operation.isSecondCopy) return "alone";
+  const onlyReads = operation.work === "read" && !operation.mayWrite &&
+    classification.intent === "read";
+  if (isNew(cost) && onlyReads && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;
   if (!isQuick(cost)) return isSlow(cost) ? "slow" : "alone";
   if (operation.timeoutMs < MIN_TIMEOUT_MS) return "alone";
   if (operation.batch !== undefined) {
@@ -32,8 +40,6 @@ export function laneOf(operation: Operation, { pipelines }: Pool): Lane {
     !classification.leavesState && session === undefined && !operation.isScript &&
     !operation.hasIdempotencyKey;
   if (!isPlain) return "alone";
-  const onlyReads = operation.work === "read" && !operation.mayWrite &&
-    classification.intent === "read";
   if (onlyReads) return "read";
   // An idempotent write is retried after a broken connection. Its first copy could still be waiting in the server's
   // input, run late, and undo the caller's next write.
@@ -76,22 +82,23 @@ export function recordCost(
   pipeline: Pipeline | undefined,
   awakeAt: number,
 ): void {
-  const { plan: { cost, pace }, serviceMs } = operation;
-  const { pipelines } = pool;
+  const { plan: { cost, pace }, serviceMs, now } = operation;
+  const { pipelines, pipelines: { delays } } = pool;
+  if (isNew(cost)) pipelines.newTexts++;
   pipelines.answeredUpTo = Math.max(pipelines.answeredUpTo, awakeAt - serviceMs);
   if (pipeline?.answeredAt === undefined) {
-    pipelines.recordRoundTrip(serviceMs);
-    recordLoneRun(
-      cost,
-      serviceMs - pipelines.roundTripMs,
-      isOwnTime(pool, awakeAt - serviceMs, serviceMs),
-    );
+    delays.recordRoundTrip(serviceMs);
+    const ms = Math.max(0, serviceMs - delays.roundTripMs - delays.unreadMs(now));
+    const isOwn = isOwnTime(pool, awakeAt - serviceMs, serviceMs);
+    if (mayBeQuick(cost)) delays.recordJitter(serviceMs - delays.roundTripMs - cost.ms);
+    recordLoneRun(cost, ms, isOwn);
+    if (pool.permits.waiting > 0) pipelines.watch();
     if (pipeline !== undefined) pipeline.firstAnswerMs = serviceMs;
   } else {
     const ownMs = Math.max(0, awakeAt - pipeline.answeredAt);
     recordPipelinedRun(cost, ownMs);
     const travelMs = Math.min(pipeline.firstAnswerMs, pace.usual) - cost.ms;
-    operation.serviceMs = ownMs + Math.max(pipelines.roundTripMs, travelMs);
+    operation.serviceMs = ownMs + Math.max(delays.roundTripMs, travelMs);
   }
   if (pipeline !== undefined) pipeline.answeredAt = awakeAt;
 }
@@ -103,7 +110,9 @@ export function recordFailedCost(
   sentAt: number,
   ranMs: number,
 ): void {
-  if (isOwnTime(pool, sentAt, ranMs)) recordIfSlow(plan.cost, ranMs - pool.pipelines.roundTripMs);
+  if (isOwnTime(pool, sentAt, ranMs)) {
+    recordIfSlow(plan.cost, ranMs - pool.pipelines.delays.roundTripMs);
+  }
 }
 
 /**
@@ -111,6 +120,7 @@ export function recordFailedCost(
  * first. A pause of the event loop delays all running statements alike, and says nothing about their texts.
  */
 function isOwnTime({ pipelines, permits }: Pool, sentAt: number, ranMs: number): boolean {
+  if (ranMs < 2 * pipelines.delays.marginMs) return false;
   if (permits.inUse + permits.pipelined <= 1) return true;
   return pipelines.answeredUpTo - sentAt >= ranMs / 2 + 2 * pipelines.backlogMs;
 }

@@ -12,7 +12,7 @@ import type { CloseReason } from "../model/connection-event.ts";
 import { type Failure, NOT_RUN } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
 import type { PipelineReceiver } from "../ports.ts";
-import { recordSlowRun, type StatementCost } from "../time/statement-cost.ts";
+import { expectedMs, recordSlowRun, type StatementCost } from "../time/statement-cost.ts";
 import type { Lease, Waiter } from "./lease.ts";
 import { asFailure } from "./pool-failure.ts";
 import type { Pool } from "./pool.ts";
@@ -69,7 +69,7 @@ export class Pipeline implements PipelineReceiver {
     this.lease = lease;
     this.lane = first.lane;
     this.until = first.until;
-    this.costMs = first.cost.ms;
+    this.costMs = expectedMs(first.cost);
     this.#members = [first];
   }
 
@@ -90,7 +90,7 @@ export class Pipeline implements PipelineReceiver {
   add(member: PipelineMember): void {
     this.#pool.permits.pipelined++;
     this.#members.push(member);
-    this.costMs += member.cost.ms;
+    this.costMs += expectedMs(member.cost);
   }
 
   /**

@@ -7,6 +7,8 @@
  * @module
  */
 
+import { AnswerDelays } from "../time/answer-delays.ts";
+import { expectedMs, type StatementCost, unknownCost } from "../time/statement-cost.ts";
 import type { Lease, Waiter } from "./lease.ts";
 import type { Pipeline, PipelineMember } from "./pipeline.ts";
 import { countWait } from "./pool-counts.ts";
@@ -19,8 +21,6 @@ import { hasRoom, hasStalled, MAX_DEADLINE_GAP_MS, STALL_CHECK_MS } from "./rule
 const MAX_PASSED_OVER = 32;
 /** A connect takes at least this many round trips: TCP, the startup message, a first query. */
 const CONNECT_ROUND_TRIPS = 3;
-/** How much the round-trip time may rise with each health check, should the server have moved (our choice). */
-const ROUND_TRIP_RISE = 1.25;
 
 export class Pipelines {
   /** Whether pipelining is allowed, and the endpoint's connections support it. */
@@ -30,8 +30,10 @@ export class Pipelines {
    * order is kept: after a migration an outdated statement runs again, later than those behind it.
    */
   readonly takesWrites: boolean;
-  /** An upper bound of the network's round-trip time: the fastest recent answer. */
-  roundTripMs: number = Infinity;
+  readonly delays: AnswerDelays = new AnswerDelays();
+  /** How many texts had their first run here, and the cost of new reads taken together. */
+  newTexts = 0;
+  readonly newReads: StatementCost = unknownCost();
   /** When the newest of the answered statements was sent. */
   answeredUpTo: number = -Infinity;
   readonly #pool: Pool;
@@ -42,6 +44,7 @@ export class Pipelines {
   /** The pipelines of more than one statement. */
   readonly #watched: Pipeline[] = [];
   #isTimerSet = false;
+  #answeredAtCheck = -Infinity;
 
   constructor(pool: Pool, { maxPipeline = 1, maxQueue, pipelineWrites = false }: PoolLimits) {
     this.#pool = pool;
@@ -57,15 +60,20 @@ export class Pipelines {
 
   connected({ connection }: Lease, connectMs: number): void {
     this.isOn = this.#maxDepth > 1 && this.#pool.keeps && connection.pipelines === true;
-    this.recordRoundTrip(connectMs / CONNECT_ROUND_TRIPS);
-  }
-
-  recordRoundTrip(ms: number): void {
-    if (ms < this.roundTripMs) this.roundTripMs = ms;
+    this.delays.recordRoundTrip(connectMs / CONNECT_ROUND_TRIPS);
   }
 
   recordProbe(ms: number): void {
-    this.roundTripMs = Math.min(ms, Math.max(1, this.roundTripMs * ROUND_TRIP_RISE));
+    this.delays.recordProbe(ms);
+  }
+
+  /** Starts the checks. They also go on while a queue is being served, because their timer also shows when the event loop is busy. */
+  watch(): void {
+    if (this.#isTimerSet) return;
+    const { clock } = this.#pool;
+    this.#isTimerSet = true;
+    this.delays.timerSet(clock.now(), STALL_CHECK_MS);
+    clock.background(STALL_CHECK_MS, this.#checkForStalls);
   }
 
   /** Begins a pipeline whose first statement was just sent, and adds the calls that wait. */
@@ -124,7 +132,8 @@ export class Pipelines {
   }
 
   #hasRoom({ lane, depth, costMs }: Pipeline, { cost }: PipelineMember): boolean {
-    return depth < this.#maxDepth && hasRoom(lane, depth, costMs + cost.ms, this.#pool.permits);
+    return depth < this.#maxDepth &&
+      hasRoom(lane, depth, costMs + expectedMs(cost), this.#pool.permits);
   }
 
   #add(pipeline: Pipeline, member: PipelineMember): boolean {
@@ -133,26 +142,24 @@ export class Pipelines {
     this.#pool.counts.pipelined++;
     if (pipeline.depth === 2) {
       this.#watched.push(pipeline);
-      this.#checkLater();
+      this.watch();
     }
     return true;
   }
 
-  #checkLater(): void {
-    if (this.#isTimerSet) return;
-    this.#isTimerSet = true;
-    this.#pool.clock.background(STALL_CHECK_MS, this.#checkForStalls);
-  }
-
   readonly #checkForStalls = (): void => {
     this.#isTimerSet = false;
-    const expectedMs = this.roundTripMs + this.backlogMs;
+    const { roundTripMs, marginMs } = this.delays;
+    const usualMs = roundTripMs + this.backlogMs;
     for (const pipeline of this.#watched) {
-      if (!hasStalled(++pipeline.checksWithoutAnswer, expectedMs)) continue;
+      if (!hasStalled(++pipeline.checksWithoutAnswer, usualMs, marginMs)) continue;
       pipeline.checksWithoutAnswer = 0;
       pipeline.stalled();
     }
-    if (this.#watched.length > 0) this.#checkLater();
+    const isAnswering = this.answeredUpTo > this.#answeredAtCheck;
+    this.#answeredAtCheck = this.answeredUpTo;
+    if (this.#watched.length > 0 || (isAnswering && this.#pool.permits.waiting > 0)) this.watch();
+    else this.delays.timerStopped();
   };
 }
 

@@ -44,3 +44,22 @@ test("after a stall only quick runs bring a text back", () => {
   expect(isQuick(after(5_000, 50, cost, false))).toBe(false);
   expect(isQuick(after(20, 0.1, cost, false))).toBe(true);
 });
+
+test("a pause among thousands of quick runs leaves a text quick; a lasting stall does not", () => {
+  const cost = after(2_000, 0.1);
+  for (let n = 0; n < 10; n++) {
+    recordSlowRun(after(1_000, 0.1, cost));
+    expect(isQuick(cost)).toBe(true);
+  }
+  for (let n = 0; n < 3; n++) recordSlowRun(cost);
+  expect(isQuick(cost)).toBe(false);
+});
+
+test("a new text is as quick as its prior, until its own runs or another new text's tell otherwise", () => {
+  const prior = after(16, 0.1);
+  const fresh = (): StatementCost => ({ ...unknownCost(), prior });
+  const proven = after(16, 0.1, fresh());
+  expect([fresh(), after(1, 8, fresh())].map(isQuick)).toEqual([true, false]);
+  const slow = after(1, 50, fresh());
+  expect([slow, fresh(), proven].map(isQuick)).toEqual([false, false, true]);
+});

@@ -64,6 +64,10 @@ export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Perm
  * Whether a pipeline has stalled. Checks are counted, not time: the sockets are read between two of them, so a blocked
  * event loop is not taken for a slow statement.
  */
-export function hasStalled(checksWithoutAnswer: number, expectedMs: number): boolean {
-  return (checksWithoutAnswer - 1) * STALL_CHECK_MS >= STALL_MS + 2 * expectedMs;
+export function hasStalled(
+  checksWithoutAnswer: number,
+  expectedMs: number,
+  marginMs: number,
+): boolean {
+  return (checksWithoutAnswer - 1) * STALL_CHECK_MS >= STALL_MS + 2 * expectedMs + marginMs;
 }
