@@ -164,6 +164,8 @@ export interface RunOptions {
   readonly prepare: boolean;
   /** Whether the prepared statement may stay on its connection for the next call. @default {`prepare`} */
   readonly mayStay?: boolean;
+  /** @internal The text will probably not come again: nothing of it needs to be looked up or remembered. */
+  readonly isOneOff?: boolean;
   /** @internal It is a part of a stream, or a COPY. */
   readonly transfer?: Transfer;
   /** Whether a query cache between the client and the database may answer with an older result. @default {false} */

@@ -481,7 +481,7 @@ export class Session implements AsyncDisposable {
   }
 
   #writes(call: Call): boolean {
-    const plan = this.#client.plans[this.#client.dialect].get(call.text);
-    return (call.intent ?? plan?.classification.intent) !== "read";
+    const { plans, dialect } = this.#client;
+    return (call.intent ?? planFor(plans, call.text, dialect).classification.intent) !== "read";
   }
 }

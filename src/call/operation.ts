@@ -269,7 +269,10 @@ function optionsOfFirstCopy(operation: Operation): RunOptions {
 function optionsByText(operation: Operation): RunOptions {
   const { statements, queryType } = operation.statement.classification;
   if (statements !== 1 || queryType === "procedure") return SCRIPT[operation.safety];
-  return mayComeFromCache(operation) ? PREPARE_OLD : PREPARE[operation.safety];
+  const { plan: { isOneOff = false }, safety } = operation;
+  const mayBeOld = mayComeFromCache(operation);
+  if (isOneOff) return { prepare: true, safety, mayBeOld, isOneOff };
+  return mayBeOld ? PREPARE_OLD : PREPARE[safety];
 }
 
 /**

@@ -32,7 +32,8 @@ function tableOf(classes: readonly (readonly [characters: string, bit: number])[
 }
 
 function has(code: number, bits: number): boolean {
-  return ((CLASSES[code] ?? 0) & bits) !== 0;
+  // Beyond the end of a text the code is NaN, and one such index makes every lookup here slow.
+  return code < 128 && ((CLASSES[code] ?? 0) & bits) !== 0;
 }
 
 /** Whether the character separates tokens. Only ASCII whitespace does: a no-break space is part of a name. */

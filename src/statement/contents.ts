@@ -53,7 +53,7 @@ export function inspect(span: Span, rules: Rules): Contents {
     if (token === undefined) break;
     switch (token.kind) {
       case "word":
-        if (isMark(tokens[at - 1], ".")) break;
+        if (at > 0 && isMark(tokens[at - 1], ".")) break;
         if (VERBS.has(token.text)) {
           if (verb === "" && sources.scopes.length === 1) verb = token.text;
           if (writes(span, at, rules.dialect)) finding = add(finding, verbFinding(token.text));
@@ -92,7 +92,7 @@ export function inspect(span: Span, rules: Rules): Contents {
     // `U&"…" UESCAPE '!' (…)`
     const isEscaped = token.kind === "encoded" && isWord(tokens[at + 1], "uescape");
     const next = isEscaped ? at + 3 : at + 1;
-    if (isMark(tokens[next], "(") && next < to && isName(token)) {
+    if (next < to && isMark(tokens[next], "(") && isName(token)) {
       const called = findCall(span, at, opened, rules);
       if (typeof called === "object") finding = add(finding, called);
       else if (called !== "") {

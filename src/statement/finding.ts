@@ -52,6 +52,7 @@ function isGraver(one: Finding, other: Finding): boolean {
  * to be combined here too.
  */
 export function add(one: Finding, other: Finding): Finding {
+  if (other === READS) return one;
   const [graver, lesser] = isGraver(other, one) ? [other, one] : [one, other];
   const leavesState = one.leavesState || other.leavesState;
   const doubtful = one.callsUnknown === true || other.callsUnknown === true;

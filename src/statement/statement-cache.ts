@@ -8,6 +8,7 @@
 import type { Classification, Dialect } from "../model/statement.ts";
 import { TextCache } from "../model/text-cache.ts";
 import { classifyTokens } from "./classify.ts";
+import { Doorkeeper } from "./doorkeeper.ts";
 import { scan } from "./lists.ts";
 import { queryIdOf } from "./query-id.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
@@ -36,6 +37,8 @@ export interface Plan {
   readonly refusal?: string | undefined;
   /** How the text begins, ends or needs transactions, if it may. */
   readonly control?: TransactionControl | undefined;
+  /** The text is one of very many and has not come before, so nothing of it is cached. */
+  readonly isOneOff?: boolean;
   /** The usual duration, on any endpoint. It is updated in place with every call. */
   readonly pace: Pace;
   /** The usual duration of several statements that are sent together, of which this is the first. */
@@ -68,6 +71,7 @@ export interface OwnFunctions {
 export interface Plans extends OwnFunctions {
   readonly postgres: TextCache<CachedPlan>;
   readonly mysql: TextCache<CachedPlan>;
+  readonly doorkeeper: Doorkeeper;
   /** By query identifier. */
   readonly costs: Map<number, StatementCost>;
 }
@@ -79,6 +83,7 @@ export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions
     readingFunctions,
     postgres: new TextCache(),
     mysql: new TextCache(),
+    doorkeeper: new Doorkeeper(),
     costs: new Map(),
   };
 }
@@ -100,6 +105,7 @@ function newPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
   const { intent, statements } = classification;
   // A script that mixes transaction control with other statements is classified as unknown.
   const mayControl = intent === "transaction" || intent === "unknown" && statements > 1;
+  const isOneOff = !plans.doorkeeper.admits(text);
   const plan: CachedPlan = {
     text,
     classification,
@@ -108,11 +114,12 @@ function newPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
     refusal,
     control: mayControl ? readTransactionControl(text, dialect) : undefined,
     placeholders: analyse(text, dialect, scanned),
+    isOneOff,
     pace: freshPace(),
     cost: sharedCost(plans, queryIdOf(scanned.tokens)),
     usesLeft: USES_WITH_SHARED_COST,
   };
-  plans[dialect].set(text, plan);
+  if (!isOneOff) plans[dialect].set(text, plan);
   return plan;
 }
 
@@ -137,11 +144,12 @@ export function refusalTogether(
 
 /** Records that a text writes, because a replica refused it. From now on it goes to the primary. */
 export function learnWrite(plans: Plans, plan: Plan, dialect: Dialect): void {
-  const cached = plans[dialect].get(plan.text);
-  if (cached !== plan) return;
+  if (plan.isOneOff !== true && plans[dialect].get(plan.text) !== plan) return;
   const because = "a replica refused to run it";
   plans[dialect].set(plan.text, {
-    ...cached,
+    ...plan,
+    isOneOff: false,
+    usesLeft: 1,
     classification: { ...plan.classification, intent: "write", because },
   });
 }

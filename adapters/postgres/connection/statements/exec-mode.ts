@@ -12,7 +12,7 @@ import { BYTEA } from "../../types/type-oids.ts";
 import { typeHint } from "../../types/typed-value.ts";
 import type { SessionStatus } from "../session-status.ts";
 import { normalise } from "../sql/normalise.ts";
-import { factsOf } from "../sql/text-facts.ts";
+import { factsOf, TextFacts } from "../sql/text-facts.ts";
 import type { Step } from "../step.ts";
 import { type Description, type Descriptions, schemaVersion } from "./descriptions.ts";
 import {
@@ -124,6 +124,7 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
   const parsedBy = known.settings.keyWith(settings);
   // No text contains a NUL.
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
+  if (step.options.isOneOff === true) return asNew(step, key, known, risk);
   const own = cache.find(key, params, now);
   const keeps = !status.isPooled || descriptions.keepsStatements === true;
   const mayPrepare = prepare && mayStay !== false && known.prepares && keeps;
@@ -141,13 +142,10 @@ function choose(step: Step, known: Knowledge, risk: Risk): Plan {
     (risk === "none" && keeps ? undefined : descriptions.find(key, params, now));
   const declared = told && declaredTypes(told, params, raw);
   if (!told || !declared) {
-    const plan = withoutTypes(
-      step,
-      key,
-      known,
-      told && isGuessWrong(told, params, raw) ? "none" : risk,
-    );
-    return plan.mode === "describe" && own === undefined ? bySimilarText(step, plan, known) : plan;
+    const allowed = told && isGuessWrong(told, params, raw) ? "none" : risk;
+    return own === undefined
+      ? asNew(step, key, known, allowed)
+      : withoutTypes(step, key, known, allowed);
   }
   if (own !== undefined) return again(own, declared);
   // The text repeats. Its Parse is the same with a name and without one, and the server tells its types anew.
@@ -171,17 +169,21 @@ function again({ key, description }: Statement, declared: readonly number[]): Pl
   return plan.declaring(declared);
 }
 
-/** In place of a Describe: by what the connection was told of a text that differs only in its literals and comments. */
-function bySimilarText(
-  { text, params, options }: Step,
-  plan: Plan,
-  { cache, now }: Knowledge,
-): Plan {
+/**
+ * For a text that is new to the connection. In place of a Describe it is sent by what the connection was told of a text that
+ * differs only in its literals and comments.
+ */
+function asNew(step: Step, key: string, known: Knowledge, risk: Risk): Plan {
+  const plan = withoutTypes(step, key, known, risk);
+  if (plan.mode !== "describe") return plan;
+  const { text, params, options } = step;
+  const { cache, now } = known;
   const { facts, statement } = plan;
-  const normal = cache.hasMany && text.length <= MAX_CACHED_TEXT ? normalise(text) : text;
+  const isOneOfMany = cache.hasMany || options.isOneOff === true;
+  const normal = isOneOfMany && text.length <= MAX_CACHED_TEXT ? normalise(text) : text;
   if (normal === text || statement === undefined) return plan;
   // No other key begins with a NUL.
-  statement.normalKey = `\0${statement.key.slice(0, -text.length)}\0${normal}`;
+  statement.normalKey = `\0${key.slice(0, -text.length)}\0${normal}`;
   const told = cache.find(statement.normalKey, params, now)?.description;
   const declared = told && declaredTypes(told, params, options.raw === true);
   if (!told || !declared) return plan;
@@ -197,7 +199,7 @@ function withoutTypes(
   risk: Risk,
 ): Plan {
   const { text, params } = step;
-  const facts = factsOf(text);
+  const facts = step.options.isOneOff === true ? new TextFacts(text) : factsOf(text);
   const hints = params.map(typeHint);
   // For a column of texts the server would turn declared bytes into `\x…`.
   const declared = hints.map((hint, i) =>

@@ -208,6 +208,7 @@ export class StatementSender implements Knowledge {
       statement.description = { facts, hints, types, columnValues, at, schema };
       if (normalKey !== undefined) this.cache.add(new Statement(normalKey, statement.description));
     }
+    if (options.isOneOff === true) return;
     if (!isConfirmed || normalKey !== undefined) this.descriptions.add(key, statement.description);
     if (!isConfirmed || !plan.isKnown) this.cache.add(statement);
   }
