@@ -67,7 +67,8 @@ describe.skipIf(whyNoCluster())("many texts", () => {
   test("a text that ran once is not prepared, and one that another connection ran is", async () => {
     await run(1_000, 1_100);
     const other = await connector.connect({ timeoutMs: 10_000 });
-    await run(2_000, 2_001, 1, other).finally(() => other.close());
+    await run(2_000, 2_001, 1, other);
+    await other.close();
     await run(2_000, 2_002);
     expect(await prepared()).toMatchObject([{ n: 2_000 }]);
   });
@@ -105,22 +106,9 @@ describe.skipIf(whyNoCluster())("many texts", () => {
     await cluster.primary.query(
       `create table k ("1" int, "2" date, c1 int, c2 date, "é1" int, "é2" date, "'" int)`,
     );
-    const operands = [
-      ...[
-        "1",
-        "2",
-        "999999999",
-        "2147483648",
-        "1.5",
-        "1e3",
-        ".5",
-        "0x1F",
-        "0xFFFFFFFFF",
-        "1_000_000_000_000",
-      ],
-      ...["'a'", "'--'", "'/*'", `'"'`, "'a''b'", "b'1'", "e'\\''", "$$'$$", '"1"', '"2"', `"'"`],
-      ...["c1", "c2", "é1", "é2", "1::float(24)", "1::float(25)"],
-    ];
+    const operands = `1 2 999999999 2147483648 1.5 1e3 .5 0x1F 0xFFFFFFFFF 1_000_000_000_000
+      'a' '--' '/*' '"' 'a''b' b'1' e'\\'' $$'$$ "1" "2" "'" c1 c2 é1 é2 1::float(24) 1::float(25)`
+      .split(/\s+/);
     const blanks = [" ", "/* ' */", "-- '\n", "/* /* */ ' */", "/*/ -- */"];
     const part = fc.tuple(fc.constantFrom(...blanks), fc.constantFrom(...operands)).map((two) =>
       two.join("")
