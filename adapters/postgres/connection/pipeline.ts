@@ -299,11 +299,10 @@ export class Pipeline {
         step.types = readParameterDescription(bytes, at, end);
         return;
       case MESSAGE.noData:
-        step.source.decoder = this.parts.decoders.none;
-        return;
+        return step.describe(this.parts.decoders.none);
       case MESSAGE.rowDescription:
         try {
-          step.source.decoder = this.parts.decoders.read(bytes, at, end);
+          step.describe(this.parts.decoders.read(bytes, at, end));
         } catch (error) {
           this.end(unreadable(error, "broken"));
         }

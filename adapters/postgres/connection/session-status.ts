@@ -41,6 +41,14 @@ export class SessionStatus implements OutputSettings {
     return !this.isPooled && this.#onlyReads;
   }
 
+  /**
+   * Results may come in the binary format. A server that reports its role is PostgreSQL itself; a pooler may prepare a
+   * statement anew, with other columns; and in another style than ISO the text of a date may be refused as ambiguous.
+   */
+  get allowsBinary(): boolean {
+    return this.#isIso && this.role !== undefined;
+  }
+
   get dateStyle(): string | undefined {
     return this.isOutputChanging ? undefined : this.#parameters.get("DateStyle");
   }
@@ -55,11 +63,13 @@ export class SessionStatus implements OutputSettings {
 
   #role: Role | undefined;
   #onlyReads = false;
+  #isIso = false;
 
   /** Takes a ParameterStatus. */
   set(name = "", value = ""): void {
     if (name === "in_hot_standby") this.#role = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
+    if (name === "DateStyle") this.#isIso = value.startsWith("ISO");
     if (name === "TimeZone") this.isUtc = UTC.test(value);
     if (/^(?:TimeZone|DateStyle|server_encoding)$/.test(name)) this.#parameters.set(name, value);
   }

@@ -11,7 +11,8 @@ import type { RunOptions } from "../../../src/ports.ts";
 import { answerOf, type Reply } from "../protocol/answer.ts";
 import { malformed } from "../protocol/backend.ts";
 import type { BindValue } from "../protocol/frontend.ts";
-import type { RowDecoder, RowSource } from "../types/row-decoder.ts";
+import type { ResultFormats, RowDecoder, RowSource } from "../types/row-decoder.ts";
+import type { SessionStatus } from "./session-status.ts";
 import type { OutputChange } from "./sql/text-facts.ts";
 import type { Plan } from "./statements/plan.ts";
 
@@ -32,6 +33,13 @@ export const COMMAND: RunOptions = {
   protocol: "unnamed",
   safety: "read",
 };
+
+/**
+ * The server refuses to run such a prepared statement once its columns would be others ("cached plan must not change result
+ * type"). Those of FETCH and EXECUTE may change. Comments may stand in front, unless they are nested.
+ */
+const FIXED_RESULT =
+  /^(?:[\s(]|--[^\n\r]*[\n\r]|\/\*(?:[^*/]|\*(?!\/)|\/(?!\*))*\*\/)*(?:select|with|insert|update|delete|merge|values|table)\b/i;
 
 /** How much a result may hold, and what it holds. */
 export interface Limit {
@@ -68,6 +76,9 @@ export class Step implements RowSource {
   /** Made with the first row: most results have one, and a push onto an empty array reserves room for 17. */
   #rows: Row[] | undefined = undefined;
   #isDeferred = false;
+  /** The statement that its Bind names, and the formats that it asks for. */
+  #name = "";
+  #formats: ResultFormats | undefined = undefined;
 
   constructor(text: string, params: readonly unknown[], options: RunOptions, read?: LimitedRead) {
     this.text = text;
@@ -103,6 +114,8 @@ export class Step implements RowSource {
     this.source = source;
     this.values = undefined;
     this.commandsAhead = 0;
+    this.#name = "";
+    this.#formats = undefined;
     if (this.types === undefined && !this.isBound && !this.isSimple) return;
     this.types =
       this.result =
@@ -113,19 +126,40 @@ export class Step implements RowSource {
     if (this.limit) Object.assign(this.limit, { size: 0, exceeded: undefined, droppedBytes: 0 });
   }
 
+  /**
+   * After `begin`: the result formats for its Bind of the statement `name`; `undefined` for texts. They are chosen before the
+   * server answers, so only where the columns are certain.
+   */
+  chooseFormats(name: string, status: SessionStatus): readonly number[] | undefined {
+    const { fixedFor, decoder } = this.source;
+    this.#name = name;
+    if (fixedFor !== name || this.options.raw === true || !status.allowsBinary) return undefined;
+    if (this.outputChange === undefined) this.#formats = decoder?.formats;
+    return this.#formats?.codes;
+  }
+
+  /** Takes a RowDescription or NoData. */
+  describe(decoder: RowDecoder): void {
+    const { source } = this;
+    source.decoder = decoder;
+    if (this.plan?.mode === "prepare" && this.#name !== "" && FIXED_RESULT.test(this.text)) {
+      source.fixedFor = this.#name;
+    } else if (source.fixedFor !== undefined) source.fixedFor = undefined;
+  }
+
   /** Takes a DataRow. Throws what decoding throws. */
   addRow(bytes: Buffer, at: number, end: number): void {
     const { limit, source: { decoder } } = this;
     if (decoder === undefined) throw malformed();
     if (limit?.exceeded !== undefined) return void (limit.droppedBytes += end - at);
     const isRaw = this.options.raw === true;
-    if (this.#rows === undefined) this.#isDeferred = !isRaw && !decoder.begin();
+    if (this.#rows === undefined) this.#isDeferred = !isRaw && decoder.unknownTypes.length > 0;
     // A caller that asks for raw rows knows that they are arrays.
     const row = isRaw
       ? decoder.texts(bytes, at, end) as unknown as Row
       : this.#isDeferred
       ? { message: Buffer.from(bytes.subarray(at, end)) }
-      : decoder.decode(bytes, at, end, this.options.rowMode);
+      : decoder.decode(bytes, at, end, this.options.rowMode, this.#formats);
     if (this.#rows === undefined) this.#rows = [row];
     else this.#rows.push(row);
     if (limit === undefined) return;
@@ -164,7 +198,7 @@ export class Step implements RowSource {
 export function decodeDeferred(result: Result, rowMode: RowMode | undefined): void {
   const { deferred: decoder, rows } = result;
   if (decoder === undefined) return;
-  decoder.begin();
+  decoder.resolveTypes();
   const messages = rows.map(({ message }) => message as Buffer);
   result.rows = messages.map((message) => decoder.decode(message, 0, message.length, rowMode));
   result.deferred = undefined;

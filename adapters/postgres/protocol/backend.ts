@@ -51,10 +51,11 @@ export function malformed(): Failure {
   return lineFailure("PROTOCOL", "answering");
 }
 
-/** As `readInt32BE`, whose check of its argument costs more than the read. */
+/** As `readInt32BE`, whose check of its argument costs more than the read. A byte beyond the end counts as 0. */
 export function int32At(bytes: Buffer, at: number): number {
-  return (bytes[at] ?? 0) << 24 | (bytes[at + 1] ?? 0) << 16 | (bytes[at + 2] ?? 0) << 8 |
-    (bytes[at + 3] ?? 0);
+  return (bytes[at] as number) << 24 | (bytes[at + 1] as number) << 16 |
+    (bytes[at + 2] as number) << 8 |
+    (bytes[at + 3] as number);
 }
 
 /** The count with which the body of a DataRow, RowDescription or ParameterDescription begins. */

@@ -5,7 +5,7 @@
  */
 
 /** PostgreSQL allows six dimensions (`MAXDIM`). */
-const MAX_DIMENSIONS = 6;
+export const MAX_DIMENSIONS = 6;
 
 /** Reads an array literal (PostgreSQL manual, "Array Input and Output Syntax"). */
 export function readArray(

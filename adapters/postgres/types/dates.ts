@@ -11,27 +11,38 @@ const ISO =
   /^(\d{4,})-(\d\d)-(\d\d)(?: (\d\d):(\d\d):(\d\d)(?:\.(\d+))?([+-]\d\d(?::\d\d){0,2})?)?( BC)?$/;
 /** From the last day of February of the year 0. */
 const DAYS_UNTIL_1970 = 719_469;
+const DAYS_IN_400_YEARS = 146_097;
+export const DAY_MS = 86_400_000;
 
 /** Reads as postgres.js does: a `date` is midnight in UTC, and infinity is an invalid `Date`. */
 export function readInstant(text: string): Date {
   // The years from 1000 to 9999 are read by position, which is faster than `new Date(text)`.
   if (text[4] !== "-" || text[0] === "0" || text.endsWith("C")) return dateOf(text, "+00");
   const year = pairAt(text, 0) * 100 + pairAt(text, 2);
-  const month = pairAt(text, 5), day = pairAt(text, 8);
-  // A year that begins in March has its leap day at the end.
-  const years = month > 2 ? year : year - 1;
-  const days = years * 365 + (years >> 2) - (years / 100 | 0) + (years / 400 | 0) +
-    ((153 * ((month + 9) % 12) + 2) / 5 | 0) + day - DAYS_UNTIL_1970;
-  if (text.length === 10) return new Date(days * 86_400_000);
+  const days = daysOf(year, pairAt(text, 5), pairAt(text, 8));
+  if (text.length === 10) return new Date(days * DAY_MS);
   let ms = ((pairAt(text, 11) * 60 + pairAt(text, 14)) * 60 + pairAt(text, 17)) * 1000;
   let at = text[19] === "." ? 20 : 19;
   for (let unit = 100; at < text.length && text.charCodeAt(at) >= 48; unit = unit / 10 | 0) {
     ms += unit * (text.charCodeAt(at++) - 48);
   }
-  if (at === text.length) return new Date(year, month - 1, day, 0, 0, 0, ms);
+  if (at === text.length) return localDate(days, ms);
   const hours = pairAt(text, at + 1) * (text[at] === "-" ? -3_600_000 : 3_600_000);
   const offset = at + 3 === text.length ? hours : offsetMs(text.slice(at));
-  return new Date(days * 86_400_000 + ms - offset);
+  return new Date(days * DAY_MS + ms - offset);
+}
+
+/** The days since 1970, for a year from 1 on. */
+export function daysOf(year: number, month: number, day: number): number {
+  // A year that begins in March has its leap day at the end.
+  const years = month > 2 ? year : year - 1;
+  return years * 365 + (years >> 2) - (years / 100 | 0) + (years / 400 | 0) +
+    ((153 * ((month + 9) % 12) + 2) / 5 | 0) + day - DAYS_UNTIL_1970;
+}
+
+/** When the local clock shows this day since 1970 and this time of the day. */
+export function localDate(days: number, ms: number): Date {
+  return new Date(1970, 0, 1 + days, 0, 0, 0, ms);
 }
 
 function pairAt(text: string, at: number): number {
@@ -48,20 +59,14 @@ function dateOf(text: string, zoneOfDay: string | undefined): Date {
   const [, year, month, day, hour, minute, second, fraction = "", offset, era] = ISO.exec(text) ??
     [];
   const fullYear = era === undefined ? Number(year) : 1 - Number(year);
-  const date = new Date(0);
-  const ms = Number(fraction.padEnd(3, "0").slice(0, 3));
-  const time = [Number(hour ?? 0), Number(minute ?? 0), Number(second ?? 0), ms] as const;
+  // The calendar repeats after 400 years.
+  const cycles = Math.floor((fullYear - 1) / 400);
+  const days = cycles * DAYS_IN_400_YEARS +
+    daysOf(fullYear - 400 * cycles, Number(month), Number(day));
+  const seconds = (Number(hour ?? 0) * 60 + Number(minute ?? 0)) * 60 + Number(second ?? 0);
+  const ms = seconds * 1000 + Number(fraction.padEnd(3, "0").slice(0, 3));
   const zone = hour === undefined ? zoneOfDay : offset;
-  if (zone === undefined) {
-    // The hour first: at midnight of 1970 here another day may have begun.
-    date.setHours(...time);
-    date.setFullYear(fullYear, Number(month) - 1, Number(day));
-    date.setHours(...time);
-    return date;
-  }
-  date.setUTCFullYear(fullYear, Number(month) - 1, Number(day));
-  date.setUTCHours(...time);
-  return new Date(date.getTime() - offsetMs(zone));
+  return zone === undefined ? localDate(days, ms) : new Date(days * DAY_MS + ms - offsetMs(zone));
 }
 
 /** Writes one in UTC. PostgreSQL knows no year 0 and no sign before a year. Throws for an invalid one. */

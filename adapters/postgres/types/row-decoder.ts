@@ -14,12 +14,21 @@ import {
   valueLengthAt,
 } from "../protocol/backend.ts";
 import { readArray, writeArray } from "./arrays.ts";
-import { compileRowReader, readText, type RowReader } from "./compile-row-reader.ts";
 import { isoText } from "./date-styles.ts";
-import { newRow, setColumn } from "./set-column.ts";
+import { binaryReader, readInt4 } from "./rows/binary-format.ts";
+import { readJsonb } from "./rows/documents.ts";
+import {
+  compileRowBuilder,
+  compileRowReader,
+  type RowBuilder,
+  type RowReader,
+} from "./rows/compile.ts";
+import { beginRow, latin1, readAscii, readString } from "./rows/strings.ts";
+import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
+import { setColumn } from "./set-column.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
-import { DATE_TYPES, ELEMENT_TYPES, isOwnType } from "./type-oids.ts";
+import { DATE_TYPES, ELEMENT_TYPES, INT8, isOwnType, JSONB } from "./type-oids.ts";
 import type { UserDefinedTypes } from "./user-defined-types.ts";
 
 /** What a connection's rows are decoded with. */
@@ -32,84 +41,163 @@ export interface Decoding {
 /** Keeps the decoder of a statement's rows. Steps that run one prepared statement share it. */
 export interface RowSource {
   decoder: RowDecoder | undefined;
+  /** The name of the prepared statement that `decoder` describes, if the server never changes its columns. */
+  fixedFor?: string | undefined;
 }
 
-interface Column extends FieldDescription {
-  parser: ((text: string) => unknown) | undefined;
+/** The formats that a Bind asks for, 0 for text and 1 for binary, and the readers that go with them. */
+export class ResultFormats {
+  readonly codes: readonly number[];
+  readonly readers: ValueReader[];
+  /** Until `read` or `build` is compiled, which costs about as much as it saves on so many values. */
+  valuesLeft = 1_000;
+  read: RowReader | undefined = undefined;
+  build: RowBuilder | undefined = undefined;
+
+  constructor(codes: readonly number[], readers: ValueReader[]) {
+    this.codes = codes;
+    this.readers = readers;
+  }
 }
+
+/** Types whose text PostgreSQL itself writes in a narrower form than a compatible server may: int8, numeric, jsonb. */
+const NARROW_READERS: ReadonlyMap<number, ValueReader> = new Map([[INT8, readAscii], [
+  1700,
+  readAscii,
+], [JSONB, readJsonb]]);
 
 /** For one list of columns. */
 export class RowDecoder {
   readonly fields: readonly Field[];
-  readonly #columns: readonly Column[];
+  readonly #columns: readonly FieldDescription[];
+  readonly #names: readonly string[];
   readonly #decoding: Decoding;
-  /** The columns whose type was made in the database, until it is known which of them are arrays. */
-  #unresolved: readonly Column[];
-  #results = 0;
-  #compiled: RowReader | undefined;
+  readonly #allText: ResultFormats;
+  #rawReaders: readonly ValueReader[] | undefined;
+  #formats: ResultFormats | undefined;
+  /** The types that were made in the database, until it is known which of them are arrays. */
+  #unresolved: readonly number[];
 
   constructor(described: readonly FieldDescription[], decoding: Decoding) {
-    const { types, transform } = decoding;
-    this.#decoding = decoding;
-    this.#columns = described.map((field) => ({
-      ...field,
-      name: transform?.column?.(field.name) ?? field.name,
-      parser: types.codecOf(field.type)?.decodeText,
-    }));
-    this.#unresolved = this.#columns.filter(({ type, parser }) => isOwnType(type) && !parser);
-    this.fields = this.#columns.map((column) => fieldOf(column, types));
+    const { types, transform } = this.#decoding = decoding;
+    const columns = this.#columns = transform?.column === undefined
+      ? described
+      : described.map((field) => ({
+        ...field,
+        name: transform.column?.(field.name) ?? field.name,
+      }));
+    this.#names = columns.map(({ name }) => name);
+    this.#allText = new ResultFormats(NONE, columns.map(({ type }) => textReader(type, types)));
+    this.#unresolved = columns.map(({ type }) => type)
+      .filter((type) => isOwnType(type) && !types.codecOf(type)?.decodeText);
+    this.fields = columns.map((column) => fieldOf(column, types));
   }
 
   /** The types of which the server has to be asked before rows are decoded. */
   get unknownTypes(): readonly number[] {
-    if (this.#unresolved.length === 0) return NONE;
-    const { ownTypes, types } = this.#decoding;
-    for (const column of this.#unresolved) column.parser = ownTypes.parserOf(column.type, types);
-    this.#unresolved = this.#unresolved.filter(({ type }) => ownTypes.isNew(type));
-    return this.#unresolved.map(({ type }) => type);
+    return this.#unresolved.length === 0 ? NONE : this.resolveTypes();
   }
 
-  /** Before the first row of a result; `false`: it has unknown types. From the second result on, a reader is compiled. */
-  begin(): boolean {
-    if (this.unknownTypes.length > 0) return false;
-    if (++this.#results === 2 && this.#decoding.transform === undefined) {
-      this.#compiled = compileRowReader(this.#columns, this.#decoding.types);
+  /** Takes over what the connector has learned of user-defined types. Returns those that are still unknown. */
+  resolveTypes(): readonly number[] {
+    const { ownTypes, types } = this.#decoding;
+    for (const [i, { type }] of this.#columns.entries()) {
+      if (!this.#unresolved.includes(type)) continue;
+      this.#allText.readers[i] = parsingReader(ownTypes.parserOf(type, types));
     }
-    return true;
+    return this.#unresolved = this.#unresolved.filter((type) => ownTypes.isNew(type));
+  }
+
+  /** The fastest formats, for a result of PostgreSQL's that is certain to have these columns. `undefined`: it has unknown types. */
+  get formats(): ResultFormats | undefined {
+    return this.#formats ??= this.unknownTypes.length > 0 ? undefined : this.#chooseFormats();
+  }
+
+  #chooseFormats(): ResultFormats {
+    const { types } = this.#decoding;
+    const binary = this.#columns.map(({ type }) => binaryReader(type, types));
+    const narrow = this.#columns.map(({ type }) =>
+      types.isBuiltIn(type) ? NARROW_READERS.get(type) : undefined
+    );
+    return new ResultFormats(
+      binary.some(Boolean) ? binary.map((read) => read === undefined ? 0 : 1) : NONE,
+      this.#allText.readers.map((read, i) => binary[i] ?? narrow[i] ?? read),
+    );
   }
 
   /** Throws a `Failure` if the message does not go with the columns, and what a codec or a transform throws. */
-  decode(bytes: Buffer, at: number, end: number, rowMode?: RowMode): Row {
-    const isArray = rowMode === "array";
-    if (
-      this.#compiled !== undefined && !isArray && countIn(bytes, at, end) === this.#columns.length
-    ) {
-      return this.#compiled(bytes, at + 7, end);
+  decode(
+    bytes: Buffer,
+    at: number,
+    end: number,
+    rowMode?: RowMode,
+    formats: ResultFormats = this.#allText,
+  ): Row {
+    const { read, readers } = formats;
+    if (countIn(bytes, at, end) !== readers.length) throw malformed();
+    beginRow(end);
+    if (read !== undefined && rowMode !== "array") return read(bytes, at + 7, end, readers);
+    return this.#rowOf(readValues(bytes, at, end, readers), rowMode, formats);
+  }
+
+  #rowOf(values: unknown[], rowMode: RowMode | undefined, formats: ResultFormats): Row {
+    const { transform } = this.#decoding;
+    const change = transform?.value, finish = transform?.row;
+    if (change !== undefined) {
+      for (let i = 0; i < values.length; i++) {
+        values[i] = change(values[i], this.#columns[i] as FieldDescription);
+      }
     }
-    const texts = this.texts(bytes, at, end);
-    const { value, row: finish } = this.#decoding.transform ?? {};
-    const row = newRow(rowMode);
-    let i = 0;
-    for (const column of this.#columns) {
-      const { name, parser } = column;
-      const text = texts[i++] ?? null;
-      const read = text === null || parser === undefined ? text : parser(text);
-      setColumn(row, name, value === undefined ? read : value(read, column));
+    // A caller that asks for arrays knows that it gets them.
+    if (rowMode === "array") return values as unknown as Row;
+    if (formats.valuesLeft > 0 && (formats.valuesLeft -= values.length) <= 0) {
+      this.#compile(formats);
     }
-    return finish === undefined || isArray ? row : finish(row);
+    const row = formats.build?.(values) ?? assign(this.#names, values);
+    return finish === undefined ? row : finish(row);
+  }
+
+  #compile(formats: ResultFormats): void {
+    const { value, row } = this.#decoding.transform ?? {};
+    const variant = [Number(formats === this.#allText), ...this.#columns.map(({ type }) => type)];
+    if (value === undefined && row === undefined) {
+      formats.read = compileRowReader(this.#names, variant);
+    }
+    if (formats.read === undefined) formats.build = compileRowBuilder(this.#names);
   }
 
   /** The row as the texts that the server wrote. */
-  texts(bytes: Buffer, at: number, end: number): (string | null)[] {
+  texts(bytes: Buffer, at: number, end: number): unknown[] {
     if (countIn(bytes, at, end) !== this.#columns.length) throw malformed();
-    const texts = new Array<string | null>(this.#columns.length);
-    for (let i = 0, from = at + 7; i < texts.length; i++) {
-      const length = valueLengthAt(bytes, from, end);
-      from += 4;
-      texts[i] = length < 0 ? null : readText(bytes, from, from += length);
-    }
-    return texts;
+    beginRow(end);
+    return readValues(bytes, at, end, this.#rawReaders ??= this.#columns.map(() => readString));
   }
+}
+
+/** One loop for all statements: the engine has optimized it before a new statement's first row. */
+function readValues(
+  bytes: Buffer,
+  at: number,
+  end: number,
+  readers: readonly ValueReader[],
+): unknown[] {
+  const values = new Array<unknown>(readers.length);
+  for (let i = 0, from = at + 7; i < readers.length; i++) {
+    const length = valueLengthAt(bytes, from, end), read = readers[i] as ValueReader;
+    from += 4;
+    if (length < 0) values[i] = null;
+    // The most frequent readers by their names, so that they can be inlined.
+    else if (read === readInt4) values[i] = readInt4(bytes, from, from += length);
+    else if (read === readString) values[i] = readString(bytes, from, from += length);
+    else values[i] = read(bytes, from, from += length);
+  }
+  return values;
+}
+
+function assign(names: readonly string[], values: readonly unknown[]): Row {
+  const row: Row = {};
+  for (let i = 0; i < names.length; i++) setColumn(row, names[i] as string, values[i]);
+  return row;
 }
 
 const NONE: readonly number[] = [];
@@ -118,7 +206,7 @@ const NONE: readonly number[] = [];
 function fieldOf(described: FieldDescription, { settings }: TypeMap): Field {
   const { name, type, table, number: column, size, modifier } = described;
   const field = Object.defineProperty({ name, type }, "origin", {
-    get: () => ({ table, column, size, modifier }),
+    value: { table, column, size, modifier },
   });
   const element = ELEMENT_TYPES.get(type);
   if (!DATE_TYPES.includes(element ?? type)) return field;
@@ -148,7 +236,7 @@ export class RowDecoders {
 
   /** The decoder for a RowDescription. */
   read(bytes: Buffer, at: number, end: number): RowDecoder {
-    const message = bytes.toString("latin1", at + 5, end);
+    const message = latin1(bytes, at + 5, end);
     const known = this.#byMessage.get(message);
     if (known !== undefined) return known;
     const decoder = new RowDecoder(readRowDescription(bytes, at, end), this.#decoding);

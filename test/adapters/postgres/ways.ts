@@ -9,7 +9,6 @@ import type { PostgresOptions } from "../../../adapters/postgres/mod.ts";
 /** Options that lead a statement each way. */
 export const WAYS: readonly (readonly [string, Omit<PostgresOptions, "url">])[] = [
   ["prepared", {}],
-  // With a transform, even one that does nothing, no row reader is compiled.
   ["with a transform", { transform: {} }],
   ["unprepared", { prepare: false }],
 ];

@@ -1,0 +1,94 @@
+/**
+ * Reads values in the binary format (the types' `send` functions), for the types where server and client together spend less
+ * on it than on the text. Each reader gives what the type's codec gives for the text.
+ *
+ * Floats stay texts: with `extra_float_digits` below 1 their text is rounded, and the server does not report that setting.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { int32At, malformed, valueLengthAt } from "../../protocol/backend.ts";
+import { MAX_DIMENSIONS } from "../arrays.ts";
+import { DAY_MS, localDate } from "../dates.ts";
+import type { TypeMap } from "../type-map.ts";
+import { BYTEA, DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "../type-oids.ts";
+import { readString, readUuid } from "./strings.ts";
+import type { ValueReader } from "./text-format.ts";
+
+/** PostgreSQL counts from the year 2000. */
+const EPOCH_DAYS = 10_957;
+/** text and varchar: both formats have the same bytes, but an array's text has to be quoted and scanned. */
+const STRING_TYPES: readonly number[] = [25, 1043];
+
+const READERS: ReadonlyMap<number, ValueReader> = new Map<number, ValueReader>([
+  [BYTEA, readBytes],
+  [23, readInt4],
+  [2950, readUuid],
+  // Infinity is the largest integer, and so an invalid `Date` as from its text.
+  [DATE, (bytes, from, to) => new Date((readInt4(bytes, from, to) + EPOCH_DAYS) * DAY_MS)],
+  [TIMESTAMP, readTimestamp],
+  [TIMESTAMPTZ, (bytes, from, to) => new Date(readMs(bytes, from, to))],
+]);
+
+/** `undefined`: the type is to come as text. */
+export function binaryReader(type: number, types: TypeMap): ValueReader | undefined {
+  const element = ELEMENT_TYPES.get(type);
+  if (!types.isBuiltIn(type) || !types.isBuiltIn(element ?? type)) return undefined;
+  if (element === undefined) return READERS.get(type);
+  const read = STRING_TYPES.includes(element) ? readString : READERS.get(element);
+  return read && ((bytes, from, to) => readBinaryArray(bytes, from, to, read));
+}
+
+export function readInt4(bytes: Buffer, from: number, to: number): number {
+  if (to !== from + 4) throw malformed();
+  return int32At(bytes, from);
+}
+
+function readBytes(bytes: Buffer, from: number, to: number): Buffer {
+  const copy = Buffer.allocUnsafe(to - from);
+  bytes.copy(copy, 0, from, to);
+  return copy;
+}
+
+/** Microseconds in 64 bits, as milliseconds since 1970, rounded down. 2^32 µs are 4,294,967 ms and 296 µs. */
+function readMs(bytes: Buffer, from: number, to: number): number {
+  if (to !== from + 8) throw malformed();
+  const high = int32At(bytes, from), low = int32At(bytes, from + 4) >>> 0;
+  return high * 4_294_967 + Math.floor((high * 296 + low) / 1000) + EPOCH_DAYS * DAY_MS;
+}
+
+function readTimestamp(bytes: Buffer, from: number, to: number): Date {
+  const ms = readMs(bytes, from, to), days = Math.floor(ms / DAY_MS);
+  return localDate(days, ms - days * DAY_MS);
+}
+
+/** The number of dimensions, flags, the elements' type; each dimension's size and lower bound; the elements (`array_send`). */
+function readBinaryArray(bytes: Buffer, from: number, to: number, read: ValueReader): unknown[] {
+  const dimensions = int32At(bytes, from);
+  let at = from + 12 + 8 * dimensions;
+  if (dimensions < 0 || dimensions > MAX_DIMENSIONS || at > to) throw malformed();
+  if (dimensions === 0) return [];
+  let count = 1;
+  for (let i = 0; i < dimensions; i++) count *= int32At(bytes, from + 12 + 8 * i) >>> 0;
+  if (count === 0 || at + 4 * count > to) throw malformed();
+  let items = new Array<unknown>(count);
+  for (let i = 0; i < count; i++) {
+    const length = valueLengthAt(bytes, at, to);
+    at += 4;
+    if (length < 0) items[i] = null;
+    else if (read === readInt4) items[i] = readInt4(bytes, at, at += length);
+    else items[i] = read(bytes, at, at += length);
+  }
+  for (let i = dimensions - 1; i > 0; i--) {
+    items = grouped(items, int32At(bytes, from + 12 + 8 * i));
+  }
+  return items;
+}
+
+function grouped(items: readonly unknown[], size: number): unknown[] {
+  return Array.from(
+    { length: items.length / size },
+    (_, i) => items.slice(i * size, (i + 1) * size),
+  );
+}

@@ -1,0 +1,55 @@
+/**
+ * JSON from a row's bytes, with the values of `parseDocument`. That searches each text for numbers that a double may not
+ * hold; here a sample of the bytes shows that most texts have none.
+ *
+ * @module
+ */
+
+import type { Buffer } from "node:buffer";
+import { parseDocument } from "../../../wire/exact-json.ts";
+import { readSmallJson } from "./small-json.ts";
+import { readString } from "./strings.ts";
+
+const PLUS = 43, MINUS = 45, POINT = 46, ZERO = 48, NINE = 57;
+/** As in `exact-json.ts`: the digits of a number that may be rounded, and of an exponent that may be out of range. */
+const LONG_NUMBER = 16, LONG_EXPONENT = 3;
+/** Beyond this size `JSON.parse` is as fast on Bun, and nearly so on Node. */
+const MAX_SMALL_BYTES = 160;
+
+export function readJson(bytes: Buffer, from: number, to: number): unknown {
+  return readDocument(bytes, from, to, LONG_EXPONENT);
+}
+
+/** For PostgreSQL's own jsonb, whose numbers have no exponent (`numeric_out`). */
+export function readJsonb(bytes: Buffer, from: number, to: number): unknown {
+  return readDocument(bytes, from, to, LONG_NUMBER);
+}
+
+function readDocument(bytes: Buffer, from: number, to: number, stride: number): unknown {
+  const small = to - from <= MAX_SMALL_BYTES ? readSmallJson(bytes, from, to) : undefined;
+  if (small !== undefined) return small;
+  const text = readString(bytes, from, to);
+  return mayBeRounded(bytes, from, to, stride) ? parseDocument(text) : JSON.parse(text);
+}
+
+/** Meets each run of at least `stride` digits. */
+function mayBeRounded(bytes: Buffer, from: number, to: number, stride: number): boolean {
+  for (let at = from + stride - 1; at < to; at += stride) {
+    if (!isOfNumber(bytes[at] as number)) continue;
+    let start = at;
+    while (start > from && isOfNumber(bytes[start - 1] as number)) start--;
+    while (at < to && isOfNumber(bytes[at] as number)) at++;
+    if (at - start >= LONG_NUMBER) return true;
+    if (stride > LONG_EXPONENT || at - start < LONG_EXPONENT) continue;
+    if (bytes[start - 1] === PLUS || bytes[start - 1] === MINUS) start--;
+    // A digit, and `e` or `E`.
+    if (((bytes[start - 1] as number) | 32) === 101 && isOfNumber(bytes[start - 2] as number)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+function isOfNumber(byte: number): boolean {
+  return byte <= NINE && (byte >= ZERO || byte === POINT);
+}
