@@ -20,6 +20,7 @@ const SHORT_TEXT = 40;
 const PROTOCOL_3_0 = 0x30000;
 const SSL_REQUEST_CODE = 80_877_103;
 const [TEXT_FORMAT, BINARY_FORMAT] = [0, 1];
+const ALL_TEXT: readonly number[] = [];
 
 /** Encodes messages one after the other. A socket may still hold what was taken, so only `clear` lets it be overwritten. */
 export class MessageWriter {
@@ -91,9 +92,14 @@ export class MessageWriter {
     return this.#ofString("D", kind + name);
   }
 
-  /** Bind of a statement to a portal. All results come in the text format. */
-  bind(name: string, values: readonly BindValue[], portal = ""): this {
-    let size = 8 + portal.length + name.length + 16 * values.length;
+  /** Bind of a statement to a portal. `results`: the format of each column; none for texts. */
+  bind(
+    name: string,
+    values: readonly BindValue[],
+    portal = "",
+    results: readonly number[] = ALL_TEXT,
+  ): this {
+    let size = 8 + portal.length + name.length + 16 * values.length + 2 * results.length;
     let formats = 0;
     for (let i = 0; i < values.length; i++) {
       const value = values[i];
@@ -112,7 +118,9 @@ export class MessageWriter {
     }
     at = putInt16(bytes, at, values.length);
     for (let i = 0; i < values.length; i++) at = putValue(bytes, at, values[i] ?? null);
-    return this.#finish(putInt16(bytes, at, 0));
+    at = putInt16(bytes, at, results.length);
+    for (let i = 0; i < results.length; i++) at = putInt16(bytes, at, results[i] ?? TEXT_FORMAT);
+    return this.#finish(at);
   }
 
   /** Execute of a portal. 0 rows means all. */

@@ -163,7 +163,7 @@ export class StatementSender implements Knowledge {
       transfer.portal.source = step.source;
       return void writes.bind(name, values, portal).execute(1, portal);
     }
-    writes.bind(name, values);
+    writes.bind(name, values, "", step.chooseFormats(name, this.status));
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     if (mode === "prepared" && isPooled) writes.describe("P");
     // One row more shows that there are too many.
