@@ -17,7 +17,8 @@ import { isWorkerd } from "./workerd.ts";
 const YES = 83; // S
 const NO = 78; // N
 const ALPN = "postgresql";
-const LANDING_SIZE = 65_536;
+/** workerd allocates it for each read. Elsewhere there is one, and a large result takes a few reads (our choice). */
+const LANDING_SIZE = isWorkerd ? 65_536 : 262_144;
 /** Room for a login's answers and for a few rows (our choice). */
 const SMALL_LANDING_SIZE = 4_096;
 

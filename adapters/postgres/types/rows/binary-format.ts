@@ -47,7 +47,8 @@ export function readInt4(bytes: Buffer, from: number, to: number): number {
 
 function readBytes(bytes: Buffer, from: number, to: number): Buffer {
   const copy = Buffer.allocUnsafe(to - from);
-  bytes.copy(copy, 0, from, to);
+  // `Buffer.copy` takes a fifth longer on Node and Deno.
+  copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
   return copy;
 }
 
