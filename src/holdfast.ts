@@ -74,7 +74,7 @@ export class Holdfast implements AsyncDisposable {
     this.#scoped = client.currentSession = new CurrentSession(client.runtime);
   }
 
-  get #current(): Session {
+  #current(): Session {
     return this.#scoped.get() ?? this.#root;
   }
 
@@ -98,7 +98,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    return this.#current.query<R>(statement, params, options);
+    return this.#current().query<R>(statement, params, options);
   }
 
   /** As `query`, but always on the primary. */
@@ -107,7 +107,7 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    return this.#current.execute<R>(statement, params, options);
+    return this.#current().execute<R>(statement, params, options);
   }
 
   /**
@@ -120,17 +120,17 @@ export class Holdfast implements AsyncDisposable {
     params?: readonly unknown[],
     options?: StreamOptions,
   ): AsyncIterableIterator<R> {
-    return this.#current.stream<R>(statement, params, options);
+    return this.#current().stream<R>(statement, params, options);
   }
 
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
-    return this.#current.transferHost;
+    return this.#current().transferHost;
   }
 
   /** Runs a template. Each `${value}` becomes a parameter, each nested fragment a part of the text. */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.#current.sql<R>(strings, ...values);
+    return this.#current().sql<R>(strings, ...values);
   }
 
   /** Runs `work` in a transaction. It is committed when `work` returns, and rolled back when `work` throws. */
@@ -138,12 +138,12 @@ export class Holdfast implements AsyncDisposable {
     work: (tx: Transaction) => Promise<T>,
     options?: TransactionOptions,
   ): Promise<T> {
-    return this.#current.transaction(work, options);
+    return this.#current().transaction(work, options);
   }
 
   /** Runs several statements in one transaction: all of them are committed, or none. */
   batch(statements: readonly BatchStatement[], options?: BatchOptions): Promise<Result[]> {
-    return this.#current.batch(statements, options);
+    return this.#current().batch(statements, options);
   }
 
   /**
@@ -162,8 +162,8 @@ export class Holdfast implements AsyncDisposable {
     second?: ReserveOptions,
   ): Promise<T | ReservedConnection> {
     return typeof first === "function"
-      ? this.#current.reserve(first, second)
-      : this.#current.reserve(first);
+      ? this.#current().reserve(first, second)
+      : this.#current().reserve(first);
   }
 
   /**
@@ -248,7 +248,7 @@ export class Holdfast implements AsyncDisposable {
 
   /** The table that holds the tokens of exactly-once writes. */
   get tokens(): Tokens {
-    return this.#current.tokens;
+    return this.#current().tokens;
   }
 
   /** Statistics of all endpoints, from memory: no query is sent. */

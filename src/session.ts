@@ -165,7 +165,7 @@ export class Session implements AsyncDisposable {
       throw new UsageError("transaction() needs a function: transaction(async (tx) => { … })");
     }
     let call = this.#transactionCall(options, TRANSACTION_KEYS);
-    if (!this.#isReady) {
+    if (!this.#isReady()) {
       call = await this.#ready(() => this.#transactionCall(options, TRANSACTION_KEYS));
     }
     startBackgroundTasks(this.#client);
@@ -190,7 +190,9 @@ export class Session implements AsyncDisposable {
     options: BatchOptions = NO_OPTIONS,
   ): Promise<Result[]> {
     let call = this.#transactionCall(options, BATCH_KEYS);
-    if (!this.#isReady) call = await this.#ready(() => this.#transactionCall(options, BATCH_KEYS));
+    if (!this.#isReady()) {
+      call = await this.#ready(() => this.#transactionCall(options, BATCH_KEYS));
+    }
     const texts = readBatch(this.#client, statements);
     startBackgroundTasks(this.#client);
     const batch = sendBatch(this.#scope(), this.#has, texts, {
@@ -241,7 +243,7 @@ export class Session implements AsyncDisposable {
     if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
     this.#scope();
     startBackgroundTasks(this.#client);
-    return this.#isReady ? undefined : this.#ready(terms);
+    return this.#isReady() ? undefined : this.#ready(terms);
   }
 
   #transactionCall(options: TransactionOptions, keys: readonly string[]): MarkedTransaction {
@@ -288,7 +290,7 @@ export class Session implements AsyncDisposable {
     // The caller then uses a transaction, which has them.
     if (this.#defaults.settings !== undefined) return undefined;
     const make = (): MarkedTransaction => this.#transactionCall(options, TRANSACTION_KEYS);
-    const call = this.#isReady ? make() : await this.#ready(make);
+    const call = this.#isReady() ? make() : await this.#ready(make);
     startBackgroundTasks(this.#client);
     const given = readSql(this.#client, text, params);
     return await this.#has.transactions?.queryReadOnly(this.#scope(), given, call, read);
@@ -392,11 +394,11 @@ export class Session implements AsyncDisposable {
    * rejections.
    */
   #run<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {
-    if (this.#isReady) return this.#runNow<R>(makeCall);
+    if (this.#isReady()) return this.#runNow<R>(makeCall);
     return this.#ready(makeCall).then((call) => this.#runNow<R>(() => call));
   }
 
-  get #isReady(): boolean {
+  #isReady(): boolean {
     return this.#bookmarks?.isReady !== false;
   }
 

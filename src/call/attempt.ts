@@ -138,7 +138,7 @@ export class Attempt<R>
   }
 
   /** Asked anew each time: the text may have turned out slow while the call waited. */
-  get #isQuick(): boolean {
+  #isQuick(): boolean {
     return (this.lane === "read" || this.lane === "write") && isQuick(this.cost);
   }
 
@@ -152,7 +152,7 @@ export class Attempt<R>
       if (this.operation.signal.aborted) return this.abort();
       this.#pool.abortListeners.add(this.operation.signal, this);
     }
-    if (this.#isQuick) this.#pool.bulkhead.quickAt = this.operation.now;
+    if (this.#isQuick()) this.#pool.bulkhead.quickAt = this.operation.now;
     if (this.lane === "read" && this.#pool.pipelines.addArrival(this)) {
       return this.#arm(this.operation.now);
     }
@@ -188,7 +188,9 @@ export class Attempt<R>
     const { lease } = pipeline;
     const operation = this.operation;
     const hasWaited = this.#acquireBy !== undefined;
-    if (hasWaited && !(this.#isQuick && mayJoin(this.#client, this.#endpoint, operation, lease))) {
+    if (
+      hasWaited && !(this.#isQuick() && mayJoin(this.#client, this.#endpoint, operation, lease))
+    ) {
       return false;
     }
     if (!sendPipelined(this.#endpoint, pipeline, operation)) return false;
@@ -342,7 +344,7 @@ export class Attempt<R>
         this.#fail(localFailure);
       });
     }
-    if (this.#isQuick && this.#early === undefined) {
+    if (this.#isQuick() && this.#early === undefined) {
       const pipeline = new Pipeline(this.#pool, lease, this, this.#runAt);
       if (sendPipelined(this.#endpoint, pipeline, this.operation)) {
         this.#pipeline = pipeline;

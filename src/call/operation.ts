@@ -186,7 +186,13 @@ export function runOn<R>(connection: Connection, operation: Operation): Promise<
     : runBatchOn<R>(connection, batch, runOptionsFor(operation));
 }
 
-const OPENED: Promise<Answer<never>> = Promise.resolve({ rows: [], fields: [], rowsAffected: 0 });
+/** With a command, because a result without one is slow to make (`to-result.ts`). */
+const OPENED: Promise<Answer<never>> = Promise.resolve({
+  rows: [],
+  fields: [],
+  rowsAffected: 0,
+  command: "",
+});
 
 async function runScriptOn<R>(
   connection: Connection,

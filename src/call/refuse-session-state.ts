@@ -19,8 +19,8 @@ import type { Batch, Operation, PinnedConnection } from "./operation.ts";
 /** The parts of a call that decide whether its session state would be lost. */
 interface StateCall {
   readonly pinnedConnection?: PinnedConnection;
-  readonly isControl?: boolean;
-  readonly batch?: Batch;
+  readonly isControl?: boolean | undefined;
+  readonly batch?: Batch | undefined;
 }
 
 /** Refuses a single call that only leaves session state, such as `SET`: the next call may run on another connection. */

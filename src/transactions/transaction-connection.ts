@@ -61,6 +61,7 @@ export class TransactionConnection {
   readonly #scope: SessionScope;
   readonly #call: TransactionCall;
   readonly #deadlineAt: number;
+  readonly #isTraced: boolean;
   /** The BEGIN that was not sent yet. */
   #begin: QueuedStatement | undefined;
 
@@ -68,6 +69,7 @@ export class TransactionConnection {
     this.#scope = scope;
     this.#call = call;
     this.#deadlineAt = deadlineAt;
+    this.#isTraced = scope.client.settings.tracer !== undefined;
     this.pinned = {
       endpoint: undefined,
       lease: undefined,
@@ -207,7 +209,7 @@ export class TransactionConnection {
         { attempts: 1, endpoint: endpoint.id, kind: "unavailable" },
       );
     }
-    if (this.#remainingMs <= 0) {
+    if (this.#remainingMs() <= 0) {
       this.destroy();
       throw tooLate(this.#call.timeoutMs, { attempts: 1, endpoint: endpoint.id });
     }
@@ -228,7 +230,7 @@ export class TransactionConnection {
     this.#giveBack("release");
   }
 
-  get #remainingMs(): number {
+  #remainingMs(): number {
     return Math.max(0, this.#deadlineAt - this.#scope.client.runtime.clock.now());
   }
 
@@ -277,10 +279,6 @@ export class TransactionConnection {
     return group;
   }
 
-  get #isTraced(): boolean {
-    return this.#scope.client.settings.tracer !== undefined;
-  }
-
   #trace(statements: readonly QueuedStatement[]): void {
     const { client } = this.#scope;
     for (const statement of statements) {
@@ -299,7 +297,7 @@ export class TransactionConnection {
   }
 
   #callsOf(group: readonly QueuedStatement[], begin?: QueuedStatement): PinnedCall[] {
-    const remainingMs = this.#remainingMs;
+    const remainingMs = this.#remainingMs();
     const calls: PinnedCall[] = [];
     if (begin !== undefined) calls.push(callOf(begin, this.#call, this.pinned, remainingMs));
     for (const statement of group) {
@@ -324,14 +322,14 @@ export class TransactionConnection {
     return isKnown && statement.toError !== undefined ? statement.toError(told) : told;
   }
 
-  get #beginTexts(): readonly [string, ...string[]] {
+  #beginTexts(): readonly [string, ...string[]] {
     const call = this.#call;
     const terms = call.isSecondCopy === true ? { ...call, readOnly: true } : call;
     return beginTexts(this.#scope.client.dialect, terms);
   }
 
   #beginStatement(): QueuedStatement {
-    const statement = { call: controlCall(this.#beginTexts[0]), isBegin: true };
+    const statement = { call: controlCall(this.#beginTexts()[0]), isBegin: true };
     if (this.#isTraced) this.#trace([statement]);
     return statement;
   }
@@ -340,7 +338,7 @@ export class TransactionConnection {
   #route(
     begin: QueuedStatement,
     run = (): Promise<unknown> =>
-      query(this.#scope, callOf(begin, this.#call, this.pinned, this.#remainingMs)),
+      query(this.#scope, callOf(begin, this.#call, this.pinned, this.#remainingMs())),
   ): Promise<unknown> {
     return begin.trace === undefined
       ? run()
@@ -352,7 +350,7 @@ export class TransactionConnection {
     const begin = this.#beginStatement();
     await this.#route(begin);
     endStatement(begin);
-    for (const text of this.#beginTexts.slice(1)) {
+    for (const text of this.#beginTexts().slice(1)) {
       // MySQL: the first statement may have set the isolation level for the whole session, which is not used again.
       this.pinned.tainted = true;
       try {
@@ -365,7 +363,7 @@ export class TransactionConnection {
   }
 
   #isOnReadOnly(): Promise<boolean> {
-    return isBegunOnReadOnly(this.#scope, this.#call, this.pinned, this.#remainingMs);
+    return isBegunOnReadOnly(this.#scope, this.#call, this.pinned, this.#remainingMs());
   }
 
   async #leaveIfReadOnly(): Promise<void> {
