@@ -153,7 +153,7 @@ export class Attempt<R>
       this.#pool.abortListeners.add(this.operation.signal, this);
     }
     if (this.#isQuick()) this.#pool.bulkhead.quickAt = this.operation.now;
-    if (this.lane === "read" && this.#pool.pipelines.addArrival(this)) {
+    if (this.#isQuick() && this.#pool.pipelines.addArrival(this)) {
       return this.#arm(this.operation.now);
     }
     const lease = this.operation.pinnedConnection?.lease ??

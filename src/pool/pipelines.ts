@@ -39,8 +39,9 @@ export class Pipelines {
   readonly #pool: Pool;
   readonly #maxDepth: number;
   readonly #maxQueue: number;
-  /** The pipeline of reads that was begun last; it may not have been written yet. */
-  #newest: Pipeline | undefined;
+  /** The pipelines that were begun last; they may not have been written yet. */
+  #newestOfReads: Pipeline | undefined;
+  #newestOfWrites: Pipeline | undefined;
   /** The pipelines of more than one statement. */
   readonly #watched: Pipeline[] = [];
   #isTimerSet = false;
@@ -78,22 +79,26 @@ export class Pipelines {
 
   /** Begins a pipeline whose first statement was just sent, and adds the calls that wait. */
   begin(pipeline: Pipeline): void {
-    if (pipeline.lane === "read") this.#newest = pipeline;
+    if (pipeline.lane === "read") this.#newestOfReads = pipeline;
+    else this.#newestOfWrites = pipeline;
     if (this.#pool.permits.waiting > 0) this.#addWaiting(pipeline);
   }
 
-  /** Adds a read that has just arrived to the newest pipeline; `false`: it needs a connection. */
+  /** Adds a quick statement that has just arrived to the newest pipeline of its lane; `false`: it needs a connection. */
   addArrival(member: PipelineMember): boolean {
-    const pipeline = this.#newest;
+    const isRead = member.lane === "read";
+    const pipeline = isRead ? this.#newestOfReads : this.#newestOfWrites;
     if (pipeline === undefined || pipeline.hasAnswered) return false;
     const { permits, generation } = this.#pool;
     if (pipeline.lease.generation !== generation || queued(permits) >= this.#maxQueue) return false;
     if (permits.waiting > 0 && this.#keepsOrder) return false;
-    return this.#hasRoom(pipeline, member) && this.#add(pipeline, member);
+    if (!fitsInto(pipeline, member) || !this.#hasRoom(pipeline, member)) return false;
+    return (isRead || !this.#mayHoldLocks()) && this.#add(pipeline, member);
   }
 
   ended(pipeline: Pipeline): void {
-    if (this.#newest === pipeline) this.#newest = undefined;
+    if (this.#newestOfReads === pipeline) this.#newestOfReads = undefined;
+    if (this.#newestOfWrites === pipeline) this.#newestOfWrites = undefined;
     if (pipeline.depth > 1) this.#watched.splice(this.#watched.indexOf(pipeline), 1);
   }
 
