@@ -161,7 +161,7 @@ export interface PoolOptions {
    */
   readonly allowExitOnIdle?: boolean;
   /**
-   * Whether quick writes are pipelined too, while all connections are busy. For writes that never wait for locks, such as
+   * Whether quick writes are pipelined too, while statements outnumber connections. For writes that never wait for locks, such as
    * appends: one that waits holds up as many as seven others, and they share its timeout or broken connection.
    * @default {false}
    */

@@ -37,6 +37,8 @@ const LOOKUP_MS = 0.04;
 const LOOKUP_CONNECTIONS = 3;
 /** The most writes in one pipeline: if its connection breaks, the outcome of each is unknown (our choice). */
 const MAX_WRITES = 8;
+/** A write of at most this cost waits for no disk. Such writes are packed once there are more statements than connections. */
+const CHEAP_WRITE_MS = 0.1;
 /** A write is cancelled only together with the others of its pipeline, so their deadlines may differ by this at most. */
 export const MAX_DEADLINE_GAP_MS: number = 50;
 /** A call with less time could not afford to wait behind a stalled statement. */
@@ -53,8 +55,11 @@ export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Perm
   const { inUse, pipelined, waiting, allowed } = permits;
   const all = inUse + pipelined + waiting;
   const isBelowEvenShare = depth * allowed < all;
-  // Commits on several connections share an fsync, those of one pipeline do not: every connection is used first.
-  if (lane === "write") return isBelowEvenShare && inUse >= allowed && depth < MAX_WRITES;
+  if (lane === "write") {
+    if (costMs <= (depth + 1) * CHEAP_WRITE_MS) return all >= allowed && depth < MAX_WRITES;
+    // Commits on several connections share an fsync, those of one pipeline do not: every connection is used first.
+    return isBelowEvenShare && inUse >= allowed && depth < MAX_WRITES;
+  }
   return isBelowEvenShare ||
     (costMs <= PACKED_MS && depth < MAX_PACKED) ||
     (costMs <= depth * LOOKUP_MS && depth * LOOKUP_CONNECTIONS < all);

@@ -16,7 +16,8 @@ test.each(
     ["many lookups still use three connections", "read", 0.01, 150, 50],
     ["costlier reads are spread evenly", "read", 0.5, 150, 15],
     ["no read waits for more than 10 ms of others", "read", 2, 1_000, 5],
-    ["writes are never packed", "write", 0.01, 30, 3],
+    ["writes that wait for a disk are spread evenly", "write", 0.3, 30, 3],
+    ["cheap writes are packed", "write", 0.01, 30, 8],
     ["at most eight writes share a connection", "write", 0.01, 1_000, 8],
   ] as const,
 )("%s", (_, lane, costMs, statements, depth) => {
