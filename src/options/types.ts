@@ -162,7 +162,7 @@ export interface PoolOptions {
   readonly allowExitOnIdle?: boolean;
   /**
    * Whether quick writes are pipelined too, while statements outnumber connections. For writes that never wait for locks, such as
-   * appends: one that waits holds up as many as seven others, and they share its timeout or broken connection.
+   * appends: one that waits holds up as many as 31 others, and they share its timeout or broken connection.
    * @default {false}
    */
   readonly pipelineWrites?: boolean;

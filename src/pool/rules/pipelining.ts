@@ -39,6 +39,8 @@ const LOOKUP_CONNECTIONS = 3;
 const MAX_WRITES = 8;
 /** A write of at most this cost waits for no disk. Such writes are packed once there are more statements than connections. */
 const CHEAP_WRITE_MS = 0.1;
+/** The limit for cheap writes that would otherwise wait in the queue: with eight, 200 callers lose a fifth of their rate. */
+const MAX_CHEAP_WRITES = 32;
 /** A write is cancelled only together with the others of its pipeline, so their deadlines may differ by this at most. */
 export const MAX_DEADLINE_GAP_MS: number = 50;
 /** A call with less time could not afford to wait behind a stalled statement. */
@@ -56,7 +58,9 @@ export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Perm
   const all = inUse + pipelined + waiting;
   const isBelowEvenShare = depth * allowed < all;
   if (lane === "write") {
-    if (costMs <= (depth + 1) * CHEAP_WRITE_MS) return all >= allowed && depth < MAX_WRITES;
+    if (costMs <= (depth + 1) * CHEAP_WRITE_MS) {
+      return all >= allowed && depth < (isBelowEvenShare ? MAX_CHEAP_WRITES : MAX_WRITES);
+    }
     // Commits on several connections share an fsync, those of one pipeline do not: every connection is used first.
     return isBelowEvenShare && inUse >= allowed && depth < MAX_WRITES;
   }

@@ -18,7 +18,9 @@ test.each(
     ["no read waits for more than 10 ms of others", "read", 2, 1_000, 5],
     ["writes that wait for a disk are spread evenly", "write", 0.3, 30, 3],
     ["cheap writes are packed", "write", 0.01, 30, 8],
-    ["at most eight writes share a connection", "write", 0.01, 1_000, 8],
+    ["at most eight writes share a connection", "write", 0.3, 1_000, 8],
+    ["cheap writes exceed eight only by their even share", "write", 0.01, 200, 20],
+    ["at most 32 cheap writes share a connection", "write", 0.01, 1_000, 32],
   ] as const,
 )("%s", (_, lane, costMs, statements, depth) => {
   expect(depthOf(lane, costMs, statements)).toBe(depth);
