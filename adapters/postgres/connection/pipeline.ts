@@ -58,6 +58,10 @@ export interface Request {
   next: number;
   /** The request that was written after it. The pipeline sets it. */
   follower?: Request | undefined;
+  /** It ends in BEGIN and COMMIT, and the Sync is its follower's (`statements/shared-sync.ts`). */
+  sharesSync?: boolean;
+  /** A request that shares its Sync has failed before it. */
+  skipped?(): void;
   /** The server is ready again. An error belongs to the step at `next`; a `Failure` says that its rows were not readable. */
   ready(error: ServerFields | Failure | undefined): void;
   /** The connection has ended. */
@@ -120,6 +124,7 @@ export class Pipeline {
   #warning: ServerWarning | undefined;
   /** Called when the server is done with what nobody waits for any more. */
   #abandoned: (() => void) | undefined;
+  #postponed: (() => void) | undefined;
 
   constructor(parts: PipelineParts) {
     const { socket } = this.parts = parts;
@@ -153,6 +158,13 @@ export class Pipeline {
     return this.#framer.retain(bytes);
   }
 
+  /** Calls `send` as soon as a request may be added: behind a pooler, when all others have ended. */
+  whenWritable(send: (() => void) | undefined): void {
+    const waits = this.status.isPooled && this.last !== undefined;
+    this.#postponed = waits ? send : undefined;
+    if (!waits) send?.();
+  }
+
   /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
   pause(sink: Pick<Sink<never>, "drained">): void {
     if (this.#request === undefined) return;
@@ -178,7 +190,7 @@ export class Pipeline {
     const isRunning = this.#request !== undefined && this.state === "open" &&
       this.writes.size === 0;
     if (!isRunning || key === undefined) return this.end(failure);
-    if (this.#request !== this.last) {
+    if (this.#request !== this.last && this.#request?.sharesSync !== true) {
       // The socket is closed at once: the server process ends when it can no longer send. Until the reset has
       // reached it, it goes on with the followers.
       cancel({ key, line });
@@ -214,6 +226,7 @@ export class Pipeline {
       const unknown = lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message);
       follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
     }
+    this.whenWritable(this.#postponed);
     const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
     this.parts.listener.ended(request === undefined && state === "open", isByClient);
   }
@@ -262,7 +275,7 @@ export class Pipeline {
     }
     switch (type) {
       case MESSAGE.readyForQuery:
-        return this.#ready(readReadyForQuery(bytes, at, end));
+        return this.#synced(readReadyForQuery(bytes, at, end));
       case MESSAGE.parameterStatus:
         return this.status.set(...readParameterStatus(bytes, at, end));
       case MESSAGE.notificationResponse:
@@ -335,11 +348,30 @@ export class Pipeline {
     if (step.commandsAhead > 0) return step.skipCommand();
     const request = this.#request;
     this.#isAnswering = true;
+    if (request?.sharesSync === true) {
+      if (tag === "BEGIN") return;
+      if (tag === "COMMIT") return this.#ready("idle");
+    }
     if (this.#error !== undefined || request === undefined) return;
     if (step.result !== undefined && !step.isSimple) throw malformed();
     step.complete(tag, this.#warning);
     this.#warning = undefined;
     if (request.next + 1 < request.end) this.#turnTo(request.steps[++request.next]);
+  }
+
+  #synced(state: TransactionState): void {
+    let request = this.#request;
+    const skips = request?.sharesSync === true;
+    if (skips && this.#error === undefined) throw malformed();
+    this.#ready(state);
+    while (request?.sharesSync === true) {
+      request = this.#request;
+      this.#answerNext(request?.follower);
+      request?.skipped?.();
+    }
+    // A cancel came between BEGIN and COMMIT.
+    if (skips && this.inTransaction) this.destroy();
+    if (this.#postponed !== undefined) this.whenWritable(this.#postponed);
   }
 
   #ready(state: TransactionState): void {

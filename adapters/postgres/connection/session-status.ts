@@ -11,11 +11,20 @@ import type { OutputSettings } from "../types/date-styles.ts";
 /** What PostgreSQL's `initdb` and administrators call it. */
 const UTC = /^(?:(?:Etc\/)?(?:UTC|GMT|UCT)|Zulu)$/;
 
+/**
+ * PgBouncer does not name itself. It welcomes a client with the server's parameters, and then with those that it tracks, in
+ * an order of its own (`varcache.c`; the first two changed places in 1.20).
+ */
+const PGBOUNCER_WELCOME =
+  / server_version .*(?:client_encoding DateStyle|DateStyle client_encoding) TimeZone standard_conforming_strings application_name $/;
+const MAX_WELCOME_LENGTH = 1_024;
+
 /** One connection's. */
 export class SessionStatus implements OutputSettings {
   key: BackendKey | undefined;
   /** The answers come through a pooler: the next statement may be another session's. */
   isPooled: boolean;
+  isPgBouncer = false;
   /** The session reads a time without a zone as UTC's. */
   isUtc = false;
   /** The statement that is being answered may set `DateStyle` or `TimeZone`, which the server reports afterwards. */
@@ -64,9 +73,15 @@ export class SessionStatus implements OutputSettings {
   #role: Role | undefined;
   #onlyReads = false;
   #isIso = false;
+  /** The names of the parameters that came before the key. */
+  #welcome = " ";
 
   /** Takes a ParameterStatus. */
   set(name = "", value = ""): void {
+    if (this.key === undefined && this.#welcome.length < MAX_WELCOME_LENGTH) {
+      this.#welcome += `${name.slice(0, MAX_WELCOME_LENGTH)} `;
+      if (name === "application_name") this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
+    }
     if (name === "in_hot_standby") this.#role = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
     if (name === "DateStyle") this.#isIso = value.startsWith("ISO");

@@ -138,6 +138,19 @@ export class MessageWriter {
     return this.#finish(this.#begin("S", 0));
   }
 
+  /** Puts encoded messages in the place of the last one, which is a Sync that has not been taken. */
+  replaceSync(messages: Uint8Array): void {
+    this.#end -= 5;
+    this.#begin("", messages.length);
+    this.#bytes.set(messages, this.#end);
+    this.#end += messages.length;
+  }
+
+  /** Flush. */
+  flushOutput(): this {
+    return this.#finish(this.#begin("H", 0));
+  }
+
   terminate(): this {
     return this.#finish(this.#begin("X", 0));
   }

@@ -42,6 +42,7 @@ export class Run implements Request {
   next = 0;
   end = 0;
   follower: Request | undefined = undefined;
+  sharesSync = false;
   readonly #sender: StatementSender;
   readonly #caller: Settle | Receiver;
   /** The first step of the request that is on its way. */
@@ -118,6 +119,11 @@ export class Run implements Request {
     else this.#finish(undefined);
   }
 
+  skipped(): void {
+    for (const step of this.steps) this.#sender.learn(step, step.plan as Plan, true); // it was sent
+    this.#finish(notRun("usable"));
+  }
+
   lost(failure: Failure): void {
     if (this.#isHeld) this.#sender.held?.push(() => this.lost(failure));
     else this.#decode(failure);
@@ -192,16 +198,18 @@ export class Run implements Request {
     if (types.length === 0 || pipeline.transactionState === "failed") return this.#decode(failure);
     const sender = this.#sender;
     const held: (() => void)[] = sender.held = [];
-    ask(sender, typeQuery(types), (refusal, rows) => {
-      sender.held = undefined;
-      if (refusal === undefined) ownTypes.learn(types, rows);
-      else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
-      // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
-      if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
-      else this.#decode(failure);
-      for (const end of held) end();
+    pipeline.whenWritable(() => {
+      ask(sender, typeQuery(types), (refusal, rows) => {
+        sender.held = undefined;
+        if (refusal === undefined) ownTypes.learn(types, rows);
+        else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
+        // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
+        if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
+        else this.#decode(failure);
+        for (const end of held) end();
+      });
+      pipeline.writes.flush();
     });
-    pipeline.writes.flush();
   }
 
   /** Other callers' runs wait while one before them asks for types. */
