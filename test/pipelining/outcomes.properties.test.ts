@@ -2,15 +2,19 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { until, whyNoCluster } from "../cluster/mod.ts";
+import { until, whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
 import { READ, Server, WRITE } from "./stage.ts";
 
 /** What becomes of the statement that hangs. */
 const ENDS = ["goes on", "cancelled", "terminated", "cut", "deadline", "aborted"] as const;
 const plain = fc.array(fc.constantFrom("pass", "pass", "fail"), { maxLength: 3 });
 
-describe.skipIf(whyNoCluster() !== undefined)("one statement of a pipeline hangs", () => {
-  const server = new Server();
+const WAYS = whyNoPooler() === undefined ? ["direct", "PgBouncer"] : ["direct"];
+
+describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("one statement hangs: %s", (way) => {
+  const server = new Server(way === "PgBouncer");
+  // Behind PgBouncer a failure ends the pipeline.
+  const ahead = way === "direct" ? plain : plain.map((actions) => actions.map(() => "pass"));
 
   async function play(text: string, actions: string[], end: typeof ENDS[number]) {
     await using client = await server.client({ max: text === WRITE ? 2 : 1 });
@@ -57,7 +61,7 @@ describe.skipIf(whyNoCluster() !== undefined)("one statement of a pipeline hangs
 
   test.each(ENDS)("reads, %s: no other read notices", async (end) => {
     await fc.assert(
-      fc.asyncProperty(plain, plain, async (before, behind) => {
+      fc.asyncProperty(ahead, plain, async (before, behind) => {
         const actions = [...before, "hang", ...behind, "pass"];
         const id = before.length + 1;
         const ofHanging = {
@@ -80,7 +84,7 @@ describe.skipIf(whyNoCluster() !== undefined)("one statement of a pipeline hangs
     "writes, %s: each is there as its caller was told, and never twice",
     async (end) => {
       await fc.assert(
-        fc.asyncProperty(plain, plain, async (before, behind) => {
+        fc.asyncProperty(ahead, plain, async (before, behind) => {
           const actions = [...before, "hang", ...behind, "pass"];
           const outcomes = await play(WRITE, actions, end);
           const written = await server.written();

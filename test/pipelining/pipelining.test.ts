@@ -1,7 +1,7 @@
 /** Which statements share a connection, and what a neighbour cannot do to them. */
 
 import { describe, expect, test } from "vitest";
-import { startPooler, whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
+import { whyNoCluster } from "../cluster/mod.ts";
 import { type Client, READ, Server, WRITE } from "./stage.ts";
 
 const upTo = (length: number) => Array.from({ length }, (_, i) => i + 1);
@@ -44,11 +44,12 @@ describe.skipIf(whyNoCluster() !== undefined)("pipelining", () => {
     expect([off.pool.pipelined, on.pool.pipelined]).toEqual([0, 0]);
   });
 
-  test.skipIf(whyNoPooler() !== undefined)("not behind a pooler", async () => {
-    await using pooler = await startPooler(server.cluster, { mode: "transaction" });
-    await using client = await server.client({ max: 2 }, { url: pooler.url() });
-    expect(await ids(client, READ, 50)).toEqual(upTo(50));
-    expect(client.pool.pipelined).toBe(0);
+  test("after many different texts, new reads are pipelined in their first run", async () => {
+    await using client = await server.client({ max: 1 });
+    const fresh = (n: number) => client.db.query(`select 1 as a${n}`);
+    for (const n of upTo(300)) await fresh(n);
+    await Promise.all(upTo(10).map((n) => fresh(300 + n)));
+    expect(client.pool.pipelined).toBeGreaterThan(5);
   });
 
   test("a pool of one connection keeps the order of calls", async () => {

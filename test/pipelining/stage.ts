@@ -9,7 +9,15 @@ import { postgres, type PostgresOptions } from "../../adapters/postgres/mod.ts";
 import type { Holdfast, HoldfastOptions } from "../../mod.ts";
 import { createHoldfastOn } from "../../src/create-holdfast.ts";
 import type { PoolStats } from "../../src/pool/pool-counts.ts";
-import { type Cluster, startCluster, startProxy, type TcpProxy, until } from "../cluster/mod.ts";
+import {
+  type Cluster,
+  type Pooler,
+  startCluster,
+  startPooler,
+  startProxy,
+  type TcpProxy,
+  until,
+} from "../cluster/mod.ts";
 import { type VirtualClock, virtualRuntime } from "../virtual.ts";
 
 /** Both take an id, and what to do: "pass", "fail", or "hang" until `unlock()`. */
@@ -29,11 +37,15 @@ export class Server {
   cluster!: Cluster;
   proxy!: TcpProxy;
   admin!: pg.Client;
+  #pooler: Pooler | undefined;
 
-  constructor() {
+  constructor(isPooled = false) {
     beforeAll(async () => {
       this.cluster = await startCluster({ replicas: 0 });
-      this.proxy = await startProxy(this.cluster.primary.port);
+      if (isPooled) {
+        this.#pooler = await startPooler(this.cluster, { mode: "transaction", prepared: 20 });
+      }
+      this.proxy = await startProxy((this.#pooler ?? this.cluster.primary).port);
       this.admin = new pg.Client(this.cluster.primary.url());
       await this.admin.connect();
       await this.admin.query(SCHEMA);
@@ -41,6 +53,7 @@ export class Server {
     afterAll(async () => {
       await this.admin.end();
       await this.proxy.close();
+      await this.#pooler?.[Symbol.asyncDispose]();
       await this.cluster.stop();
     });
   }
@@ -61,7 +74,10 @@ export class Server {
   async written(): Promise<number[]> {
     await until(async () => {
       const { rowCount } = await this.admin.query(
-        "select from pg_stat_activity where application_name = 'piped'",
+        `select $1 and state = 'idle' and pg_terminate_backend(pid)
+          from pg_stat_activity where application_name = 'piped'`,
+        // A pooler keeps its sessions.
+        [this.#pooler !== undefined],
       );
       return rowCount === 0;
     }, { what: "the end of the client's sessions" });

@@ -31,6 +31,7 @@ import { continuePortal } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
 import { type Receiver, Run } from "../connection/statements/run.ts";
+import { shareSync } from "../connection/statements/shared-sync.ts";
 import { StatementSender } from "../connection/statements/statement-sender.ts";
 import { statementRun } from "../connection/statements/with-settings.ts";
 import { Step } from "../connection/step.ts";
@@ -136,9 +137,11 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return this.#pipeline.status.isPooled;
   }
 
-  /** A pooler may give the session to another client after the first answer. In workerd no write can wait for more. */
+  /** Of poolers only PgBouncer was tested, and only before PostgreSQL itself. In workerd no write can wait for more. */
   get pipelines(): boolean {
-    return !this.#pipeline.status.isPooled && !isWorkerd;
+    const { isPooled, isPgBouncer, reportedRole } = this.#pipeline.status;
+    const isTested = isPgBouncer && reportedRole !== undefined && !this.#sender.isHyperdrive;
+    return (!isPooled || isTested) && !isWorkerd;
   }
 
   /** Logs in. Rejects with a `Failure` in phase `connecting`. */
@@ -240,10 +243,15 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     options: port.RunOptions,
     receiver: port.PipelineReceiver,
   ): boolean {
+    const { last, writes } = this.#pipeline;
     // Behind a read-only transaction that fails, the statement would get its error (25P02).
-    if ((this.#pipeline.last?.steps.length ?? 1) > 1) return false;
+    if ((last?.steps.length ?? 1) > 1) return false;
     const step = new Step(text, params, options);
+    const sharesSync = last !== undefined && this.isPooled;
+    // A simple query has a ReadyForQuery of its own.
+    if (sharesSync && (step.isSimple || last.steps[0]?.isSimple !== false)) return false;
     if (this.#planAmongOthers(step) === undefined) return false;
+    if (sharesSync) shareSync(last, writes);
     new Run(this.#sender, [step], receiver).send(receiver.expectsMore);
     return true;
   }
@@ -266,7 +274,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     { resolve, reject, expectsMore }: port.PipelineReceiver<LimitedAnswer>,
   ): boolean {
     const step = new Step(text, params, { prepare: true, raw: read.raw }, read);
-    if (this.#planAmongOthers(step)?.mode !== "prepared") return false;
+    if (this.isPooled || this.#planAmongOthers(step)?.mode !== "prepared") return false;
     // Closed by us, to end a result that is too large: no failure of the endpoint.
     const failed = (failure: Failure): void =>
       reject(failure.code === "CONNECTION_DESTROYED" ? notRun("broken") : failure);
