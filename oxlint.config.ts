@@ -202,7 +202,7 @@ const config: OxlintConfig = {
         "test/{http,requests,workerd}/**/*-worker.ts",
         "test/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
-        "bench/drivers/drivers-worker.ts",
+        "bench/workloads/pages-worker.ts",
         "bench/requests/requests-worker.ts",
         "bench/worker/programs/*-worker.ts",
         "examples/{workers,hono-drizzle}/worker.ts",

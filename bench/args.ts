@@ -6,6 +6,7 @@
 
 import { parseArgs } from "node:util";
 import { type Runtime, RUNTIMES } from "./runtimes.ts";
+import { SECTIONS } from "./workloads/sections.ts";
 
 /** What is measured. */
 export type Part =
@@ -17,19 +18,19 @@ export type Part =
   | "fleet"
   | "edge"
   | "worker"
-  | "drivers"
+  | "workloads"
   | "failover"
   | "sessions"
   | "requests"
-  | "tools"
   | "streams"
   | "http";
 
-/** Narrows the parts throughput, streams and http; what is missing means all. */
+/** Narrows the parts throughput, workloads, streams and http; what is missing means all. */
 export interface Selection {
   readonly runtimes?: readonly Runtime[] | undefined;
   readonly callers?: readonly number[] | undefined;
   readonly workloads?: readonly ("plain" | "mixed")[] | undefined;
+  readonly sections?: readonly string[] | undefined;
 }
 
 /** What the bench is to do. */
@@ -56,14 +57,15 @@ const PARTS: readonly Part[] = [
   "fleet",
   "edge",
   "worker",
-  "drivers",
+  "workloads",
   "failover",
   "sessions",
   "requests",
-  "tools",
   "streams",
   "http",
 ];
+
+const SECTION_IDS = SECTIONS.map(({ id }) => id);
 
 export const HELP: string = `Usage: npm run bench -- [options]
 
@@ -84,27 +86,29 @@ Measures, side by side with what people would use instead:
               a pool object, Neon's HTTP
   worker      a Worker (workerd) with holdfast, postgres.js and pg: round trips of five kinds of request, time
               of a fresh isolate to its first row and of a later request, bundle size. Also named cold
-  drivers     holdfast, postgres.js and pg on Node, Deno and Bun, and what each costs a Worker that
-              connects for every request
+  workloads   seventeen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
+              Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
+              with fsync, under overload, in workerd, and through Kysely and Drizzle
   failover    time from the primary's SIGKILL or SIGSTOP to the next acknowledged write, and the pause of
               a planned switchover, beside pgpool-II and postgres.js with several hosts
   sessions    requests that write and read what they wrote, from replicas a little behind: by a session's
               bookmark, by reading from the primary for a while, by neither
   requests    POST /query of an edge endpoint on Node and in workerd, beside a bare route of Hono over postgres.js
-  tools       Kysely and Drizzle over the pool of holdfast/pg, beside the same over the real pg.Pool
   streams     ten million rows streamed, copied in and copied out: rate and memory, beside postgres.js and
               pg-copy-streams; also with a slow consumer, and beside one million
   http        CPU time per call to Neon and PlanetScale by HTTP, beside their own drivers
 
 All but core, fleet and http start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their
-range. Everything takes about half an hour.
+range. Everything takes about 40 minutes.
 
   --json          print one JSON object at the end and nothing else
   --quick         fewer and shorter rounds: to see that it works, not to quote
   --only <part>   one of the parts above; may be given several times
-  --runtime <r>   throughput, streams and http: node, deno or bun; may be given several times
+  --runtime <r>   throughput, workloads, streams and http: node, deno or bun; may be given several times
   --callers <n>   throughput: instead of 1, 32, 100 and 1000; may be given several times
   --workload <w>  throughput: plain (quick statements alone) or mixed (slow ones among them)
+  --section <s>   workloads: one of these; may be given several times
+                  ${SECTION_IDS.join(", ")}
   --help          this text
 
 Exits 0 when every figure was measured, whatever it is; 1 when one was not; 2 for a wrong option.
@@ -122,6 +126,7 @@ export function parse(argv: readonly string[]): Command {
         runtime: { type: "string", multiple: true },
         callers: { type: "string", multiple: true },
         workload: { type: "string", multiple: true },
+        section: { type: "string", multiple: true },
         help: { type: "boolean", short: "h", default: false },
       },
     });
@@ -133,6 +138,7 @@ export function parse(argv: readonly string[]): Command {
       runtimes: chosen("--runtime", values.runtime, RUNTIMES),
       callers: values.callers?.map(callerCount),
       workloads: chosen("--workload", values.workload, ["plain", "mixed"]),
+      sections: chosen("--section", values.section, SECTION_IDS),
     };
     return { kind: "run", options };
   } catch (error) {

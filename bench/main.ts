@@ -11,8 +11,6 @@ import { type BenchOptions, HELP, parse, type Part } from "./args.ts";
 import { type AwayEffort, measureAway } from "./away/measure.ts";
 import { awayReport } from "./away/report.ts";
 import { type CoreEffort, measureCore } from "./core.ts";
-import { type DriversEffort, measureDrivers } from "./drivers/measure.ts";
-import { driversReport } from "./drivers/report.ts";
 import { type EdgeEffort, measureEdge } from "./edge/measure.ts";
 import { edgeReport } from "./edge/report.ts";
 import { type FailoverEffort, measureFailover } from "./failover/measure.ts";
@@ -32,10 +30,9 @@ import { slowReport } from "./slow/report.ts";
 import { measureStreams, type StreamsEffort } from "./streams/measure.ts";
 import { measureThroughput, type ThroughputEffort } from "./throughput/measure.ts";
 import { throughputReport } from "./throughput/report.ts";
-import { measureTools, type ToolsEffort } from "./tools/measure.ts";
-import { toolsReport } from "./tools/report.ts";
 import { measureWorker, type WorkerEffort } from "./worker/measure.ts";
 import { workerReport } from "./worker/report.ts";
+import { measureWorkloads, type WorkloadsEffort } from "./workloads/measure.ts";
 
 /** How much of each part is measured. */
 interface Efforts {
@@ -47,11 +44,10 @@ interface Efforts {
   readonly fleet: FleetEffort;
   readonly edge: EdgeEffort;
   readonly worker: WorkerEffort;
-  readonly drivers: DriversEffort;
+  readonly workloads: WorkloadsEffort;
   readonly failover: FailoverEffort;
   readonly sessions: SessionsEffort;
   readonly requests: RequestsEffort;
-  readonly tools: ToolsEffort;
   readonly streams: StreamsEffort;
   readonly http: HttpEffort;
 }
@@ -66,11 +62,10 @@ const FULL: Efforts = {
   fleet: { rounds: 3, sizes: [1, 10, 100, 1_000, 10_000] },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3 },
-  drivers: { rounds: 5, warmUpMs: 1_000, turnMs: 2_000, requests: 20 },
+  workloads: { rounds: 7, warmUpMs: 150, turnMs: 120, memoryMs: 400 },
   failover: { rounds: 20, slowRounds: 10, warmUpMs: 2_000, watchMs: 8_000 },
   sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
   requests: { rounds: 45, warmUpMs: 100, turnMs: 400 },
-  tools: { rounds: 9, turns: 6, turnMs: 100 },
   streams: { rounds: 11, rows: 1_000_000 },
   http: { rounds: 151, warmUpRounds: 150 },
 };
@@ -83,11 +78,10 @@ const QUICK: Efforts = {
   fleet: { rounds: 1, sizes: [1, 10, 100] },
   edge: { rounds: 1, requests: 5, warmUps: 2 },
   worker: { rounds: 3, countedRounds: 1 },
-  drivers: { rounds: 1, warmUpMs: 300, turnMs: 500, requests: 3 },
+  workloads: { rounds: 1, warmUpMs: 10, turnMs: 30, memoryMs: 30 },
   failover: { rounds: 2, slowRounds: 1, warmUpMs: 700, watchMs: 8_000 },
   sessions: { rounds: 1, warmUpMs: 300, turnMs: 500 },
   requests: { rounds: 1, warmUpMs: 300, turnMs: 500 },
-  tools: { rounds: 3, turns: 2, turnMs: 100 },
   streams: { rounds: 1, rows: 20_000 },
   http: { rounds: 3, warmUpRounds: 2 },
 };
@@ -126,8 +120,8 @@ async function main(options: BenchOptions): Promise<number> {
 
 /** One part after the other, in the order of the help. */
 async function measure(options: BenchOptions, efforts: Efforts): Promise<Parts> {
-  const { core, throughput, slow, pool, away, fleet, edge, worker, drivers, failover } = efforts;
-  const { sessions, requests, tools, http } = efforts;
+  const { core, throughput, slow, pool, away, fleet, edge, worker, failover } = efforts;
+  const { sessions, requests, http } = efforts;
   const when = <T>(part: Part, measured: () => Promise<T> | T): Promise<T> | T | undefined =>
     options.parts.includes(part) ? measured() : undefined;
   return {
@@ -142,10 +136,7 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<Parts> 
     fleet: await when("fleet", () => fleetReport(fleet, measureFleets(fleet))),
     edge: await when("edge", async () => edgeReport(edge, await measureEdge(edge))),
     worker: await when("worker", async () => workerReport(worker, await measureWorker(worker))),
-    drivers: await when(
-      "drivers",
-      async () => driversReport(drivers, await measureDrivers(drivers)),
-    ),
+    workloads: await when("workloads", () => measureWorkloads(efforts.workloads, options)),
     failover: await when(
       "failover",
       async () => failoverReport(failover, await measureFailover(failover)),
@@ -158,7 +149,6 @@ async function measure(options: BenchOptions, efforts: Efforts): Promise<Parts> 
       "requests",
       async () => requestsReport(requests, await measureRequests(requests)),
     ),
-    tools: await when("tools", async () => toolsReport(tools, await measureTools(tools))),
     streams: await when("streams", () => measureStreams(efforts.streams, options)),
     http: await when("http", async () => ({ ...http, cases: await measureHttp(http, options) })),
   };

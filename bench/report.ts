@@ -6,7 +6,6 @@
 
 import { awayFigures, awayLines, type AwayReport } from "./away/report.ts";
 import { CORE_AIM, type CoreEffort, type CoreResult } from "./core.ts";
-import { driversFigures, driversLines, type DriversReport } from "./drivers/report.ts";
 import { edgeFigures, edgeLines, type EdgeReport } from "./edge/report.ts";
 import { failoverFigures, failoverLines, type FailoverReport } from "./failover/report.ts";
 import { isMeasured } from "./figure.ts";
@@ -20,8 +19,9 @@ import type { StreamsReport } from "./streams/measure.ts";
 import { streamsFigures, streamsLines } from "./streams/report.ts";
 import { brief, NAME, show, verdict } from "./text.ts";
 import { throughputFigures, throughputLines, type ThroughputReport } from "./throughput/report.ts";
-import { toolsFigures, toolsLines, type ToolsReport } from "./tools/report.ts";
 import { workerFigures, workerLines, type WorkerReport } from "./worker/report.ts";
+import type { WorkloadsReport } from "./workloads/measure.ts";
+import { workloadsFigures, workloadsLines } from "./workloads/report.ts";
 
 /** Where it was measured: figures of two machines are no comparison. */
 export interface Place {
@@ -43,11 +43,10 @@ export interface Parts {
   readonly fleet?: FleetReport | undefined;
   readonly edge?: EdgeReport | undefined;
   readonly worker?: WorkerReport | undefined;
-  readonly drivers?: DriversReport | undefined;
+  readonly workloads?: WorkloadsReport | undefined;
   readonly failover?: FailoverReport | undefined;
   readonly sessions?: SessionsReport | undefined;
   readonly requests?: RequestsReport | undefined;
-  readonly tools?: ToolsReport | undefined;
   readonly streams?: StreamsReport | undefined;
   readonly http?: HttpReport | undefined;
 }
@@ -70,8 +69,8 @@ export function bundle(place: Place, parts: Parts): BenchResult {
 
 /** Whether every figure is a number. */
 export function isComplete(result: BenchResult): boolean {
-  const { core, throughput, slow, pool, away, fleet, edge, worker, drivers, failover } = result;
-  const { sessions, requests, tools, streams, http } = result;
+  const { core, throughput, slow, pool, away, fleet, edge, worker, workloads, failover } = result;
+  const { sessions, requests, streams, http } = result;
   const figures = [
     ...(core === undefined
       ? []
@@ -83,11 +82,10 @@ export function isComplete(result: BenchResult): boolean {
     ...(fleet === undefined ? [] : fleetFigures(fleet)),
     ...(edge === undefined ? [] : edgeFigures(edge)),
     ...(worker === undefined ? [] : workerFigures(worker)),
-    ...(drivers === undefined ? [] : driversFigures(drivers)),
+    ...(workloads === undefined ? [] : workloadsFigures(workloads)),
     ...(failover === undefined ? [] : failoverFigures(failover)),
     ...(sessions === undefined ? [] : sessionsFigures(sessions)),
     ...(requests === undefined ? [] : requestsFigures(requests)),
-    ...(tools === undefined ? [] : toolsFigures(tools)),
     ...(streams === undefined ? [] : streamsFigures(streams)),
     ...(http === undefined ? [] : httpFigures(http)),
   ];
@@ -106,11 +104,10 @@ export function lines(result: BenchResult): readonly string[] {
     fleet,
     edge,
     worker,
-    drivers,
+    workloads,
     failover,
     sessions,
     requests,
-    tools,
     streams,
     http,
   } = result;
@@ -125,11 +122,10 @@ export function lines(result: BenchResult): readonly string[] {
     ...(fleet === undefined ? [] : fleetLines(fleet)),
     ...(edge === undefined ? [] : edgeLines(edge)),
     ...(worker === undefined ? [] : workerLines(worker)),
-    ...(drivers === undefined ? [] : driversLines(drivers)),
+    ...(workloads === undefined ? [] : workloadsLines(workloads)),
     ...(failover === undefined ? [] : failoverLines(failover)),
     ...(sessions === undefined ? [] : sessionsLines(sessions)),
     ...(requests === undefined ? [] : requestsLines(requests)),
-    ...(tools === undefined ? [] : toolsLines(tools)),
     ...(streams === undefined ? [] : streamsLines(streams)),
     ...(http === undefined ? [] : httpLines(http)),
   ];

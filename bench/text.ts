@@ -43,3 +43,13 @@ export function faults(counts: Readonly<Record<string, Figure>>, firstError?: st
 export function meanings(means: Readonly<Record<string, string>>): readonly string[] {
   return Object.entries(means).map(([name, meaning]) => `  ${name}: ${meaning}`);
 }
+
+/** A Markdown table. The first row is the head. */
+export function table([head = [], ...body]: readonly (readonly string[])[]): string[] {
+  const widths = head.map((_, column) =>
+    Math.max(...[head, ...body].map((row) => row[column]?.length ?? 0))
+  );
+  return [head, widths.map((width) => "-".repeat(width)), ...body].map((row) =>
+    `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(" | ")} |`
+  );
+}

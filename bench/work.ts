@@ -5,10 +5,8 @@
  */
 
 import process from "node:process";
-import type { Client } from "./contestants/clients.ts";
-import type { Contestant } from "./rounds.ts";
 
-/** One turn, or the turns of a round together. */
+/** One turn. */
 export interface Work {
   readonly answers: number;
   readonly elapsedMs: number;
@@ -26,17 +24,6 @@ export async function workOf(turn: () => Promise<number>): Promise<Work> {
   return { answers, elapsedMs, cpuMicros: user + system };
 }
 
-/** What several turns come to. */
-export function together(turns: readonly Work[]): Work {
-  const sum = (read: (work: Work) => number): number =>
-    turns.reduce((total, work) => total + read(work), 0);
-  return {
-    answers: sum(({ answers }) => answers),
-    elapsedMs: sum(({ elapsedMs }) => elapsedMs),
-    cpuMicros: sum(({ cpuMicros }) => cpuMicros),
-  };
-}
-
 /** Microseconds of CPU time per answer: steadier than the rate on a busy machine. */
 export function cpuPerAnswer({ cpuMicros, answers }: Work): number {
   return cpuMicros / answers;
@@ -45,16 +32,4 @@ export function cpuPerAnswer({ cpuMicros, answers }: Work): number {
 /** Answers a second. */
 export function rate({ answers, elapsedMs }: Work): number {
   return (answers * 1_000) / elapsedMs;
-}
-
-/** So many callers of a client for a moment. */
-export function asked(
-  client: Pick<Client, "name" | "callers">,
-  callers: number,
-  turnMs: number,
-): Contestant<Work> {
-  return {
-    name: client.name,
-    measure: () => workOf(() => client.callers(callers, performance.now() + turnMs)),
-  };
 }

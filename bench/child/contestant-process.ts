@@ -26,6 +26,7 @@ export function startContestant<T, S>(
   runtime: Runtime,
   program: string,
   setup: { readonly name: string },
+  turnTimeoutMs: number = TURN_TIMEOUT_MS,
 ): ContestantProcess<T, S> {
   const [command, args] = commandOf(runtime);
   const child = spawn(command, [...args, program, JSON.stringify(setup)]);
@@ -43,9 +44,9 @@ export function startContestant<T, S>(
     name: setup.name,
     take: async (turn) => {
       const timer = setTimeout(() => {
-        note(`not done within ${TURN_TIMEOUT_MS} ms`);
+        note(`not done within ${turnTimeoutMs} ms`);
         child.kill("SIGKILL");
-      }, TURN_TIMEOUT_MS);
+      }, turnTimeoutMs);
       child.stdin.write(`${JSON.stringify(turn)}\n`);
       const line = await samples.next().finally(() => clearTimeout(timer));
       if (line.done !== true) return JSON.parse(line.value) as S;

@@ -5,26 +5,24 @@
  */
 
 import pg from "pg";
-import postgresJs from "postgres";
+import postgresJs from "postgres-4";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { type AccountRow, SLOW_TEXT, TEXT } from "../accounts.ts";
-import { type Callers, callersOf } from "./callers.ts";
 
 /** A client and how it is set up. */
 export interface Client {
   readonly name: string;
   /** For people. */
   readonly consistsOf: string;
-  readonly callers: Callers;
-  /** One query, for who counts and times calls himself. */
+  /** One query. */
   balanceOf(aid: number): Promise<number | undefined>;
   /** The same by the slow statement. */
   slowBalanceOf(aid: number): Promise<number | undefined>;
   close(): Promise<void>;
 }
 
-type Asking = Pick<Client, "callers" | "balanceOf" | "slowBalanceOf">;
+type Asking = Pick<Client, "balanceOf" | "slowBalanceOf">;
 
 function asking<A>(
   ask: (aid: number) => PromiseLike<A>,
@@ -32,7 +30,6 @@ function asking<A>(
   balanceIn: (answer: A) => number | undefined,
 ): Asking {
   return {
-    callers: callersOf(ask, balanceIn),
     balanceOf: async (aid) => balanceIn(await ask(aid)),
     slowBalanceOf: async (aid) => balanceIn(await askSlow(aid)),
   };
@@ -82,12 +79,7 @@ export function postgresJsDefault(url: string, connections: number): Client {
 
 /** postgres.js with one query at a time on each connection. */
 export function postgresJsUnpipelined(url: string, connections: number): Client {
-  // The option is documented, but its type is missing from the package's own declarations.
-  const options: postgresJs.Options<Record<string, never>> & { max_pipeline: number } = {
-    max: connections,
-    max_pipeline: 1,
-  };
-  const sql = postgresJs(url, options);
+  const sql = postgresJs(url, { max: connections, max_pipeline: 1 });
   return {
     name: "postgres.js max_pipeline 1",
     consistsOf: `postgres(url, { max: ${connections}, max_pipeline: 1 })`,

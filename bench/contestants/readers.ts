@@ -5,7 +5,7 @@
  */
 
 import pg from "pg";
-import postgresJs from "postgres";
+import postgresJs from "postgres-4";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../mod.ts";
 import type { Reading } from "../arrivals.ts";
@@ -98,12 +98,7 @@ export function plainRoundRobin(name: string): ReaderKind {
     tellsWhere: true,
     open: (targets, went) => {
       const clients = replicasOf(targets).map(({ id, url }) => {
-        // The option is documented, but its type is missing from the package's own declarations.
-        const options: postgresJs.Options<Record<string, never>> & { max_pipeline: number } = {
-          max: READER_CONNECTIONS,
-          max_pipeline: 1,
-        };
-        return { id, sql: postgresJs(url, options) };
+        return { id, sql: postgresJs(url, { max: READER_CONNECTIONS, max_pipeline: 1 }) };
       });
       let turn = 0;
       return {

@@ -5,7 +5,7 @@
  */
 
 import pg from "pg";
-import postgresJs from "postgres";
+import postgresJs from "postgres-4";
 import { type AccountRow, checkBalance, TEXT } from "../accounts.ts";
 
 /** What a request is to do. */

@@ -9,7 +9,7 @@ import { startCluster, startProxy } from "../../test/cluster/mod.ts";
 import { startDouble } from "../../test/neon/double.ts";
 import { type Place, startPlace } from "../../test/workerd/place.ts";
 import { fillAccounts } from "../accounts.ts";
-import { bundleWorker } from "../drivers/worker-bundle.ts";
+import { bundleWorker } from "../worker-bundle.ts";
 import { type Figure, figureOf, quantile } from "../figure.ts";
 import { instant } from "../instant.ts";
 import { type Contestant, interleave, type Tally } from "../rounds.ts";

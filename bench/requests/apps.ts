@@ -5,7 +5,7 @@
  */
 
 import { Hono } from "hono";
-import type { Sql } from "postgres";
+import type { Sql } from "postgres-4";
 import { holdfastApp } from "../../adapters/http/mod.ts";
 import type { Holdfast } from "../../mod.ts";
 

@@ -1,6 +1,6 @@
 /** The same two as a Worker, which connects for every request: `/holdfast/query` and `/bare/query`. */
 
-import postgresJs, { type Sql } from "postgres";
+import postgresJs, { type Sql } from "postgres-4";
 import { type OnCloudflare, onCloudflare } from "../../adapters/cloudflare/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { bareApp, edgeApp } from "./apps.ts";

@@ -5,7 +5,7 @@
  */
 
 import { type Figure, isMeasured } from "../figure.ts";
-import { meanings, verdict } from "../text.ts";
+import { meanings, table, verdict } from "../text.ts";
 import {
   REQUEST_KINDS,
   type TripFigures,
@@ -129,14 +129,4 @@ function ranged(figure: Figure, digits: number): string {
     one.toFixed(digits)
   );
   return `${median} [${min} … ${max}]`;
-}
-
-/** The first row is the head. */
-function table([head = [], ...body]: readonly (readonly string[])[]): string[] {
-  const widths = head.map((_, column) =>
-    Math.max(...[head, ...body].map((row) => row[column]?.length ?? 0))
-  );
-  return [head, widths.map((width) => "-".repeat(width)), ...body].map((row) =>
-    `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(" | ")} |`
-  );
 }

@@ -19,11 +19,10 @@ describe("parse()", () => {
         "fleet",
         "edge",
         "worker",
-        "drivers",
+        "workloads",
         "failover",
         "sessions",
         "requests",
-        "tools",
         "streams",
         "http",
       ],
@@ -51,6 +50,11 @@ describe("parse()", () => {
     expect(parse(argv)).toMatchObject({ options });
     expect(message(parse(["--runtime", "rhino"]))).toContain("node, deno, bun");
     expect(message(parse(["--callers", "0"]))).toContain("from 1");
+  });
+
+  test("parse() reads sections", () => {
+    expect(parse(["--section", "fsync"])).toMatchObject({ options: { sections: ["fsync"] } });
+    expect(message(parse(["--section", "moon"]))).toContain("pgbouncer");
   });
 
   test("parse() gives the help whatever else is there", () => {

@@ -2,7 +2,6 @@ import { describe, expect, test } from "vitest";
 import { type Cost, summarise as summariseCore } from "../../bench/core.ts";
 import { type BenchResult, bundle, isComplete, lines } from "../../bench/report.ts";
 import type { Samples } from "../../bench/rounds.ts";
-import { together } from "../../bench/work.ts";
 
 const PLACE = { node: "v24", processor: "abacus", cores: 2, loadBefore: 0.1, loadAfter: 1.25 };
 
@@ -25,13 +24,6 @@ describe("summarise()", () => {
     const [own] = core(costs(2, 1.25, 3)).core?.wrappers ?? [];
     expect(own?.addedMicros).toEqual({ median: 1.5, min: 1, max: 2 });
     expect(own?.addedCpuMicros).toEqual({ median: 3, min: 2, max: 4 });
-  });
-});
-
-describe("together()", () => {
-  test("together() adds up what several turns did", () => {
-    const turns = [1, 2].map((n) => ({ answers: n, elapsedMs: 10 * n, cpuMicros: 100 * n }));
-    expect(together(turns)).toEqual({ answers: 3, elapsedMs: 30, cpuMicros: 300 });
   });
 });
 

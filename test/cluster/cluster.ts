@@ -22,6 +22,8 @@ export interface ClusterOptions {
   readonly names?: readonly string[];
   /** A commit waits for any one of the replicas (`ANY 1`). @default {false} */
   readonly synchronous?: boolean;
+  /** Keeps the data out of `/dev/shm`, where `fsync` costs nothing. @default {false} */
+  readonly onDisk?: boolean;
   /** Added to (and stronger than) the settings of every node. */
   readonly settings?: Settings;
   /** @default {"trust"} On loopback only. */
@@ -178,7 +180,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const password = options.password ?? (auth === "trust" ? undefined : "correct horse");
   const login: Login = { auth, user, password };
   sweep();
-  const folder = makeFolder(identity());
+  const folder = makeFolder(identity(), options.onDisk);
   claim(folder);
   try {
     makeOwned(join(folder, "nodes"));

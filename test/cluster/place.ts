@@ -64,9 +64,9 @@ function passable(path: string): boolean {
  * Makes a fresh folder for one cluster, owned by whom its servers run as. Memory is preferred where
  * there is plenty: starting three nodes takes 0.3 s there and 2 s on a disk.
  */
-export function makeFolder(who: Identity): string {
+export function makeFolder(who: Identity, onDisk: boolean = false): string {
   const found = roots().find((root) =>
-    (root !== "/dev/shm" || roomy(root)) && (who.uid === undefined || passable(root))
+    (root !== "/dev/shm" || (!onDisk && roomy(root))) && (who.uid === undefined || passable(root))
   );
   if (found === undefined) throw new Error(`No temporary folder is usable: ${roots().join(", ")}`);
   const folder = mkdtempSync(join(found, FOLDER_PREFIX));

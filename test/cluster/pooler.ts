@@ -72,7 +72,7 @@ export class Pooler implements AsyncDisposable {
 }
 
 /** As the program says it: `1.18.0`; `undefined`: it is not installed. */
-function versionOf(): string | undefined {
+export function poolerVersion(): string | undefined {
   const { stdout } = spawnSync("pgbouncer", ["--version"], {
     encoding: "utf8",
     env: environment(),
@@ -82,12 +82,12 @@ function versionOf(): string | undefined {
 
 /** Why no pooler can be started here; `undefined`: one can. */
 export function whyNoPooler(): string | undefined {
-  return versionOf() === undefined ? "NO PGBOUNCER HERE: apt-get install pgbouncer" : undefined;
+  return poolerVersion() === undefined ? "NO PGBOUNCER HERE: apt-get install pgbouncer" : undefined;
 }
 
 /** Whether this PgBouncer prepares statements anew where a session does not know them. */
 export function poolerFollows(): boolean {
-  const [major = 0, minor = 0] = (versionOf() ?? "").split(".").map(Number);
+  const [major = 0, minor = 0] = (poolerVersion() ?? "").split(".").map(Number);
   return major > 1 || minor >= 21;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Makes one module of the Worker with all three drivers. pg asks for Node's modules by `require`, which wrangler turns
+ * Makes one module of a Worker and its drivers. pg asks for Node's modules by `require`, which wrangler turns
  * into imports, and so does this.
  *
  * @module
@@ -31,7 +31,7 @@ const requires: Plugin = {
 
 /** The module's text. */
 export async function bundleWorker(
-  entry: URL = new URL("drivers-worker.ts", import.meta.url),
+  entry: URL,
   minify: boolean = false,
 ): Promise<string> {
   const { outputFiles: [file] } = await build({

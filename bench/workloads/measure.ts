@@ -1,0 +1,177 @@
+/**
+ * Figure (i): what applications do, through holdfast and through the fastest other drivers.
+ *
+ * @module
+ */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT } from "../../scripts/step.ts";
+import type { Cluster } from "../../test/cluster/mod.ts";
+import { poolerVersion } from "../../test/cluster/pooler.ts";
+import type { Selection } from "../args.ts";
+import { type ContestantProcess, startContestant } from "../child/contestant-process.ts";
+import { interleaveEach, type Tally } from "../rounds.ts";
+import { compileProgram } from "./compile.ts";
+import { HOLDFAST, PIPELINED_WRITES, type Target } from "./drivers.ts";
+import { inEnvironment } from "./environment.ts";
+import { type Section, SECTIONS } from "./sections.ts";
+import { summarise, type WorkloadResult } from "./summarise.ts";
+import type { Sample, Setup, Turn } from "./turn.ts";
+import { startInWorkerd } from "./workerd.ts";
+import { WORKLOADS } from "./workloads.ts";
+
+/** How much is measured. */
+export interface WorkloadsEffort {
+  readonly rounds: number;
+  readonly warmUpMs: number;
+  readonly turnMs: number;
+  /** How long a new process runs a workload before its peak memory is read. */
+  readonly memoryMs: number;
+}
+
+/** One section's figures. */
+export interface SectionResult extends Pick<Section, "id" | "title" | "metrics"> {
+  readonly results: readonly WorkloadResult[];
+  /** Why it has no results, such as a missing PgBouncer. */
+  readonly error?: string;
+}
+
+/** The part as it stands in the JSON. */
+export interface WorkloadsReport extends WorkloadsEffort {
+  readonly versions: Readonly<Record<string, string>>;
+  readonly sections: readonly SectionResult[];
+}
+
+type Contestant = ContestantProcess<Turn, Sample>;
+
+const PACKAGES: Readonly<Record<string, string>> = {
+  "postgres.js": "postgres-4",
+  pg: "pg",
+  Drizzle: "drizzle-orm-1",
+  Kysely: "kysely",
+  Deno: "deno",
+  Bun: "bun",
+  workerd: "workerd",
+};
+
+/** Overload and workerd leave few operations in a turn, so their turns are longer by this factor. */
+const SLOW_FACTOR = 2;
+/** Further warm-ups of a new process, which has to connect and to compile its driver. */
+const FRESH_WARM_UPS = 6;
+/** Some rivals hang behind PgBouncer 1.18, and the usual timeout would add minutes to a run. */
+const POOLER_TURN_TIMEOUT_MS = 6_000;
+
+/** Measures each selected section on a server of its own. */
+export async function measureWorkloads(
+  effort: WorkloadsEffort,
+  selection: Selection,
+): Promise<WorkloadsReport> {
+  using program = await compileProgram();
+  const versions = Object.fromEntries(
+    Object.entries(PACKAGES).map(([name, folder]) => [name, installedVersion(folder)]),
+  );
+  const sections: SectionResult[] = [];
+  for (const section of SECTIONS.filter((each) => isSelected(each, selection))) {
+    const { id, title, metrics, environment } = section;
+    try {
+      const results = await inEnvironment(environment, async (cluster, newTarget) => {
+        const [shown] = await cluster.primary.query("show server_version");
+        versions["PostgreSQL"] = String(shown?.["server_version"]);
+        if (environment === "pgbouncer") versions["PgBouncer"] = poolerVersion() ?? "";
+        return await measureSection(
+          section,
+          effort,
+          cluster,
+          async (name) => start(section, program.path, name, await newTarget()),
+        );
+      });
+      sections.push({ id, title, metrics, results });
+    } catch (error) {
+      sections.push({ id, title, metrics, results: [], error: String(error) });
+    }
+  }
+  return { ...effort, versions, sections };
+}
+
+function isSelected({ id, runtime }: Section, { sections, runtimes }: Selection): boolean {
+  return (sections?.includes(id) ?? true) && (runtimes?.some((each) => each === runtime) ?? true);
+}
+
+function installedVersion(folder: string): string {
+  const text = readFileSync(join(ROOT, "node_modules", folder, "package.json"), "utf8");
+  return (JSON.parse(text) as { version: string }).version;
+}
+
+async function start(
+  { runtime, environment, builder, metrics }: Section,
+  program: string,
+  name: string,
+  target: Target,
+): Promise<Contestant> {
+  const setup: Setup = { name, target, builder, measuresMemory: metrics.includes("peakMb") };
+  return runtime === "workerd" ? await startInWorkerd(setup) : startContestant(
+    runtime,
+    program,
+    setup,
+    environment === "pgbouncer" ? POOLER_TURN_TIMEOUT_MS : undefined,
+  );
+}
+
+/** A contestant keeps its process from one workload to the next, as an application does, unless its peak memory is read. */
+async function measureSection(
+  section: Section,
+  effort: WorkloadsEffort,
+  { primary }: Cluster,
+  open: (name: string) => Promise<Contestant>,
+): Promise<readonly WorkloadResult[]> {
+  const running = new Map<string, Contestant>();
+  const results: WorkloadResult[] = [];
+  try {
+    for (const workload of section.workloads) {
+      const fresh = namesIn(section, workload).filter((name) => !running.has(name));
+      for (const name of fresh) running.set(name, await open(name));
+      const contestants = namesIn(section, workload).flatMap((name) => running.get(name) ?? []);
+      const tally = await runRounds(section, effort, workload, contestants, fresh);
+      results.push(summarise(section, workload, tally));
+      for (const [name, { ok }] of tally) {
+        if (ok && !section.metrics.includes("peakMb")) continue;
+        await running.get(name)?.stop();
+        running.delete(name);
+      }
+      await primary.query("truncate visits");
+    }
+    return results;
+  } finally {
+    await Promise.all([...running.values()].map((each) => each.stop()));
+  }
+}
+
+function namesIn({ builder, rivals }: Section, workload: string): readonly string[] {
+  return [
+    HOLDFAST,
+    ...WORKLOADS[workload]?.hasSingleWrites ? [PIPELINED_WRITES] : [],
+    ...builder === undefined ? [] : ["holdfast/pg"],
+    ...rivals,
+  ];
+}
+
+async function runRounds(
+  { metrics, runtime, environment }: Section,
+  { rounds, warmUpMs, turnMs, memoryMs }: WorkloadsEffort,
+  workload: string,
+  contestants: readonly Contestant[],
+  fresh: readonly string[],
+): Promise<Tally<Sample>> {
+  const factor = runtime === "workerd" || environment === "overload" ? SLOW_FACTOR : 1;
+  const take = (each: Contestant, ms: number): Promise<Sample> =>
+    each.take({ workload, turnMs: factor * ms });
+  if (metrics.every((metric) => metric === "peakMb")) {
+    return await interleaveEach(contestants, 1, (each) => take(each, memoryMs));
+  }
+  const warmUps = ({ name }: Contestant): number =>
+    (WORKLOADS[workload]?.warmUps ?? 1) + (fresh.includes(name) ? FRESH_WARM_UPS : 0);
+  // Whoever fails here fails again in the rounds, which report it.
+  await interleaveEach(contestants, 1, (each) => take(each, warmUpMs * warmUps(each)));
+  return await interleaveEach(contestants, rounds, (each) => take(each, turnMs));
+}

@@ -1,0 +1,19 @@
+/** A Worker that reads `?pages=` pages of 50 rows, one after the other, on one connection for each request. */
+
+import { type Driver, DRIVERS, HOLDFAST } from "./drivers.ts";
+import type { Setup } from "./turn.ts";
+import { entryOf, readPage } from "./workloads.ts";
+
+/** Only holdfast's client can be used by several requests. */
+let kept: Driver | undefined;
+
+export default {
+  async fetch(request: Request, { name, target }: Setup, ctx: ExecutionContext): Promise<Response> {
+    const db = kept ?? await entryOf(DRIVERS, name)(target);
+    const pages = Number(new URL(request.url).searchParams.get("pages"));
+    for (let n = 0; n < pages; n++) await readPage(db);
+    if (name === HOLDFAST) kept = db;
+    else ctx.waitUntil(db.end());
+    return new Response("read");
+  },
+};

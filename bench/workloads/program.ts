@@ -1,0 +1,37 @@
+/**
+ * One contestant of the workloads, as a program for Node, Deno and Bun. It runs as `compile.ts` has compiled it.
+ *
+ * @module
+ */
+
+import process from "node:process";
+import { serveTurns } from "../child/serve-turns.ts";
+import { workOf } from "../work.ts";
+import { DRIVERS } from "./drivers.ts";
+import { closedLoop, type Sample, type Setup, type Turn } from "./turn.ts";
+import { peakMbOf } from "./usage.ts";
+import { entryOf, WORKLOADS } from "./workloads.ts";
+
+async function open(
+  { name, target, builder }: Setup,
+): Promise<Readonly<Record<string, () => Promise<unknown>>>> {
+  if (builder !== undefined) {
+    const { operationsOf } = await import("./builders.ts");
+    return await operationsOf(builder, name, target);
+  }
+  const db = await entryOf(DRIVERS, name)(target);
+  return Object.fromEntries(
+    Object.entries(WORKLOADS).map(([title, { run }]) => [title, () => run(db)]),
+  );
+}
+
+await serveTurns((setup: Setup) => {
+  const operations = open(setup);
+  return async ({ workload, turnMs }: Turn): Promise<Sample> => {
+    const operation = entryOf(await operations, workload);
+    return {
+      ...await workOf(() => closedLoop(operation, entryOf(WORKLOADS, workload).callers, turnMs)),
+      peakMb: setup.measuresMemory ? peakMbOf(process.pid) : undefined,
+    };
+  };
+});

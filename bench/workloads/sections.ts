@@ -1,0 +1,83 @@
+/**
+ * Which contestants run which workloads, and where.
+ *
+ * @module
+ */
+
+import type { Runtime } from "../runtimes.ts";
+import type { Builder } from "./builders.ts";
+import { WORKLOADS } from "./workloads.ts";
+
+/** What lies between the client and its data. */
+export type Environment = "local" | "distance" | "pgbouncer" | "fsync" | "overload";
+
+/** What a table shows. */
+export type Metric = "perSecond" | "cpuMicros" | "peakMb";
+
+/** One comparison. */
+export interface Section {
+  /** For `--section`. */
+  readonly id: string;
+  readonly title: string;
+  readonly runtime: Runtime | "workerd";
+  readonly environment: Environment;
+  readonly builder?: Builder;
+  readonly rivals: readonly string[];
+  readonly workloads: readonly string[];
+  readonly metrics: readonly Metric[];
+}
+
+/** The workloads of a Worker: how many pages one request reads. */
+export const WORKER_PAGES: Readonly<Record<string, number>> = {
+  "request with 20 pages of 50 rows": 20,
+  "request with a page of 50 rows": 1,
+};
+
+const RIVALS = ["postgres.js", "pg", "pg, pipeline", "Drizzle's driver"];
+const READS = ["select by key", "page of 50 rows"];
+const TYPICAL = [...READS, "insert", "transaction"];
+
+const NODE: Section = {
+  id: "node",
+  title: "Node",
+  runtime: "Node",
+  environment: "local",
+  rivals: RIVALS,
+  workloads: Object.keys(WORKLOADS),
+  metrics: ["perSecond", "cpuMicros"],
+};
+
+function under(environment: Environment, title: string, workloads: readonly string[]): Section {
+  return { ...NODE, id: environment, environment, title, workloads, metrics: ["perSecond"] };
+}
+
+function through(id: string, builder: Builder, workloads: readonly string[]): Section {
+  return { ...NODE, id, title: builder, builder, workloads, rivals: ["pg", "Drizzle's driver"] };
+}
+
+export const SECTIONS: readonly Section[] = [
+  NODE,
+  { ...NODE, id: "memory", metrics: ["peakMb"] },
+  { ...NODE, id: "deno", title: "Deno", runtime: "Deno" },
+  { ...NODE, id: "bun", title: "Bun", runtime: "Bun", rivals: [...RIVALS, "Bun.sql"] },
+  under("distance", "At 1 ms distance", TYPICAL),
+  // Drizzle's driver stops pipelining where it detects a pooler, unless it is told to go on.
+  {
+    ...under("pgbouncer", "Through PgBouncer", TYPICAL),
+    rivals: [...RIVALS, "Drizzle's, no pipeline"],
+  },
+  under("fsync", "Logged tables, fsync on", ["insert", "update", "transaction"]),
+  under("overload", "Overloaded machine", READS),
+  {
+    ...NODE,
+    id: "workerd",
+    title: "workerd",
+    runtime: "workerd",
+    rivals: ["postgres.js", "pg", "Drizzle's driver"],
+    workloads: Object.keys(WORKER_PAGES),
+    metrics: ["cpuMicros", "peakMb"],
+  },
+  through("kysely", "Kysely", TYPICAL),
+  through("drizzle", "Drizzle", TYPICAL),
+  through("drizzle-prepared", "Drizzle, prepared", READS),
+];

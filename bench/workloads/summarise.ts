@@ -1,0 +1,49 @@
+/**
+ * The figures of one workload, from its samples.
+ *
+ * @module
+ */
+
+import { type Figure, figureBeside, figureOf, isMeasured } from "../figure.ts";
+import type { Tally } from "../rounds.ts";
+import { cpuPerAnswer, rate } from "../work.ts";
+import { HOLDFAST, PIPELINED_WRITES } from "./drivers.ts";
+import type { Metric, Section } from "./sections.ts";
+import type { Sample } from "./turn.ts";
+
+/** One workload in one section. */
+export interface WorkloadResult {
+  readonly workload: string;
+  readonly contestants: Readonly<Record<string, Partial<Record<Metric, Figure>>>>;
+  /** holdfast's rate over the best rival's, round by round; with `pipelineWrites` where that took part. */
+  readonly ofBest: Figure;
+  /** In that case, the rate of holdfast's default over that of `pg`, which does not pipeline writes either. */
+  readonly defaultOfPg?: Figure | undefined;
+}
+
+const READERS: Readonly<Record<Metric, (sample: Sample) => number>> = {
+  perSecond: rate,
+  cpuMicros: cpuPerAnswer,
+  peakMb: ({ peakMb }) => peakMb ?? Number.NaN,
+};
+
+/** The best rival is the one against which holdfast does worst, among those that did not fail. */
+export function summarise(
+  { rivals, metrics }: Pick<Section, "rivals" | "metrics">,
+  workload: string,
+  tally: Tally<Sample>,
+): WorkloadResult {
+  const ratio = (name: string, rival: string): Figure =>
+    figureBeside(tally, name, [rival], (own, others) => rate(own) / Math.max(...others.map(rate)));
+  const figuresOf = (name: string) =>
+    Object.fromEntries(metrics.map((metric) => [metric, figureOf(tally, name, READERS[metric])]));
+  const pipelines = tally.has(PIPELINED_WRITES);
+  const [lowest] = rivals.map((rival) => ratio(pipelines ? PIPELINED_WRITES : HOLDFAST, rival))
+    .filter(isMeasured).toSorted((a, b) => a.median - b.median);
+  return {
+    workload,
+    contestants: Object.fromEntries([...tally.keys()].map((name) => [name, figuresOf(name)])),
+    ofBest: lowest ?? { error: "holdfast or every rival failed" },
+    defaultOfPg: pipelines ? ratio(HOLDFAST, "pg") : undefined,
+  };
+}

@@ -1,0 +1,45 @@
+/**
+ * A contestant's turn at one workload.
+ *
+ * @module
+ */
+
+import type { Work } from "../work.ts";
+import type { Builder } from "./builders.ts";
+import type { Target } from "./drivers.ts";
+
+/** Who asks which server. */
+export interface Setup {
+  readonly name: string;
+  readonly target: Target;
+  readonly builder?: Builder | undefined;
+  readonly measuresMemory: boolean;
+}
+
+/** What is run, and for how long. */
+export interface Turn {
+  readonly workload: string;
+  readonly turnMs: number;
+}
+
+/** An answer is one whole operation. */
+export interface Sample extends Work {
+  readonly peakMb?: number | undefined;
+}
+
+/** Resolves to the number of operations. Each caller completes at least one. */
+export async function closedLoop(
+  operation: () => Promise<unknown>,
+  callers: number,
+  turnMs: number,
+): Promise<number> {
+  const deadline = performance.now() + turnMs;
+  let count = 0;
+  await Promise.all(Array.from({ length: callers }, async () => {
+    do {
+      await operation();
+      count++;
+    } while (performance.now() < deadline);
+  }));
+  return count;
+}

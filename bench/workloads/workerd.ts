@@ -1,0 +1,53 @@
+/**
+ * A contestant in a workerd of its own. A Worker cannot read its CPU time or memory, so they are those of the process.
+ *
+ * @module
+ */
+
+import process from "node:process";
+import { commandOf, tree } from "../../test/cluster/processes.ts";
+import { startPlace } from "../../test/workerd/place.ts";
+import type { ContestantProcess } from "../child/contestant-process.ts";
+import { workOf } from "../work.ts";
+import { bundleWorker } from "../worker-bundle.ts";
+import { HOLDFAST } from "./drivers.ts";
+import { WORKER_PAGES } from "./sections.ts";
+import { closedLoop, type Sample, type Setup, type Turn } from "./turn.ts";
+import { cpuMicrosOf, peakMbOf } from "./usage.ts";
+import { entryOf } from "./workloads.ts";
+
+/** Start one at a time: miniflare does not tell the process id, so it is that of the new child. */
+export async function startInWorkerd(
+  { name, target }: Setup,
+): Promise<ContestantProcess<Turn, Sample>> {
+  const text = await bundleWorker(new URL("pages-worker.ts", import.meta.url), true);
+  const others = new Set(tree(process.pid));
+  const place = await startPlace({
+    entry: { text },
+    // A rival's pool is that of one request, holdfast's that of the isolate.
+    bindings: { name, target: { ...target, max: name === HOLDFAST ? target.max : 1 } },
+  });
+  const pid = tree(process.pid).find((each) =>
+    !others.has(each) && commandOf(each).includes("workerd")
+  );
+  const address = await place.mf.ready;
+  return {
+    name,
+    take: async ({ workload, turnMs }) => {
+      if (pid === undefined) throw new Error("workerd's process was not found");
+      const url = new URL(`?pages=${entryOf(WORKER_PAGES, workload)}`, address);
+      const before = cpuMicrosOf(pid);
+      const work = await workOf(() => closedLoop(() => request(url), 1, turnMs));
+      return { ...work, cpuMicros: cpuMicrosOf(pid) - before, peakMb: peakMbOf(pid) };
+    },
+    stop: () => place.dispose(),
+  };
+}
+
+const REQUEST_TIMEOUT_MS = 10_000;
+
+async function request(url: URL): Promise<void> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  const body = await response.text();
+  if (body !== "read") throw new Error(body.slice(0, 300));
+}

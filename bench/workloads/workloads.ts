@@ -1,0 +1,178 @@
+/**
+ * What applications ask of a driver. Each operation checks its result.
+ *
+ * @module
+ */
+
+import type { Driver, Statements } from "./drivers.ts";
+import {
+  ARTICLES,
+  BODY_CHARS,
+  checkCount,
+  checkRows,
+  firstKey,
+  hasKey,
+  hasName,
+  hasNumbers,
+  IMAGE_BYTES,
+  isProduct,
+  type IsRight,
+  PRODUCT_COLUMNS,
+  PRODUCTS,
+} from "./tables.ts";
+
+/** A closed loop: each caller begins an operation when its last one has ended. */
+export interface Workload {
+  readonly callers: number;
+  /** It has small writes outside a transaction, so holdfast is measured with and without `pipelineWrites`. */
+  readonly hasSingleWrites?: boolean;
+  /** A multiple of the usual warm-up. */
+  readonly warmUps?: number;
+  readonly run: (db: Driver) => Promise<unknown>;
+}
+
+interface Article {
+  readonly body: string;
+  readonly comments: readonly { readonly author: number }[];
+  readonly readers: ArrayLike<number>;
+  readonly words: readonly string[];
+}
+
+type Operation = (db: Statements) => Promise<void>;
+
+/** Reads `count` consecutive rows. */
+function range<R>(table: string, columns: string, count: number, isRight: IsRight<R>): Operation {
+  const text = `select ${columns} from ${table} where id >= $1 order by id limit ${count}`;
+  return async (db) => {
+    const first = firstKey(count, table === "products" ? PRODUCTS : ARTICLES);
+    checkRows(await db.read(text, [first]), first, count, isRight);
+  };
+}
+
+async function lookUp(db: Statements, text: string, isOneOff?: boolean): Promise<void> {
+  const id = firstKey();
+  checkRows(await db.read(text, [id], isOneOff), id, 1, hasName);
+}
+
+function numberedText(number: number): string {
+  return `select id, name, ${number} as variant from products where id = $1`;
+}
+
+async function insert(db: Statements): Promise<void> {
+  checkCount(await db.write("insert into visits values ($1, $2)", [firstKey(), "search"]), 1);
+}
+
+async function update(db: Statements, id: number = firstKey()): Promise<void> {
+  checkCount(await db.write("update stock set units = units + 1 where id = $1", [id]), 1);
+}
+
+const ALL_COLUMNS = PRODUCT_COLUMNS.join(", ");
+const TUPLES = Array.from({ length: 500 }, (_, n) => `($${2 * n + 1}, $${2 * n + 2})`);
+const BULK_INSERT = `insert into visits values ${TUPLES.join(", ")}`;
+
+const byKey: Operation = (db) => lookUp(db, "select id, name from products where id = $1");
+export const readPage: Operation = range("products", ALL_COLUMNS, 50, isProduct);
+const shortPage = range("products", ALL_COLUMNS, 10, isProduct);
+const comments = (count: number): Operation =>
+  range<Article>("articles", "comments", count, (row, id) => row.comments[9]?.author === id + 9);
+const oneArticle = comments(1);
+let lastVariant = 2_000;
+
+/** In the order in which they run. Those with many texts are last, because they leave the statement caches full. */
+export const WORKLOADS: Readonly<Record<string, Workload>> = {
+  "select by key": { callers: 32, run: byKey },
+  "page of 50 rows": { callers: 32, run: readPage },
+  "10,000 rows": { callers: 1, run: range("products", ALL_COLUMNS, PRODUCTS, isProduct) },
+  "numbers and times": {
+    callers: 1,
+    run: range("products", "id, sold, weight, added", PRODUCTS, hasNumbers),
+  },
+  bytea: {
+    callers: 4,
+    run: range<{ image: Uint8Array }>(
+      "products",
+      "image",
+      100,
+      ({ image }, id) => image.length === IMAGE_BYTES && image.at(-1) === id % 256,
+    ),
+  },
+  "wide rows": {
+    callers: 8,
+    run: range<{ score14: number; text14: string }>(
+      "surveys",
+      "*",
+      50,
+      (row, id) => row.score14 === id + 14 && row.text14 === `answer ${id}`,
+    ),
+  },
+  "long texts": {
+    callers: 4,
+    run: range<Article>(
+      "articles",
+      "body",
+      20,
+      ({ body }, id) => body.length === BODY_CHARS && body.startsWith(`${id} `),
+    ),
+  },
+  JSON: { callers: 8, run: comments(50) },
+  arrays: {
+    callers: 8,
+    run: range<Article>(
+      "articles",
+      "readers, words",
+      50,
+      (row, id) => row.readers[49] === id + 49 && row.words[9] === `word ${id + 9}`,
+    ),
+  },
+  insert: { callers: 32, hasSingleWrites: true, warmUps: 3, run: insert },
+  update: { callers: 200, hasSingleWrites: true, run: update },
+  "insert of 500 rows": {
+    callers: 4,
+    run: async (db) => {
+      const values: (number | string)[] = [];
+      for (let n = 0; n < TUPLES.length; n++) values.push(n, "import");
+      checkCount(await db.write(BULK_INSERT, values), TUPLES.length);
+    },
+  },
+  transaction: {
+    callers: 32,
+    warmUps: 3,
+    run: (db) =>
+      db.transaction(async (tx) => {
+        const id = firstKey();
+        checkRows(await tx.read("select id, units from stock where id = $1", [id]), id, 1, hasKey);
+        await update(tx, id);
+      }),
+  },
+  "transaction, 5 at once": {
+    callers: 8,
+    run: (db) => db.transaction((tx) => Promise.all(Array.from({ length: 5 }, () => insert(tx)))),
+  },
+  "mixed request": {
+    callers: 32,
+    hasSingleWrites: true,
+    warmUps: 2,
+    run: async (db) => {
+      await byKey(db);
+      await Promise.all([shortPage(db), oneArticle(db), byKey(db)]);
+      await insert(db);
+    },
+  },
+  "texts that never repeat": {
+    callers: 32,
+    run: (db) => lookUp(db, numberedText(++lastVariant), true),
+  },
+  // Each connection has to meet each text.
+  "2,000 texts": {
+    callers: 32,
+    warmUps: 8,
+    run: (db) => lookUp(db, numberedText(firstKey(1, 2_000))),
+  },
+};
+
+/** An entry by its name, which is all that another process is told. */
+export function entryOf<T>(entries: Readonly<Record<string, T>>, name: string): T {
+  const entry = entries[name];
+  if (entry === undefined) throw new Error(`Nothing is called ${JSON.stringify(name)}`);
+  return entry;
+}
