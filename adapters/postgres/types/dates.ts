@@ -51,6 +51,8 @@ function pairAt(text: string, at: number): number {
 
 /** Reads as `pg` does: a `date` is local midnight, and infinity is a number. */
 export function readDate(text: string): Date | number {
+  // The two differ only in a `date` and in infinity.
+  if (text[16] === ":") return readInstant(text);
   if (text === "infinity") return Infinity;
   return text === "-infinity" ? -Infinity : dateOf(text, undefined);
 }
