@@ -7,6 +7,7 @@
 import type { Field, RawRow, Row } from "../../mod.ts";
 import { readArray } from "../postgres/types/arrays.ts";
 import { encode, PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
+import { compileRowBuilder, type RowBuilder } from "../postgres/types/rows/compile.ts";
 import { setColumn } from "../postgres/types/set-column.ts";
 
 /** Text → value; `undefined`: it stays text. */
@@ -22,6 +23,7 @@ const PARSERS: Readonly<Record<number, Reader>> = {
 export function readersOf(fields: readonly Field[], types?: PgTypes): readonly Reader[] {
   return fields.map(({ type, isoText }) => {
     const read = types === undefined ? PARSERS[type] : types.getTypeParser(type, "text");
+    if (read === String) return isoText;
     // The parsers of the query builders know the DateStyle ISO only.
     return read === undefined || isoText === undefined ? read : (text) => read(isoText(text));
   });
@@ -29,10 +31,12 @@ export function readersOf(fields: readonly Field[], types?: PgTypes): readonly R
 
 /** A row of texts → its values, in their order. */
 export function valuesOf(texts: RawRow, readers: readonly Reader[]): unknown[] {
-  return texts.map((text, i) => {
-    const read = readers[i];
-    return text === null || read === undefined ? text : read(text);
-  });
+  const values = new Array<unknown>(texts.length);
+  for (let i = 0; i < texts.length; i++) {
+    const text = texts[i] as string | null, read = readers[i];
+    values[i] = text === null || read === undefined ? text : read === Number ? +text : read(text);
+  }
+  return values;
 }
 
 /** Rows of texts → rows of values by name. */
@@ -41,13 +45,29 @@ export function rowsOf(
   texts: readonly RawRow[],
   readers: readonly Reader[],
 ): Row[] {
+  const build = texts.length < MIN_COMPILED_ROWS ? undefined : builderOf(fields);
   return texts.map((row) => {
+    const values = valuesOf(row, readers);
+    if (build !== undefined && values.length === fields.length) return build(values);
     const named: Row = {};
-    for (const [i, value] of valuesOf(row, readers).entries()) {
-      setColumn(named, fields[i]?.name ?? "", value);
-    }
+    for (let i = 0; i < values.length; i++) setColumn(named, fields[i]?.name ?? "", values[i]);
     return named;
   });
+}
+
+/** On fewer rows a compiled builder saves less than it costs to find. */
+const MIN_COMPILED_ROWS = 8;
+/** The driver gives all results of a statement the same list of fields. */
+const builders = new WeakMap<readonly Field[], RowBuilder | undefined>();
+
+function builderOf(fields: readonly Field[]): RowBuilder | undefined {
+  if (!builders.has(fields)) {
+    builders.set(
+      fields,
+      compileRowBuilder(fields.map(({ name }) => name)),
+    );
+  }
+  return builders.get(fields);
 }
 
 /** Parameters of a `raw` call. Bytes go as they are, so that the connector may write them by the column's type. */
