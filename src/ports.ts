@@ -12,7 +12,7 @@ import type { Instances } from "./model/instances.ts";
 import type { Failure } from "./model/failure.ts";
 import type { LimitedAnswer, LimitedRead } from "./model/limited-read.ts";
 import type { Place, PositionCheck, Reach } from "./model/place.ts";
-import type { Answer, Row, RowMode } from "./model/result.ts";
+import type { Answer, MayDecode, Row, RowMode } from "./model/result.ts";
 import type { Dialect, Safety } from "./model/statement.ts";
 import type { SessionSettings } from "./model/session-settings.ts";
 import type { Signer } from "./model/signer.ts";
@@ -183,6 +183,8 @@ export interface RunOptions {
   readonly raw?: boolean;
   /** `array`: each row is an array of its values. The core makes them for a connector that returns objects. */
   readonly rowMode?: RowMode | undefined;
+  /** @internal With `raw`, for the query builders. A connector may ignore it. */
+  readonly mayDecode?: MayDecode | undefined;
   /**
    * @internal The statement runs with these, or not at all, and they end with its transaction. All statements of a
    * transaction have the same ones, but BEGIN, SET TRANSACTION and its end, which have none.

@@ -9,7 +9,7 @@ import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
 import { Notifications } from "./notifications.ts";
-import { checkedOptions } from "./options/call.ts";
+import { checkedOptions, type QueryOptions } from "./options/call.ts";
 import { show } from "./options/inspector.ts";
 import { RESERVED_STATEMENT_KEYS, type ReservedStatementOptions } from "./options/reserve.ts";
 import type { Notice, Notification, TransactionState } from "./ports.ts";
@@ -75,7 +75,8 @@ export class ReservedConnection implements AsyncDisposable {
     options?: ReservedStatementOptions,
   ): Promise<Result<R>> {
     const call = readSql(this.#reservation.client, statement, params);
-    return this.#reservation.run<R>({ ...call, ...readStatement(options) });
+    const given = readStatement(options);
+    return this.#reservation.run<R>({ mayDecode: given.mayDecode, ...call, ...given });
   }
 
   /** @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement. */
@@ -197,6 +198,8 @@ function addTo<T>(listeners: Set<(event: T) => void>, listener: (event: T) => vo
   return () => void listeners.delete(listener);
 }
 
-function readStatement(options: ReservedStatementOptions | undefined): ReservedStatementOptions {
+function readStatement(
+  options: ReservedStatementOptions | undefined,
+): ReservedStatementOptions & Pick<QueryOptions, "mayDecode"> {
   return options === undefined ? {} : checkedOptions(options, RESERVED_STATEMENT_KEYS);
 }

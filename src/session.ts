@@ -470,6 +470,7 @@ export class Session implements AsyncDisposable {
       bulk: given.bulk === true,
       raw: given.raw === true,
       rowMode: given.rowMode,
+      mayDecode: token === undefined ? given.mayDecode : undefined,
       settings: this.#defaults.settings,
       prepare: given.prepare,
       timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : this.#defaults.timeoutMs),

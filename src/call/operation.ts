@@ -7,7 +7,7 @@
 import type { Failure } from "../model/failure.ts";
 import type { Bookmark } from "../model/place.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Answer, RowMode } from "../model/result.ts";
+import type { Answer, MayDecode, RowMode } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Safety, Statement } from "../model/statement.ts";
 import type { Trace } from "../model/trace.ts";
@@ -112,6 +112,7 @@ export interface Operation {
   /** Whether values come back as the texts that the database sent. */
   readonly raw: boolean;
   readonly rowMode: RowMode | undefined;
+  readonly mayDecode: MayDecode | undefined;
   /** The role and the settings of its session. */
   readonly settings: SessionSettings | undefined;
   /** Whether the prepared statement may stay on its connection. */
@@ -269,7 +270,7 @@ function optionsOfFirstCopy(operation: Operation): RunOptions {
     return { prepare, safety, mayBeOld, raw: true, mayStay: false, protocol };
   }
   if (!operation.mayStay) return { ...how, raw: operation.raw, mayStay: false };
-  return operation.raw ? { ...how, raw: true } : how;
+  return operation.raw ? { raw: true, mayDecode: operation.mayDecode, ...how } : how;
 }
 
 function optionsByText(operation: Operation): RunOptions {

@@ -8,7 +8,7 @@
 import { AbortedError, ClosedError, ParameterError, UsageError } from "../errors.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/place.ts";
-import type { RowMode } from "../model/result.ts";
+import type { MayDecode, RowMode } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Trace } from "../model/trace.ts";
 import type { Transfer } from "../model/transfer.ts";
@@ -49,6 +49,7 @@ export interface Call {
   /** Whether values come back as the texts that the database sent. */
   readonly raw?: boolean | undefined;
   readonly rowMode?: RowMode | undefined;
+  readonly mayDecode?: MayDecode | undefined;
   /** The role and the settings of its session. */
   readonly settings?: SessionSettings | undefined;
   /** Whether the prepared statement may stay on its connection. @default {true} */
@@ -77,6 +78,7 @@ export type InsideCall = Pick<
   | "isControl"
   | "raw"
   | "rowMode"
+  | "mayDecode"
   | "settings"
   | "prepare"
   | "trace"
@@ -151,6 +153,7 @@ class CallOperation implements Operation {
   readonly pinnedConnection;
   readonly raw;
   readonly rowMode;
+  readonly mayDecode;
   readonly settings;
   readonly mayStay;
   readonly isScript;
@@ -201,6 +204,7 @@ class CallOperation implements Operation {
     this.pinnedConnection = call.pinnedConnection;
     this.raw = call.raw === true;
     this.rowMode = call.rowMode;
+    this.mayDecode = call.mayDecode;
     this.settings = call.settings;
     this.mayStay = call.prepare !== false;
     this.isScript = call.isScript === true;

@@ -35,6 +35,9 @@ export type Row = Record<string, unknown>;
 /** Whether a row is an object, or an array of its values in the order of `fields`. */
 export type RowMode = "object" | "array";
 
+/** @internal Which texts of a raw row a connector may replace by `pg`'s values. No such value is a string. */
+export type MayDecode = "all" | "exceptDates";
+
 /** A row of a `raw` result: the texts as the database wrote them, `null` for NULL, in the order of `fields`. */
 export type RawRow = readonly (string | null)[];
 

@@ -5,7 +5,7 @@
  */
 
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Result, RowMode } from "../model/result.ts";
+import type { MayDecode, Result, RowMode } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Intent } from "../model/statement.ts";
 import { DRAWN, TOKEN_FORM } from "../model/token.ts";
@@ -62,6 +62,8 @@ export interface QueryOptions {
    * @default {"object"}
    */
   readonly rowMode?: RowMode;
+  /** @internal With `raw`, for the query builders. Not enumerable, so it is in no list of option names. */
+  readonly mayDecode?: MayDecode;
   /**
    * `false`: the statement does not stay prepared on its connection, so the server plans it again each time,
    * for the parameters of that call. Only `holdfast/postgres` prepares statements.

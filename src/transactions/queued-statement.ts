@@ -80,6 +80,7 @@ export function callOf(
     isControl: call.isControl,
     raw: call.raw,
     rowMode: call.rowMode,
+    mayDecode: call.mayDecode,
     prepare: call.prepare,
     native: call.native,
     isSecondCopy: call.isSecondCopy,

@@ -143,7 +143,9 @@ export class PooledConnection implements Connection {
     this.#loan ??= this.#open();
     const sent = params.map(toCloneable);
     if (options.settings !== undefined) {
-      return await this.#loan.runWithSettings(text, sent, options);
+      // Raw rows stay texts: RPC would make a plain Uint8Array of a Buffer.
+      const { mayDecode: _, ...forObject } = options;
+      return await this.#loan.runWithSettings(text, sent, forObject);
     }
     const { prepare, raw, mayStay = prepare, readOnly = false, protocol, rowMode } = options;
     const more = { mayStay, readOnly, protocol, rowMode };

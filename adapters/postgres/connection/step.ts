@@ -133,8 +133,12 @@ export class Step implements RowSource {
   chooseFormats(name: string, status: SessionStatus): readonly number[] | undefined {
     const { fixedFor, decoder } = this.source;
     this.#name = name;
-    if (fixedFor !== name || this.options.raw === true || !status.allowsBinary) return undefined;
-    if (this.outputChange === undefined) this.#formats = decoder?.formats;
+    if (fixedFor !== name || !status.allowsBinary) return undefined;
+    const { raw, mayDecode } = this.options;
+    const formats = this.outputChange === undefined ? decoder?.formats : undefined;
+    this.#formats = raw === true
+      ? formats && mayDecode && decoder?.rawFormats(mayDecode, formats)
+      : formats;
     return this.#formats?.codes;
   }
 
@@ -152,11 +156,16 @@ export class Step implements RowSource {
     const { limit, source: { decoder } } = this;
     if (decoder === undefined) throw malformed();
     if (limit?.exceeded !== undefined) return void (limit.droppedBytes += end - at);
-    const isRaw = this.options.raw === true;
+    const { raw: isRaw, mayDecode } = this.options;
     if (this.#rows === undefined) this.#isDeferred = !isRaw && decoder.unknownTypes.length > 0;
     // A caller that asks for raw rows knows that they are arrays.
     const row = isRaw
-      ? decoder.texts(bytes, at, end) as unknown as Row
+      ? decoder.texts(
+        bytes,
+        at,
+        end,
+        this.#formats ?? (mayDecode && decoder.rawFormats(mayDecode)),
+      ) as unknown as Row
       : this.#isDeferred
       ? { message: Buffer.from(bytes.subarray(at, end)) }
       : decoder.decode(bytes, at, end, this.options.rowMode, this.#formats);

@@ -5,7 +5,7 @@
  */
 
 import type { Buffer } from "node:buffer";
-import type { Field, Row, RowMode } from "../../../src/model/result.ts";
+import type { Field, MayDecode, Row, RowMode } from "../../../src/model/result.ts";
 import {
   countIn,
   type FieldDescription,
@@ -23,6 +23,7 @@ import {
   type RowBuilder,
   type RowReader,
 } from "./rows/compile.ts";
+import { rawValueReader } from "./rows/raw-values.ts";
 import { beginRow, latin1, readAscii, readString } from "./rows/strings.ts";
 import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
 import { setColumn } from "./set-column.ts";
@@ -49,6 +50,8 @@ export interface RowSource {
 export class ResultFormats {
   readonly codes: readonly number[];
   readonly readers: ValueReader[];
+  /** Their variants for raw rows. */
+  readonly raw: { [Mode in MayDecode]?: ResultFormats } = {};
   /** Until `read` or `build` is compiled, which costs about as much as it saves on so many values. */
   valuesLeft = 1_000;
   read: RowReader | undefined = undefined;
@@ -166,11 +169,33 @@ export class RowDecoder {
     if (formats.read === undefined) formats.build = compileRowBuilder(this.#names);
   }
 
-  /** The row as the texts that the server wrote. */
-  texts(bytes: Buffer, at: number, end: number): unknown[] {
+  /** `formats` for a raw row, in which some columns may be decoded. */
+  rawFormats(mayDecode: MayDecode, formats: ResultFormats = this.#allText): ResultFormats {
+    return formats.raw[mayDecode] ??= this.#chooseRawFormats(mayDecode, formats);
+  }
+
+  #chooseRawFormats(mayDecode: MayDecode, { codes, readers }: ResultFormats): ResultFormats {
+    const kept = this.#columns.map(({ type }, i) =>
+      rawValueReader(
+        type,
+        this.#decoding.types,
+        readers[i] as ValueReader,
+        codes[i] === 1,
+        mayDecode,
+      )
+    );
+    return new ResultFormats(
+      codes.map((code, i) => kept[i] === undefined ? 0 : code),
+      kept.map((read) => read ?? readString),
+    );
+  }
+
+  /** The row as the texts that the server wrote, but for the columns that `rawFormats` decodes. */
+  texts(bytes: Buffer, at: number, end: number, formats?: ResultFormats): unknown[] {
     if (countIn(bytes, at, end) !== this.#columns.length) throw malformed();
     beginRow(end);
-    return readValues(bytes, at, end, this.#rawReaders ??= this.#columns.map(() => readString));
+    const readers = formats?.readers ?? (this.#rawReaders ??= this.#columns.map(() => readString));
+    return readValues(bytes, at, end, readers);
   }
 }
 

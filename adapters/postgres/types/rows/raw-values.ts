@@ -1,0 +1,53 @@
+/**
+ * The columns of a raw row that are decoded for a query builder (`mayDecode`), which saves their texts. Each reader gives
+ * what `PG_PARSERS` makes of the text, or the text itself: a string in such a row is always still to be parsed.
+ *
+ * @module
+ */
+
+import type { MayDecode } from "../../../../src/model/result.ts";
+import { int32At } from "../../protocol/backend.ts";
+import {
+  BOOL,
+  BYTEA,
+  ELEMENT_TYPES,
+  JSON_TYPE,
+  JSONB,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+} from "../type-oids.ts";
+import type { TypeMap } from "../type-map.ts";
+import { readString } from "./strings.ts";
+import type { ValueReader } from "./text-format.ts";
+
+/** The driver and `pg` read these and their arrays alike: bool, int2, int4, text, oid, float4, float8, varchar, uuid. */
+const SAME_TYPES: readonly number[] = [BOOL, 21, 23, 25, 26, 700, 701, 1043, 2950];
+const OPEN_ARRAY = 91, OPEN_OBJECT = 123;
+/** The upper halves of the timestamps infinity and -infinity, which no finite one has (`timestamp.h`). */
+const MAX_INT32 = 2_147_483_647, MIN_INT32 = -2_147_483_648;
+
+/** Adapts `read`, the driver's own reader of a column. `undefined`: the column stays a text. */
+export function rawValueReader(
+  type: number,
+  types: TypeMap,
+  read: ValueReader,
+  isBinary: boolean,
+  mayDecode: MayDecode,
+): ValueReader | undefined {
+  const element = ELEMENT_TYPES.get(type) ?? type;
+  if (!types.isBuiltIn(type) || !types.isBuiltIn(element)) return undefined;
+  // Without the global, `PG_PARSERS` gives a plain `Uint8Array`.
+  if (SAME_TYPES.includes(element) || (type === BYTEA && "Buffer" in globalThis)) return read;
+  if (type === JSON_TYPE || type === JSONB) {
+    return (bytes, from, to) =>
+      bytes[from] === OPEN_OBJECT || bytes[from] === OPEN_ARRAY
+        ? read(bytes, from, to)
+        : readString(bytes, from, to);
+  }
+  const isTimestamp = type === TIMESTAMP || type === TIMESTAMPTZ;
+  if (!isTimestamp || !isBinary || mayDecode === "exceptDates") return undefined;
+  return (bytes, from, to) => {
+    const high = int32At(bytes, from);
+    return high === MAX_INT32 || high === MIN_INT32 ? high * Infinity : read(bytes, from, to);
+  };
+}
