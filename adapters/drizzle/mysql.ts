@@ -27,6 +27,7 @@ const MySqlSession = /* @__PURE__ */ sessionClass({
   remoteSession: MySqlRemoteSession,
   transactionNames: ["MySqlTransaction", "MySqlAsyncTransaction"],
   lastArguments: [MODE],
+  options: { raw: true },
   parameters: (params) => params.map((value) => value ?? null),
   read: (result, method) => method === "all" ? mysqlValues(result) : mysqlRows(result),
   rows: ([rows]) => rows,

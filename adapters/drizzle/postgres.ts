@@ -8,7 +8,7 @@ import type { BatchItem, BatchResponse } from "drizzle-orm/batch";
 import * as core from "drizzle-orm/pg-core";
 import { drizzle as overProxy, PgRemoteDatabase, PgRemoteSession } from "drizzle-orm/pg-proxy";
 import { type Holdfast, type Session, UsageError } from "../../mod.ts";
-import { parametersOf } from "../query-builders/pg-rows.ts";
+import { parametersOf, rawOptions } from "../query-builders/pg-rows.ts";
 import { sessionOf } from "../query-builders/session.ts";
 import { type Given, type Parts, partsOf, readGiven, withCache } from "./config.ts";
 import { pgCodecs } from "./pg-codecs.ts";
@@ -21,6 +21,7 @@ const PgSession = /* @__PURE__ */ sessionClass({
   remoteSession: PgRemoteSession,
   transactionNames: ["PgTransaction", "PgAsyncTransaction"],
   lastArguments: [],
+  options: /* @__PURE__ */ rawOptions("exceptDates"),
   parameters: parametersOf,
   read(result, method, [, mode, , mapper]) {
     // As over `pg`: 1.x leaves values to the driver where no column of its own reads them.

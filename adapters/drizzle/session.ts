@@ -41,6 +41,8 @@ export interface Driver {
   readonly transactionNames: readonly [string, string];
   /** What the transaction's constructor takes last. */
   readonly lastArguments: readonly unknown[];
+  /** Those of a statement, with `raw`. */
+  readonly options: QueryOptions;
   parameters(params: readonly unknown[]): readonly unknown[];
   /** `prepared`: the arguments of the `prepareQuery` that the statement came from. */
   read(result: Result<RawRow>, method: Method, prepared: readonly unknown[]): unknown[];
@@ -97,8 +99,6 @@ interface ItemV1 {
 /** Drizzle's migrator: in 0.x a method of the dialect that takes a session, in 1.x a function that takes a database. */
 type Migrate = (migrations: unknown, on: unknown, config: unknown) => Promise<unknown>;
 
-const RAW: QueryOptions = { raw: true };
-
 export function sessionClass(driver: Driver): HoldfastSessionClass {
   const { core, transactionNames } = driver;
   // Drizzle's types for both differ by release.
@@ -132,7 +132,11 @@ export function sessionClass(driver: Driver): HoldfastSessionClass {
     /** Sends what is prepared from now on. A batch of 0.x puts its own here for a moment. */
     #send: Send;
 
-    constructor(on: () => Session | Transaction, parts: Parts, options: QueryOptions = RAW) {
+    constructor(
+      on: () => Session | Transaction,
+      parts: Parts,
+      options: QueryOptions = driver.options,
+    ) {
       super(undefined, parts.dialect, parts.schema, parts.options);
       this.#on = on;
       this.#parts = parts;

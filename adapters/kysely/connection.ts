@@ -8,13 +8,20 @@
 import type { CompiledQuery, DatabaseConnection, QueryResult, TransactionSettings } from "kysely";
 import {
   classify,
+  type QueryOptions,
   type RawRow,
   type ReservedConnection,
   type Session,
   UsageError,
 } from "../../mod.ts";
 import type { PgTypes } from "../postgres/types/pg-values.ts";
-import { parametersOf, type Reader, readersOf, rowsOf } from "../query-builders/pg-rows.ts";
+import {
+  parametersOf,
+  rawOptions,
+  type Reader,
+  readersOf,
+  rowsOf,
+} from "../query-builders/pg-rows.ts";
 import { MAX_TIMEOUT_MS } from "../query-builders/session.ts";
 import { type Answered, mysqlResult, pgResult } from "./results.ts";
 
@@ -22,6 +29,10 @@ import { type Answered, mysqlResult, pgResult } from "./results.ts";
 const NAMES_SESSION = /\b(?:pg_backend_pid|connection_id)\s*\(/i;
 /** It waits for others, perhaps for as long as their migrations take; `lock_timeout` limits it. */
 const WAITS = /\b(?:pg_advisory_lock|get_lock)\s*\(/i;
+
+const PARSED: QueryOptions = { raw: false };
+const TEXTS: QueryOptions = { raw: true };
+const PG_VALUES = /* @__PURE__ */ rawOptions("all");
 
 export class HoldfastConnection implements DatabaseConnection {
   readonly #session: () => Session;
@@ -43,40 +54,47 @@ export class HoldfastConnection implements DatabaseConnection {
     // By its own words Kysely lets a statement finish whose signal has fired, unless it calls `cancelQuery`.
     this.#running = options?.signal === undefined ? undefined : new AbortController();
     try {
-      return await this.#run<R>(sql, parameters);
+      const session = this.#session();
+      if (session.dialect === "mysql") {
+        const values = parameters.map((value) => value ?? null);
+        return mysqlResult<R>(await this.#send(session, sql, values, PARSED));
+      }
+      const how = this.#types === undefined ? PG_VALUES : TEXTS;
+      const answer = await this.#send<RawRow>(session, sql, parametersOf(parameters), how);
+      return pgResult<R>(answer, readersOf(answer.fields, this.#types));
     } finally {
       this.#running = undefined;
     }
   }
 
-  async #run<R>(text: string, params: readonly unknown[]): Promise<QueryResult<R>> {
-    if (this.#session().dialect === "mysql") {
-      return mysqlResult<R>(await this.#send(text, params.map((value) => value ?? null), false));
-    }
-    const answer = await this.#send<RawRow>(text, parametersOf(params), true);
-    return pgResult<R>(answer, readersOf(answer.fields, this.#types));
-  }
-
   /** Runs a statement where it has to be: on the connection that is kept, or on any. */
-  async #send<R>(text: string, params: readonly unknown[], raw: boolean): Promise<Answered<R>> {
+  async #send<R>(
+    session: Session,
+    text: string,
+    params: readonly unknown[],
+    how: QueryOptions,
+  ): Promise<Answered<R>> {
     const signal = this.#running?.signal;
-    const options = signal === undefined ? { raw } : { raw, signal };
-    if (this.#reserved === undefined && !this.#needsSession(text)) {
+    const options = signal === undefined ? how : { signal, ...how };
+    if (this.#reserved === undefined && !this.#needsSession(session, text)) {
       try {
-        return await this.#session().query<R>(text, params, options);
+        return await session.query<R>(text, params, options);
       } catch (error) {
         // A text that begins a transaction is refused before anything is sent.
         if (!(error instanceof UsageError) || error.executed !== "no") throw error;
       }
     }
     const reserved = await this.#reserve();
-    const limit = WAITS.test(text) ? { timeoutMs: MAX_TIMEOUT_MS } : undefined;
-    return await reserved.query<R>(text, params, { ...options, ...limit });
+    return await reserved.query<R>(
+      text,
+      params,
+      WAITS.test(text) ? { ...options, timeoutMs: MAX_TIMEOUT_MS } : options,
+    );
   }
 
   /** Whether later statements may rely on the session of this one, such as on a lock that it takes. */
-  #needsSession(text: string): boolean {
-    return NAMES_SESSION.test(text) || this.#session().needsSession(text);
+  #needsSession(session: Session, text: string): boolean {
+    return NAMES_SESSION.test(text) || session.needsSession(text);
   }
 
   /** Reads a `select` on PostgreSQL through a cursor; everything else has come as a whole. */

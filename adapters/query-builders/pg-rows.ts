@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Field, RawRow, Row } from "../../mod.ts";
+import type { Field, QueryOptions, RawRow, Row } from "../../mod.ts";
 import { readArray } from "../postgres/types/arrays.ts";
 import { encode, PG_PARSERS, type PgTypes } from "../postgres/types/pg-values.ts";
 import { compileRowBuilder, type RowBuilder } from "../postgres/types/rows/compile.ts";
@@ -18,6 +18,11 @@ const PARSERS: Readonly<Record<number, Reader>> = {
   // numeric[]: `pg` makes numbers of them, and programs count with those.
   1231: (text) => readArray(text, Number, ","),
 };
+
+/** The options of a raw call whose connector may give the values of `PG_PARSERS` in place of some texts. */
+export function rawOptions(mayDecode: "all" | "exceptDates"): QueryOptions {
+  return Object.defineProperty({ raw: true }, "mayDecode", { value: mayDecode });
+}
 
 /** How each column is read. */
 export function readersOf(fields: readonly Field[], types?: PgTypes): readonly Reader[] {
@@ -33,8 +38,9 @@ export function readersOf(fields: readonly Field[], types?: PgTypes): readonly R
 export function valuesOf(texts: RawRow, readers: readonly Reader[]): unknown[] {
   const values = new Array<unknown>(texts.length);
   for (let i = 0; i < texts.length; i++) {
-    const text = texts[i] as string | null, read = readers[i];
-    values[i] = text === null || read === undefined ? text : read === Number ? +text : read(text);
+    const text = texts[i], read = readers[i];
+    // What is no string is NULL, or was decoded by the connector.
+    values[i] = typeof text !== "string" || read === undefined ? text : read(text);
   }
   return values;
 }

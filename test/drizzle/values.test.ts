@@ -187,6 +187,10 @@ describe.skipIf(missing !== undefined)("Drizzle's values over PostgreSQL", () =>
     expect(mine).toHaveLength(2 * ROWS.length);
     expect(mine).toEqual(await byPostgresJs.select().from(kinds).orderBy(kinds.id));
     expect(mine).toEqual(await byPg.select().from(kinds).orderBy(kinds.id));
+    // Later runs have the binary format.
+    for (let run = 0; run < 4; run++) {
+      expect(await ours.select().from(kinds).orderBy(kinds.id)).toEqual(mine);
+    }
     const native = new Pool(db);
     expect(mine).toEqual(await overPg({ client: native }).select().from(kinds).orderBy(kinds.id));
     await native.end();

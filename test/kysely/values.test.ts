@@ -2,11 +2,12 @@
  * What Kysely reads and writes through holdfast is what it reads and writes through `pg`.
  */
 
-import { Kysely, PostgresDialect, sql } from "kysely";
+import { CompiledQuery, Kysely, PostgresDialect, sql } from "kysely";
 import pg from "pg";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
-import type { Holdfast } from "../../mod.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
+import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { whyNoCluster } from "../cluster/mod.ts";
 import { laggingGround } from "../cluster/lagging.ts";
 
@@ -25,6 +26,17 @@ const LITERALS = [
   `'{"a": [1, null]}'::json`,
   `'{"a": [1, null]}'::jsonb`,
   "'null'::jsonb",
+  `'"[1]"'::jsonb`,
+  `' {"a": 1}'::json`,
+  "'-infinity'::timestamp",
+  "'0044-03-15 10:00 BC'::timestamptz",
+  "'1969-12-31 23:59:59.9995+00'::timestamptz",
+  "'NaN'::float8",
+  "md5('a')::uuid",
+  "array[md5('a')::uuid]",
+  "array[1::oid]",
+  "array[1::int2]",
+  "array['ä'::varchar]",
   "'2026-11-23'::date",
   "'2026-11-23 10:00:00.123'::timestamp",
   "'2026-11-23 10:00:00.123+00'::timestamptz",
@@ -82,6 +94,37 @@ describe.skipIf(missing !== undefined)("Kysely's values over PostgreSQL", () => 
     const [got] = mine.rows as { value: unknown }[];
     const [expected] = usual.rows as { value: unknown }[];
     expect(got?.value?.constructor.name).toBe(expected?.value?.constructor.name);
+  });
+
+  test("a prepared statement with many rows is read as pg reads it, also in a transaction", async () => {
+    const columns = LITERALS.map((literal, i) => `${literal} as c${i}`).join();
+    const query = sql`select ${sql.raw(columns)} from generate_series(1, ${20}::int)`;
+    const { rows } = await query.execute(theirs);
+    // Later runs have the binary format.
+    const repeat = async (on: typeof ours): Promise<void> => {
+      for (let run = 0; run < 5; run++) expect((await query.execute(on)).rows).toEqual(rows);
+    };
+    await repeat(ours);
+    await ours.transaction().execute(repeat);
+  });
+
+  test("the connector's types change nothing, and raw rows of the same text stay texts", async () => {
+    const types = { int: { to: 23, from: [23], parse: BigInt, serialize: String } };
+    const connector = postgres(ground.cluster.primary.url(), { types });
+    await using own = createHoldfast({
+      endpoints: [{ id: "a", role: "primary", connector }],
+      pool: { max: 1 },
+    });
+    const text = "select $1::int as a_b, array[2] as c, true as d";
+    const kysely = new Kysely({ dialect: new HoldfastDialect(own) });
+    for (let run = 0; run < 5; run++) {
+      expect((await kysely.executeQuery(CompiledQuery.raw(text, [1]))).rows).toEqual([{
+        a_b: 1,
+        c: [2],
+        d: true,
+      }]);
+      expect((await own.query(text, [1], { raw: true })).rows).toEqual([["1", "{2}", "t"]]);
+    }
   });
 
   test("parameters are stored as pg stores them", async () => {
