@@ -82,12 +82,7 @@ function withCheck(step: Step, { statement, declared }: Plan, known: Knowledge):
   const description = { ...statement.description, types: told?.types ?? declared };
   const assumed = new Statement(statement.key, description);
   assumed.normalKey = statement.normalKey;
-  const plan = new Plan(
-    "checked",
-    "certain",
-    description.facts,
-    assumed,
-  );
+  const plan = new Plan("checked", "certain", description.facts, assumed);
   plan.check = {
     name: cache.newName(),
     expected: description.types,
@@ -115,58 +110,76 @@ function asDescribed(statement: Statement): Plan {
   return new Plan("unnamed", "certain", facts, statement).declaring(types);
 }
 
+/** The most frequent choices. The others are functions of their own, so that the engine need not optimize this one again. */
 function choose(step: Step, known: Knowledge, risk: Risk): Plan {
-  const { text, params, options: { prepare, mayStay, protocol, settings, raw = false } } = step;
-  const { status, descriptions, cache, now } = known;
+  const { text, params, options: { protocol, settings, isOneOff } } = step;
   if (step.isSimple) return new Plan("simple", "certain", factsOf(text));
   // As `pg` sends it: its literals, names, types and plan are always those of this moment.
   if (protocol === "unnamed") return new Plan("unnamed", "certain", factsOf(text));
   const parsedBy = known.settings.keyWith(settings);
   // No text contains a NUL.
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
-  if (step.options.isOneOff === true) return asNew(step, key, known, risk);
-  const own = cache.find(key, params, now);
-  const keeps = !status.isPooled || descriptions.keepsStatements === true;
-  const mayPrepare = prepare && mayStay !== false && known.prepares && keeps;
-  const isUtc = status.isUtc && !setsZone(settings);
-  if (own !== undefined && mayPrepare && areLasting(own.description, params, raw, isUtc)) {
-    const { facts, types } = own.description;
-    if (own.name !== "") return own.plan ??= new Plan("prepared", "remembered", facts, own);
-    if (!facts.hasTimeLiteral && cache.admits(own, status.isPooled, now)) {
-      return new Plan("prepare", "remembered", facts, own).declaring(types);
-    }
-    return again(own, declaredTypes(own.description, params, raw) ?? types);
-  }
-  // What another connection was told may be outdated. Where nothing can be prepared, to ask would cost a round trip for each.
-  const told = own?.description ??
-    (risk === "none" && keeps ? undefined : descriptions.find(key, params, now));
-  const declared = told && declaredTypes(told, params, raw);
-  if (!told || !declared) {
-    const allowed = told && isGuessWrong(told, params, raw) ? "none" : risk;
-    return own === undefined
-      ? asNew(step, key, known, allowed)
-      : withoutTypes(step, key, known, allowed);
-  }
-  if (own !== undefined) return again(own, declared);
-  // The text repeats. Its Parse is the same with a name and without one, and the server tells its types anew.
-  const statement = new Statement(key, told);
-  const isPrepared = mayPrepare && cache.hasMany && !status.isPooled &&
-    !told.facts.hasTimeLiteral &&
-    areLasting(told, params, raw, isUtc) && cache.admits(statement, false, now);
-  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", told.facts, statement)
-    .declaring(declared);
+  if (isOneOff === true) return asNew(step, key, known, risk);
+  const own = known.cache.find(key, params, known.now);
+  if (own === undefined) return asToldToOthers(step, key, known, risk);
+  if (own.name === "" || !mayRunPrepared(step, own, known)) return asKnown(step, own, known, risk);
+  return own.plan ??= new Plan("prepared", "remembered", own.description.facts, own);
 }
 
-/** For a statement that the connection knows, and that is parsed again as the unnamed one. */
-function again({ key, description }: Statement, declared: readonly number[]): Plan {
-  const plan = new Plan(
-    "unnamed",
-    "remembered",
-    description.facts,
-    new Statement(key, description),
-  );
+function keepsStatements({ status, descriptions }: Knowledge): boolean {
+  return !status.isPooled || descriptions.keepsStatements === true;
+}
+
+function mayRunPrepared(
+  { params, options }: Step,
+  { description }: Statement,
+  known: Knowledge,
+): boolean {
+  const { prepare, mayStay, settings, raw = false } = options;
+  return prepare && mayStay !== false && known.prepares && keepsStatements(known) &&
+    areLasting(description, params, raw, known.status.isUtc && !setsZone(settings));
+}
+
+function isWorthPreparing(statement: Statement, { cache, status, now }: Knowledge): boolean {
+  return !statement.description.facts.hasTimeLiteral &&
+    cache.admits(statement, status.isPooled, now);
+}
+
+/** For a statement that the connection knows, and that has to be parsed again. */
+function asKnown(step: Step, own: Statement, known: Knowledge, risk: Risk): Plan {
+  const { params, options: { raw = false } } = step;
+  const { key, description, description: { facts, types } } = own;
+  const mayPrepare = mayRunPrepared(step, own, known);
+  if (mayPrepare && isWorthPreparing(own, known)) {
+    return new Plan("prepare", "remembered", facts, own).declaring(types);
+  }
+  const declared = declaredTypes(description, params, raw) ?? (mayPrepare ? types : undefined);
+  if (declared === undefined) {
+    return withoutTypes(step, key, known, isGuessWrong(description, params, raw) ? "none" : risk);
+  }
+  const plan = new Plan("unnamed", "remembered", facts, new Statement(key, description));
   plan.isKnown = true;
   return plan.declaring(declared);
+}
+
+/** For a statement that another connection may know. */
+function asToldToOthers(step: Step, key: string, known: Knowledge, risk: Risk): Plan {
+  const { params, options: { raw = false } } = step;
+  const { status, descriptions, cache, now } = known;
+  // What that was told may be outdated. Where nothing can be prepared, to ask would cost a round trip for each.
+  const told = risk === "none" && keepsStatements(known)
+    ? undefined
+    : descriptions.find(key, params, now);
+  const declared = told && declaredTypes(told, params, raw);
+  if (!told || !declared) {
+    return asNew(step, key, known, told && isGuessWrong(told, params, raw) ? "none" : risk);
+  }
+  // The text repeats. Its Parse is the same with a name and without one, and the server tells its types anew.
+  const statement = new Statement(key, told);
+  const isPrepared = cache.hasMany && !status.isPooled && mayRunPrepared(step, statement, known) &&
+    isWorthPreparing(statement, known);
+  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", told.facts, statement)
+    .declaring(declared);
 }
 
 /**

@@ -18,6 +18,7 @@ export class Statement implements RowSource {
   name = "";
   description: Description;
   decoder: RowDecoder | undefined = undefined;
+  fixedFor: string | undefined = undefined;
   /** The one that all its runs in the mode `prepared` share. */
   plan: Plan | undefined = undefined;
   /** How often its cache has found it lately. */

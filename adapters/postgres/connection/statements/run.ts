@@ -71,7 +71,7 @@ export class Run implements Request {
       if (!isFirst && (step.isSimple || (readsDates && this.#mayChangeOutput(this.end - 1)))) break;
       let plan: Plan;
       try {
-        plan = (step.values && step.plan) ?? this.#sender.plan(step, this.#risk);
+        plan = (step.values && step.plan) ?? this.#sender.plan(step, this.#risk());
       } catch (failure) {
         if (isFirst) return this.#finish(failure as Failure); // a plan throws nothing else
         break;
@@ -125,11 +125,11 @@ export class Run implements Request {
   }
 
   lost(failure: Failure): void {
-    if (this.#isHeld) this.#sender.held?.push(() => this.lost(failure));
+    if (this.#isHeld()) this.#sender.held?.push(() => this.lost(failure));
     else this.#decode(failure);
   }
 
-  get #risk(): Risk {
+  #risk(): Risk {
     if (!this.#mayRestart) return "none";
     const { text, options } = this.steps.at(-1) as Step; // there is one
     const staysOpen = this.steps.length > 1 && !COMMITS.test(text);
@@ -188,7 +188,7 @@ export class Run implements Request {
    * one that is new to the connector. So the first answer is as right as all others. Where it does not tell, arrays stay text.
    */
   #finish(failure: Failure | undefined): void {
-    if (this.#isHeld) return void this.#sender.held?.push(() => this.#finish(failure));
+    if (this.#isHeld()) return void this.#sender.held?.push(() => this.#finish(failure));
     const { ownTypes, pipeline } = this.#sender;
     let isDeferred = false;
     for (let at = 0; at < this.next; at++) isDeferred ||= this.steps[at]?.hasDeferred === true;
@@ -213,7 +213,7 @@ export class Run implements Request {
   }
 
   /** Other callers' runs wait while one before them asks for types. */
-  get #isHeld(): boolean {
+  #isHeld(): boolean {
     return this.#sender.held !== undefined && this.steps[0]?.options !== OWN_QUERY;
   }
 

@@ -46,7 +46,7 @@ export class StatementCache {
   #names = 0;
   #added = 0;
   readonly #described = new TextCache<readonly Statement[]>(MAX_DESCRIBED_WEIGHT);
-  /** Those whose Parse has succeeded. */
+  /** Those whose Parse has succeeded. An empty list: the first Parse of the text is on its way. */
   readonly #prepared = new Map<string, readonly Statement[]>();
   /** All that have a name, the oldest first. Their weight stands for memory of the server. */
   readonly #named = new Set<Statement>();
@@ -83,6 +83,7 @@ export class StatementCache {
 
   /** Whether it is worth preparing: there is room once the outdated ones are closed, or it runs often. */
   admits(statement: Statement, isPooled: boolean, now: number): boolean {
+    if (this.#prepared.get(statement.key)?.length === 0) return false;
     for (const oldest of this.#named) {
       if (isCurrent(oldest.description, now)) break;
       this.close(oldest);
@@ -100,6 +101,7 @@ export class StatementCache {
     }
     statement.name = this.newName();
     this.#named.add(statement);
+    if (!this.#prepared.has(statement.key)) this.#prepared.set(statement.key, NONE);
     this.#weight += weightOf(statement.key);
   }
 

@@ -10,6 +10,7 @@ import { uncacheable } from "../../config/hyperdrive.ts";
 import type { Target } from "../../config/options.ts";
 import type { ServerFields } from "../../protocol/error-fields.ts";
 import { clientFailure } from "../../protocol/failure.ts";
+import type { BindValue } from "../../protocol/frontend.ts";
 import { parameterProblem, textProblem } from "../../protocol/unsendable.ts";
 import type { TypeMap } from "../../types/type-map.ts";
 import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
@@ -122,11 +123,9 @@ export class StatementSender implements Knowledge {
 
   /** Writes a step's messages, without a Sync. */
   write(step: Step, plan: Plan, isInTransaction: boolean): void {
-    const { writes } = this.pipeline;
-    const { mode, statement, facts, check } = plan;
-    const { isPooled } = this.status;
-    const { limit, options: { settings } } = step;
-    let { text, values = [] } = step;
+    const { mode, statement, facts } = plan;
+    const { text, params, options: { settings } } = step;
+    let { values = [] } = step;
     let { declared } = plan;
     // In a failed transaction the server takes no parameter for a ROLLBACK TO.
     if (
@@ -136,28 +135,41 @@ export class StatementSender implements Knowledge {
       ({ declared, values } = withNonce(text, { declared, values }));
     }
     step.begin(statement);
-    step.outputChange = facts.outputChange(step.params) ??
-      (setsZone(settings) ? "zone" : undefined);
+    step.outputChange = facts.outputChange(params) ?? (setsZone(settings) ? "zone" : undefined);
+    if (mode === "prepared") this.#writeSettings(step);
+    else if (mode === "simple") this.pipeline.writes.query(text);
+    else this.#writeParse(step, plan, declared, isInTransaction);
+    if (mode === "describe") return;
+    this.settings.sent(facts.changes, params, isInTransaction);
+    if (mode !== "simple") this.#writeBind(step, plan, values);
+  }
+
+  /** Parse and Describe, with what goes before and after them. */
+  #writeParse(step: Step, plan: Plan, declared: readonly number[], isInTransaction: boolean): void {
+    const { pipeline: { writes }, status: { isPooled }, cache } = this;
+    const { mode, statement, check } = plan;
+    let { text } = step;
     if (mode === "prepare" && statement !== undefined) {
-      this.cache.prepare(statement, isPooled);
+      cache.prepare(statement, isPooled);
       if (isPooled) {
         text += this.descriptions.poolerMark(
-          this.isCached ? undefined : this.settings.keyWith(settings),
+          this.isCached ? undefined : this.settings.keyWith(step.options.settings),
         );
       }
     }
-    if (mode !== "describe") this.settings.sent(facts.changes, step.params, isInTransaction);
-    if (mode === "simple") return void writes.query(text);
-    const name = check?.name ?? statement?.name ?? "";
-    if (mode !== "prepared") {
-      if (this.cache.closing.length > 0) plan.closed = this.cache.closing.splice(0);
-      for (const closed of plan.closed) writes.close(closed);
-    }
+    if (cache.closing.length > 0) plan.closed = cache.closing.splice(0);
+    for (const closed of plan.closed) writes.close(closed);
     this.#writeSettings(step);
-    if (mode !== "prepared") writes.parse(name, text, declared).describe("S", name);
-    if (mode === "describe") return;
+    const name = check?.name ?? statement?.name ?? "";
+    writes.parse(name, text, declared).describe("S", name);
     if (check !== undefined) step.commandsAhead += writeCheck(writes, check, isInTransaction);
-    const { transfer } = step.options;
+  }
+
+  /** Bind and Execute. */
+  #writeBind(step: Step, { mode, statement, check }: Plan, values: readonly BindValue[]): void {
+    const { writes } = this.pipeline;
+    const { limit, options: { transfer } } = step;
+    const name = check?.name ?? statement?.name ?? "";
     if (transfer?.kind === "open") {
       const portal = transfer.portal.name = this.cache.newName();
       transfer.portal.source = step.source;
@@ -165,7 +177,7 @@ export class StatementSender implements Knowledge {
     }
     writes.bind(name, values, "", step.chooseFormats(name, this.status));
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
-    if (mode === "prepared" && isPooled) writes.describe("P");
+    if (mode === "prepared" && this.status.isPooled) writes.describe("P");
     // One row more shows that there are too many.
     writes.execute(limit === undefined ? 0 : Math.min(limit.read.maxRows + 1, MAX_ROW_LIMIT));
     if (check !== undefined) writes.close(name);
