@@ -55,6 +55,7 @@ export class Step implements RowSource {
   readonly text: string;
   readonly params: readonly unknown[];
   readonly options: RunOptions;
+  readonly rowMode: RowMode | undefined;
   readonly limit: Limit | undefined;
   /** It goes in a Query message, and may hold several commands. */
   readonly isSimple: boolean;
@@ -78,12 +79,13 @@ export class Step implements RowSource {
   #isDeferred = false;
   /** The statement that its Bind names, and the formats that it asks for. */
   #name = "";
-  #formats: ResultFormats | undefined = undefined;
+  formats: ResultFormats | undefined = undefined;
 
   constructor(text: string, params: readonly unknown[], options: RunOptions, read?: LimitedRead) {
     this.text = text;
     this.params = params;
     this.options = options;
+    this.rowMode = options.rowMode;
     this.limit = read && { read, size: 0, exceeded: undefined, droppedBytes: 0 };
     this.source = this;
     const { protocol, prepare } = options;
@@ -115,7 +117,7 @@ export class Step implements RowSource {
     this.values = undefined;
     this.commandsAhead = 0;
     this.#name = "";
-    this.#formats = undefined;
+    this.formats = undefined;
     if (this.types === undefined && !this.isBound && !this.isSimple) return;
     this.types =
       this.result =
@@ -136,10 +138,10 @@ export class Step implements RowSource {
     if (fixedFor !== name || !status.allowsBinary) return undefined;
     const { raw, mayDecode } = this.options;
     const formats = this.outputChange === undefined ? decoder?.formats : undefined;
-    this.#formats = raw === true
+    this.formats = raw === true
       ? formats && mayDecode && decoder?.rawFormats(mayDecode, formats)
       : formats;
-    return this.#formats?.codes;
+    return this.formats?.codes;
   }
 
   /** Takes a RowDescription or NoData. */
@@ -164,15 +166,15 @@ export class Step implements RowSource {
         bytes,
         at,
         end,
-        this.#formats ?? (mayDecode && decoder.rawFormats(mayDecode)),
+        this.formats ?? (mayDecode && decoder.rawFormats(mayDecode)),
       ) as unknown as Row
       : this.#isDeferred
       ? { message: Buffer.from(bytes.subarray(at, end)) }
-      : decoder.decode(bytes, at, end, this.options.rowMode, this.#formats);
+      : decoder.decode(bytes, at, end, this);
     if (this.#rows === undefined) this.#rows = [row];
     else this.#rows.push(row);
     if (limit === undefined) return;
-    limit.size += limit.read.sizeOf(this.#isDeferred ? decoder.decode(bytes, at, end) : row);
+    limit.size += limit.read.sizeOf(this.#isDeferred ? decoder.decode(bytes, at, end, {}) : row);
     if (this.#rows.length > limit.read.maxRows) limit.exceeded = "rows";
     else if (limit.size > limit.read.maxBytes) limit.exceeded = "bytes";
   }
@@ -209,6 +211,6 @@ export function decodeDeferred(result: Result, rowMode: RowMode | undefined): vo
   if (decoder === undefined) return;
   decoder.resolveTypes();
   const messages = rows.map(({ message }) => message as Buffer);
-  result.rows = messages.map((message) => decoder.decode(message, 0, message.length, rowMode));
+  result.rows = messages.map((message) => decoder.decode(message, 0, message.length, { rowMode }));
   result.deferred = undefined;
 }

@@ -53,6 +53,8 @@ function pairAt(text: string, at: number): number {
 export function readDate(text: string): Date | number {
   // The two differ only in a `date` and in infinity.
   if (text[16] === ":") return readInstant(text);
+  // With a time of the day, both read the same.
+  if (text[10] === " " && text[13] === ":") return readInstant(text);
   if (text === "infinity") return Infinity;
   return text === "-infinity" ? -Infinity : dateOf(text, undefined);
 }

@@ -63,6 +63,12 @@ export class ResultFormats {
   }
 }
 
+/** How a result's values come, as texts by default, and what its rows are to be. */
+export interface RowForm {
+  readonly formats?: ResultFormats | undefined;
+  readonly rowMode?: RowMode | undefined;
+}
+
 /** Types whose text PostgreSQL itself writes in a narrower form than a compatible server may: int8, numeric, jsonb. */
 const NARROW_READERS: ReadonlyMap<number, ValueReader> = new Map([[INT8, readAscii], [
   1700,
@@ -129,13 +135,8 @@ export class RowDecoder {
   }
 
   /** Throws a `Failure` if the message does not go with the columns, and what a codec or a transform throws. */
-  decode(
-    bytes: Buffer,
-    at: number,
-    end: number,
-    rowMode?: RowMode,
-    formats: ResultFormats = this.#allText,
-  ): Row {
+  decode(bytes: Buffer, at: number, end: number, form: RowForm): Row {
+    const { rowMode, formats = this.#allText } = form;
     const { read, readers } = formats;
     if (countIn(bytes, at, end) !== readers.length) throw malformed();
     beginRow(end);

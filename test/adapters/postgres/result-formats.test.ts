@@ -1,5 +1,7 @@
 /** A value that is read from its bytes, in either format, is what the type's codec makes of the server's text. */
 
+// oxlint-disable vitest/expect-expect -- `expectAlways` asserts
+
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
