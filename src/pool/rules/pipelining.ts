@@ -29,6 +29,8 @@ export const MAX_PIPELINE_MS: number = 10;
 const PACKED_MS = 1;
 /** … and up to this number, so that a burst still uses several of the server's cores. */
 const MAX_PACKED = 16;
+/** A costlier read is not packed while each statement can have a connection: four callers of 200 kB lost a fifth of their rate. */
+const CHEAP_READ_MS = 0.1;
 /**
  * Statements of at most this cost are packed further, up to a third of all: three server processes answer them about as
  * fast as one event loop can ask, and more of them only compete for the server's caches.
@@ -64,8 +66,9 @@ export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Perm
     // Commits on several connections share an fsync, those of one pipeline do not: every connection is used first.
     return isBelowEvenShare && inUse >= allowed && depth < MAX_WRITES;
   }
+  const isWorthPacking = all >= allowed || costMs <= (depth + 1) * CHEAP_READ_MS;
   return isBelowEvenShare ||
-    (costMs <= PACKED_MS && depth < MAX_PACKED) ||
+    (isWorthPacking && costMs <= PACKED_MS && depth < MAX_PACKED) ||
     (costMs <= depth * LOOKUP_MS && depth * LOOKUP_CONNECTIONS < all);
 }
 
