@@ -181,8 +181,7 @@ export class RowDecoder {
         type,
         this.#decoding.types,
         readers[i] as ValueReader,
-        codes[i] === 1,
-        mayDecode,
+        codes[i] === 1 && mayDecode === "all",
       )
     );
     return new ResultFormats(

@@ -5,7 +5,6 @@
  * @module
  */
 
-import type { MayDecode } from "../../../../src/model/result.ts";
 import { int32At } from "../../protocol/backend.ts";
 import {
   BOOL,
@@ -26,13 +25,16 @@ const OPEN_ARRAY = 91, OPEN_OBJECT = 123;
 /** The upper halves of the timestamps infinity and -infinity, which no finite one has (`timestamp.h`). */
 const MAX_INT32 = 2_147_483_647, MIN_INT32 = -2_147_483_648;
 
-/** Adapts `read`, the driver's own reader of a column. `undefined`: the column stays a text. */
+/**
+ * Adapts `read`, the driver's own reader of a column. `undefined`: the column stays a text.
+ *
+ * @param allowsTimestamp only for the binary format, in which infinity is recognized
+ */
 export function rawValueReader(
   type: number,
   types: TypeMap,
   read: ValueReader,
-  isBinary: boolean,
-  mayDecode: MayDecode,
+  allowsTimestamp: boolean,
 ): ValueReader | undefined {
   const element = ELEMENT_TYPES.get(type) ?? type;
   if (!types.isBuiltIn(type) || !types.isBuiltIn(element)) return undefined;
@@ -45,7 +47,7 @@ export function rawValueReader(
         : readString(bytes, from, to);
   }
   const isTimestamp = type === TIMESTAMP || type === TIMESTAMPTZ;
-  if (!isTimestamp || !isBinary || mayDecode === "exceptDates") return undefined;
+  if (!isTimestamp || !allowsTimestamp) return undefined;
   return (bytes, from, to) => {
     const high = int32At(bytes, from);
     return high === MAX_INT32 || high === MIN_INT32 ? high * Infinity : read(bytes, from, to);
