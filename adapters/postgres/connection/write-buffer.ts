@@ -15,7 +15,7 @@ import { MessageWriter } from "../protocol/frontend.ts";
 import { isWorkerd } from "./workerd.ts";
 
 /** A pipeline of so many bytes is written when the next one begins: the server works while that one is filled. */
-const WORTH_A_WRITE = 1_024;
+const WORTH_A_WRITE = 256;
 
 /** The connections of this isolate that wait for the answer to a buffered statement. */
 let busy = 0;

@@ -26,7 +26,7 @@ export const MAX_PIPELINE_MS: number = 10;
  * Reads are pipelined up to this server time although other connections are free: a write to a socket and the wake-up of
  * another server process cost more than running a few lookups in turn (`npm run bench -- --only throughput`).
  */
-const PACKED_MS = 1;
+const PACKED_MS = 0.4;
 /** … and up to this number, so that a burst still uses several of the server's cores. */
 const MAX_PACKED = 16;
 /** A costlier read is not packed while each statement can have a connection: four callers of 200 kB lost a fifth of their rate. */
@@ -41,7 +41,7 @@ const LOOKUP_CONNECTIONS = 3;
 const MAX_WRITES = 8;
 /** A write of at most this cost waits for no disk. Such writes are packed once there are more statements than connections. */
 const CHEAP_WRITE_MS = 0.1;
-/** The limit for cheap writes that would otherwise wait in the queue: with eight, 200 callers lose a fifth of their rate. */
+/** Cheap writes go up to twice their even share, and to this limit: with eight, 200 callers lose a fifth of their rate. */
 const MAX_CHEAP_WRITES = 32;
 /** A write is cancelled only together with the others of its pipeline, so their deadlines may differ by this at most. */
 export const MAX_DEADLINE_GAP_MS: number = 50;
@@ -61,7 +61,7 @@ export function hasRoom(lane: Lane, depth: number, costMs: number, permits: Perm
   const isBelowEvenShare = depth * allowed < all;
   if (lane === "write") {
     if (costMs <= (depth + 1) * CHEAP_WRITE_MS) {
-      return all >= allowed && depth < (isBelowEvenShare ? MAX_CHEAP_WRITES : MAX_WRITES);
+      return all >= allowed && depth < (depth * allowed < 2 * all ? MAX_CHEAP_WRITES : MAX_WRITES);
     }
     // Commits on several connections share an fsync, those of one pipeline do not: every connection is used first.
     return isBelowEvenShare && inUse >= allowed && depth < MAX_WRITES;

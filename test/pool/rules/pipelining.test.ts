@@ -19,7 +19,7 @@ test.each(
     ["writes that wait for a disk are spread evenly", "write", 0.3, 30, 3],
     ["cheap writes are packed", "write", 0.01, 30, 8],
     ["at most eight writes share a connection", "write", 0.3, 1_000, 8],
-    ["cheap writes exceed eight only by their even share", "write", 0.01, 200, 20],
+    ["cheap writes exceed eight only up to twice their even share", "write", 0.01, 100, 20],
     ["at most 32 cheap writes share a connection", "write", 0.01, 1_000, 32],
   ] as const,
 )("%s", (_, lane, costMs, statements, depth) => {
