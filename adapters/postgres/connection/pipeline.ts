@@ -333,6 +333,11 @@ export class Pipeline {
 
   #row(step: Step, bytes: Buffer, at: number, end: number): void {
     if (this.#error !== undefined) return;
+    if (step.commandsAhead === 1 && step.asksFloatDigits) {
+      // Its one value follows the count and the length.
+      this.status.extraFloatDigits = Number(bytes.toString("latin1", at + 11, end));
+      return;
+    }
     try {
       step.addRow(bytes, at, end);
     } catch (error) {

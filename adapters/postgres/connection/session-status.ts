@@ -29,6 +29,7 @@ export class SessionStatus implements OutputSettings {
   isUtc = false;
   /** The statement that is being answered may set `DateStyle` or `TimeZone`, which the server reports afterwards. */
   isOutputChanging = false;
+  extraFloatDigits = 1;
   readonly #parameters = new Map<string, string>();
 
   constructor(isPooled: boolean) {

@@ -12,6 +12,7 @@ import { answerOf, type Reply } from "../protocol/answer.ts";
 import { malformed } from "../protocol/backend.ts";
 import type { BindValue } from "../protocol/frontend.ts";
 import type { ResultFormats, RowDecoder, RowSource } from "../types/row-decoder.ts";
+import { MIN_BINARY_FLOATS } from "../types/rows/float-digits.ts";
 import type { SessionStatus } from "./session-status.ts";
 import type { OutputChange } from "./sql/text-facts.ts";
 import type { Plan } from "./statements/plan.ts";
@@ -71,6 +72,8 @@ export class Step implements RowSource {
   isBound = false;
   /** How many of the driver's own commands before its Bind are still to be answered. */
   commandsAhead = 0;
+  /** The last of them is `SHOW_FLOAT_DIGITS`. */
+  asksFloatDigits = false;
   /** Of its last command, and of those before that. */
   result: Result | undefined = undefined;
   earlier: Result[] | undefined = undefined;
@@ -116,6 +119,7 @@ export class Step implements RowSource {
     this.source = source;
     this.values = undefined;
     this.commandsAhead = 0;
+    this.asksFloatDigits = false;
     this.#name = "";
     this.formats = undefined;
     if (this.types === undefined && !this.isBound && !this.isSimple) return;
@@ -133,11 +137,15 @@ export class Step implements RowSource {
    * server answers, so only where the columns are certain.
    */
   chooseFormats(name: string, status: SessionStatus): readonly number[] | undefined {
-    const { fixedFor, decoder } = this.source;
+    const { fixedFor, decoder, hasManyFloats } = this.source;
     this.#name = name;
-    if (fixedFor !== name || !status.allowsBinary) return undefined;
+    if (fixedFor !== name || !status.allowsBinary || this.outputChange !== undefined) {
+      return undefined;
+    }
     const { raw, mayDecode } = this.options;
-    const formats = this.outputChange === undefined ? decoder?.formats : undefined;
+    this.asksFloatDigits = hasManyFloats === true && raw !== true && status.extraFloatDigits > 0 &&
+      !/set_config|pg_settings/i.test(this.text);
+    const formats = this.asksFloatDigits ? decoder?.formatsWithFloats : decoder?.formats;
     this.formats = raw === true
       ? formats && mayDecode && decoder?.rawFormats(mayDecode, formats)
       : formats;
@@ -199,6 +207,9 @@ export class Step implements RowSource {
     const deferred = this.#isDeferred ? decoder : undefined;
     if (this.result !== undefined) (this.earlier ??= []).push(this.result);
     this.result = { rows: this.#rows ?? [], fields: decoder?.fields ?? [], tag, warning, deferred };
+    if (decoder !== undefined && decoder.floats > 0 && this.source !== this) {
+      this.source.hasManyFloats = decoder.floats * this.result.rows.length >= MIN_BINARY_FLOATS;
+    }
     this.#rows = undefined;
     this.#isDeferred = false;
     this.decoder = undefined;

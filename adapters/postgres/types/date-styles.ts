@@ -10,6 +10,8 @@ export interface OutputSettings {
   /** Such as `SQL, DMY`. */
   readonly dateStyle: string | undefined;
   readonly timeZone: string | undefined;
+  /** As the server answered when it was last asked (`rows/float-digits.ts`). */
+  readonly extraFloatDigits?: number;
 }
 
 const TIME = String.raw`(?<time>\d\d:\d\d:\d\d(?:\.\d+)?)`;

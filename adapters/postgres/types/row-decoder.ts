@@ -24,12 +24,13 @@ import {
   type RowReader,
 } from "./rows/compile.ts";
 import { rawValueReader } from "./rows/raw-values.ts";
+import { FLOATS_PER_ARRAY } from "./rows/float-digits.ts";
 import { beginRow, latin1, readAscii, readString } from "./rows/strings.ts";
 import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
 import { setColumn } from "./set-column.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
-import { DATE_TYPES, ELEMENT_TYPES, INT8, isOwnType, JSONB } from "./type-oids.ts";
+import { DATE_TYPES, ELEMENT_TYPES, FLOAT8, INT8, isOwnType, JSONB } from "./type-oids.ts";
 import type { UserDefinedTypes } from "./user-defined-types.ts";
 
 /** What a connection's rows are decoded with. */
@@ -44,6 +45,8 @@ export interface RowSource {
   decoder: RowDecoder | undefined;
   /** The name of the prepared statement that `decoder` describes, if the server never changes its columns. */
   fixedFor?: string | undefined;
+  /** Its last result had so many floats that the next one should have them in the binary format. */
+  hasManyFloats?: boolean;
 }
 
 /** The formats that a Bind asks for, 0 for text and 1 for binary, and the readers that go with them. */
@@ -78,11 +81,14 @@ const NARROW_READERS: ReadonlyMap<number, ValueReader> = new Map([[INT8, readAsc
 /** For one list of columns. */
 export class RowDecoder {
   readonly fields: readonly Field[];
+  /** About how many float8 values a row has. */
+  readonly floats: number = 0;
   readonly #columns: readonly FieldDescription[];
   readonly #names: readonly string[];
   readonly #decoding: Decoding;
   readonly #allText: ResultFormats;
   #rawReaders: readonly ValueReader[] | undefined;
+  #formatsWithFloats: ResultFormats | undefined;
   #formats: ResultFormats | undefined;
   /** The types that were made in the database, until it is known which of them are arrays. */
   #unresolved: readonly number[];
@@ -99,6 +105,13 @@ export class RowDecoder {
     this.#allText = new ResultFormats(NONE, columns.map(({ type }) => textReader(type, types)));
     this.#unresolved = columns.map(({ type }) => type)
       .filter((type) => isOwnType(type) && !types.codecOf(type)?.decodeText);
+    for (const { type } of columns) {
+      this.floats += type === FLOAT8
+        ? 1
+        : ELEMENT_TYPES.get(type) === FLOAT8
+        ? FLOATS_PER_ARRAY
+        : 0;
+    }
     this.fields = columns.map((column) => fieldOf(column, types));
   }
 
@@ -119,12 +132,17 @@ export class RowDecoder {
 
   /** The fastest formats, for a result of PostgreSQL's that is certain to have these columns. `undefined`: it has unknown types. */
   get formats(): ResultFormats | undefined {
-    return this.#formats ??= this.unknownTypes.length > 0 ? undefined : this.#chooseFormats();
+    return this.#formats ??= this.unknownTypes.length > 0 ? undefined : this.#chooseFormats(false);
   }
 
-  #chooseFormats(): ResultFormats {
+  /** The same with float8 in the binary format (`rows/float-digits.ts`). */
+  get formatsWithFloats(): ResultFormats | undefined {
+    return this.#formatsWithFloats ??= this.formats && this.#chooseFormats(true);
+  }
+
+  #chooseFormats(withFloats: boolean): ResultFormats {
     const { types } = this.#decoding;
-    const binary = this.#columns.map(({ type }) => binaryReader(type, types));
+    const binary = this.#columns.map(({ type }) => binaryReader(type, types, withFloats));
     const narrow = this.#columns.map(({ type }) =>
       types.isBuiltIn(type) ? NARROW_READERS.get(type) : undefined
     );
@@ -163,7 +181,11 @@ export class RowDecoder {
 
   #compile(formats: ResultFormats): void {
     const { value, row } = this.#decoding.transform ?? {};
-    const variant = [Number(formats === this.#allText), ...this.#columns.map(({ type }) => type)];
+    const variant = [
+      Number(formats === this.#allText),
+      ...formats.codes,
+      ...this.#columns.map(({ type }) => type),
+    ];
     if (value === undefined && row === undefined) {
       formats.read = compileRowReader(this.#names, variant);
     }

@@ -7,6 +7,7 @@
 export const BOOL = 16;
 export const BYTEA = 17;
 export const INT8 = 20;
+export const FLOAT8 = 701;
 export const JSON_TYPE = 114;
 export const JSONB = 3802;
 export const DATE = 1082;

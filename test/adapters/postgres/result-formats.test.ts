@@ -79,7 +79,7 @@ const TYPES: [string, fc.Arbitrary<string | number | bigint | boolean>, boolean,
   ["int8", fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), false],
   ["numeric", decimal, false, ["NaN", "1e400"]],
   ["float4", fc.oneof(fc.float(), decimal), false],
-  ["float8", fc.oneof(fc.double(), decimal), false, ["-0", "NaN", "-Infinity"]],
+  ["float8", fc.oneof(fc.double(), decimal), true, ["-0", "NaN", "-Infinity"]],
   ["text", string, false],
   ["varchar", string, false],
   ["uuid", fc.uuid(), true],
@@ -184,6 +184,28 @@ describe.skipIf(missing)(`result formats ${missing ?? ""}`, () => {
     await connection.run("select fewer()", [], PREPARED);
     await expectAlways(connection, "select 1 / 3::float8 as f", [{ f: 0.333 }]);
   });
+
+  test.each([3, 0, -3, -13, -15])(
+    "many floats are rounded as their texts after a function has set %i extra digits",
+    async (digits) => {
+      const connection = await open();
+      const ties = Array.from({ length: 400 }, (_, i) => (i - 200) / 8);
+      const inputs = [
+        ...ties,
+        100_000_000_000_000.5,
+        Number.MAX_VALUE,
+        ...fc.sample(fc.double(), 600),
+      ];
+      const text = `select unnest('{-0,${inputs.join()}}'::float8[]) as f`;
+      await cluster.primary.query(
+        `create or replace function digits() returns void language sql as 'set extra_float_digits = ${digits}'`,
+      );
+      await expectAlways(connection, text, [-0, ...inputs.map((f) => f + 0)].map((f) => ({ f })));
+      await connection.run("select digits()", [], PREPARED);
+      const { rows } = await connection.run(text, [], RAW);
+      await expectAlways(connection, text, rows.map((row) => ({ f: Number(row[0]) })));
+    },
+  );
 
   test("the application's parsers get texts", async () => {
     const parse = (text: string): string => `<${text}>`;

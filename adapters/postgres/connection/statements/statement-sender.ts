@@ -12,6 +12,7 @@ import type { ServerFields } from "../../protocol/error-fields.ts";
 import { clientFailure } from "../../protocol/failure.ts";
 import type { BindValue } from "../../protocol/frontend.ts";
 import { parameterProblem, textProblem } from "../../protocol/unsendable.ts";
+import { SHOW_FLOAT_DIGITS } from "../../types/rows/float-digits.ts";
 import type { TypeMap } from "../../types/type-map.ts";
 import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
 import type { Pipeline } from "../pipeline.ts";
@@ -175,7 +176,12 @@ export class StatementSender implements Knowledge {
       transfer.portal.source = step.source;
       return void writes.bind(name, values, portal).execute(1, portal);
     }
-    writes.bind(name, values, "", step.chooseFormats(name, this.status));
+    const formats = step.chooseFormats(name, this.status);
+    if (step.asksFloatDigits) {
+      writes.parse("", SHOW_FLOAT_DIGITS, []).bind("", []).execute(0);
+      step.commandsAhead++;
+    }
+    writes.bind(name, values, "", formats);
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");
     // One row more shows that there are too many.

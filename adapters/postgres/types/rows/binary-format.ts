@@ -2,8 +2,6 @@
  * Reads values in the binary format (the types' `send` functions), for the types where server and client together spend less
  * on it than on the text. Each reader gives what the type's codec gives for the text.
  *
- * Floats stay texts: with `extra_float_digits` below 1 their text is rounded, and the server does not report that setting.
- *
  * @module
  */
 
@@ -12,7 +10,8 @@ import { int32At, malformed, valueLengthAt } from "../../protocol/backend.ts";
 import { MAX_DIMENSIONS } from "../arrays.ts";
 import { DAY_MS, localDate } from "../dates.ts";
 import type { TypeMap } from "../type-map.ts";
-import { BYTEA, DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "../type-oids.ts";
+import { BYTEA, DATE, ELEMENT_TYPES, FLOAT8, TIMESTAMP, TIMESTAMPTZ } from "../type-oids.ts";
+import { float8Reader } from "./float-digits.ts";
 import { readString, readUuid } from "./strings.ts";
 import type { ValueReader } from "./text-format.ts";
 
@@ -32,11 +31,18 @@ const READERS: ReadonlyMap<number, ValueReader> = new Map<number, ValueReader>([
 ]);
 
 /** `undefined`: the type is to come as text. */
-export function binaryReader(type: number, types: TypeMap): ValueReader | undefined {
+export function binaryReader(
+  type: number,
+  types: TypeMap,
+  withFloats = false,
+): ValueReader | undefined {
   const element = ELEMENT_TYPES.get(type);
   if (!types.isBuiltIn(type) || !types.isBuiltIn(element ?? type)) return undefined;
-  if (element === undefined) return READERS.get(type);
-  const read = STRING_TYPES.includes(element) ? readString : READERS.get(element);
+  const one = withFloats && (element ?? type) === FLOAT8
+    ? float8Reader(types.settings)
+    : READERS.get(element ?? type);
+  if (element === undefined) return one;
+  const read = STRING_TYPES.includes(element) ? readString : one;
   return read && ((bytes, from, to) => readBinaryArray(bytes, from, to, read));
 }
 
