@@ -87,7 +87,7 @@ describe.skipIf(whyNoCluster())("first runs in a pipeline", () => {
         ["select pg_terminate_backend(pg_backend_pid())"],
         ["select 4 as v"],
       ),
-    ).toEqual([{ v: "red" }, { v: 2 }, "57P01", "NOT_RUN"]);
+    ).toEqual(["CONNECTION_CLOSED", { v: 2 }, "57P01", "NOT_RUN"]);
   });
 
   test("a caller behind a Parse that fails gets its own error", async () => {

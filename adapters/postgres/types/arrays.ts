@@ -69,11 +69,18 @@ export function writeArray(
   serialize: (value: unknown) => unknown,
   delimiter = ",",
 ): string {
-  const parts = items.map((item) => {
-    if (item === null || item === undefined) return "NULL";
-    if (Array.isArray(item)) return writeArray(item, serialize, delimiter);
-    const value = String(serialize(item));
-    return `"${value.replace(/["\\]/g, "\\$&")}"`;
-  });
-  return `{${parts.join(delimiter)}}`;
+  let text = "{";
+  for (let i = 0; i < items.length; i++) {
+    const item = items[i];
+    if (i > 0) text += delimiter;
+    if (item === null || item === undefined) text += i in items ? "NULL" : "";
+    else if (Array.isArray(item)) text += writeArray(item, serialize, delimiter);
+    else text += `"${escaped(String(serialize(item)))}"`;
+  }
+  return `${text}}`;
+}
+
+/** A replacement costs several times as much as the search, also where it finds nothing. */
+function escaped(text: string): string {
+  return text.includes('"') || text.includes("\\") ? text.replace(/["\\]/g, "\\$&") : text;
 }

@@ -59,10 +59,22 @@ export function dateCodecs(settings: OutputSettings | undefined): (readonly [num
 /** The codec of an array, from that of its elements. */
 export function arrayCodec(element: number, { decodeText, encode = knownText }: Codec = {}): Codec {
   const delimiter = delimiterOf(element);
+  const writesDigits = encode === NUMBER.encode || encode === knownText;
   return {
     decodeText: (text) => readArray(text, decodeText, delimiter),
-    encode: (value) => Array.isArray(value) ? writeArray(value, encode, delimiter) : value,
+    encode: (value) => {
+      if (!Array.isArray(value)) return value;
+      // A list of keys, in one call.
+      if (writesDigits && value.length > 0 && value.findIndex(isNoNumber) < 0) {
+        return `{"${value.join(`"${delimiter}"`)}"}`;
+      }
+      return writeArray(value, encode, delimiter);
+    },
   };
+}
+
+function isNoNumber(value: unknown): boolean {
+  return typeof value !== "number";
 }
 
 /** The built-in decoders with some replaced, and those of the arrays whose element `hasArray` accepts. */

@@ -75,11 +75,27 @@ function dateOf(text: string, zoneOfDay: string | undefined): Date {
 
 /** Writes one in UTC. PostgreSQL knows no year 0 and no sign before a year. Throws for an invalid one. */
 export function writeInstant(date: Date): string {
-  const text = date.toISOString();
   const year = date.getUTCFullYear();
+  if (year >= 1_000 && year < 10_000) return isoString(date, year);
+  const text = date.toISOString();
   if (year > 0 && year < 10_000) return text;
   const written = String(year > 0 ? year : 1 - year).padStart(4, "0") + text.slice(-20);
   return year > 0 ? written : `${written} BC`;
+}
+
+/** As `toISOString`, which V8 formats by `snprintf` in three times the time. */
+function isoString(date: Date, year: number): string {
+  const digit = (value: number): number => 48 + (value | 0) % 10;
+  const month = date.getUTCMonth() + 1, day = date.getUTCDate();
+  const ms = date.getTime() - Math.floor(date.getTime() / DAY_MS) * DAY_MS | 0;
+  const hour = ms / 3_600_000 | 0, minute = (ms / 60_000 | 0) % 60, second = (ms / 1_000 | 0) % 60;
+  // deno-fmt-ignore
+  return String.fromCharCode(
+    digit(year / 1_000), digit(year / 100), digit(year / 10), digit(year), 45, // -
+    digit(month / 10), digit(month), 45, digit(day / 10), digit(day), 84, // T
+    digit(hour / 10), digit(hour), 58, digit(minute / 10), digit(minute), 58, // :
+    digit(second / 10), digit(second), 46, digit(ms / 100), digit(ms / 10), digit(ms), 90, // Z
+  );
 }
 
 /**

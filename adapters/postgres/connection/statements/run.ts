@@ -205,7 +205,13 @@ export class Run implements Request {
         else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
         // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
         if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
-        else this.#decode(failure);
+        else if (
+          refusal?.connection === "broken" &&
+          this.steps.every(({ options }) => options.safety === "read")
+        ) {
+          // A retry gives its arrays.
+          this.#abandon(lineFailure("CONNECTION_CLOSED", "answering", refusal.message));
+        } else this.#decode(failure);
         for (const end of held) end();
       });
       pipeline.writes.flush();
