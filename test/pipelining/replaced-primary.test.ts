@@ -11,7 +11,8 @@ test.skipIf(missing)("each write of a pipeline on a replaced primary is ambiguou
   const { db } = client;
   const before = client.pool.pipelined ?? 0;
   client.occupy();
-  const writes = [1, 2, 3, 4, 5, 6].map((id) =>
+  // More than one pipeline takes.
+  const writes = Array.from({ length: 40 }, (_, i) => i + 1).map((id) =>
     db.query(WRITE, [id, "hang"]).then(() => "ok", ({ name }) => name)
   );
   await server!.hanging(2);
