@@ -86,6 +86,8 @@ export const REQUEST_LIMIT = "REQUEST_LIMIT";
 
 /** The code for a pipelined statement that certainly did not run, and is to be sent again by itself. */
 export const NOT_RUN = "NOT_RUN";
+/** @internal The code for a pipelined read that has run, and has to be sent again on a connection of its own. */
+export const READ_AGAIN = "READ_AGAIN";
 
 /** The error that every {@link Connection} and {@link Connector} rejects with. */
 export class Failure extends Error {

@@ -11,6 +11,8 @@ export const MAX_CACHED_TEXT = 131_072;
 /** The weight of about 3,000 short texts, or of 500 with 2,000 characters (our choice). */
 export const MAX_CACHED_WEIGHT = 1_048_576;
 
+const LONG_TEXT = 256;
+
 /** Stands for the memory that a text takes, with all that is kept of it. */
 export function weightOf(text: string): number {
   return text.length + 256;
@@ -22,13 +24,16 @@ export class TextCache<V> {
   #newer = new Map<string, V>();
   #older: Map<string, V> | undefined = undefined;
   #weight = 0;
+  /** The last long text of each length. Its hash is known; that of a text which was just built takes longer than to compare both. */
+  #byLength: Map<number, string> | undefined = undefined;
 
   constructor(maxWeight: number = MAX_CACHED_WEIGHT) {
     this.#maxWeight = maxWeight;
   }
 
   get(text: string): V | undefined {
-    const recent = this.#newer.get(text);
+    const same = text.length < LONG_TEXT ? undefined : this.#byLength?.get(text.length);
+    const recent = this.#newer.get(same === text ? same : text);
     if (recent !== undefined) return recent;
     const old = this.#older?.get(text);
     if (old !== undefined) this.set(text, old);
@@ -39,20 +44,22 @@ export class TextCache<V> {
     if (text.length > MAX_CACHED_TEXT) return;
     const { size } = this.#newer;
     if (this.#newer.set(text, value).size === size) return;
+    if (text.length >= LONG_TEXT) (this.#byLength ??= new Map()).set(text.length, text);
     if ((this.#weight += weightOf(text)) <= this.#maxWeight) return;
     this.#older = this.#newer;
     this.#newer = new Map();
+    this.#byLength = undefined;
     this.#weight = 0;
   }
 
   delete(text: string): void {
-    if (this.#newer.delete(text)) this.#weight -= weightOf(text);
+    this.#newer.delete(text);
     this.#older?.delete(text);
   }
 
   clear(): void {
     this.#newer.clear();
-    this.#older = undefined;
+    this.#older = this.#byLength = undefined;
     this.#weight = 0;
   }
 }

@@ -9,7 +9,7 @@
  */
 
 import type { CloseReason } from "../model/connection-event.ts";
-import { type Failure, NOT_RUN } from "../model/failure.ts";
+import { type Failure, NOT_RUN, READ_AGAIN } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
 import type { PipelineReceiver } from "../ports.ts";
 import { expectedMs, recordSlowRun, type StatementCost } from "../time/statement-cost.ts";
@@ -111,7 +111,7 @@ export class Pipeline implements PipelineReceiver {
     if (place < 0) return;
     this.#remove(place);
     if (because === "broken") this.#isBroken = true;
-    if (this.#isBroken || this.#isAbandoned) this.#pool.destroy(this.lease, because);
+    if (this.#isBroken || this.#isAbandoned()) this.#pool.destroy(this.lease, because);
   }
 
   /** The read was answered by its second copy. What it has sent here runs on, until a stall finds no caller left. */
@@ -131,10 +131,10 @@ export class Pipeline implements PipelineReceiver {
     // Reads need not keep a slow statement running that has no caller any more.
     const canMove = slow === undefined && this.lane === "read" &&
       !this.#members.some((member) => member?.hasToStay === true);
-    if (canMove || this.#isAbandoned) this.#pool.destroy(this.lease, "abandoned");
+    if (canMove || this.#isAbandoned()) this.#pool.destroy(this.lease, "abandoned");
   }
 
-  get #isAbandoned(): boolean {
+  #isAbandoned(): boolean {
     return this.#members.every((member) => member === undefined);
   }
 
@@ -159,6 +159,7 @@ export class Pipeline implements PipelineReceiver {
     }
     // A broken connection is one failure for the circuit breaker and the retry budget, however many statements it had.
     if (failure.code === NOT_RUN) member?.requeue();
+    else if (failure.code === READ_AGAIN) member?.requeue(failure);
     else if (!wasBroken) member?.failed(this.lease, failure);
     else if (this.lane === "read") member?.requeue(failure);
     else member?.interrupted(failure);

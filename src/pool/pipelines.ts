@@ -51,7 +51,7 @@ export class Pipelines {
     this.#pool = pool;
     this.#maxDepth = maxPipeline;
     this.#maxQueue = maxQueue;
-    this.takesWrites = pipelineWrites && !this.#keepsOrder;
+    this.takesWrites = pipelineWrites && !this.#keepsOrder();
   }
 
   /** The expected server time of all pipelines. A server with few cores may run all of it before it turns to a statement. */
@@ -91,7 +91,7 @@ export class Pipelines {
     if (pipeline === undefined || pipeline.hasAnswered) return false;
     const { permits, generation } = this.#pool;
     if (pipeline.lease.generation !== generation || queued(permits) >= this.#maxQueue) return false;
-    if (permits.waiting > 0 && this.#keepsOrder) return false;
+    if (permits.waiting > 0 && this.#keepsOrder()) return false;
     if (!fitsInto(pipeline, member) || !this.#hasRoom(pipeline, member)) return false;
     return (isRead || !this.#mayHoldLocks()) && this.#add(pipeline, member);
   }
@@ -103,7 +103,7 @@ export class Pipelines {
   }
 
   /** Applications choose a pool of one connection to have their statements run in order. */
-  get #keepsOrder(): boolean {
+  #keepsOrder(): boolean {
     return this.#pool.permits.most === 1;
   }
 
@@ -111,7 +111,7 @@ export class Pipelines {
     if (pipeline.lane === "write" && this.#mayHoldLocks()) return;
     const { waiters, permits, counts, clock } = this.#pool;
     const now = clock.now();
-    const mostPassedOver = this.#keepsOrder ? 0 : MAX_PASSED_OVER;
+    const mostPassedOver = this.#keepsOrder() ? 0 : MAX_PASSED_OVER;
     for (let place = 0; place <= mostPassedOver;) {
       const waiter = waiters.at(place);
       if (waiter === undefined) return;

@@ -51,43 +51,49 @@ describe.skipIf(whyNoCluster())("first runs in a pipeline", () => {
   test("a parameter whose type was guessed wrongly is sent again", async () => {
     await server.admin.query("create table doc1 (v text); create table doc2 (v jsonb)");
     await using client = await server.client({ max: 2 });
-    const text = (n: number) => `insert into doc${n} values ($1) returning v`;
+    const text = (n: number) => `insert into doc${n} values ($1)`;
     await client.warm(text(1), ["a"]);
     client.occupy();
     const results = await Promise.all(TEN.map((n) => client.db.query(text(2 - n % 2), [`v${n}`])));
-    expect(results.map(({ rows }) => rows)).toEqual(TEN.map((n) => [{ v: `v${n}` }]));
+    expect(results.map(({ rowsAffected }) => rowsAffected)).toEqual(TEN.map(() => 1));
     expect(client.pool.pipelined).toBeGreaterThan(0);
     expect((await server.admin.query("select from doc2")).rowCount).toBe(5);
   });
 
-  test("answers keep their order while the server is asked about the types of one", async () => {
-    await server.admin.query("create type mood as enum ('ok'); create table pair (a int)");
+  test("each statement has its own outcome, and only the last one asks for types", async () => {
+    await server.admin.query("create type mood as enum ('ok')");
     await using connection = await connect();
-    expect(
-      await together(
-        connection,
-        ["select array['ok'::mood] as v"],
-        ["select 2 as v"],
-        ["select array[row(3)::pair] as v"],
-        ["select 1 / 0"],
-        ["select $1::jsonb as v", "no JSON"],
-        ["select 6 as v"],
-      ),
-    ).toEqual([{ v: ["ok"] }, { v: 2 }, { v: ["(3)"] }, "22012", "NOT_RUN", { v: 6 }]);
+    const moods: [string] = ["select array['ok'::mood] as v"];
+    const outcomes = together(connection, moods, ["select 2 as v"], ["select 1 / 0"], [
+      "select $1::jsonb",
+      "no JSON",
+    ], moods);
+    expect(await outcomes).toEqual(["READ_AGAIN", { v: 2 }, "22012", "NOT_RUN", { v: ["ok"] }]);
   });
 
-  test("so they do if the connection ends before that question is answered", async () => {
-    await server.admin.query("create type colour as enum ('red')");
+  test("a result with a new type does not wait for a statement that hangs", async () => {
+    await server.admin.query(`create type colour as enum ('red');
+      create table paint1 as select array['red'] as v; create table paint2 as select array['red'::colour] as v`);
+    await using client = await server.client({ max: 2 });
+    await client.warm("select v from paint1", []);
+    client.occupy();
+    const read = client.db.query("select v from paint2");
+    client.db.query("select act($1, $2) as id", [1, "hang"]).catch(() => {});
+    expect((await read).rows).toEqual([{ v: ["red"] }]);
+    expect(client.pool.pipelined).toBe(1);
+  });
+
+  test("a new write that returns rows is not pipelined", async () => {
     await using connection = await connect();
+    const receiver = { resolve() {}, reject() {}, expectsMore: true };
     expect(
-      await together(
-        connection,
-        ["select 'red'::colour as v"],
-        ["select 2 as v"],
-        ["select pg_terminate_backend(pg_backend_pid())"],
-        ["select 4 as v"],
+      connection.runPipelined?.(
+        "delete from written returning id",
+        [],
+        { prepare: true },
+        receiver,
       ),
-    ).toEqual(["CONNECTION_CLOSED", { v: 2 }, "57P01", "NOT_RUN"]);
+    ).toBe(false);
   });
 
   test("a caller behind a Parse that fails gets its own error", async () => {

@@ -124,7 +124,6 @@ export class Pipeline {
   #warning: ServerWarning | undefined;
   /** Called when the server is done with what nobody waits for any more. */
   #abandoned: (() => void) | undefined;
-  #postponed: (() => void) | undefined;
 
   constructor(parts: PipelineParts) {
     const { socket } = this.parts = parts;
@@ -156,13 +155,6 @@ export class Pipeline {
   /** For a step or a COPY that needs the bytes of a message after it was handled: the next read overwrites them. */
   retain(bytes: Buffer): Buffer {
     return this.#framer.retain(bytes);
-  }
-
-  /** Calls `send` as soon as a request may be added: behind a pooler, when all others have ended. */
-  whenWritable(send: (() => void) | undefined): void {
-    const waits = this.status.isPooled && this.last !== undefined;
-    this.#postponed = waits ? send : undefined;
-    if (!waits) send?.();
   }
 
   /** Back pressure: the socket is not read until the sink is drained, or the request has ended. */
@@ -226,7 +218,6 @@ export class Pipeline {
       const unknown = lineFailure(failure.code ?? "CONNECTION_CLOSED", "sent", failure.message);
       follower.lost(state === "startup" ? failure : haveNotRun ? notRun("broken") : unknown);
     }
-    this.whenWritable(this.#postponed);
     const isByClient = state === "closing" || failure.code === "CONNECTION_DESTROYED";
     this.parts.listener.ended(request === undefined && state === "open", isByClient);
   }
@@ -376,7 +367,6 @@ export class Pipeline {
     }
     // A cancel came between BEGIN and COMMIT.
     if (skips && this.inTransaction) this.destroy();
-    if (this.#postponed !== undefined) this.whenWritable(this.#postponed);
   }
 
   #ready(state: TransactionState): void {

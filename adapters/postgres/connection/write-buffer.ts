@@ -17,6 +17,9 @@ import { isWorkerd } from "./workerd.ts";
 /** A pipeline of so many bytes is written when the next one begins: the server works while that one is filled. */
 const WORTH_A_WRITE = 256;
 
+/** A request of so many bytes is written at once: the server works while the next one is encoded. */
+const LARGE_REQUEST = 4_096;
+
 /** The connections of this isolate that wait for the answer to a buffered statement. */
 let busy = 0;
 let due: WriteBuffer[] = [];
@@ -41,7 +44,8 @@ export class WriteBuffer extends MessageWriter {
     this.#isDue = true;
     if (!this.#isBusy) busy++;
     this.#isBusy = true;
-    if ((busy === 1 && !moreFollow) || isWorkerd || isFake(setImmediate)) return this.flush();
+    const isAlone = (busy === 1 && !moreFollow) || this.size >= LARGE_REQUEST;
+    if (isAlone || isWorkerd || isFake(setImmediate)) return this.flush();
     const previous = due.at(-1);
     if (previous !== undefined && previous.size >= WORTH_A_WRITE) previous.flush();
     if (due.push(this) === 1) setImmediate(flushDue);

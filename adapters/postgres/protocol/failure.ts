@@ -10,6 +10,7 @@ import {
   Failure,
   type FailurePhase,
   NOT_RUN,
+  READ_AGAIN,
   type ServerReport,
 } from "../../../src/model/failure.ts";
 import type { Outcome } from "../../../src/model/outcome.ts";
@@ -147,6 +148,11 @@ export function clientFailure(
 /** For a pipelined statement that certainly did not run, through no fault of its own. */
 export function notRun(connection: "usable" | "broken"): Failure {
   return clientFailure("The statement did not run", NOT_RUN, "connecting", connection);
+}
+
+/** For a pipelined read whose rows have a type that is not known yet. */
+export function readAgain(): Failure {
+  return clientFailure("The types of the result were not known", READ_AGAIN, "answering", "usable");
 }
 
 /**

@@ -20,7 +20,17 @@ const SHORT_TEXT = 40;
 const PROTOCOL_3_0 = 0x30000;
 const SSL_REQUEST_CODE = 80_877_103;
 const [TEXT_FORMAT, BINARY_FORMAT] = [0, 1];
-const ALL_TEXT: readonly number[] = [];
+const INT4 = 23;
+const NONE: readonly number[] = [];
+const ALL_TEXT: BindFormats = { types: undefined, results: undefined };
+
+/** Which values go in the binary format, beside bytes. */
+export interface BindFormats {
+  /** The types of the parameters, if they are certain: a number for an int4 is then sent in the binary format. */
+  readonly types: readonly number[] | undefined;
+  /** The format of each column of the result. */
+  readonly results: readonly number[] | undefined;
+}
 
 /** Encodes messages one after the other. A socket may still hold what was taken, so only `clear` lets it be overwritten. */
 export class MessageWriter {
@@ -92,15 +102,15 @@ export class MessageWriter {
     return this.#ofString("D", kind + name);
   }
 
-  /** Bind of a statement to a portal. `results`: the format of each column; none for texts. */
+  /** Bind of a statement to a portal. */
   bind(
     name: string,
     values: readonly BindValue[],
     portal = "",
-    results: readonly number[] = ALL_TEXT,
+    { types, results = NONE }: BindFormats = ALL_TEXT,
   ): this {
     let size = 8 + portal.length + name.length + 16 * values.length + 2 * results.length;
-    let formats = 0;
+    let formats = types === undefined ? 0 : values.length;
     for (let i = 0; i < values.length; i++) {
       const value = values[i];
       if (typeof value === "string") {
@@ -113,11 +123,15 @@ export class MessageWriter {
     let at = this.#begin("B", size);
     const bytes = this.#bytes;
     at = putInt16(bytes, putString(bytes, putString(bytes, at, portal), name), formats);
-    for (let i = 0; i < formats; i++) {
-      at = putInt16(bytes, at, values[i] instanceof Uint8Array ? BINARY_FORMAT : TEXT_FORMAT);
+    const codesAt = at;
+    at = putInt16(bytes, at + 2 * formats, values.length);
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i] ?? null;
+      const isInt4 = typeof value === "number" && types?.[i] === INT4;
+      const isBinary = isInt4 || (typeof value === "object" && value !== null);
+      if (formats > 0) putInt16(bytes, codesAt + 2 * i, isBinary ? BINARY_FORMAT : TEXT_FORMAT);
+      at = isInt4 ? putInt32(bytes, putInt32(bytes, at, 4), value) : putValue(bytes, at, value);
     }
-    at = putInt16(bytes, at, values.length);
-    for (let i = 0; i < values.length; i++) at = putValue(bytes, at, values[i] ?? null);
     at = putInt16(bytes, at, results.length);
     for (let i = 0; i < results.length; i++) at = putInt16(bytes, at, results[i] ?? TEXT_FORMAT);
     return this.#finish(at);

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
-import { readInstant } from "../../../adapters/postgres/types/dates.ts";
+import { readInstant, writeInstant } from "../../../adapters/postgres/types/dates.ts";
 import { PG_PARSERS } from "../../../adapters/postgres/types/pg-values.ts";
 import { TypeMap } from "../../../adapters/postgres/types/type-map.ts";
 import { ELEMENT_TYPES } from "../../../adapters/postgres/types/type-oids.ts";
@@ -231,7 +231,7 @@ test("a decoder gives a value or throws an error for any text, also a truncated 
   }));
 });
 
-test("an instant is read as `new Date()` reads it, with any offset", () => {
+test("an instant is written as `toISOString()` writes it, and read as `new Date()` reads it, with any offset", () => {
   const usual = fc.date({
     min: new Date("1000-01-01"),
     max: new Date("9999-12-31"),
@@ -242,6 +242,7 @@ test("an instant is read as `new Date()` reads it, with any offset", () => {
     fc.property(usual, fc.nat(6), offsets, (at, digits, offset) => {
       const [day = "", time = ""] = at.toISOString().replace("Z", "987").split("T");
       const text = `${day} ${time.slice(0, digits === 0 ? 8 : 9 + digits)}${offset}`;
+      expect(writeInstant(at)).toBe(at.toISOString());
       expect([readInstant(text), readInstant(day)]).toEqual([new Date(text), new Date(day)]);
     }),
     { numRuns: 5_000 },

@@ -102,6 +102,15 @@ describe.skipIf(whyNoCluster())("many texts", () => {
     }]);
   });
 
+  test("they are not used where an outdated one would undo a transaction", async () => {
+    await cluster.primary.query("create table moved (n int, v text)");
+    await connection.run("insert into moved values (1, $1)", ["5"], ONE_OFF);
+    await cluster.primary.query("alter table moved alter v type int using 0");
+    await connection.run("begin", [], { prepare: false });
+    const answer = await connection.run("insert into moved values (2, $1)", ["5"], ONE_OFF);
+    expect(answer.rowsAffected).toBe(1);
+  });
+
   test("texts with the same normal form have the same parameter types", async () => {
     await cluster.primary.query(
       `create table k ("1" int, "2" date, c1 int, c2 date, "é1" int, "é2" date, "'" int)`,

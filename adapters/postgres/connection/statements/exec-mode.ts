@@ -197,6 +197,8 @@ function asNew(step: Step, key: string, known: Knowledge, risk: Risk): Plan {
   if (normal === text || statement === undefined) return plan;
   // No other key begins with a NUL.
   statement.normalKey = `\0${key.slice(0, -text.length)}\0${normal}`;
+  // It may be outdated, which a new text must not fail for.
+  if (risk === "none") return plan;
   const told = cache.find(statement.normalKey, params, now)?.description;
   const declared = told && declaredTypes(told, params, options.raw === true);
   if (!told || !declared) return plan;

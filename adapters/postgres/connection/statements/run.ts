@@ -14,6 +14,7 @@ import {
   lineFailure,
   notRun,
   outdatedFailure,
+  readAgain,
   serverFailure,
   unreadable,
 } from "../../protocol/failure.ts";
@@ -102,8 +103,7 @@ export class Run implements Request {
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
     }
     if (doubt !== "none" && sender.pipeline.last !== undefined) {
-      this.next = 0;
-      return this.#finish(notRun("usable"));
+      return this.#settle(notRun("usable"), 0);
     }
     if (doubt !== "none" && this.#mayRestart) return this.#restart();
     if (error instanceof Failure) return this.#finish(error);
@@ -121,12 +121,11 @@ export class Run implements Request {
 
   skipped(): void {
     for (const step of this.steps) this.#sender.learn(step, step.plan as Plan, true); // it was sent
-    this.#finish(notRun("usable"));
+    this.#settle(notRun("usable"), 0);
   }
 
   lost(failure: Failure): void {
-    if (this.#isHeld()) this.#sender.held?.push(() => this.lost(failure));
-    else this.#decode(failure);
+    this.#decode(failure);
   }
 
   #risk(): Risk {
@@ -188,7 +187,6 @@ export class Run implements Request {
    * one that is new to the connector. So the first answer is as right as all others. Where it does not tell, arrays stay text.
    */
   #finish(failure: Failure | undefined): void {
-    if (this.#isHeld()) return void this.#sender.held?.push(() => this.#finish(failure));
     const { ownTypes, pipeline } = this.#sender;
     let isDeferred = false;
     for (let at = 0; at < this.next; at++) isDeferred ||= this.steps[at]?.hasDeferred === true;
@@ -196,31 +194,19 @@ export class Run implements Request {
     const results = this.steps.slice(0, this.next).flatMap((step) => step.results);
     const types = [...new Set(results.flatMap(({ deferred }) => deferred?.unknownTypes ?? []))];
     if (types.length === 0 || pipeline.transactionState === "failed") return this.#decode(failure);
-    const sender = this.#sender;
-    const held: (() => void)[] = sender.held = [];
-    pipeline.whenWritable(() => {
-      ask(sender, typeQuery(types), (refusal, rows) => {
-        sender.held = undefined;
-        if (refusal === undefined) ownTypes.learn(types, rows);
-        else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
-        // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
-        if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
-        else if (
-          refusal?.connection === "broken" &&
-          this.steps.every(({ options }) => options.safety === "read")
-        ) {
-          // A retry gives its arrays.
-          this.#abandon(lineFailure("CONNECTION_CLOSED", "answering", refusal.message));
-        } else this.#decode(failure);
-        for (const end of held) end();
-      });
-      pipeline.writes.flush();
+    const isRead = this.steps.every(({ options }) => options.safety === "read");
+    // The question would wait for other callers' statements, which may wait for this caller.
+    if (pipeline.last !== undefined && pipeline.state === "open") {
+      return isRead ? this.#settle(readAgain(), 0) : this.#decode(failure);
+    }
+    ask(this.#sender, typeQuery(types), (refusal, rows) => {
+      if (refusal === undefined) ownTypes.learn(types, rows);
+      else if (refusal.connection === "usable" && isUnanswerable(refusal.code)) ownTypes.giveUp();
+      // In a transaction the refusal has undone all of it. Otherwise the statement is committed, and must not run again.
+      if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
+      else this.#decode(failure);
     });
-  }
-
-  /** Other callers' runs wait while one before them asks for types. */
-  #isHeld(): boolean {
-    return this.#sender.held !== undefined && this.steps[0]?.options !== OWN_QUERY;
+    pipeline.writes.flush();
   }
 
   #decode(failure: Failure | undefined): void {

@@ -70,8 +70,6 @@ export class StatementSender implements Knowledge {
   readonly settings: SessionTracker = new SessionTracker();
   /** The clock is read once for the steps of one write. */
   now = 0;
-  /** While a run asks for the types of its result: what ends the runs behind it, which have to end in their order. */
-  held: (() => void)[] | undefined = undefined;
   #generation: number;
   /** The last transaction that was given a session's settings. */
   #withSettings = 0;
@@ -119,7 +117,17 @@ export class StatementSender implements Knowledge {
     const { mode, facts } = plan;
     if (facts.changes.length > 0 || mode === "describe" || mode === "checked") return undefined;
     if (mode === "simple" && step.options.protocol === undefined) return undefined;
+    if (step.options.safety !== "read" && this.#mayReturnNewType(step, plan)) return undefined;
     return mode === "prepared" || textProblem(step.text) === undefined ? plan : undefined;
+  }
+
+  /** Whether its rows may have a user-defined type that has to be asked for. Only a read can then be sent again, alone. */
+  #mayReturnNewType({ text, options }: Step, { mode, statement }: Plan): boolean {
+    if (options.raw === true) return false;
+    if (mode === "prepared" && statement?.fixedFor === statement?.name && !this.status.isPooled) {
+      return statement?.decoder?.unknownTypes.length !== 0;
+    }
+    return !/^\s*(?:insert|update|delete|merge)\b/i.test(text) || /returning/i.test(text);
   }
 
   /** Writes a step's messages, without a Sync. */
@@ -176,12 +184,16 @@ export class StatementSender implements Knowledge {
       transfer.portal.source = step.source;
       return void writes.bind(name, values, portal).execute(1, portal);
     }
-    const formats = step.chooseFormats(name, this.status);
+    const results = step.chooseFormats(name, this.status);
     if (step.asksFloatDigits) {
       writes.parse("", SHOW_FLOAT_DIGITS, []).bind("", []).execute(0);
       step.commandsAhead++;
     }
-    writes.bind(name, values, "", formats);
+    const areCertain = mode === "prepared" && this.status.allowsBinary;
+    writes.bind(name, values, "", {
+      types: areCertain ? statement?.description.types : undefined,
+      results,
+    });
     // The session that it meets may have prepared it only now, for a table that has other columns than it had.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");
     // One row more shows that there are too many.

@@ -15,6 +15,7 @@ import { float8Reader } from "./float-digits.ts";
 import { readString, readUuid } from "./strings.ts";
 import type { ValueReader } from "./text-format.ts";
 
+const isBun = "Bun" in globalThis;
 /** PostgreSQL counts from the year 2000. */
 const EPOCH_DAYS = 10_957;
 /** text and varchar: both formats have the same bytes, but an array's text has to be quoted and scanned. */
@@ -53,8 +54,9 @@ export function readInt4(bytes: Buffer, from: number, to: number): number {
 
 function readBytes(bytes: Buffer, from: number, to: number): Buffer {
   const copy = Buffer.allocUnsafe(to - from);
-  // `Buffer.copy` takes a fifth longer on Node and Deno.
-  copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
+  // Each is the faster one by a fifth on its runtimes.
+  if (isBun) bytes.copy(copy, 0, from, to);
+  else copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
   return copy;
 }
 
@@ -78,7 +80,9 @@ function readBinaryArray(bytes: Buffer, from: number, to: number, read: ValueRea
   if (dimensions === 0) return [];
   let count = 1;
   for (let i = 0; i < dimensions; i++) count *= int32At(bytes, from + 12 + 8 * i) >>> 0;
-  if (count === 0 || at + 4 * count > to) throw malformed();
+  // An empty oidvector has one dimension, which a cast keeps.
+  if (count === 0) return [];
+  if (at + 4 * count > to) throw malformed();
   let items = new Array<unknown>(count);
   for (let i = 0; i < count; i++) {
     const length = valueLengthAt(bytes, at, to);
