@@ -3,7 +3,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { until, whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
-import { READ, Server, WRITE } from "./stage.ts";
+import { COUNTED_WRITE, READ, Server, WRITE } from "./stage.ts";
 
 /** What becomes of the statement that hangs. */
 const ENDS = ["goes on", "cancelled", "terminated", "cut", "deadline", "aborted"] as const;
@@ -13,22 +13,27 @@ const WAYS = whyNoPooler() === undefined ? ["direct", "PgBouncer"] : ["direct"];
 
 describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("one statement hangs: %s", (way) => {
   const server = new Server(way === "PgBouncer");
+  const write = way === "direct" ? WRITE : COUNTED_WRITE;
   // Behind PgBouncer a failure ends the pipeline.
   const ahead = way === "direct" ? plain : plain.map((actions) => actions.map(() => "pass"));
 
   async function play(text: string, actions: string[], end: typeof ENDS[number]) {
-    await using client = await server.client({ max: text === WRITE ? 2 : 1 });
+    await using client = await server.client({ max: text === write ? 2 : 1 });
+    if (text === COUNTED_WRITE) await client.warm(text, [0, "pass"]);
     const { db, clock } = client;
     const abort = new AbortController();
     const place = actions.indexOf("hang");
     // A pool of one connection pipelines no writes.
-    if (text === WRITE) client.block();
+    if (text === write) client.block();
     client.occupy();
     const calls = actions.map((action, i) =>
       db.query(text, [i + 1, action], {
-        ...(end === "deadline" && (i === place || text === WRITE) ? { timeoutMs: 100 } : {}),
+        ...(end === "deadline" && (i === place || text === write) ? { timeoutMs: 100 } : {}),
         ...(end === "aborted" && i === place ? { signal: abort.signal } : {}),
-      }).then(({ rows, attempts }) => ({ id: rows[0]?.["id"], attempts }), (error) => error)
+      }).then(
+        ({ rows, rowsAffected, attempts }) => ({ id: rows[0]?.["id"] ?? rowsAffected, attempts }),
+        (error) => error,
+      )
     );
     // With more calls in the queue, all of these are within the share of one connection.
     for (const _ of actions) client.occupy();
@@ -86,7 +91,7 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("one statement hangs: %
       await fc.assert(
         fc.asyncProperty(ahead, plain, async (before, behind) => {
           const actions = [...before, "hang", ...behind, "pass"];
-          const outcomes = await play(WRITE, actions, end);
+          const outcomes = await play(write, actions, end);
           const written = await server.written();
           expect(written).toEqual([...new Set(written)]);
           for (const [i, outcome] of outcomes.entries()) {

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Framer } from "../../adapters/postgres/protocol/framer.ts";
 import { type Pooler, startPooler, whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
-import { READ, Server, WRITE } from "./stage.ts";
+import { COUNTED_WRITE, READ, Server } from "./stage.ts";
 
 const SEEN = `select act($1, $2) as id, current_user::text as role, length($3::text) as length,
   coalesce(current_setting('app.tenant', true), '') as tenant`;
@@ -90,11 +90,14 @@ describe.skipIf((whyNoCluster() ?? whyNoPooler()) !== undefined)("behind PgBounc
     await server.admin.query(
       "alter table written add exclude (id with =) where (id > 0) initially deferred",
     );
+    await client.warm(COUNTED_WRITE, [0, "pass"]);
     client.occupy();
     const all = await Promise.all(
-      [1, 2, 2, 3, 4].map((id) => client.db.query(WRITE, [id, "pass"]).catch((error) => error)),
+      [1, 2, 2, 3, 4].map((id) =>
+        client.db.query(COUNTED_WRITE, [id, "pass"]).catch((error) => error)
+      ),
     );
-    expect(all.map((one) => one.sqlState ?? one.rows[0].id)).toEqual([1, 2, "23P01", 3, 4]);
+    expect(all.map((one) => one.sqlState ?? one.rowsAffected)).toEqual([1, 2, "23P01", 3, 4]);
     expect(client.pool.pipelined).toBe(4);
     const commits = await server.admin.query(
       "select distinct xmin::text from written where id > 0",

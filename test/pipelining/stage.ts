@@ -23,6 +23,9 @@ import { type VirtualClock, virtualRuntime } from "../virtual.ts";
 /** Both take an id, and what to do: "pass", "fail", or "hang" until `unlock()`. */
 export const READ = "select act($1, $2) as id";
 export const WRITE = "insert into written values (act($1, $2)) returning id";
+/** Behind a pooler only a write without rows is pipelined. Its count is its id. */
+export const COUNTED_WRITE =
+  "insert into written select $1::int * (n = 1)::int from generate_series(1, act($1, $2)) as n";
 
 const SCHEMA = `create table written (id int);
   create function act(id int, what text) returns int language plpgsql as $$ begin

@@ -142,9 +142,10 @@ export class Step implements RowSource {
     if (fixedFor !== name || !status.allowsBinary || this.outputChange !== undefined) {
       return undefined;
     }
-    const { raw, mayDecode } = this.options;
+    const { raw, mayDecode, safety } = this.options;
+    // On a primary, a call of the application's own function counts as a write.
     this.asksFloatDigits = hasManyFloats === true && raw !== true && status.extraFloatDigits > 0 &&
-      !/set_config|pg_settings/i.test(this.text);
+      safety !== "write" && !/set_config|pg_settings/i.test(this.text);
     const formats = this.asksFloatDigits ? decoder?.formatsWithFloats : decoder?.formats;
     this.formats = raw === true
       ? formats && mayDecode && decoder?.rawFormats(mayDecode, formats)

@@ -207,6 +207,14 @@ describe.skipIf(missing)(`result formats ${missing ?? ""}`, () => {
     },
   );
 
+  test("an array with one empty dimension is empty", async () => {
+    await expectAlways(
+      await open(),
+      "select proargtypes::int4[] as v from pg_proc where proname = 'now'",
+      [{ v: [] }],
+    );
+  });
+
   test("the application's parsers get texts", async () => {
     const parse = (text: string): string => `<${text}>`;
     const connection = await open({
