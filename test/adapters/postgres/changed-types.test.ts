@@ -4,12 +4,15 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
 import type { Connection } from "../../../src/ports.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../../cluster/mod.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 const INSERT = "insert into changed values ($1)";
+/** Connectors to one server share what they know of a text. */
+const newText = () => `${INSERT} -- ${crypto.randomUUID()}`;
+const NOON = new Date("2026-01-01T12:00:00Z");
 
 describe.skipIf(missing)(`after a migration ${missing ?? ""}`, () => {
   let cluster: Cluster;
@@ -48,19 +51,26 @@ describe.skipIf(missing)(`after a migration ${missing ?? ""}`, () => {
       "0190a0a0-0000-7000-8000-000000000000",
     ],
     ["int[]", "text[]", ["007"], [7]],
-  ])("%s to %s: raw %j is stored as by a new connection", async (from, to, value, before) => {
+    ["date[]", "timestamptz[]", [NOON], [NOON]],
+    ["timestamp[]", "timestamptz[]", [NOON], [NOON]],
+    ["timestamptz[]", "timestamp[]", [[NOON]], [NOON]],
+    ["date", "timestamptz", NOON.getTime(), 0],
+    ["timestamp[]", "timestamptz[]", [NOON.getTime()], [0]],
+    ["int[]", "bigint[]", [2n ** 40n], [7n]],
+    ["real[]", "numeric[]", [123_456_789n], [7n]],
+  ])("%s to %s: raw %o is stored as by a new connection", async (from, to, value, before) => {
     const values: unknown[] = [];
     for (const knows of [true, false]) {
       await cluster.primary.query("drop table if exists changed");
       await cluster.primary.query(`create table changed (v ${from})`);
-      const how = { prepare: true, raw: true };
-      for (let i = 0; knows && i < 3; i++) await connection.run(INSERT, [before], how);
+      const how = { prepare: true, raw: true }, known = newText();
+      for (let i = 0; knows && i < 3; i++) await connection.run(known, [before], how);
       await cluster.primary.query(`alter table changed alter v type ${to}`);
       await cluster.primary.query("delete from changed");
       const by = knows
         ? connection
         : await postgres(cluster.primary.url()).connect({ timeoutMs: 10_000 });
-      await by.run(INSERT, [value], how);
+      await by.run(knows ? known : newText(), [value], how);
       values.push(await stored());
       if (!knows) await by.close();
     }
@@ -115,6 +125,32 @@ describe.skipIf(missing)(`after a migration ${missing ?? ""}`, () => {
       "options.prepare",
     );
     await db.close();
+  });
+
+  test("a read of any($1) that waits while the enum is replaced", async () => {
+    const how = { prepare: true };
+    const read = () => connection.run("select v from moods where v = any($1)", [["a"]], how);
+    await cluster.primary.migrate(
+      "create type mood as enum ('a', 'b'); create table moods as select 'a'::mood as v",
+    );
+    for (let i = 0; i < 3; i++) await read();
+    const other = await postgres(cluster.primary.url()).connect({ timeoutMs: 10_000 });
+    await other.run("begin", [], how);
+    await other.run("lock moods", [], how);
+    const waiting = read();
+    await until(
+      async () =>
+        (await cluster.primary.query("select from pg_locks where not granted")).length > 0,
+      { what: "the read's wait" },
+    );
+    await other.run(
+      `create type mood2 as enum ('a'); alter table moods alter v type mood2 using v::text::mood2;
+        drop type mood; commit`,
+      [],
+      { prepare: false },
+    );
+    await other.close();
+    expect((await waiting).rows).toEqual([{ v: "a" }]);
   });
 
   test("an enum that was dropped and made anew is taken as it is now", async () => {

@@ -10,12 +10,14 @@
  * @module
  */
 
+import { isDate } from "../../types/is-date.ts";
 import {
   BOOL,
   BYTEA,
   DATE,
   DATE_TYPES,
   ELEMENT_TYPES,
+  INT8,
   isJson,
   isOwnType,
   JSON_TYPE,
@@ -122,9 +124,9 @@ export function typesAgainstGuess(value: unknown, raw: boolean): readonly number
 }
 
 function isLasting(value: unknown, type: number, isUtc: boolean): boolean {
-  if (typeof value === "number") return isLastingNumber(value, type);
+  if (typeof value === "number") return isLastingNumber(value, type, isUtc);
   if (typeof value === "string") return isLastingText(value, type, isUtc);
-  return !Array.isArray(value) || isLastingArray(value, type);
+  return !Array.isArray(value) || isLastingArray(value, type, isUtc);
 }
 
 /**
@@ -145,13 +147,18 @@ function changesForm(value: unknown, type: number, raw: boolean): boolean {
   return type !== TIME || typeof value !== "string" || !CLOCK.test(value);
 }
 
-function isLastingNumber(value: number, type: number): boolean {
+function isLastingNumber(value: number, type: number, isUtc: boolean): boolean {
   if (type === INT4) return (value | 0) === value;
   const range = WHOLE.get(type);
   if (range !== undefined) {
     return Number.isInteger(value) && value >= range[0] && value <= range[1];
   }
-  return type !== FLOAT4 || Math.fround(value) === value;
+  return type === FLOAT4 ? Math.fround(value) === value : isLastingInstant(type, isUtc);
+}
+
+/** A number for a time, and a `Date` in an array, go as a text in UTC. `date` drops its time, and `timestamp` its offset. */
+function isLastingInstant(type: number, isUtc: boolean): boolean {
+  return type !== DATE && (isUtc || (type !== TIMESTAMP && type !== TIMESTAMPTZ));
 }
 
 function isLastingText(value: string, type: number, isUtc: boolean): boolean {
@@ -173,12 +180,17 @@ function isLastingText(value: string, type: number, isUtc: boolean): boolean {
   }
 }
 
-function isLastingArray(items: readonly unknown[], type: number): boolean {
+function isLastingArray(items: readonly unknown[], type: number, isUtc: boolean): boolean {
   const element = ELEMENT_TYPES.get(type);
   if (element === undefined || element === TEXT || element === VARCHAR) return true;
-  return items.every((item) =>
-    Array.isArray(item) ? isLastingArray(item, type) : isLasting(item, element, false)
-  );
+  return items.every((item) => {
+    if (typeof item === "bigint") {
+      return element === INT8 || isLastingText(`${item}`, element, isUtc);
+    }
+    if (typeof item !== "object" || item === null) return isLasting(item, element, isUtc);
+    if (Array.isArray(item)) return isLastingArray(item, type, isUtc);
+    return !isDate(item) || isLastingInstant(element, isUtc);
+  });
 }
 
 /**
@@ -208,6 +220,8 @@ function declaredForArray(items: readonly unknown[], type: number): number | und
   // An empty one is written as JSON's empty object is.
   let declared = items.length === 0 ? type : 0;
   for (const item of items) {
+    // Its text is the same for all of these types.
+    if (isDate(item) && DATE_TYPES.includes(element)) continue;
     const one = Array.isArray(item)
       ? declaredForArray(item, type)
       : declaredFor(item, element, false);

@@ -33,9 +33,10 @@ export type Doubt = "outdated" | "perhaps" | "none";
 /**
  * Told of a text that the server has parsed before, these mean that a table, a type or a function is another one now:
  * "cached plan must not change result type"; "prepared statement … does not exist"; no such operator, function or type;
- * types that do not go together or into each other; "cache lookup failed for type …" of an enum that was made anew.
+ * types that do not go together or into each other; "cache lookup failed for type …" and "op ANY/ALL (array) requires
+ * array on right side" of an enum that was made anew.
  */
-const OUTDATED = /^(?:0A000|26000|42883|42704|42804|42846|XX000)$/;
+const OUTDATED = /^(?:0A000|26000|42883|42704|42804|42809|42846|XX000)$/;
 /**
  * What a parameter of an outdated type can cause: a data exception, a violated domain constraint, an error in the text.
  * Parse and Bind also wait for table locks, and a cancel, a timeout or a deadlock there says nothing about a type.
