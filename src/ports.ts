@@ -227,6 +227,8 @@ export type TransactionState = "idle" | "open" | "failed";
 export interface PipelineReceiver<A = Answer> {
   /** Other statements are about to be added: the write is to wait for them. */
   readonly expectsMore: boolean;
+  /** @internal The answers to the statements before this one may wait for its own. */
+  readonly coalesces?: boolean;
   /** The next statement was answered. */
   readonly resolve: (answer: A) => void;
   /** The next statement failed. With the code `NOT_RUN` it is sent again. */
@@ -300,6 +302,8 @@ export interface Connection {
     options: RunOptions,
     receiver: PipelineReceiver,
   ): boolean;
+  /** @internal No statement will be added to those of `runPipelined`: writes them now. */
+  flush?(): void;
   /**
    * Runs statements as one transaction in one message, and resolves to the answer of each. If it rejects with a
    * database error, nothing was committed. Required if the connector says `batches`.

@@ -348,7 +348,7 @@ export class Attempt<R>
       const pipeline = new Pipeline(this.#pool, lease, this, this.#runAt);
       if (sendPipelined(this.#endpoint, pipeline, this.operation)) {
         this.#pipeline = pipeline;
-        return this.#pool.pipelines.begin(pipeline);
+        return this.#pool.pipelines.begin(pipeline, this);
       }
     }
     this.#early?.take?.();

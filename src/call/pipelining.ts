@@ -11,6 +11,7 @@ import type { Pipeline } from "../pool/pipeline.ts";
 import type { Pool } from "../pool/pool.ts";
 import { type Lane, MIN_TIMEOUT_MS } from "../pool/rules/pipelining.ts";
 import {
+  expectedMs,
   isNew,
   isQuick,
   isSlow,
@@ -86,7 +87,15 @@ export function recordCost(
   const { pipelines, pipelines: { delays } } = pool;
   if (isNew(cost)) pipelines.newTexts++;
   pipelines.answeredUpTo = Math.max(pipelines.answeredUpTo, awakeAt - serviceMs);
-  if (pipeline?.answeredAt === undefined) {
+  if (pipeline?.isCoalesced === true && pipeline.answeredAt === undefined) {
+    const othersMs = pipeline.costMs - expectedMs(cost);
+    operation.serviceMs = pipeline.firstAnswerMs = Math.max(
+      delays.roundTripMs,
+      serviceMs - othersMs,
+    );
+    delays.recordJitter(serviceMs - delays.roundTripMs - pipeline.costMs);
+    recordPipelinedRun(cost, expectedMs(cost));
+  } else if (pipeline?.answeredAt === undefined) {
     delays.recordRoundTrip(serviceMs);
     const ms = Math.max(0, serviceMs - delays.roundTripMs - delays.unreadMs(now));
     const isOwn = isOwnTime(pool, awakeAt - serviceMs, serviceMs);
@@ -96,7 +105,8 @@ export function recordCost(
     if (pipeline !== undefined) pipeline.firstAnswerMs = serviceMs;
   } else {
     const ownMs = Math.max(0, awakeAt - pipeline.answeredAt);
-    recordPipelinedRun(cost, ownMs);
+    // The time between coalesced answers says nothing about their statements.
+    recordPipelinedRun(cost, pipeline.isCoalesced ? expectedMs(cost) : ownMs);
     const travelMs = Math.min(pipeline.firstAnswerMs, pace.usual) - cost.ms;
     operation.serviceMs = ownMs + Math.max(delays.roundTripMs, travelMs);
   }

@@ -54,6 +54,10 @@ export class Pipeline implements PipelineReceiver {
   answeredAt: number | undefined = undefined;
   /** How long the first answer took. */
   firstAnswerMs = 0;
+  /** Whether its answers may be coalesced (`rules/coalescing.ts`), for the statement that is being added, and for any. */
+  mayCoalesce = false;
+  coalesces = false;
+  isCoalesced = false;
   readonly #pool: Pool;
   /** In the order in which they were sent; `undefined`: it has ended or left. */
   readonly #members: (PipelineMember | undefined)[];
@@ -62,6 +66,7 @@ export class Pipeline implements PipelineReceiver {
   /** The place of the statement that the server is running. */
   #running = 0;
   #isBroken = false;
+  #hasLostCaller = false;
 
   constructor(pool: Pool, lease: Lease, first: PipelineMember, beganAt: number) {
     this.beganAt = beganAt;
@@ -90,6 +95,7 @@ export class Pipeline implements PipelineReceiver {
   add(member: PipelineMember): void {
     this.#pool.permits.pipelined++;
     this.#members.push(member);
+    this.isCoalesced ||= this.coalesces;
     this.costMs += expectedMs(member.cost);
   }
 
@@ -110,6 +116,7 @@ export class Pipeline implements PipelineReceiver {
     const place = this.#members.indexOf(member);
     if (place < 0) return;
     this.#remove(place);
+    this.#hasLostCaller = true;
     if (because === "broken") this.#isBroken = true;
     if (this.#isBroken || this.#isAbandoned()) this.#pool.destroy(this.lease, because);
   }
@@ -119,17 +126,22 @@ export class Pipeline implements PipelineReceiver {
     this.#remove(this.#members.indexOf(member));
   }
 
-  /** The running statement is slow: the reads behind it are sent on other connections as well. */
+  /**
+   * The running statement is slow: the reads behind it are sent on other connections as well. With coalesced answers it may
+   * be any that has no answer yet, so all are.
+   */
   stalled(): void {
-    const slow = this.#members[this.#running];
+    const { isCoalesced } = this;
+    const slow = isCoalesced ? undefined : this.#members[this.#running];
     if (slow !== undefined) recordSlowRun(slow.cost);
     if (this.lane === "read" && !this.#pool.isClosed) {
-      for (let place = this.#running + 1; place < this.depth; place++) {
+      for (let place = this.#running + (isCoalesced ? 0 : 1); place < this.depth; place++) {
         this.#members[place]?.stalled();
       }
     }
     // Reads need not keep a slow statement running that has no caller any more.
-    const canMove = slow === undefined && this.lane === "read" &&
+    const canMove = (isCoalesced ? this.#hasLostCaller : slow === undefined) &&
+      this.lane === "read" &&
       !this.#members.some((member) => member?.hasToStay === true);
     if (canMove || this.#isAbandoned()) this.#pool.destroy(this.lease, "abandoned");
   }
@@ -152,6 +164,7 @@ export class Pipeline implements PipelineReceiver {
 
   #onFailure(failure: Failure): void {
     const member = this.#advance();
+    this.#pool.pipelines.statementFailed();
     const wasBroken = this.#isBroken;
     if (failure.connection === "broken") {
       this.#isBroken = true;

@@ -14,6 +14,12 @@ import type { Pipeline, PipelineMember } from "./pipeline.ts";
 import { countWait } from "./pool-counts.ts";
 import type { PoolLimits } from "./pool-limits.ts";
 import type { Pool } from "./pool.ts";
+import {
+  COALESCING_PROBATION,
+  MAX_COALESCED_MS,
+  mayCoalesce,
+  PROBATION_AFTER_STALL,
+} from "./rules/coalescing.ts";
 import { queued } from "./rules/permits.ts";
 import { hasRoom, hasStalled, MAX_DEADLINE_GAP_MS, STALL_CHECK_MS } from "./rules/pipelining.ts";
 
@@ -46,6 +52,9 @@ export class Pipelines {
   readonly #watched: Pipeline[] = [];
   #isTimerSet = false;
   #answeredAtCheck = -Infinity;
+  #begun = 0;
+  /** How many statements still have to be pipelined before answers are coalesced. */
+  #probation = COALESCING_PROBATION;
 
   constructor(pool: Pool, { maxPipeline = 1, maxQueue, pipelineWrites = false }: PoolLimits) {
     this.#pool = pool;
@@ -78,10 +87,13 @@ export class Pipelines {
   }
 
   /** Begins a pipeline whose first statement was just sent, and adds the calls that wait. */
-  begin(pipeline: Pipeline): void {
+  begin(pipeline: Pipeline, first: PipelineMember): void {
+    pipeline.mayCoalesce = mayCoalesce(++this.#begun, this.#probation, this.#pool.permits.allowed);
     if (pipeline.lane === "read") this.#newestOfReads = pipeline;
     else this.#newestOfWrites = pipeline;
     if (this.#pool.permits.waiting > 0) this.#addWaiting(pipeline);
+    // The server works on it while this process decodes other answers.
+    if (!this.#hasRoom(pipeline, first)) pipeline.lease.connection.flush?.();
   }
 
   /** Adds a quick statement that has just arrived to the newest pipeline of its lane; `false`: it needs a connection. */
@@ -94,6 +106,10 @@ export class Pipelines {
     if (permits.waiting > 0 && this.#keepsOrder()) return false;
     if (!fitsInto(pipeline, member) || !this.#hasRoom(pipeline, member)) return false;
     return (isRead || !this.#mayHoldLocks()) && this.#add(pipeline, member);
+  }
+
+  statementFailed(): void {
+    this.#probation = Math.max(this.#probation, COALESCING_PROBATION);
   }
 
   ended(pipeline: Pipeline): void {
@@ -142,7 +158,9 @@ export class Pipelines {
   }
 
   #add(pipeline: Pipeline, member: PipelineMember): boolean {
+    pipeline.coalesces = pipeline.mayCoalesce && expectedMs(member.cost) <= MAX_COALESCED_MS;
     if (!member.join(pipeline)) return false;
+    if (this.#probation > 0) this.#probation--;
     pipeline.add(member);
     this.#pool.counts.pipelined++;
     if (pipeline.depth === 2) {
@@ -159,6 +177,7 @@ export class Pipelines {
     for (const pipeline of this.#watched) {
       if (!hasStalled(++pipeline.checksWithoutAnswer, usualMs, marginMs)) continue;
       pipeline.checksWithoutAnswer = 0;
+      this.#probation = PROBATION_AFTER_STALL;
       pipeline.stalled();
     }
     const isAnswering = this.answeredUpTo > this.#answeredAtCheck;

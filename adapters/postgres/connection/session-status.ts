@@ -59,6 +59,11 @@ export class SessionStatus implements OutputSettings {
     return this.#isIso && this.role !== undefined;
   }
 
+  /** It is PostgreSQL itself; and a new style, which it reports only at a Sync, cannot have a date misread. */
+  get allowsSharedSync(): boolean {
+    return this.allowsBinary;
+  }
+
   get dateStyle(): string | undefined {
     return this.isOutputChanging ? undefined : this.#parameters.get("DateStyle");
   }

@@ -26,6 +26,8 @@ let due: WriteBuffer[] = [];
 
 /** One connection's. While its size is above 0, the server has seen none of its statements, and more may be added. */
 export class WriteBuffer extends MessageWriter {
+  /** The unwritten messages prepare the commands of `statements/shared-sync.ts`. */
+  preparesCommit = false;
   #isDue = false;
   readonly #socket: Socket;
   #isBusy = false;
@@ -52,7 +54,7 @@ export class WriteBuffer extends MessageWriter {
   }
 
   flush(): void {
-    this.#isDue = false;
+    this.#isDue = this.preparesCommit = false;
     if (this.size > 0) this.#socket.write(this.take());
   }
 

@@ -243,17 +243,25 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     options: port.RunOptions,
     receiver: port.PipelineReceiver,
   ): boolean {
-    const { last, writes } = this.#pipeline;
+    const { last, writes, status } = this.#pipeline;
     // Behind a read-only transaction that fails, the statement would get its error (25P02).
     if ((last?.steps.length ?? 1) > 1) return false;
     const step = new Step(text, params, options);
-    const sharesSync = last !== undefined && this.isPooled;
     // A simple query has a ReadyForQuery of its own.
-    if (sharesSync && (step.isSimple || last.steps[0]?.isSimple !== false)) return false;
+    const canShare = !step.isSimple && last?.steps[0]?.isSimple === false;
+    if (status.isPooled && last !== undefined && !canShare) return false;
     if (this.#planAmongOthers(step) === undefined) return false;
-    if (sharesSync) shareSync(last, writes);
+    const coalesces = receiver.coalesces === true;
+    if (canShare && (status.isPooled || (coalesces && status.allowsSharedSync))) {
+      shareSync(last, writes, !status.isPooled && this.#sender.prepares);
+      if (!coalesces) writes.flushOutput();
+    }
     new Run(this.#sender, [step], receiver).send(receiver.expectsMore);
     return true;
+  }
+
+  flush(): void {
+    this.#pipeline.writes.flush();
   }
 
   runReadOnly({ text, params }: BoundText, read: LimitedRead): Promise<LimitedAnswer> {

@@ -26,7 +26,7 @@ export const MAX_PIPELINE_MS: number = 10;
  * Reads are pipelined up to this server time although other connections are free: a write to a socket and the wake-up of
  * another server process cost more than running a few lookups in turn (`npm run bench -- --only throughput`).
  */
-const PACKED_MS = 0.4;
+const PACKED_MS = 0.8;
 /** … and up to this number, so that a burst still uses several of the server's cores. */
 const MAX_PACKED = 16;
 /** A costlier read is not packed while each statement can have a connection: four callers of 200 kB lost a fifth of their rate. */

@@ -102,6 +102,8 @@ export class Run implements Request {
       if (doubt !== "none" || at > this.next) continue;
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
     }
+    // A function has deallocated the commands of a shared Sync, so the statement was rolled back.
+    if (this.sharesSync && fields?.code === "26000" && this.steps[0]?.result) doubt = "outdated";
     if (doubt !== "none" && sender.pipeline.last !== undefined) {
       return this.#settle(notRun("usable"), 0);
     }

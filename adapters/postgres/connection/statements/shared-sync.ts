@@ -1,9 +1,10 @@
 /**
- * Pipelining behind PgBouncer: the statements of several callers share one Sync, and each is still a transaction of its own.
+ * The statements of several callers share one Sync, and each is still a transaction of its own. There are two reasons:
  *
- * Several Syncs are not safe there. Before 1.21 PgBouncer gives the session to another client after a ReadyForQuery if it has
- * not read the next Sync yet, or if the client disconnects (`expect_rfq_count` and `disconnect_client` in its source). That
- * client then gets the remaining answers. PgBouncer does not tell its version.
+ * - The server writes to its socket at each Sync. Without one it coalesces the answers (`src/pool/rules/coalescing.ts`).
+ * - Several Syncs are not safe behind PgBouncer. Before 1.21 it gives the session to another client after a ReadyForQuery if
+ *   it has not read the next Sync yet, or if the client disconnects (`expect_rfq_count` and `disconnect_client` in its
+ *   source). That client then gets the remaining answers. PgBouncer does not tell its version.
  *
  * So BEGIN and COMMIT take the place of each Sync but the last. BEGIN follows the statement, and turns its implicit
  * transaction into a block (PostgreSQL manual, "Pipelining"). A statement that fails therefore leaves no block open, which
@@ -15,18 +16,33 @@
 import type { Buffer } from "node:buffer";
 import { MessageWriter } from "../../protocol/frontend.ts";
 import type { Request } from "../pipeline.ts";
+import type { WriteBuffer } from "../write-buffer.ts";
 
-let commit: Buffer | undefined;
+/** BEGIN and COMMIT: parsed each time, prepared under a name, or run by that name. */
+type Commits = Readonly<Record<"unnamed" | "prepare" | "prepared", Buffer>>;
 
-/** Lets the request that is encoded next share the Sync of `last`, whose messages end `writes`. */
-export function shareSync(last: Request, writes: MessageWriter): void {
-  writes.replaceSync(commit ??= encodeCommit());
+let commits: Commits | undefined;
+
+/**
+ * Lets the request that is encoded next share the Sync of `last`, whose messages end `writes`. The two commands are prepared
+ * anew for each write: since the last one, a function may have deallocated or replaced them.
+ */
+export function shareSync(last: Request, writes: WriteBuffer, mayPrepare: boolean): void {
+  const { unnamed, prepare, prepared } = commits ??= encodeCommits();
+  writes.replaceSync(!mayPrepare ? unnamed : writes.preparesCommit ? prepared : prepare);
+  writes.preparesCommit = mayPrepare;
   last.sharesSync = true;
 }
 
-function encodeCommit(): Buffer {
+function encodeCommits(): Commits {
   const messages = new MessageWriter();
-  for (const text of ["begin", "commit"]) messages.parse("", text, []).bind("", []).execute(0);
-  // Otherwise the answer would wait for a slow statement behind it.
-  return messages.flushOutput().take();
+  const both = (write: (text: string, name: string) => MessageWriter): Buffer => {
+    for (const text of ["begin", "commit"]) write(text, `holdfast_${text}`).execute(0);
+    return messages.take();
+  };
+  return {
+    unnamed: both((text) => messages.parse("", text, []).bind("", [])),
+    prepare: both((text, name) => messages.close(name).parse(name, text, []).bind(name, [])),
+    prepared: both((_, name) => messages.bind(name, [])),
+  };
 }

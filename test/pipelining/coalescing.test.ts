@@ -1,0 +1,144 @@
+/** Under load the server sends the answers of a pipeline together. Each statement keeps its own transaction and outcome. */
+
+import { describe, expect, test } from "vitest";
+import { COALESCING_PROBATION } from "../../src/pool/rules/coalescing.ts";
+import { whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
+import { type Client, COUNTED_WRITE, READ, Server } from "./stage.ts";
+
+const WAYS = whyNoPooler() === undefined ? ["direct", "PgBouncer"] : ["direct"];
+const HANGING = ["pass", "pass", "hang", "pass"];
+const SEEN =
+  `select current_user::text as role, coalesce(current_setting('app.tenant', true), '') as tenant,
+  (select virtualxid from pg_locks where pid = pg_backend_pid() and locktype = 'virtualxid') as transaction`;
+
+describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s", (way) => {
+  const server = new Server(way === "PgBouncer");
+
+  async function underLoad(max = 5): Promise<Client> {
+    const client = await server.client({ max });
+    await client.warm(COUNTED_WRITE, [0, "pass"]);
+    await client.warm(SEEN, []);
+    client.occupy();
+    await Promise.all(
+      Array.from({ length: COALESCING_PROBATION + 10 }, () => client.db.query(READ, [0, "pass"])),
+    );
+    await client.idle();
+    return client;
+  }
+
+  /** Sends one pipeline. Each call resolves to its id or its error. */
+  function send(client: Client, text: string, actions: string[], timeoutMs = 30_000) {
+    const answered: number[] = [];
+    client.occupy();
+    const calls = actions.map((action, i) =>
+      client.db.query(text, [i + 1, action], { timeoutMs })
+        .then(({ rows, rowsAffected }) => rows[0]?.["id"] ?? rowsAffected, (error) => error)
+        .finally(() => answered.push(i + 1))
+    );
+    client.occupy();
+    return { calls, answered };
+  }
+
+  /** With the clock at rest, only answers that are not coalesced can come before that of the read that hangs. */
+  async function expectSingleAnswers(client: Client): Promise<void> {
+    await server.admin.query("select pg_advisory_lock(1)");
+    const { calls } = send(client, READ, HANGING);
+    expect(await Promise.all(calls.slice(0, 2))).toEqual([1, 2]);
+  }
+
+  test("reads before and behind a slow one are sent again, and coalescing ends", async () => {
+    await using client = await underLoad();
+    const { calls, answered } = send(client, READ, HANGING);
+    await server.hanging(1);
+    await client.db.query("show timezone");
+    expect(answered).toEqual([]);
+    expect(await client.settle(Promise.all(calls.toSpliced(2, 1)))).toEqual([1, 2, 4]);
+    await client.clock.advance(200);
+    await server.unlock();
+    expect(await calls[2]).toBe(3);
+    await client.idle();
+    expect(client.pool.closed).toEqual({});
+    await expectSingleAnswers(client);
+  });
+
+  test("both copies of a slow read are cancelled at its deadline", async () => {
+    await using client = await underLoad();
+    const { calls } = send(client, READ, HANGING, 1_000);
+    await client.settle(Promise.all([server.hanging(2), ...calls.toSpliced(2, 1)]));
+    await client.clock.advance(1_000);
+    expect(await Promise.all(calls)).toMatchObject([1, 2, { name: "DeadlineError" }, 4]);
+    await client.settle(server.hanging(0));
+  });
+
+  test("a pool of four coalesces nothing", async () => {
+    await using client = await underLoad(4);
+    await expectSingleAnswers(client);
+  });
+
+  test("each read has its own transaction, role and settings", async () => {
+    await using client = await underLoad();
+    const tenant = client.db.session({
+      role: "pg_database_owner",
+      settings: { "app.tenant": "a" },
+    });
+    client.occupy();
+    const results = await Promise.all(
+      [tenant, client.db, tenant, client.db].map((db) => db.query(SEEN)),
+    );
+    const rows = results.map((result) => result.rows[0]!);
+    const pair = [{ role: "pg_database_owner", tenant: "a" }, {
+      role: server.cluster.user,
+      tenant: "",
+    }];
+    expect(rows).toMatchObject([...pair, ...pair]);
+    expect(new Set(rows.map((row) => row["transaction"])).size).toBe(4);
+  });
+
+  test("a write that fails undoes no other, and coalescing ends", async () => {
+    {
+      await using client = await underLoad();
+      const { calls } = send(client, COUNTED_WRITE, ["pass", "pass", "fail", "pass"]);
+      expect(await Promise.all(calls)).toMatchObject([1, 2, { sqlState: "P0001" }, 4]);
+      await client.idle();
+      await expectSingleAnswers(client);
+    }
+    expect(await server.written()).toEqual([1, 2, 4]);
+  });
+
+  test("a write whose function deallocates all statements is committed once", async () => {
+    {
+      await using client = await underLoad();
+      const { calls } = send(client, COUNTED_WRITE, ["pass", "deallocate", "pass"]);
+      expect(await Promise.all(calls)).toEqual([1, 2, 3]);
+    }
+    expect(await server.written()).toEqual([1, 2, 3]);
+  });
+
+  test.each(["cancel", "terminate", "cut", "deadline"])(
+    "writes, %s: each is there as its caller was told, and never twice",
+    async (end) => {
+      let outcomes;
+      {
+        await using client = await underLoad();
+        const { calls } = send(client, COUNTED_WRITE, HANGING, 5_000);
+        const [pid] = await server.hanging(1);
+        if (end === "cut") await server.proxy.resetOpen();
+        else if (end === "deadline") await client.clock.advance(5_000);
+        else await server.admin.query(`select pg_${end}_backend(${pid})`);
+        if (end === "cancel" || end === "deadline") await client.settle(server.hanging(0));
+        await server.unlock();
+        outcomes = await client.settle(Promise.all(calls));
+      }
+      const written = await server.written();
+      expect(written).toEqual([...new Set([1, 2, ...written])]);
+      const unknown = { name: "AmbiguousWriteError", executed: "unknown" };
+      const isLost = end === "cut" || end === "deadline";
+      expect(outcomes.toSpliced(2, 1)).toMatchObject(
+        isLost ? [unknown, unknown, unknown] : [1, 2, 4],
+      );
+      for (const [i, outcome] of outcomes.entries()) {
+        if (outcome.executed !== "unknown") expect(written.includes(i + 1)).toBe(outcome === i + 1);
+      }
+    },
+  );
+});
