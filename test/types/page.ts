@@ -103,8 +103,8 @@ ${table(["Value", ...DRIVERS], values.map(({ value, given }) => [value, ...given
 
 ### Output formats
 
-\`holdfast/postgres\`, and \`holdfast/kysely\` and \`holdfast/drizzle\` over it, give the same dates and bytes whatever \`DateStyle\` and \`bytea_output\` the
-role or the database has. A \`PostgresInterval\` is the same in every \`IntervalStyle\`. Values that are texts, and \`raw\` rows, stay as the server writes them.
+The \`DateStyle\` and \`bytea_output\` of the role or the database change no date and no bytes that \`holdfast/postgres\` gives, nor those of \`holdfast/kysely\`
+and \`holdfast/drizzle\` over it. A \`PostgresInterval\` is the same in every \`IntervalStyle\`. Values that are texts, and \`raw\` rows, stay as the server writes them.
 
 On a direct connection to PostgreSQL 14 or later, a prepared statement gets \`bytea\`, \`int4\`, \`uuid\`, dates and their arrays, and arrays of texts, in the binary
 format, with the same values. So does a read of 1,000 or more \`float8\` values, after a \`show extra_float_digits\` in the same request. If a function
