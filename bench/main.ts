@@ -62,7 +62,7 @@ const FULL: Efforts = {
   fleet: { rounds: 3, sizes: [1, 10, 100, 1_000, 10_000] },
   edge: { rounds: 5, requests: 40, warmUps: 5 },
   worker: { rounds: 45, countedRounds: 3 },
-  workloads: { rounds: 7, warmUpMs: 150, turnMs: 120, memoryMs: 400 },
+  workloads: { rounds: 11, warmUpMs: 400, turnMs: 120, memoryMs: 400 },
   failover: { rounds: 20, slowRounds: 10, warmUpMs: 2_000, watchMs: 8_000 },
   sessions: { rounds: 9, warmUpMs: 500, turnMs: 2_000 },
   requests: { rounds: 45, warmUpMs: 100, turnMs: 400 },

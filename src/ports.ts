@@ -229,6 +229,8 @@ export interface PipelineReceiver<A = Answer> {
   readonly expectsMore: boolean;
   /** @internal The answers to the statements before this one may wait for its own. */
   readonly coalesces?: boolean;
+  /** @internal The connection sets it once they do. */
+  isCoalesced?: boolean;
   /** The next statement was answered. */
   readonly resolve: (answer: A) => void;
   /** The next statement failed. With the code `NOT_RUN` it is sent again. */

@@ -9,6 +9,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import type { QueryType } from "../model/statement.ts";
 import type { Pipeline } from "../pool/pipeline.ts";
 import type { Pool } from "../pool/pool.ts";
+import { LATE_MS, PROBATION_AFTER_LATE } from "../pool/rules/coalescing.ts";
 import { type Lane, MIN_TIMEOUT_MS } from "../pool/rules/pipelining.ts";
 import {
   expectedMs,
@@ -93,7 +94,9 @@ export function recordCost(
       delays.roundTripMs,
       serviceMs - othersMs,
     );
-    delays.recordJitter(serviceMs - delays.roundTripMs - pipeline.costMs);
+    const lateMs = serviceMs - delays.roundTripMs - pipeline.costMs;
+    if (lateMs > LATE_MS + delays.marginMs) pipelines.pauseCoalescing(PROBATION_AFTER_LATE);
+    delays.recordJitter(lateMs);
     recordPipelinedRun(cost, expectedMs(cost));
   } else if (pipeline?.answeredAt === undefined) {
     delays.recordRoundTrip(serviceMs);

@@ -16,6 +16,7 @@ import { expectedMs, recordSlowRun, type StatementCost } from "../time/statement
 import type { Lease, Waiter } from "./lease.ts";
 import { asFailure } from "./pool-failure.ts";
 import type { Pool } from "./pool.ts";
+import { COALESCING_PROBATION } from "./rules/coalescing.ts";
 import type { Lane } from "./rules/pipelining.ts";
 
 /** A call's statement, as a pipeline sees it. Unless it leaves, exactly one of the last four functions is called. */
@@ -54,7 +55,7 @@ export class Pipeline implements PipelineReceiver {
   answeredAt: number | undefined = undefined;
   /** How long the first answer took. */
   firstAnswerMs = 0;
-  /** Whether its answers may be coalesced (`rules/coalescing.ts`), for the statement that is being added, and for any. */
+  /** Whether its answers may be coalesced (`rules/coalescing.ts`). */
   mayCoalesce = false;
   coalesces = false;
   isCoalesced = false;
@@ -95,7 +96,6 @@ export class Pipeline implements PipelineReceiver {
   add(member: PipelineMember): void {
     this.#pool.permits.pipelined++;
     this.#members.push(member);
-    this.isCoalesced ||= this.coalesces;
     this.costMs += expectedMs(member.cost);
   }
 
@@ -140,10 +140,16 @@ export class Pipeline implements PipelineReceiver {
       }
     }
     // Reads need not keep a slow statement running that has no caller any more.
-    const canMove = (isCoalesced ? this.#hasLostCaller : slow === undefined) &&
+    // Where it is not known which one is slow, they stay unless their second copies lack connections.
+    const isUnwanted = isCoalesced
+      ? this.#hasLostCaller && this.#pool.permits.waiting > 0
+      : slow === undefined;
+    const canMove = isUnwanted &&
       this.lane === "read" &&
       !this.#members.some((member) => member?.hasToStay === true);
-    if (canMove || this.#isAbandoned()) this.#pool.destroy(this.lease, "abandoned");
+    if (!canMove && !this.#isAbandoned()) return;
+    this.#isBroken = true;
+    this.#pool.destroy(this.lease, "abandoned");
   }
 
   #isAbandoned(): boolean {
@@ -164,7 +170,7 @@ export class Pipeline implements PipelineReceiver {
 
   #onFailure(failure: Failure): void {
     const member = this.#advance();
-    this.#pool.pipelines.statementFailed();
+    this.#pool.pipelines.pauseCoalescing(COALESCING_PROBATION);
     const wasBroken = this.#isBroken;
     if (failure.connection === "broken") {
       this.#isBroken = true;

@@ -108,8 +108,9 @@ export class Pipelines {
     return (isRead || !this.#mayHoldLocks()) && this.#add(pipeline, member);
   }
 
-  statementFailed(): void {
-    this.#probation = Math.max(this.#probation, COALESCING_PROBATION);
+  /** The next so many pipelined statements are answered one by one. */
+  pauseCoalescing(statements: number): void {
+    this.#probation = Math.max(this.#probation, statements);
   }
 
   ended(pipeline: Pipeline): void {
@@ -177,7 +178,7 @@ export class Pipelines {
     for (const pipeline of this.#watched) {
       if (!hasStalled(++pipeline.checksWithoutAnswer, usualMs, marginMs)) continue;
       pipeline.checksWithoutAnswer = 0;
-      this.#probation = PROBATION_AFTER_STALL;
+      this.pauseCoalescing(PROBATION_AFTER_STALL);
       pipeline.stalled();
     }
     const isAnswering = this.answeredUpTo > this.#answeredAtCheck;

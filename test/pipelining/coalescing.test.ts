@@ -1,6 +1,7 @@
 /** Under load the server sends the answers of a pipeline together. Each statement keeps its own transaction and outcome. */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { COALESCING_PROBATION } from "../../src/pool/rules/coalescing.ts";
 import { whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
 import { type Client, COUNTED_WRITE, READ, Server } from "./stage.ts";
@@ -70,6 +71,18 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
     await client.settle(server.hanging(0));
   });
 
+  test("a caller that leaves costs no other read an attempt, also in a full pool", async () => {
+    await using client = await underLoad();
+    const abort = new AbortController();
+    for (let n = 0; n < 4; n++) client.block();
+    client.occupy();
+    const first = client.db.query(READ, [1, "pass"]);
+    client.db.query(READ, [2, "hang"], { signal: abort.signal }).catch(() => {});
+    await server.hanging(1);
+    abort.abort();
+    expect(await client.settle(first)).toMatchObject({ rows: [{ id: 1 }], attempts: 1 });
+  });
+
   test("a pool of four coalesces nothing", async () => {
     await using client = await underLoad(4);
     await expectSingleAnswers(client);
@@ -105,10 +118,14 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
     expect(await server.written()).toEqual([1, 2, 4]);
   });
 
-  test("a write whose function deallocates all statements is committed once", async () => {
+  test("a write whose trigger deallocates all statements is committed once", async () => {
+    await server.admin.query(`create function forget() returns trigger language plpgsql as $$
+        begin execute 'deallocate all'; return null; end $$;
+      create trigger forget after insert on written for each row when (new.id = 2) execute function forget()`);
+    onTestFinished(async () => void await server.admin.query("drop function forget cascade"));
     {
       await using client = await underLoad();
-      const { calls } = send(client, COUNTED_WRITE, ["pass", "deallocate", "pass"]);
+      const { calls } = send(client, COUNTED_WRITE, ["pass", "pass", "pass"]);
       expect(await Promise.all(calls)).toEqual([1, 2, 3]);
     }
     expect(await server.written()).toEqual([1, 2, 3]);
@@ -141,4 +158,54 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
       }
     },
   );
+});
+
+describe.skipIf(whyNoCluster() !== undefined)("a pipeline with two shared Syncs", () => {
+  const server = new Server();
+
+  async function send(texts: string[], settings = "") {
+    const connection = await postgres(server.cluster.primary.url()).connect({ timeoutMs: 10_000 });
+    if (settings !== "") await connection.run(settings, [], { prepare: false });
+    const receivers = texts.map((text, i) => {
+      const receiver = {
+        ...Promise.withResolvers(),
+        expectsMore: true,
+        coalesces: i % 2 === 1,
+        isCoalesced: false,
+      };
+      expect(connection.runPipelined!(text, [], { prepare: true, safety: "read" }, receiver)).toBe(
+        true,
+      );
+      return receiver;
+    });
+    const outcomes = Promise.all(
+      receivers.map(({ promise }) => promise.catch((failure) => failure)),
+    );
+    return { connection, receivers, outcomes, [Symbol.dispose]: () => connection.destroy() };
+  }
+
+  test("a failure before the first Sync leaves the statements behind it alone", async () => {
+    using sent = await send(["select 1 / 0", "select 2 as n", "select 3 as n", "select 4 as n"]);
+    expect(await sent.outcomes).toMatchObject([{ code: "22012" }, { code: "NOT_RUN" }, {
+      rows: [{ n: 3 }],
+    }, { rows: [{ n: 4 }] }]);
+  });
+
+  test("the statements behind the first Sync are cancelled too", async () => {
+    await server.admin.query("select pg_advisory_lock(1)");
+    using sent = await send([1, 2, 3, 4].map((id) => `select act(${id}, 'hang')`));
+    const [pid] = await server.hanging(1);
+    sent.connection.destroy();
+    await expect.poll(
+      async () =>
+        (await server.admin.query(`select from pg_stat_activity where pid = ${pid}`)).rowCount,
+      { timeout: 10_000 },
+    ).toBe(0);
+  });
+
+  test.each([["ISO", true], ["SQL", false]])("DateStyle %s: coalesced is %s", async (style, is) => {
+    using sent = await send(["select 1", "select 2"], `set datestyle = ${style}`);
+    await sent.outcomes;
+    expect(sent.receivers[1]!.isCoalesced).toBe(is);
+  });
 });

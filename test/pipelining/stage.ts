@@ -20,7 +20,7 @@ import {
 } from "../cluster/mod.ts";
 import { type VirtualClock, virtualRuntime } from "../virtual.ts";
 
-/** Both take an id, and what to do: "pass", "fail", "deallocate", or "hang" until `unlock()`. */
+/** Both take an id, and what to do: "pass", "fail", or "hang" until `unlock()`. */
 export const READ = "select act($1, $2) as id";
 export const WRITE = "insert into written values (act($1, $2)) returning id";
 /** Behind a pooler only a write without rows is pipelined. Its count is its id. */
@@ -31,7 +31,6 @@ const SCHEMA = `create table written (id int);
   create function act(id int, what text) returns int language plpgsql as $$ begin
     if what = 'fail' then raise exception 'as asked'; end if;
     if what = 'hang' then perform pg_advisory_xact_lock_shared(1); end if;
-    if what = 'deallocate' then execute 'deallocate all'; end if;
     return id;
   end $$`;
 const HANGING =
@@ -47,7 +46,11 @@ export class Server {
     beforeAll(async () => {
       this.cluster = await startCluster({ replicas: 0 });
       if (isPooled) {
-        this.#pooler = await startPooler(this.cluster, { mode: "transaction", prepared: 20 });
+        this.#pooler = await startPooler(this.cluster, {
+          mode: "transaction",
+          size: 5,
+          prepared: 20,
+        });
       }
       this.proxy = await startProxy((this.#pooler ?? this.cluster.primary).port);
       this.admin = new pg.Client(this.cluster.primary.url());

@@ -60,6 +60,8 @@ export interface Request {
   follower?: Request | undefined;
   /** It ends in BEGIN and COMMIT, and the Sync is its follower's (`statements/shared-sync.ts`). */
   sharesSync?: boolean;
+  /** The request before it does. */
+  followsCommit?: boolean;
   /** A request that shares its Sync has failed before it. */
   skipped?(): void;
   /** The server is ready again. An error belongs to the step at `next`; a `Failure` says that its rows were not readable. */
@@ -182,7 +184,9 @@ export class Pipeline {
     const isRunning = this.#request !== undefined && this.state === "open" &&
       this.writes.size === 0;
     if (!isRunning || key === undefined) return this.end(failure);
-    if (this.#request !== this.last && this.#request?.sharesSync !== true) {
+    let synced = this.#request;
+    while (synced?.sharesSync === true) synced = synced.follower;
+    if (synced !== this.last) {
       // The socket is closed at once: the server process ends when it can no longer send. Until the reset has
       // reached it, it goes on with the followers.
       cancel({ key, line });

@@ -26,8 +26,6 @@ let due: WriteBuffer[] = [];
 
 /** One connection's. While its size is above 0, the server has seen none of its statements, and more may be added. */
 export class WriteBuffer extends MessageWriter {
-  /** The unwritten messages prepare the commands of `statements/shared-sync.ts`. */
-  preparesCommit = false;
   #isDue = false;
   readonly #socket: Socket;
   #isBusy = false;
@@ -54,7 +52,7 @@ export class WriteBuffer extends MessageWriter {
   }
 
   flush(): void {
-    this.#isDue = this.preparesCommit = false;
+    this.#isDue = false;
     if (this.size > 0) this.#socket.write(this.take());
   }
 

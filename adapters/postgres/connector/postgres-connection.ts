@@ -251,12 +251,14 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const canShare = !step.isSimple && last?.steps[0]?.isSimple === false;
     if (status.isPooled && last !== undefined && !canShare) return false;
     if (this.#planAmongOthers(step) === undefined) return false;
+    const run = new Run(this.#sender, [step], receiver);
     const coalesces = receiver.coalesces === true;
     if (canShare && (status.isPooled || (coalesces && status.allowsSharedSync))) {
-      shareSync(last, writes, !status.isPooled && this.#sender.prepares);
-      if (!coalesces) writes.flushOutput();
+      shareSync(last, run, writes, !status.isPooled && this.#sender.prepares);
+      if (coalesces) receiver.isCoalesced = true;
+      else writes.flushOutput();
     }
-    new Run(this.#sender, [step], receiver).send(receiver.expectsMore);
+    run.send(receiver.expectsMore);
     return true;
   }
 

@@ -224,13 +224,21 @@ function putString(bytes: Buffer, at: number, text: string): number {
 }
 
 function putText(bytes: Buffer, at: number, text: string): number {
-  let bits = text.length <= SHORT_TEXT ? 0 : 128;
-  for (let i = 0; bits < 128 && i < text.length; i++) bits |= bytes[at + i] = text.charCodeAt(i);
-  return at + (bits < 128 ? text.length : bytes.write(text, at, "utf8"));
+  const { length } = text;
+  if (length <= SHORT_TEXT) {
+    let bits = 0;
+    for (let i = 0; i < length; i++) bits |= bytes[at + i] = text.charCodeAt(i);
+    if (bits < 128) return at + length;
+  }
+  return at + bytes.write(text, at, "utf8");
 }
 
 function putInt32(bytes: Buffer, at: number, value: number): number {
-  return putInt16(bytes, putInt16(bytes, at, value >> 16), value);
+  bytes[at] = value >> 24;
+  bytes[at + 1] = value >> 16;
+  bytes[at + 2] = value >> 8;
+  bytes[at + 3] = value;
+  return at + 4;
 }
 
 function putInt16(bytes: Buffer, at: number, value: number): number {

@@ -20,7 +20,7 @@ export function textProblem(text: string): Failure | undefined {
 export function parameterProblem(params: readonly unknown[]): Failure | undefined {
   for (let i = 0; i < params.length; i++) {
     const value = params[i];
-    if (typeof value === "number") continue;
+    if (typeof value === "number" || (typeof value === "string" && value.isWellFormed())) continue;
     const odd = Array.isArray(value) ? oddInside(value) : oddity(value);
     if (odd === "half") return notUnicode(`Parameter ${i + 1}`);
     if (odd !== undefined) {

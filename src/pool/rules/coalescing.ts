@@ -11,6 +11,9 @@
 export const COALESCING_PROBATION: number = 1_000;
 /** After a stall. Nobody knows which of the reads is slow, so that one is sent again too: this keeps it rare. */
 export const PROBATION_AFTER_STALL: number = 20_000;
+/** After answers that came this much later than expected: a text may have become costlier, which only single answers show. */
+export const LATE_MS: number = 2.5;
+export const PROBATION_AFTER_LATE: number = 100;
 /** No answer waits for a costlier statement. */
 export const MAX_COALESCED_MS: number = 0.1;
 /** In a smaller pool, the second copy of the slow read could take the connection that the others need. */

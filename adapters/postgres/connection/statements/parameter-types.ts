@@ -72,8 +72,9 @@ export function areLasting(
   isUtc: boolean,
 ): boolean {
   for (let i = 0; i < params.length; i++) {
-    const value = unwrapped(params[i]);
     const type = types[i] ?? 0;
+    if (type === TEXT || type === VARCHAR) continue;
+    const value = unwrapped(params[i]);
     if (!isLasting(value, type, isUtc)) return false;
     if (columnValues?.has(i + 1) === true && changesForm(value, type, raw)) return false;
   }
@@ -163,9 +164,6 @@ function isLastingInstant(type: number, isUtc: boolean): boolean {
 
 function isLastingText(value: string, type: number, isUtc: boolean): boolean {
   switch (type) {
-    case TEXT:
-    case VARCHAR:
-      return true;
     case UUID:
       return PLAIN_UUID.test(value);
     case BPCHAR:
@@ -205,7 +203,7 @@ function declaredFor(value: unknown, type: number, raw: boolean): number | undef
   if (typeof value === "string") return raw ? 0 : declaredForText(value, type);
   if (Array.isArray(value)) return declaredForArray(value, type);
   if (typeof value === "object") return isJson(type) && isPlain(value) ? 0 : undefined;
-  return isNumber(type) || WRITTEN_AS_GIVEN.has(type) ? 0 : undefined;
+  return isNumber(type) || WRITTEN_AS_GIVEN.has(type) || DATE_TYPES.includes(type) ? 0 : undefined;
 }
 
 function declaredForText(value: string, type: number): number | undefined {

@@ -44,6 +44,7 @@ export class Run implements Request {
   end = 0;
   follower: Request | undefined = undefined;
   sharesSync = false;
+  followsCommit = false;
   readonly #sender: StatementSender;
   readonly #caller: Settle | Receiver;
   /** The first step of the request that is on its way. */

@@ -16,7 +16,6 @@
 import type { Buffer } from "node:buffer";
 import { MessageWriter } from "../../protocol/frontend.ts";
 import type { Request } from "../pipeline.ts";
-import type { WriteBuffer } from "../write-buffer.ts";
 
 /** BEGIN and COMMIT: parsed each time, prepared under a name, or run by that name. */
 type Commits = Readonly<Record<"unnamed" | "prepare" | "prepared", Buffer>>;
@@ -24,14 +23,18 @@ type Commits = Readonly<Record<"unnamed" | "prepare" | "prepared", Buffer>>;
 let commits: Commits | undefined;
 
 /**
- * Lets the request that is encoded next share the Sync of `last`, whose messages end `writes`. The two commands are prepared
- * anew for each write: since the last one, a function may have deallocated or replaced them.
+ * Lets `next`, which is encoded next, share the Sync of `last`, whose messages end `writes`. The two commands are prepared
+ * anew after each Sync: before it, the server may have skipped their Parse, or a function may have replaced them.
  */
-export function shareSync(last: Request, writes: WriteBuffer, mayPrepare: boolean): void {
+export function shareSync(
+  last: Request,
+  next: Request,
+  writes: MessageWriter,
+  mayPrepare: boolean,
+): void {
   const { unnamed, prepare, prepared } = commits ??= encodeCommits();
-  writes.replaceSync(!mayPrepare ? unnamed : writes.preparesCommit ? prepared : prepare);
-  writes.preparesCommit = mayPrepare;
-  last.sharesSync = true;
+  writes.replaceSync(!mayPrepare ? unnamed : last.followsCommit === true ? prepared : prepare);
+  last.sharesSync = next.followsCommit = true;
 }
 
 function encodeCommits(): Commits {
