@@ -99,7 +99,7 @@ Measures, side by side with what people would use instead:
   http        CPU time per call to Neon and PlanetScale by HTTP, beside their own drivers
 
 All but core, fleet and http start PostgreSQL servers in a temporary folder. Interleaved rounds; medians with their
-range. Everything takes about 40 minutes.
+range. Everything takes about an hour.
 
   --json          print one JSON object at the end and nothing else
   --quick         fewer and shorter rounds: to see that it works, not to quote

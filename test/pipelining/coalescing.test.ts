@@ -41,10 +41,10 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
   }
 
   /** With the clock at rest, only answers that are not coalesced can come before that of the read that hangs. */
-  async function expectSingleAnswers(client: Client): Promise<void> {
+  async function answersBeforeHanging(client: Client): Promise<unknown[]> {
     await server.admin.query("select pg_advisory_lock(1)");
     const { calls } = send(client, READ, HANGING);
-    expect(await Promise.all(calls.slice(0, 2))).toEqual([1, 2]);
+    return await Promise.all(calls.slice(0, 2));
   }
 
   test("reads before and behind a slow one are sent again, and coalescing ends", async () => {
@@ -59,7 +59,7 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
     expect(await calls[2]).toBe(3);
     await client.idle();
     expect(client.pool.closed).toEqual({});
-    await expectSingleAnswers(client);
+    expect(await answersBeforeHanging(client)).toEqual([1, 2]);
   });
 
   test("both copies of a slow read are cancelled at its deadline", async () => {
@@ -85,7 +85,7 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
 
   test("a pool of four coalesces nothing", async () => {
     await using client = await underLoad(4);
-    await expectSingleAnswers(client);
+    expect(await answersBeforeHanging(client)).toEqual([1, 2]);
   });
 
   test("each read has its own transaction, role and settings", async () => {
@@ -113,7 +113,7 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
       const { calls } = send(client, COUNTED_WRITE, ["pass", "pass", "fail", "pass"]);
       expect(await Promise.all(calls)).toMatchObject([1, 2, { sqlState: "P0001" }, 4]);
       await client.idle();
-      await expectSingleAnswers(client);
+      expect(await answersBeforeHanging(client)).toEqual([1, 2]);
     }
     expect(await server.written()).toEqual([1, 2, 4]);
   });
@@ -167,8 +167,12 @@ describe.skipIf(whyNoCluster() !== undefined)("a pipeline with two shared Syncs"
     const connection = await postgres(server.cluster.primary.url()).connect({ timeoutMs: 10_000 });
     if (settings !== "") await connection.run(settings, [], { prepare: false });
     const receivers = texts.map((text, i) => {
+      let resolve!: (outcome: unknown) => void;
+      const outcome = new Promise((settle) => resolve = settle);
       const receiver = {
-        ...Promise.withResolvers(),
+        outcome,
+        resolve,
+        reject: resolve,
         expectsMore: true,
         coalesces: i % 2 === 1,
         isCoalesced: false,
@@ -179,7 +183,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a pipeline with two shared Syncs"
       return receiver;
     });
     const outcomes = Promise.all(
-      receivers.map(({ promise }) => promise.catch((failure) => failure)),
+      receivers.map(({ outcome }) => outcome),
     );
     return { connection, receivers, outcomes, [Symbol.dispose]: () => connection.destroy() };
   }

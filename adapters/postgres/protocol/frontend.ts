@@ -234,11 +234,7 @@ function putText(bytes: Buffer, at: number, text: string): number {
 }
 
 function putInt32(bytes: Buffer, at: number, value: number): number {
-  bytes[at] = value >> 24;
-  bytes[at + 1] = value >> 16;
-  bytes[at + 2] = value >> 8;
-  bytes[at + 3] = value;
-  return at + 4;
+  return putInt16(bytes, putInt16(bytes, at, value >> 16), value);
 }
 
 function putInt16(bytes: Buffer, at: number, value: number): number {
