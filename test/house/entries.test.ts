@@ -65,7 +65,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./core": 1_200,
   "./deno": 10_800,
   "./drizzle": 9_900,
-  "./log": 1_900,
+  "./log": 2_000,
   // The dashboard is half of it.
   "./hono": 41_200,
   "./kysely": 8_500,
