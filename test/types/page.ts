@@ -107,7 +107,7 @@ The \`DateStyle\` and \`bytea_output\` of the role or the database change no dat
 and \`holdfast/drizzle\` over it. A \`PostgresInterval\` is the same in every \`IntervalStyle\`. Values that are texts, and \`raw\` rows, stay as the server writes them.
 
 On a direct connection to PostgreSQL 14 or later, a prepared statement gets \`bytea\`, \`int4\`, \`uuid\`, dates and their arrays, and arrays of texts, in the binary
-format, with the same values. So does a read of 1,000 or more \`float8\` values, after a \`show extra_float_digits\` in the same request. If a function
+format, with the same values. So does a read of 300 or more \`float8\` values, after a \`show extra_float_digits\` in the same request. If a function
 that this very read calls lowers that setting, the floats keep all their digits; \`prepare: false\` avoids that.
 
 In another \`DateStyle\` than ISO, a date whose text is ambiguous is an error. To avoid that, run \`alter role … set datestyle = 'ISO'\`. The cases are:

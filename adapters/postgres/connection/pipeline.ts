@@ -43,7 +43,7 @@ import type { RowDecoders } from "../types/row-decoder.ts";
 import type { TypeMap } from "../types/type-map.ts";
 import type { Abandoned } from "./cancel.ts";
 import type { SessionStatus } from "./session-status.ts";
-import { sayGoodbye, setReading } from "./socket.ts";
+import { freeChunk, sayGoodbye, setReading } from "./socket.ts";
 import type { Step } from "./step.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
@@ -240,6 +240,7 @@ export class Pipeline {
     this.received++;
     try {
       this.#framer.push(chunk, size);
+      freeChunk(chunk);
     } catch (error) {
       const isOfLogin = error instanceof Failure && error.phase === "connecting";
       this.end(isOfLogin ? error : lineFailure("PROTOCOL", this.#phase));

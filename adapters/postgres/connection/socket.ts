@@ -14,6 +14,7 @@ import type { Address } from "../config/addresses.ts";
 import type { TlsPlan } from "../config/tls.ts";
 import { isWorkerd } from "./workerd.ts";
 
+const isBun = "Bun" in globalThis;
 const YES = 83; // S
 const NO = 78; // N
 const ALPN = "postgresql";
@@ -49,7 +50,7 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
     return true;
   };
   // `tls.connect` ignores `onread` for a socket that it wraps. On Bun `onread` only adds copies.
-  const reading = tls.on || "Bun" in globalThis
+  const reading = tls.on || isBun
     ? {}
     : { onread: { buffer: landing(() => room), callback: landed } };
   const place = host.startsWith("/") ? { path: `${host}/.s.PGSQL.${port}` } : {
@@ -76,6 +77,18 @@ let shared: Buffer | undefined;
 function landing(room: () => number): Buffer | (() => Uint8Array) {
   if (isWorkerd) return () => new Uint8Array(room());
   return shared ??= Buffer.allocUnsafeSlow(LANDING_SIZE);
+}
+
+/** To free a smaller chunk costs as much as it saves. */
+const MIN_FREED_BYTES = 65_536;
+
+/**
+ * Frees a chunk that was read. Bun allocates one for each read, and until the next garbage collection each needs new pages
+ * of memory: a fifth of the client's CPU time for a large result (1.5.0).
+ */
+export function freeChunk(chunk: Buffer): void {
+  if (!isBun || chunk.length < MIN_FREED_BYTES || chunk.length !== chunk.buffer.byteLength) return;
+  (chunk.buffer as { transfer?(length: number): unknown }).transfer?.(0);
 }
 
 async function secure(

@@ -20,13 +20,14 @@ import { readJsonb } from "./rows/documents.ts";
 import {
   compileRowBuilder,
   compileRowReader,
+  type InlineType,
   type RowBuilder,
   type RowReader,
 } from "./rows/compile.ts";
 import { rawValueReader } from "./rows/raw-values.ts";
 import { FLOATS_PER_ARRAY } from "./rows/float-digits.ts";
 import { beginRow, latin1, readAscii, readString } from "./rows/strings.ts";
-import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
+import { parsingReader, readBool, textReader, type ValueReader } from "./rows/text-format.ts";
 import { setColumn } from "./set-column.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
@@ -158,8 +159,16 @@ export class RowDecoder {
     const { read, readers } = formats;
     if (countIn(bytes, at, end) !== readers.length) throw malformed();
     beginRow(end);
-    if (read !== undefined && rowMode !== "array") return read(bytes, at + 7, end, readers);
+    if (read !== undefined && rowMode !== "array" && !this.#roundsFloats(formats)) {
+      return read(bytes, viewOf(bytes), at + 7, end, readers);
+    }
     return this.#rowOf(readValues(bytes, at, end, readers), rowMode, formats);
+  }
+
+  /** A compiled reader does not. */
+  #roundsFloats(formats: ResultFormats): boolean {
+    return formats === this.#formatsWithFloats &&
+      (this.#decoding.types.settings.extraFloatDigits ?? 1) < 1;
   }
 
   #rowOf(values: unknown[], rowMode: RowMode | undefined, formats: ResultFormats): Row {
@@ -187,7 +196,8 @@ export class RowDecoder {
       ...this.#columns.map(({ type }) => type),
     ];
     if (value === undefined && row === undefined) {
-      formats.read = compileRowReader(this.#names, variant);
+      const inline = this.#columns.map(({ type }, i) => inlineType(type, formats, i));
+      formats.read = compileRowReader(this.#names, inline, variant);
     }
     if (formats.read === undefined) formats.build = compileRowBuilder(this.#names);
   }
@@ -219,6 +229,27 @@ export class RowDecoder {
     const readers = formats?.readers ?? (this.#rawReaders ??= this.#columns.map(() => readString));
     return readValues(bytes, at, end, readers);
   }
+}
+
+function inlineType(
+  type: number,
+  { codes, readers }: ResultFormats,
+  i: number,
+): InlineType | undefined {
+  if (readers[i] === readInt4) return "int4";
+  if (readers[i] === readBool) return "bool";
+  return type === FLOAT8 && codes[i] === 1 ? "float8" : undefined;
+}
+
+/** The rows of a chunk share a view. A buffer above this size holds one message, and is not kept alive. */
+const MAX_VIEWED_BYTES = 1_048_576;
+let viewed: { readonly bytes: Buffer; readonly view: DataView } | undefined;
+
+function viewOf(bytes: Buffer): DataView {
+  if (viewed?.bytes === bytes) return viewed.view;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (bytes.length <= MAX_VIEWED_BYTES) viewed = { bytes, view };
+  return view;
 }
 
 /** One loop for all statements: the engine has optimized it before a new statement's first row. */

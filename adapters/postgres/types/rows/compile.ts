@@ -15,15 +15,27 @@ export type RowBuilder = (values: readonly unknown[]) => Row;
 /** Reads the row whose first value's length stands at `from`. */
 export type RowReader = (
   bytes: Buffer,
+  view: DataView,
   from: number,
   end: number,
   readers: readonly ValueReader[],
 ) => Row;
 
-/** The engine takes long to optimize a reader of more columns, and inlines few of its calls. */
-const MAX_READER_COLUMNS = 32;
-/** V8 makes a hash table of an object literal with more properties, but not of what a constructor fills. */
-const MAX_LITERAL_COLUMNS = 127;
+/** The size of a value, and the expression that reads it once `at` is behind it. The engine inlines only a few calls of a row. */
+const INLINE = {
+  bool: [1, "bytes[at - 1] === 116"], // the text `t`
+  int4: [4, "view.getInt32(at - 4)"],
+  float8: [8, "view.getFloat64(at - 8)"],
+} as const;
+export type InlineType = keyof typeof INLINE;
+
+/** The engine takes long to optimize a reader of more columns. */
+const MAX_READER_COLUMNS = 128;
+/**
+ * V8 gets a constructor. After one large result it would allocate a literal's objects in the old generation (pretenuring),
+ * which costs half as much CPU time again; and it makes a hash table of a literal with 128 properties.
+ */
+const usesLiterals = "Bun" in globalThis;
 /** Most characters in the sources that are remembered; then all are forgotten. */
 const MAX_SOURCE_LENGTH = 1_048_576;
 
@@ -36,29 +48,48 @@ let mayCompile = true;
 /** `undefined`: there can be none for these names, or in this runtime. */
 export function compileRowBuilder(names: readonly string[]): RowBuilder | undefined {
   const keys = literalsOf(names);
-  return keys && compile(
-    keys.length <= MAX_LITERAL_COLUMNS
-      ? `return (v) => ({${keys.map((key, i) => `${key}: v[${i}]`).join()}});`
-      : `function Row(v) {${keys.map((key, i) => `this[${key}] = v[${i}];`).join("")}}
-      Row.prototype = Object.prototype; return (v) => new Row(v);`,
-  ) as RowBuilder | undefined;
+  return keys && compile(rowFunction("v", "", keys, (i) => `v[${i}]`)) as RowBuilder | undefined;
 }
 
-/** The same with a call of its own for each column's reader. `variant` tells lists of readers apart, so that each call sees one. */
+/** The same with code of its own for each column. `variant` tells lists of readers apart, so that each call sees one. */
 export function compileRowReader(
   names: readonly string[],
+  inline: readonly (InlineType | undefined)[],
   variant: readonly number[],
 ): RowReader | undefined {
   const keys = names.length <= MAX_READER_COLUMNS ? literalsOf(names) : undefined;
   if (keys === undefined) return undefined;
-  const reads = keys.map((_, i) =>
-    `n = b[at] << 24 | b[at + 1] << 16 | b[at + 2] << 8 | b[at + 3]; at += 4;
-    if (n < -1 || n > end - at) throw malformed();
-    const v${i} = n < 0 ? null : readers[${i}](b, at, at += n);`
-  );
-  return compile(`/* ${variant.join()} */ return (b, at, end, readers) => { let n; ${reads.join("")}
-    if (at > end) throw malformed();
-    return {${keys.map((key, i) => `${key}: v${i}`).join()}}; };`) as RowReader | undefined;
+  const body = `/* ${variant.join()} */ let n; ${inline.map(columnSource).join("")}`;
+  const source = rowFunction("bytes, view, at, end, readers", body, keys, (i) => `v${i}`);
+  return compile(source) as RowReader | undefined;
+}
+
+function columnSource(type: InlineType | undefined, i: number): string {
+  const [size, value] = type === undefined ? [] : INLINE[type];
+  const inline = size === undefined
+    ? ""
+    : `if (n === ${size}) at += ${size}, v${i} = ${value}; else`;
+  return `let v${i} = null;
+    if ((at += 4) > end || (n = view.getInt32(at - 4)) > end - at) throw malformed();
+    ${inline} if (n >= 0) v${i} = readers[${i}](bytes, at, at += n);
+    else if (n < -1) throw malformed();`;
+}
+
+/** Source that returns a function, which runs `body` and then makes a plain object. */
+function rowFunction(
+  parameters: string,
+  body: string,
+  keys: readonly string[],
+  valueAt: (i: number) => string,
+): string {
+  if (usesLiterals) {
+    const members = keys.map((key, i) => `${key}: ${valueAt(i)}`);
+    return `return (${parameters}) => {${body} return {${members.join()}}; };`;
+  }
+  const stores = keys.map((key, i) => `this[${key}] = ${valueAt(i)};`);
+  // Debuggers and the engine's error messages show the constructor's name.
+  return `const Row = function Object(${parameters}) {${body} ${stores.join("")}};
+    Row.prototype = Object.prototype; return (${parameters}) => new Row(${parameters});`;
 }
 
 /** JSON's string is a string literal of JavaScript, whatever it holds (ECMAScript 2019). */

@@ -13,8 +13,8 @@ import type { ValueReader } from "./text-format.ts";
 
 /** It takes no snapshot, and needs no privilege. */
 export const SHOW_FLOAT_DIGITS = "show extra_float_digits";
-/** So many floats save several times what the question costs (our choice). */
-export const MIN_BINARY_FLOATS = 1_000;
+/** So many floats save more than the question costs: about 15 µs, or the texts of 200. */
+export const MIN_BINARY_FLOATS = 300;
 /** What an array of floats counts for (our choice). */
 export const FLOATS_PER_ARRAY = 10;
 /** `DBL_DIG` */

@@ -28,7 +28,7 @@ const QUOTE = 34, PLUS = 43, COMMA = 44, MINUS = 45, POINT = 46, ZERO = 48, COLO
 const BACKSLASH = 92, OPEN = 123, CLOSE = 125;
 
 const READERS: ReadonlyMap<number, ValueReader> = new Map<number, ValueReader>([
-  [BOOL, (bytes, from, to) => to === from + 1 && bytes[from] === 116], // t
+  [BOOL, readBool],
   [21, readInteger], // int2
   [23, readInteger], // int4
   [26, readInteger], // oid
@@ -56,6 +56,10 @@ export function textReader(type: number, types: TypeMap): ValueReader {
 /** The reader that gives a codec its text. */
 export function parsingReader(parse: ((text: string) => unknown) | undefined): ValueReader {
   return parse === undefined ? readString : (bytes, from, to) => parse(readString(bytes, from, to));
+}
+
+export function readBool(bytes: Buffer, from: number, to: number): boolean {
+  return to === from + 1 && bytes[from] === 116; // t
 }
 
 function readHex(bytes: Buffer, from: number, to: number): Buffer | undefined {
