@@ -74,7 +74,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./opentelemetry": 1_600,
   "./pg": 17_500,
   "./planetscale": 9_500,
-  "./postgres": 61_000,
+  "./postgres": 62_000,
   "./postgres-js": 19_800,
   "./prometheus": 2_400,
   "./redis": 10_600,

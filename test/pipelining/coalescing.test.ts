@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import { COALESCING_PROBATION } from "../../src/pool/rules/coalescing.ts";
+import { COALESCING_PROBATION, LATE_MS } from "../../src/pool/rules/coalescing.ts";
 import { whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
 import { type Client, COUNTED_WRITE, READ, Server } from "./stage.ts";
 
@@ -59,6 +59,18 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced answers: %s"
     expect(await calls[2]).toBe(3);
     await client.idle();
     expect(client.pool.closed).toEqual({});
+    expect(await answersBeforeHanging(client)).toEqual([1, 2]);
+  });
+
+  test("answers that come late, without a stall, pause coalescing", async () => {
+    await using client = await underLoad();
+    const { calls, answered } = send(client, READ, HANGING);
+    await server.hanging(1);
+    await client.clock.advance(2 * LATE_MS);
+    expect(answered).toEqual([]);
+    await server.unlock();
+    expect(await Promise.all(calls)).toEqual([1, 2, 3, 4]);
+    await client.idle();
     expect(await answersBeforeHanging(client)).toEqual([1, 2]);
   });
 

@@ -160,12 +160,12 @@ export class RowDecoder {
     if (countIn(bytes, at, end) !== readers.length) throw malformed();
     beginRow(end);
     if (read !== undefined && rowMode !== "array" && !this.#roundsFloats(formats)) {
-      return read(bytes, viewOf(bytes), at + 7, end, readers);
+      return read(bytes, at + 7, end, readers);
     }
     return this.#rowOf(readValues(bytes, at, end, readers), rowMode, formats);
   }
 
-  /** A compiled reader does not. */
+  /** Whether binary floats have to be rounded now, which a compiled reader does not do. */
   #roundsFloats(formats: ResultFormats): boolean {
     return formats === this.#formatsWithFloats &&
       (this.#decoding.types.settings.extraFloatDigits ?? 1) < 1;
@@ -239,17 +239,6 @@ function inlineType(
   if (readers[i] === readInt4) return "int4";
   if (readers[i] === readBool) return "bool";
   return type === FLOAT8 && codes[i] === 1 ? "float8" : undefined;
-}
-
-/** The rows of a chunk share a view. A buffer above this size holds one message, and is not kept alive. */
-const MAX_VIEWED_BYTES = 1_048_576;
-let viewed: { readonly bytes: Buffer; readonly view: DataView } | undefined;
-
-function viewOf(bytes: Buffer): DataView {
-  if (viewed?.bytes === bytes) return viewed.view;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (bytes.length <= MAX_VIEWED_BYTES) viewed = { bytes, view };
-  return view;
 }
 
 /** One loop for all statements: the engine has optimized it before a new statement's first row. */

@@ -15,7 +15,6 @@ export type RowBuilder = (values: readonly unknown[]) => Row;
 /** Reads the row whose first value's length stands at `from`. */
 export type RowReader = (
   bytes: Buffer,
-  view: DataView,
   from: number,
   end: number,
   readers: readonly ValueReader[],
@@ -59,8 +58,9 @@ export function compileRowReader(
 ): RowReader | undefined {
   const keys = names.length <= MAX_READER_COLUMNS ? literalsOf(names) : undefined;
   if (keys === undefined) return undefined;
-  const body = `/* ${variant.join()} */ let n; ${inline.map(columnSource).join("")}`;
-  const source = rowFunction("bytes, view, at, end, readers", body, keys, (i) => `v${i}`);
+  const columns = inline.map(columnSource).join("");
+  const body = `/* ${variant.join()} */ const view = viewOf(bytes); let n; ${columns}`;
+  const source = rowFunction("bytes, at, end, readers", body, keys, (i) => `v${i}`);
   return compile(source) as RowReader | undefined;
 }
 
@@ -107,12 +107,23 @@ function compile(source: string): unknown {
   }
   try {
     // oxlint-disable-next-line typescript/no-implied-eval -- our own words, numbers, and string literals
-    const factory = new Function("malformed", `"use strict"; ${source}`) as (
-      fail: unknown,
+    const factory = new Function("malformed", "viewOf", `"use strict"; ${source}`) as (
+      ...helpers: unknown[]
     ) => unknown;
-    compiled.set(source, factory(malformed));
+    compiled.set(source, factory(malformed, viewOf));
   } catch {
     mayCompile = false;
   }
   return compiled.get(source);
+}
+
+/** The rows of a chunk share a view. A buffer above this size holds one message, and is not kept alive. */
+const MAX_VIEWED_BYTES = 1_048_576;
+let viewed: { readonly bytes: Buffer; readonly view: DataView } | undefined;
+
+function viewOf(bytes: Buffer): DataView {
+  if (viewed?.bytes === bytes) return viewed.view;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (bytes.length <= MAX_VIEWED_BYTES) viewed = { bytes, view };
+  return view;
 }
