@@ -57,14 +57,16 @@ export class Pipeline implements PipelineReceiver {
   firstAnswerMs = 0;
   /** Whether its answers may be coalesced (`rules/coalescing.ts`). */
   mayCoalesce = false;
+  /** Whether the answer before the statement that is being added may wait for that one. */
   coalesces = false;
+  /** Whether any answer does so. The connection sets it. */
   isCoalesced = false;
   readonly #pool: Pool;
   /** In the order in which they were sent; `undefined`: it has ended or left. */
   readonly #members: (PipelineMember | undefined)[];
   /** What the connection has reported and the members have not been told yet. */
   #outcomes: (Answer | Failure)[] | undefined = undefined;
-  /** The place of the statement that the server is running. */
+  /** The place of the first unanswered statement. Unless answers are coalesced, the server is running it. */
   #running = 0;
   #isBroken = false;
   #hasLostCaller = false;

@@ -219,6 +219,18 @@ describe.skipIf(whyNoCluster() !== undefined)("a pipeline with two shared Syncs"
     ).toBe(0);
   });
 
+  test("a time is refused, not misread, after another caller's function has changed the style and the zone", async () => {
+    await server.admin.query(`create function german() returns void language sql as
+      'set datestyle = German; set timezone = "Europe/Berlin"'`);
+    using sent = await send(
+      ["select german()", "select timestamptz '2026-01-01 09:00Z' as at"],
+      "set timezone = UTC",
+    );
+    expect((await sent.outcomes)[1]).toMatchObject({
+      message: expect.stringContaining("offset of CET"),
+    });
+  });
+
   test.each([["ISO", true], ["SQL", false]])("DateStyle %s: coalesced is %s", async (style, is) => {
     using sent = await send(["select 1", "select 2"], `set datestyle = ${style}`);
     await sent.outcomes;

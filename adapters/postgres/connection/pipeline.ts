@@ -60,7 +60,7 @@ export interface Request {
   follower?: Request | undefined;
   /** It ends in BEGIN and COMMIT, and the Sync is its follower's (`statements/shared-sync.ts`). */
   sharesSync?: boolean;
-  /** The request before it does. */
+  /** The request before it ends in BEGIN and COMMIT. */
   followsCommit?: boolean;
   /** A request that shares its Sync has failed before it. */
   skipped?(): void;
@@ -154,7 +154,7 @@ export class Pipeline {
     this.last = request;
   }
 
-  /** For a step or a COPY that needs the bytes of a message after it was handled: the next read overwrites them. */
+  /** For a step or a COPY that needs the bytes of a message after it was handled: they are overwritten or freed then. */
   retain(bytes: Buffer): Buffer {
     return this.#framer.retain(bytes);
   }
@@ -187,8 +187,8 @@ export class Pipeline {
     let synced = this.#request;
     while (synced?.sharesSync === true) synced = synced.follower;
     if (synced !== this.last) {
-      // The socket is closed at once: the server process ends when it can no longer send. Until the reset has
-      // reached it, it goes on with the followers.
+      // The socket is closed at once: the server process ends when it can no longer send. Until a write of
+      // its answers fails, it goes on with the followers.
       cancel({ key, line });
       return this.end(failure);
     }
@@ -402,7 +402,8 @@ export class Pipeline {
 
   #turnTo(step: Step | undefined): void {
     this.#step = step;
-    this.status.isOutputChanging = step?.outputChange === "style" || step?.outputChange === "zone";
+    this.status.isOutputChanging = step?.outputChange === "style" ||
+      step?.outputChange === "zone" || (this.#request?.followsCommit === true && this.status.isIso);
   }
 
   #noticed(fields: ServerFields): void {

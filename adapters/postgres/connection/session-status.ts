@@ -27,7 +27,9 @@ export class SessionStatus implements OutputSettings {
   isPgBouncer = false;
   /** The session reads a time without a zone as UTC's. */
   isUtc = false;
-  /** The statement that is being answered may set `DateStyle` or `TimeZone`, which the server reports afterwards. */
+  /** The `DateStyle` that the server reported last is ISO. */
+  isIso = false;
+  /** `DateStyle` or `TimeZone` may have been set since the last Sync. The server reports them only at the next one. */
   isOutputChanging = false;
   extraFloatDigits = 1;
   readonly #parameters = new Map<string, string>();
@@ -56,10 +58,10 @@ export class SessionStatus implements OutputSettings {
    * statement anew, with other columns; and in another style than ISO the text of a date may be refused as ambiguous.
    */
   get allowsBinary(): boolean {
-    return this.#isIso && this.role !== undefined;
+    return this.isIso && this.role !== undefined;
   }
 
-  /** It is PostgreSQL itself; and a new style, which it reports only at a Sync, cannot have a date misread. */
+  /** It is PostgreSQL itself, and its dates can be read without the settings that it reports only at a Sync. */
   get allowsSharedSync(): boolean {
     return this.allowsBinary;
   }
@@ -78,7 +80,6 @@ export class SessionStatus implements OutputSettings {
 
   #role: Role | undefined;
   #onlyReads = false;
-  #isIso = false;
   /** The names of the parameters that came before the key. */
   #welcome = " ";
 
@@ -90,7 +91,7 @@ export class SessionStatus implements OutputSettings {
     }
     if (name === "in_hot_standby") this.#role = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
-    if (name === "DateStyle") this.#isIso = value.startsWith("ISO");
+    if (name === "DateStyle") this.isIso = value.startsWith("ISO");
     if (name === "TimeZone") this.isUtc = UTC.test(value);
     if (/^(?:TimeZone|DateStyle|server_encoding)$/.test(name)) this.#parameters.set(name, value);
   }

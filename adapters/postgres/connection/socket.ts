@@ -25,7 +25,7 @@ const SMALL_LANDING_SIZE = 4_096;
 
 /**
  * Opens a line. Rejects with a `Failure` in phase `connecting`; nothing stays open then. Where its `data` event has a second
- * argument, only so many bytes of the first are valid, and only until the listener returns.
+ * argument, only so many bytes of the first are valid. No listener may keep a chunk: it is overwritten or freed.
  */
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
   const socket = dial(address);
@@ -84,7 +84,7 @@ const MIN_FREED_BYTES = 65_536;
 
 /**
  * Frees a chunk that was read. Bun allocates one for each read, and until the next garbage collection each needs new pages
- * of memory: a fifth of the client's CPU time for a large result (1.5.0).
+ * of memory: a fifth of the client's CPU time for a large result (Bun 1.5.0).
  */
 export function freeChunk(chunk: Buffer): void {
   if (!isBun || chunk.length < MIN_FREED_BYTES || chunk.length !== chunk.buffer.byteLength) return;

@@ -20,7 +20,10 @@ export type RowReader = (
   readers: readonly ValueReader[],
 ) => Row;
 
-/** The size of a value, and the expression that reads it once `at` is behind it. The engine inlines only a few calls of a row. */
+/**
+ * The engine inlines only a few calls for a row, so these types are read without one: the size of a value, and the expression
+ * that reads it once `at` is behind it.
+ */
 const INLINE = {
   bool: [1, "bytes[at - 1] === 116"], // the text `t`
   int4: [4, "view.getInt32(at - 4)"],
@@ -31,8 +34,8 @@ export type InlineType = keyof typeof INLINE;
 /** The engine takes long to optimize a reader of more columns. */
 const MAX_READER_COLUMNS = 128;
 /**
- * V8 gets a constructor. After one large result it would allocate a literal's objects in the old generation (pretenuring),
- * which costs half as much CPU time again; and it makes a hash table of a literal with 128 properties.
+ * Elsewhere a constructor makes the rows. After a large result V8 would allocate a literal's objects in the old
+ * generation (pretenuring), which takes up to 50 % more CPU time; and it makes a hash table of a literal with 128 properties.
  */
 const usesLiterals = "Bun" in globalThis;
 /** Most characters in the sources that are remembered; then all are forgotten. */
@@ -117,7 +120,7 @@ function compile(source: string): unknown {
   return compiled.get(source);
 }
 
-/** The rows of a chunk share a view. A buffer above this size holds one message, and is not kept alive. */
+/** The rows of a chunk share a view, which keeps the last buffer alive. One above this size holds a single row, and is not kept. */
 const MAX_VIEWED_BYTES = 1_048_576;
 let viewed: { readonly bytes: Buffer; readonly view: DataView } | undefined;
 
