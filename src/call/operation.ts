@@ -243,9 +243,10 @@ function withSettings(how: RunOptions, { plan, statement, settings }: Operation)
   const setsMode = statements === 1 && control?.needsOther === "SET TRANSACTION";
   if (setsMode || statements === 0 || control?.movesBoundary === true) return how;
   const mayCommit = queryType === "procedure" || intent === "unknown";
-  // A simple query could not share their round trip.
+  // A simple query could not share their round trip. One with a placeholder stays simple, to fail with the same code.
   const isSimple = how.protocol === "simple" || (!how.prepare && statement.params.length === 0);
-  const protocol = isSimple && statements === 1 && !how.transfer ? "unnamed" : how.protocol;
+  const mayBind = statements === 1 && !how.transfer && plan.placeholders.style !== "dollar";
+  const protocol = isSimple && mayBind ? "unnamed" : how.protocol;
   return { ...how, settings, mayCommit, protocol, mayBeOld: false };
 }
 

@@ -105,6 +105,17 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
     await pool.end();
   });
 
+  test("a placeholder without a value fails with the code that it has without them", async () => {
+    const pool = new Pool(db, { max: 1 });
+    for (const scope of [{}, as("t1")]) {
+      await expect(db.withSession(() => pool.query("select $1::int"), scope)).rejects.toMatchObject(
+        { code: "42P02" },
+      );
+      expect(await who(pool)).toEqual(NOBODY);
+    }
+    await pool.end();
+  });
+
   test("a cursor keeps them when it is read outside its scope", async () => {
     const pool = new Pool(db);
     const client = await pool.connect();
