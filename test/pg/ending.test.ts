@@ -156,10 +156,13 @@ describe.skipIf(whyNoCluster() !== undefined)("the end of a statement", () => {
     ["before", FROM_REPLICA],
     ["during", {}],
   ])("a statement is cancelled by the processID read %s it, with %j", async (when, options) => {
-    const pool = at.pool({}, options);
+    const db = at.holdfast(options), pool = new Pool(db);
     await pool.query("select 1");
+    // A replica may have answered that, and `processID` needs an idle connection to the primary.
+    await db.query("select 1", [], { readPreference: "primary" });
     const client = await pool.connect();
     const early = when === "before" ? Reflect.get(client, "processID") : undefined;
+    expect(early).not.toBeNull();
     const running = client.query("select pg_sleep(600)").catch(({ code }) => code);
     await sleepers(1);
     const id = early ?? Reflect.get(client, "processID");
