@@ -402,6 +402,7 @@ export class Pipeline {
 
   #turnTo(step: Step | undefined): void {
     this.#step = step;
+    // Within a shared Sync, a date that is not ISO any more shows that the reported settings are outdated.
     this.status.isOutputChanging = step?.outputChange === "style" ||
       step?.outputChange === "zone" || (this.#request?.followsCommit === true && this.status.isIso);
   }

@@ -79,7 +79,7 @@ function landing(room: () => number): Buffer | (() => Uint8Array) {
   return shared ??= Buffer.allocUnsafeSlow(LANDING_SIZE);
 }
 
-/** To free a smaller chunk costs as much as it saves. */
+/** To free smaller chunks gains no measurable rate. */
 const MIN_FREED_BYTES = 65_536;
 
 /**

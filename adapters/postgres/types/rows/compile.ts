@@ -31,7 +31,7 @@ const INLINE = {
 } as const;
 export type InlineType = keyof typeof INLINE;
 
-/** The engine takes long to optimize a reader of more columns. */
+/** The engine takes long to optimize a reader of very many columns (our choice). */
 const MAX_READER_COLUMNS = 128;
 /**
  * Elsewhere a constructor makes the rows. After a large result V8 would allocate a literal's objects in the old
