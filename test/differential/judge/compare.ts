@@ -15,6 +15,8 @@ export type Event =
   | "disconnect"
   | "lost transaction"
   | "hidden outside a client"
+  /** DDL has made a function, view or default leave state, so statements without `hidden` may leave some too. */
+  | "redefined to leave state"
   | "retried"
   | "migrated outside"
   | "checked out earlier"

@@ -213,12 +213,12 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   },
   "Reads on replicas": {
     matches: (difference) => {
-      const { setting, history } = difference.point;
+      const { setting, history, place } = difference.point;
       const isLocked = history.includes("blocksReads") || history.includes("ddl");
       return setting.topology === "replica" &&
         (isAbout(difference, "server") ||
           ends(difference, /^(?:57014|55P03|57P01|timeout)$/, /^25006$/) ||
-          difference.point.place === "transaction" &&
+          (place === "transaction" || place === "batch") &&
             String(difference.outcomes?.[1].error).includes("during recovery") ||
           isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
     },

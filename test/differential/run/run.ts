@@ -204,6 +204,8 @@ export class Run {
       send: sender(this.#scene.subject.stateless),
     };
     if ((await this.#repeat(target, call, WARM_UP)).end !== "ok") return;
+    // Timing decides which client gets which concurrent call, with `pg` too. So no call may leave state in its client.
+    if (this.#history.includes("redefined to leave state")) return;
     await Promise.all(Array.from({ length: step.size }, (_, i) => {
       const pause = step.slow.includes(i) ? SLOW_SECONDS : 0;
       return this.#call(target, { ...call, path: `${path}.${i}`, pause });
@@ -282,6 +284,9 @@ export class Run {
     );
     if (traits.includes("hidden") && target.place !== "client") {
       traits.push("hidden outside a client");
+    }
+    if (statements.some((one) => has(one, "ddl") && has(one, "hidden"))) {
+      traits.push("redefined to leave state");
     }
     for (const history of [this.#history, target.history]) {
       history.push(...traits.filter((trait) => !history.includes(trait)));
