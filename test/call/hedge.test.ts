@@ -1,4 +1,5 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { ScriptedConnection } from "../../adapters/connectors/scripted/connection.ts";
 import {
   caught,
   errorOf,
@@ -34,6 +35,17 @@ describe("a hedged read", () => {
     expect(told(s, "connection")).toEqual(["b closed overtaken"]);
     expect(s.b.open).toBe(0);
     expectIdle(s);
+  });
+
+  test("query() sends the session's role and settings with both attempts", async () => {
+    const s = await hedged();
+    using run = vi.spyOn(ScriptedConnection.prototype, "run");
+    next(s.b, "silence");
+    const session = s.db.session({ role: "member", settings: { "app.tenant": "t1" } });
+    expect(await s.clock.runUntil(session.query(READ))).toMatchObject({ servedBy: "c" });
+    const own = { role: "member", "app.tenant": "t1" };
+    expect(run.mock.calls.map(([, , how]) => Object.fromEntries(how?.settings?.entries ?? [])))
+      .toEqual([own, own]);
   });
 
   test("query() returns the first attempt's result and aborts a slower hedge", async () => {

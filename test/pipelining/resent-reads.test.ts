@@ -9,6 +9,8 @@ import { type Client, READ, Server } from "./stage.ts";
 
 /** Takes an id, and what to do after the row is written. */
 const THROUGH_VIEW = "select act($1, $2) as id from writing";
+const OF_TENANT = "select act($1, $2) as id, current_setting('app.tenant', true) as tenant";
+const TENANT = { settings: { "app.tenant": "t1" } };
 const SCHEMA = `create table visit (id serial);
   create function visit() returns int language sql as $$ insert into visit default values returning id $$;
   create view writing as select visit()`;
@@ -73,6 +75,17 @@ describe.skipIf(whyNoCluster() !== undefined)("a resent read", () => {
     },
   );
 
+  test("keeps its session's settings while the original waits", async () => {
+    await using client = await server.client({ max: 3 });
+    const session = client.db.session(TENANT);
+    const { slow, behind } = await stall(client, (...call) => session.query(...call), OF_TENANT);
+    expect((await client.settle(behind)).flatMap(({ rows }) => rows)).toEqual(
+      [2, 3, 4].map((id) => ({ id, tenant: "t1" })),
+    );
+    await server.unlock();
+    await slow;
+  });
+
   const open = (ids: string[], more = {}) =>
     createHoldfast({
       endpoints: ids.map((id) => ({
@@ -101,6 +114,15 @@ describe.skipIf(whyNoCluster() !== undefined)("a resent read", () => {
     expect(error.executed ?? error.cause.executed).toBe("unknown");
     expect([error.code, error.cause?.code]).toContain("AMBIGUOUS_WRITE");
     expect(await visits()).toBeLessThanOrEqual(1);
+  });
+
+  test("keeps its session's settings after a lost connection", async () => {
+    await using db = open(["a"]);
+    await server.admin.query("select pg_advisory_lock(1)");
+    const result = db.session(TENANT).query(OF_TENANT, [1, "hang"]);
+    await server.admin.query("select pg_terminate_backend($1, 30000)", await server.hanging(1));
+    await server.unlock();
+    expect(await result).toMatchObject({ rows: [{ id: 1, tenant: "t1" }], attempts: 2 });
   });
 
   test.each([

@@ -261,17 +261,24 @@ describe.skipIf(missing)("a session's role and settings", () => {
     }, { what: "a pipeline" });
   });
 
-  test("apply to both attempts of a hedged read", async () => {
-    await using db = connect(place.cluster.nodes.map((node) => node.url()));
-    await db.discover();
-    const text =
-      `${WHO} from doc, pg_sleep(case when pg_is_in_recovery() then 20 else 0 end) limit 1`;
-    const options = { intent: "read", readPreference: "nearest", hedge: { afterMs: 20 } } as const;
-    await until(async () => {
-      const { rows, attempts } = await db.session(as("t1")).query(text, [], options);
-      expect(rows).toEqual(OWN);
-      return attempts === 2;
-    }, { what: "a second attempt" });
+  test.each(WAYS)("apply to the second attempt of a hedged read: %s", async (way) => {
+    const [replica = place.cluster.primary] = place.cluster.replicas;
+    await using db = createHoldfast({
+      endpoints: [
+        { id: "first", role: "replica", connector: postgres(replica.url()) },
+        { id: "second", role: "primary", connector: place.connector(way) },
+      ],
+      readPreference: "secondaryPreferred",
+    });
+    const winners: unknown[] = [];
+    db.on("hedge", ({ phase, winner }) => phase === "over" && winners.push(winner));
+    const result = await db.session(as("t1")).query(
+      `${WHO} from doc, pg_sleep(case when pg_is_in_recovery() then 60 else 0 end) where n = 1`,
+      [],
+      { intent: "read", hedge: { afterMs: 20 } },
+    );
+    expect(result).toMatchObject({ rows: OWN, servedBy: "second" });
+    expect(winners).toEqual(["second"]);
   });
 
   test.each([["postgres", postgres], ["postgres-js", postgresJs]])(

@@ -65,6 +65,7 @@ export interface Tenants {
   neon: neonDouble.Double;
   hyperdrive: hyperdrive.Double;
   poolerUrl: string;
+  connector(way: Way): Connector;
   open(way: Way, options?: Partial<HoldfastOptions>): Holdfast;
 }
 
@@ -79,6 +80,7 @@ export function tenants(replicas = 0): Tenants {
     neon: () => neon(all.neon.options()),
   };
   const all = {
+    connector: (way) => connectors[way](),
     open: (way, options) =>
       createHoldfast({
         endpoints: [{ id: "a", role: "primary", connector: connectors[way]() }],
