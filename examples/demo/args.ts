@@ -49,10 +49,11 @@ writes through holdfast, and kills, slows, freezes and fails over the servers me
   --serve         go on until Ctrl-C and serve the dashboard; --seconds is a round of faults then
                   (default ${ROUND_SECONDS})
   --port <n>      where the dashboard listens, on 127.0.0.1 (default 4680, or one that is free)
-  --json          print one JSON object at the end and nothing else
+  --json          print one JSON object at the end and nothing else (for a pipe: npm run -s demo)
   --help          this text
 
-Exits 0 when everything acknowledged is in the database, 1 when not, 2 for a wrong option.
+Exits 1 if a step fails, the database does not hold what callers were told, or (without --serve)
+a read fails; 2 for a wrong option; otherwise 0.
 `;
 
 /** Reads the arguments after the program's name. */

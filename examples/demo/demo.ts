@@ -10,6 +10,7 @@ import { createHoldfast, type Holdfast } from "../../mod.ts";
 import {
   type Cluster,
   type ClusterNode,
+  failoverGrants,
   startCluster,
   startProxy,
   type TcpProxy,
@@ -23,7 +24,7 @@ import {
   SHARES_EVERY_MS,
 } from "./chronicle.ts";
 import { play, type ServerState } from "./faults.ts";
-import { runLoad, SCHEMA } from "./load.ts";
+import { SCHEMA, underLoad } from "./load.ts";
 import { type Meter, rowsOf, totalsOf } from "./meter.ts";
 import { type Pace, paceFor, paceInWords } from "./pace.ts";
 import type { Picture } from "./table.ts";
@@ -54,11 +55,16 @@ export async function runDemo(
   signal: AbortSignal,
 ): Promise<DemoResult> {
   // A commit waits for one replica, so the most advanced replica has every acknowledged write.
-  await using cluster = await startCluster({ replicas: 2, synchronous: true });
+  await using cluster = await startCluster({
+    replicas: 2,
+    synchronous: true,
+    grants: failoverGrants(),
+  });
   signal.throwIfAborted();
   const [, slowed] = cluster.replicas;
   if (slowed === undefined) throw new Error("The demo needs two replicas");
   await using proxy = await startProxy(slowed.port);
+  const pace = paceFor(options.seconds);
   const db = createHoldfast({
     endpoints: cluster.nodes.map((node) => ({
       id: node.name,
@@ -66,15 +72,17 @@ export async function runDemo(
       connector: postgres(node === slowed ? proxy.via(node.url()) : node.url()),
     })),
     readPreference: "secondaryPreferred",
-    ...paceFor(options.seconds),
+    ...pace,
+    // Commits wait for one replica on the new primary too.
+    recovery: { ...pace.recovery, synchronous: 1 },
   });
   try {
     for (const statement of SCHEMA) await db.query(statement);
     await cluster.waitCaughtUp();
     return await perform(options, audience, signal, { cluster, proxy, db });
   } finally {
-    // `close()` would wait for a frozen server, so after Ctrl-C the servers are stopped first.
-    if (signal.aborted) await cluster.stop();
+    // `close()` would wait for a frozen server, so the servers are stopped first.
+    await cluster.stop();
     await db.close();
   }
 }
@@ -129,7 +137,6 @@ async function perform(
     const what = tell(event);
     if (what !== undefined) record("holdfast", what);
   });
-  const over = new AbortController();
   const ticker = audience.everyMs > 0 ? setInterval(show, audience.everyMs) : undefined;
   const reading = setInterval(() => {
     kept = readShares(kept, db.stats().endpoints);
@@ -137,15 +144,6 @@ async function perform(
   const { readers, writers } = options;
   // Record the counters' initial values, from which the rates are computed.
   look();
-  const load = runLoad({
-    db,
-    tally,
-    readers,
-    writers,
-    now,
-    signal: over.signal,
-    cancel: signal,
-  });
   let primary: ClusterNode;
   try {
     const stage = {
@@ -160,11 +158,12 @@ async function perform(
       say: (what: string): void => record("demo", what),
       onStep: (count: number): void => void (done = count),
     };
-    primary = await play(steps, stage);
-    await sleep(Math.max(0, totalMs - now()), undefined, { signal });
+    primary = await underLoad({ db, tally, readers, writers, now }, async () => {
+      const promoted = await play(steps, stage);
+      await sleep(Math.max(0, totalMs - now()), undefined, { signal });
+      return promoted;
+    });
   } finally {
-    over.abort();
-    await load;
     clearInterval(ticker);
     clearInterval(reading);
     stop();

@@ -6,11 +6,13 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DemoOptions } from "./args.ts";
+import { ClusterLock } from "./cluster-lock.ts";
 import { count } from "./demo.ts";
-import { runLoad } from "./load.ts";
+import { underLoad } from "./load.ts";
 import { serveDashboard } from "./served.ts";
 import { buildStage, type Stage } from "./stage.ts";
 import { freshTally, promisesKept, reckon, type Verdict } from "./tally.ts";
+import { runStep } from "./timeline.ts";
 import { createTeller } from "./words.ts";
 
 /** Runs until the signal aborts. Resolves to whether the data passed verification in every round. */
@@ -20,28 +22,37 @@ export async function runEndless(
   signal: AbortSignal,
 ): Promise<boolean> {
   await using stage = await buildStage();
-  await using served = await serveDashboard(stage.db, options.port);
+  const lock = new ClusterLock();
+  await using served = await serveDashboard(stage.db, options.port, (handle) => {
+    say("▶ the operator asks for a failover: any fault ends first");
+    return lock.preempt(handle);
+  });
   say(`The dashboard:  ${served.steer}\n`);
   say(`To look only:   ${served.look}\n`);
   say("Ctrl-C ends all of it.\n");
   const tell = createTeller();
-  stage.db.on("*", (event) => {
+  const stopTelling = stage.db.on("*", (event) => {
     const what = tell(event);
     if (what !== undefined) say(`  ${what}`);
   });
-  let isKept = true;
-  while (!signal.aborted) {
-    const verdict = await playRound(stage, options, { say, signal });
-    isKept &&= promisesKept(verdict);
-    say(
-      `${verdict.reads} reads, ${verdict.acknowledged} writes acknowledged, ${verdict.lost} lost`,
-    );
+  try {
+    let isKept = true;
+    while (!signal.aborted) {
+      const verdict = await playRound(stage, options, lock, { say, signal });
+      isKept &&= promisesKept(verdict);
+      const { reads, readErrors, acknowledged, lost } = verdict;
+      say(
+        `${reads} reads, ${readErrors} failed; ${acknowledged} writes acknowledged, ${lost} lost`,
+      );
+    }
+    return isKept;
+  } finally {
+    stopTelling();
   }
-  return isKept;
 }
 
 /** The faults of a round, in order. Each fault ends before the next begins. */
-const FAULTS = ["killReplica", "freezeReplica", "killPrimary"] as const;
+const FAULTS = ["kill a replica", "freeze a replica", "kill the primary"] as const;
 
 interface Terms {
   readonly say: (line: string) => void;
@@ -49,37 +60,37 @@ interface Terms {
 }
 
 /** Resets the tables, injects every fault once under load, and verifies the data. */
-async function playRound(stage: Stage, options: DemoOptions, terms: Terms): Promise<Verdict> {
+async function playRound(
+  stage: Stage,
+  { readers, writers, seconds }: DemoOptions,
+  lock: ClusterLock,
+  { say, signal }: Terms,
+): Promise<Verdict> {
   const { db } = stage;
+  const step = <T>(name: string, work: (preempted: AbortSignal) => Promise<T>): Promise<T> =>
+    runStep(name, () => lock.run(work));
   // Bypass holdfast, because a dashboard user may have isolated the primary.
-  const primary = stage.nodeOf(db.stats().primary);
-  await primary.query("truncate transfer");
-  await primary.query("update account set balance = 0");
+  const primary = () => stage.nodeOf(db.stats().primary);
+  await step(
+    "reset the tables",
+    () => primary().query("truncate transfer; update account set balance = 0"),
+  );
   const tally = freshTally();
-  const over = new AbortController();
-  const { readers, writers } = options;
-  const load = runLoad({
-    db,
-    tally,
-    readers,
-    writers,
-    now: () => performance.now(),
-    signal: over.signal,
-    // Calls are never cancelled: after Ctrl-C the servers are restored first, so every call completes.
-    cancel: new AbortController().signal,
-  });
-  const turnMs = options.seconds * 1_000 / FAULTS.length;
-  try {
+  const forMs = seconds * 1_000 / FAULTS.length / 2;
+  await underLoad({ db, tally, readers, writers, now: () => performance.now() }, async () => {
     for (const fault of FAULTS) {
-      await pause(turnMs * 0.5, terms.signal);
-      if (terms.signal.aborted) break;
-      await playFault(fault, stage, { ...terms, forMs: turnMs * 0.5 });
+      await pause(forMs, signal);
+      if (signal.aborted) break;
+      await step(fault, (preempted) => {
+        return playFault(fault, stage, {
+          say,
+          forMs,
+          signal: AbortSignal.any([signal, preempted]),
+        });
+      });
     }
-  } finally {
-    over.abort();
-    await load;
-  }
-  return reckon(tally, await count(stage.nodeOf(db.stats().primary)));
+  });
+  return reckon(tally, await step("verify the data", () => count(primary())));
 }
 
 async function playFault(
@@ -89,10 +100,10 @@ async function playFault(
 ): Promise<void> {
   const primary = nodeOf(db.stats().primary);
   const replica = cluster.nodes.find((node) => node !== primary && node.running);
-  const victim = fault === "killPrimary" ? primary : replica;
+  const victim = fault === "kill the primary" ? primary : replica;
   // An action on the dashboard may have left no replica running.
   if (victim === undefined) return;
-  if (fault === "freezeReplica") {
+  if (fault === "freeze a replica") {
     say(`▶ ${victim.name} is frozen (SIGSTOP)`);
     victim.freeze();
     await pause(forMs, signal);

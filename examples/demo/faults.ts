@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Holdfast } from "../../mod.ts";
 import type { Cluster, ClusterNode, TcpProxy } from "../../test/cluster/mod.ts";
 import type { Tally } from "./tally.ts";
-import { type Action, SLOWER_BY_MS, type Step } from "./timeline.ts";
+import { type Action, runStep, SLOWER_BY_MS, type Step } from "./timeline.ts";
 
 /** A server's actual state, which holdfast has to detect by itself. */
 export type ServerState = "up" | "slow" | "frozen" | "dead";
@@ -47,7 +47,7 @@ export async function play(steps: readonly Step[], stage: Stage): Promise<Cluste
       const nextMs = steps[index + 1]?.atMs ?? step.atMs;
       await untilEjected(stage, step.atMs + (nextMs - step.atMs) * PATIENCE_RATIO);
     }
-    primary = await perform(step.action, stage, primary);
+    primary = await runStep(step.says, () => perform(step.action, stage, primary));
     stage.onStep(index + 1);
     earliestMs = stage.now() + BREATH_MS;
   }
@@ -140,10 +140,10 @@ async function failOver(stage: Stage, old: ClusterNode): Promise<ClusterNode> {
   const next = await cluster.mostAdvanced(cluster.replicas);
   await db.failover(old.name, next.name);
   if (tally.outage) tally.outage = { ...tally.outage, toMs: stage.now() };
-  say(`failover by command: ${next.name} has most and is the primary now`);
+  say(`failover by command: ${next.name} is the most advanced replica, and the primary now`);
   for (const replica of cluster.replicas) {
     if (replica === next) continue;
-    await cluster.follow(replica, next);
+    await replica.waitStreamingFrom(next);
     say(`${replica.name} follows ${next.name}`);
   }
   return next;

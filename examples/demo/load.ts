@@ -1,5 +1,6 @@
 /**
  * The demo's load: readers and writers that, like an application, use only the client and know nothing of the faults.
+ * No caller does both, so a write that waits for a primary delays no read.
  *
  * @module
  */
@@ -31,8 +32,29 @@ export interface Load {
   readonly now: () => number;
   /** Stops the load. Calls in flight run to completion. */
   readonly signal: AbortSignal;
-  /** Cancels the calls in flight after Ctrl-C, because a frozen server may block them. */
+  /** Cancels the calls in flight. */
   readonly cancel: AbortSignal;
+}
+
+/**
+ * Runs `work` under load, and then lets the calls in flight finish. If `work` fails they are cancelled instead: a server
+ * may still be down, and they would wait for it until their timeout.
+ */
+export async function underLoad<T>(
+  load: Omit<Load, "signal" | "cancel">,
+  work: () => Promise<T>,
+): Promise<T> {
+  const [stop, cancel] = [new AbortController(), new AbortController()];
+  const callers = runLoad({ ...load, signal: stop.signal, cancel: cancel.signal });
+  try {
+    return await work();
+  } catch (error) {
+    cancel.abort();
+    throw error;
+  } finally {
+    stop.abort();
+    await callers;
+  }
 }
 
 /** Runs until the signal aborts, and resolves when every caller's last call has ended. */

@@ -44,6 +44,18 @@ async function serveUntil(signal: AbortSignal, options: DemoOptions): Promise<nu
   return isKept ? 0 : 1;
 }
 
+/** Runs the timeline once and returns the exit code. */
+async function runOnce(signal: AbortSignal, options: DemoOptions): Promise<number> {
+  const audience = audienceFor(options);
+  const result = await runDemo(options, audience, signal).finally(() => audience.close());
+  console.log(
+    options.json
+      ? JSON.stringify(result, null, 2)
+      : ["", ...reportUpkeep(result), ...report(result)].join("\n"),
+  );
+  return promisesKept(result) && result.readErrors === 0 ? 0 : 1;
+}
+
 async function main(options: DemoOptions): Promise<number> {
   const missing = whyNoCluster();
   if (missing !== undefined) {
@@ -63,24 +75,14 @@ async function main(options: DemoOptions): Promise<number> {
     if (!process.stdout.isTTY && !options.serve) console.log(paceInWords(paceFor(options.seconds)));
     console.log("Building a primary and two streaming replicas …\n");
   }
-  if (options.serve) return await serveUntil(interrupted.signal, options);
-  const audience = audienceFor(options);
   try {
-    const result = await runDemo(options, audience, interrupted.signal);
-    audience.close();
-    console.log(
-      options.json
-        ? JSON.stringify(result, null, 2)
-        : ["", ...reportUpkeep(result), ...report(result)].join("\n"),
-    );
-    return promisesKept(result) ? 0 : 1;
+    return await (options.serve ? serveUntil : runOnce)(interrupted.signal, options);
   } catch (error) {
-    audience.close();
     if (interrupted.signal.aborted) {
       console.error("Interrupted; every server is stopped and the folder removed.");
       return INTERRUPTED;
     }
-    console.error(error instanceof Error ? error.stack : error);
+    console.error(`The demo stopped. ${error instanceof Error ? error.message : String(error)}`);
     return 1;
   } finally {
     process.off("SIGINT", onSignal);

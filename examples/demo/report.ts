@@ -60,11 +60,12 @@ export function report(verdict: Verdict): string[] {
   if (verdict.outageMs !== undefined) {
     const back = verdict.writableAfterMs;
     lines.push(
-      `no primary for ${verdict.outageMs} ms` +
-        (back === undefined ? "" : `; first new write acknowledged ${back} ms after its death`),
+      `no primary     for ${verdict.outageMs} ms, in which the replicas served ${verdict.readsDuringOutage} reads`,
+      ...back === undefined ? [] : [`first write    ${back} ms after the primary was killed`],
     );
   }
   lines.push(
+    readErrors === 0 ? "No read failed." : "SOME READS FAILED.",
     promisesKept(verdict)
       ? "Everything acknowledged is in the database."
       : "THE DATABASE DOES NOT HOLD WHAT CALLERS WERE TOLD.",

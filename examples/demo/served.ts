@@ -9,6 +9,7 @@ import { createAdaptorServer } from "@hono/node-server";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { hashToken, holdfastApp, newToken } from "../../adapters/http/mod.ts";
 import type { Holdfast } from "../../mod.ts";
+import { isAuthorized } from "../token.ts";
 
 /** A running dashboard server. Disposing of it stops the server. */
 export interface Served extends AsyncDisposable {
@@ -23,8 +24,15 @@ export interface Served extends AsyncDisposable {
 /** The default port. If it is in use, any free port is chosen. */
 const USUAL_PORT = 4_680;
 
-/** Serves the dashboard and the HTTP API of `db` on 127.0.0.1, with token authentication. */
-export async function serveDashboard(db: Holdfast, port?: number): Promise<Served> {
+/**
+ * Serves the dashboard and the HTTP API of `db` on 127.0.0.1, with token authentication. `scheduleFailover` decides when
+ * the operator's request for a failover is handled.
+ */
+export async function serveDashboard(
+  db: Holdfast,
+  port?: number,
+  scheduleFailover = (handle: () => Promise<Response>): Promise<Response> => handle(),
+): Promise<Served> {
   const [steering, looking] = [newToken(), newToken()];
   const app = holdfastApp(db, {
     tokens: [
@@ -33,7 +41,14 @@ export async function serveDashboard(db: Holdfast, port?: number): Promise<Serve
     ],
     connect: (url) => postgres(url),
   });
-  const server = createAdaptorServer({ fetch: app.fetch });
+  const server = createAdaptorServer({
+    async fetch(request, bindings) {
+      const handle = async (): Promise<Response> => await app.fetch(request, bindings);
+      const isFailover = /^\/fail(?:over|back)$/.test(new URL(request.url).pathname) &&
+        await isAuthorized(request, steering);
+      return await (isFailover ? scheduleFailover(handle) : handle());
+    },
+  });
   const listen = (on: number): Promise<void> =>
     new Promise((resolve, reject) => {
       server.once("error", reject);

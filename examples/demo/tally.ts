@@ -27,6 +27,7 @@ export interface Outage {
 export interface Tally {
   reads: number;
   readErrors: number;
+  readsDuringOutage: number;
   readonly readErrorsByCode: Record<string, number>;
   writes: number;
   readonly acknowledged: Set<string>;
@@ -46,6 +47,7 @@ export function freshTally(): Tally {
   return {
     reads: 0,
     readErrors: 0,
+    readsDuringOutage: 0,
     readErrorsByCode: {},
     writes: 0,
     acknowledged: new Set(),
@@ -61,6 +63,7 @@ export function freshTally(): Tally {
 /** Counts a successful read. */
 export function readDone(tally: Tally, nowMs: number): void {
   tally.reads++;
+  if (tally.outage && tally.outage.toMs === undefined) tally.readsDuringOutage++;
   const gapMs = nowMs - (tally.lastReadMs ?? nowMs);
   tally.longestReadGapMs = Math.max(tally.longestReadGapMs, gapMs);
   tally.lastReadMs = nowMs;
@@ -125,6 +128,8 @@ export interface Verdict {
   readonly balanced: boolean;
   /** Time from the primary's kill to the end of the failover. */
   readonly outageMs: number | undefined;
+  /** The reads that succeeded in that time. */
+  readonly readsDuringOutage: number;
   /** Time from the primary's kill to the first acknowledgement of a new write. */
   readonly writableAfterMs: number | undefined;
   readonly longestReadGapMs: number;
@@ -161,6 +166,7 @@ export function reckon(tally: Tally, found: Found): Verdict {
     untypedErrors: tally.untyped,
     balanced: found.balance === found.transferred,
     outageMs: since(outage?.toMs),
+    readsDuringOutage: tally.readsDuringOutage,
     writableAfterMs: since(tally.firstWriteBackMs),
     longestReadGapMs: Math.round(tally.longestReadGapMs),
   };

@@ -31,17 +31,18 @@ export const SLOWER_BY_MS = 40;
  * The steps, with times as fractions of the demo's length. The replicas are never both down, because synchronous
  * commits would block. Nor is one down while the other is slow, because a failed endpoint uses up the ejection limit
  * for three endpoints. Each recovery is followed by time for slow start, a tenth of the demo (`pace.ts`).
+ * The failover is late, so that at least one line of progress shows the rates without a primary.
  */
 const SHARES: readonly (readonly [number, Action, string])[] = [
   [0.06, "killReplica", "kill -9 replica1"],
   [0.12, "startReplica", "start replica1 again"],
   [0.24, "slowReplica", `slow replica2 down by ${SLOWER_BY_MS} ms`],
   [0.38, "quickenReplica", "replica2 as quick as before, once it is ejected"],
-  [0.56, "freezeReplica", "freeze replica2 (SIGSTOP)"],
-  [0.76, "thawReplica", "thaw replica2 (SIGCONT)"],
-  [0.80, "killPrimary", "kill -9 primary"],
-  [0.84, "failover", "fail over to the replica that has most"],
-  [0.88, "rejoin", "old primary comes back as a replica"],
+  [0.54, "freezeReplica", "freeze replica2 (SIGSTOP)"],
+  [0.74, "thawReplica", "thaw replica2 (SIGCONT)"],
+  [0.78, "killPrimary", "kill -9 primary"],
+  [0.87, "failover", "fail over to the most advanced replica"],
+  [0.89, "rejoin", "old primary comes back as a replica"],
 ];
 
 /** The timeline of a demo that lasts `seconds`. */
@@ -51,6 +52,16 @@ export function plan(seconds: number): readonly Step[] {
     action,
     says,
   }));
+}
+
+/** Runs a step. Its error names the step. */
+export async function runStep<T>(name: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new Error(`The step "${name}" failed: ${reason}`, { cause });
+  }
 }
 
 /** The state that the progress bar shows. */

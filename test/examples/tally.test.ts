@@ -105,6 +105,15 @@ describe("withinOutage()", () => {
 });
 
 describe("readDone()", () => {
+  test("readDone() counts the reads between the primary's kill and the end of the failover", () => {
+    const tally = freshTally();
+    for (const outage of [undefined, { fromMs: 1, toMs: undefined }, { fromMs: 1, toMs: 2 }]) {
+      tally.outage = outage;
+      readDone(tally, 0);
+    }
+    expect(reckon(tally, found())).toMatchObject({ reads: 3, readsDuringOutage: 1 });
+  });
+
   test("readDone() records the longest gap between successful reads", () => {
     const tally = freshTally();
     for (const now of [5, 7, 40, 41]) readDone(tally, now);
