@@ -50,7 +50,8 @@ export type BenchCommand =
   | { readonly kind: "help" }
   | { readonly kind: "wrong"; readonly message: string };
 
-const PARTS: readonly BenchmarkName[] = [
+/** Every benchmark, in the order in which they run. */
+export const PARTS: readonly BenchmarkName[] = [
   "core",
   "throughput",
   "slow",

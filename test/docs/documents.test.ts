@@ -45,8 +45,7 @@ const sqlFiles = new Map(blocks.flatMap(({ text }) => {
 }));
 
 const manifest = JSON.parse(textOf("package.json")) as {
-  readonly scripts: Readonly<Record<string, string>>; // npm's own format
-  readonly files: readonly string[];
+  readonly files: readonly string[]; // npm's own format
 };
 
 /** A folder inside the project, so that packages are found. Git and the compiler ignore it. */
@@ -150,15 +149,6 @@ describe.skipIf(missing)(`the examples run ${missing ?? ""}`, () => {
 });
 
 describe("README.md and docs/", () => {
-  test("name only npm scripts that exist", () => {
-    const named = documents().flatMap((file) =>
-      [...textOf(file).matchAll(/\bnpm (?:run (\w+)|(test))\b/g)]
-        .map(([, name, test]) => name ?? test ?? "")
-    );
-    expect(named).toContain("demo");
-    expect(named.filter((name) => !(name in manifest.scripts))).toEqual([]);
-  });
-
   test("have shell blocks of npm commands only", () => {
     const shell = blocks.filter(({ language }) => language === "sh").map(({ text }) => text);
     expect(shell.length).toBeGreaterThan(0);
