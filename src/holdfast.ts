@@ -329,7 +329,7 @@ export class Holdfast implements AsyncDisposable {
   ): Promise<FailoverReport> {
     this.#refuseIfClosed();
     const { changePrimary } = required(this.#has, "failover");
-    return await changePrimary(this.#client, from, to, options.timeoutMs);
+    return await changePrimary(this.#client, from, to, options?.timeoutMs);
   }
 
   /**

@@ -121,7 +121,7 @@ export class OwnConnection {
     this.#count();
     if (processId !== undefined) running.set(processId, call);
     try {
-      if (isForeign) await this.#query("discard sequences");
+      if (isForeign) await this.#discardSequences(native);
       const isScript = statements !== 1 && native.protocol === "simple";
       return isScript
         ? (await reservation.run<Answer<RawRow>>({ ...call, isScript })).rows
@@ -175,8 +175,22 @@ export class OwnConnection {
     this.state.hasSequences = hasSequences;
   }
 
-  #query(text: string): Promise<Result<RawRow>> {
-    return this.reservation.run({ text, params: [], raw: true, native: { protocol: "unnamed" } });
+  /** In a failed transaction its error stands for that of the client's statement, so it is sent in the same way. */
+  async #discardSequences(native: NativeOptions["native"]): Promise<void> {
+    try {
+      await this.#query("discard sequences", native);
+    } catch (error) {
+      // The other client's values are still there.
+      this.state.hasSequences = false;
+      throw error;
+    }
+  }
+
+  #query(
+    text: string,
+    native: NativeOptions["native"] = { protocol: "unnamed" },
+  ): Promise<Result<RawRow>> {
+    return this.reservation.run({ text, params: [], raw: true, native });
   }
 
   #count(): void {

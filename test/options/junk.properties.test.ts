@@ -107,6 +107,6 @@ test("arbitrary query, transaction and session options are accepted or cause a h
       }
       await runtime.clock.runUntil(db.close());
     }),
-    { numRuns: 400 },
+    { numRuns: 400, examples: [[null, null]] },
   );
 });

@@ -197,6 +197,32 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
       .toMatchObject({ code: "55000" });
   });
 
+  test.each([
+    [{}, "exec_simple_query"],
+    [{ name: "named" }, "exec_parse_message"],
+  ])(
+    "currval() returns no other client's value after a failed transaction: %j",
+    async (form, routine) => {
+      const pool = at.pool({}, { pool: { max: 1 } });
+      const other = await pool.connect();
+      await other.query("insert into plain default values");
+      const client = await pool.connect();
+      other.release();
+      const currval = () =>
+        client.query({ text: "select currval('plain_id_seq')", ...form }).catch((error) => error);
+      await client.query("begin");
+      await expect(client.query("select 1 / 0")).rejects.toMatchObject({ code: "22012" });
+      const inside = await currval();
+      await client.query("rollback");
+      const after = await currval();
+      client.release();
+      expect({ inside, after }).toMatchObject({
+        inside: { code: "25P02", file: "postgres.c", routine },
+        after: { code: "55000" },
+      });
+    },
+  );
+
   test("pinned clients leave one connection free for direct calls on the holdfast client", async () => {
     const db = at.holdfast();
     const pool = new Pool(db);
