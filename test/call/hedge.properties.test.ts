@@ -145,7 +145,9 @@ test("every hedged call settles once, leaks nothing and stays within its attempt
         const all = [...s.a.statements, ...s.b.statements, ...s.c.statements];
         const outside = all.filter((text) => text.startsWith("select") && !text.includes("inside"));
         const waited = s.db.stats().buffer.admitted;
-        expect(outside.length).toBeLessThanOrEqual(steps.length + extra + waited);
+        // An idempotent write may also run again after its one search for the primary, which `admitted` does not count.
+        const searches = steps.filter(({ call }) => call === "idempotent").length;
+        expect(outside.length).toBeLessThanOrEqual(steps.length + extra + waited + searches);
 
         for (const { inFlight, pool } of s.db.stats().endpoints) {
           expect({ inFlight, inUse: pool.inUse, waiting: pool.waiting })

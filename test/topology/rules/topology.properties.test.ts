@@ -239,7 +239,8 @@ test("after any history, a sole repeated claim wins if all other endpoints repor
         topology = stepTopology(topology, event, ++now);
       }
       const generation = topology.epoch + 1;
-      for (const each of [...ids, ...ids]) {
+      // The first round may still make a former primary outdated. It is a replica again after two more reports.
+      for (const each of [...ids, ...ids, ...ids]) {
         const report: RoleReport = each === id
           ? { role: "primary", generation }
           : { role: "replica", timeline: generation, receiving: true };
