@@ -63,6 +63,9 @@ export function ActionDialog(props: ActionDialogProps): JSX.Element | null {
             return undefined;
           }}
         >
+          {action.id === props.stats.primary && (
+            <p>This endpoint is the primary: writes fail until there is another one.</p>
+          )}
           <p>
             Running calls can finish, then the endpoint's connections are closed. The database
             server keeps running. To use it again, add it as a new endpoint.

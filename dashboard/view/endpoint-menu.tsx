@@ -14,6 +14,7 @@ export interface EndpointMenuProps {
   readonly admin: AdminControls;
 }
 
+/** Each item names its endpoint, because a failover can reorder the rows under an open menu. */
 export function EndpointMenu({ endpoint, stats, admin }: EndpointMenuProps): JSX.Element {
   const { id } = endpoint;
   const menu = `menu-${id}`;
@@ -35,7 +36,7 @@ export function EndpointMenu({ endpoint, stats, admin }: EndpointMenuProps): JSX
         {endpoint.circuit === "isolated"
           ? (
             <button type="button" onClick={closeAndRun(() => admin.release(id))}>
-              Release <small>Put back into rotation</small>
+              Release <small>Put {id} back into rotation</small>
             </button>
           )
           : (
@@ -43,7 +44,7 @@ export function EndpointMenu({ endpoint, stats, admin }: EndpointMenuProps): JSX
               type="button"
               onClick={closeAndRun(() => admin.confirm({ kind: "isolate", id }))}
             >
-              Isolate… <small>Take out of rotation until released</small>
+              Isolate… <small>Take {id} out of rotation until released</small>
             </button>
           )}
         {canPromote && (
@@ -51,11 +52,11 @@ export function EndpointMenu({ endpoint, stats, admin }: EndpointMenuProps): JSX
             type="button"
             onClick={closeAndRun(() => admin.confirm({ kind: "failover", from, to: id }))}
           >
-            Promote to primary… <small>Replace {from}</small>
+            Promote to primary… <small>Replace {from} with {id}</small>
           </button>
         )}
         <button type="button" onClick={closeAndRun(() => admin.confirm({ kind: "remove", id }))}>
-          Remove… <small>Drain running calls, then remove</small>
+          Remove… <small>Drain running calls, then remove {id}</small>
         </button>
       </div>
     </div>

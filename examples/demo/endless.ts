@@ -24,12 +24,17 @@ export async function runEndless(
   await using stage = await buildStage();
   const lock = new ClusterLock();
   await using served = await serveDashboard(stage.db, options.port, (handle) => {
-    say("▶ the operator asks for a failover: any fault ends first");
+    say("▶ switchover requested: any fault ends first, and the old primary restarts as a replica");
     return lock.preempt(handle);
   });
   say(`The dashboard:  ${served.steer}\n`);
   say(`To look only:   ${served.look}\n`);
-  say("Ctrl-C ends all of it.\n");
+  say("To add a removed endpoint again:");
+  for (const node of stage.cluster.nodes) say(`  ${node.name.padEnd(6)} ${node.url()}`);
+  say("\nCtrl-C ends all of it.\n");
+  signal.addEventListener("abort", () => {
+    say("Waiting for running calls, to verify the data. Ctrl-C again stops at once.");
+  });
   const tell = createTeller();
   const stopTelling = stage.db.on("*", (event) => {
     const what = tell(event);
@@ -37,12 +42,13 @@ export async function runEndless(
   });
   try {
     let isKept = true;
-    while (!signal.aborted) {
+    for (let round = 1; !signal.aborted; round++) {
       const verdict = await playRound(stage, options, lock, { say, signal });
       isKept &&= promisesKept(verdict);
-      const { reads, readErrors, acknowledged, lost } = verdict;
+      const { reads, readErrors, acknowledged, lost, writeErrors } = verdict;
       say(
-        `${reads} reads, ${readErrors} failed; ${acknowledged} writes acknowledged, ${lost} lost`,
+        `Round ${round}: ${reads} reads, ${readErrors} failed; ` +
+          `${acknowledged} writes acknowledged, ${lost} lost, ${writeErrors} failed`,
       );
     }
     return isKept;

@@ -59,7 +59,7 @@ export function paceInWords({ balance, rampMs, recovery, outlier }: Pace): strin
       "recovery.backoffMs",
     ),
   ];
-  return `set (default): ${parts.join(", ")}`;
+  return `options (default): ${parts.join(", ")}`;
 }
 
 function changed(words: string, value: number, path: OptionPath): string[] {

@@ -34,7 +34,7 @@ function ejectionLine({ endpoint, atMs, forMs, because }: EjectionRecord): strin
 
 function rampLine({ endpoint, atMs, shares, done }: RampRecord): string {
   const percents = shares.map((share) => Math.round(share * 100)).join(" → ");
-  const parts = [percents === "" ? [] : [`${percents} % of its load`], done ? [] : ["not over"]];
+  const parts = [percents === "" ? [] : [`${percents} % load`], done ? [] : ["unfinished"]];
   return `ramp           ${endpoint} from ${inSeconds(atMs)}: ${parts.flat().join(", ")}`;
 }
 
@@ -49,18 +49,19 @@ export function report(verdict: Verdict): string[] {
     `reads          ${reads}, failed ${readErrors}${byCode(verdict.readErrorsByCode)}, ` +
     `longest time without one ${verdict.longestReadGapMs} ms`,
     `writes         ${writes}, failed ${writeErrors}${byCode(verdict.writeErrorsByCode)}, ` +
-    `of these while there was a primary ${verdict.writeErrorsOutsideOutage}`,
+    `${verdict.writeErrorsOutsideOutage} outside the outage`,
     `acknowledged   ${acknowledged}`,
     `found          ${found} in the database`,
     `lost           ${lost}`,
     `unexpected     ${verdict.unexpected} rows of writes that were told not to have run`,
-    `uncertain      ${verdict.ambiguous.total} writes, of which ${verdict.ambiguous.found} are there`,
+    `uncertain      ${verdict.ambiguous.total} of the failed writes, ${verdict.ambiguous.found} of them in the database`,
     `balances       ${verdict.balanced ? "agree" : "DO NOT AGREE"} with the transfers`,
   ];
   if (verdict.outageMs !== undefined) {
     const back = verdict.writableAfterMs;
     lines.push(
-      `no primary     for ${verdict.outageMs} ms, in which the replicas served ${verdict.readsDuringOutage} reads`,
+      `outage         ${verdict.outageMs} ms without a primary: the demo waits, then fails over`,
+      `meanwhile      the replicas served ${verdict.readsDuringOutage} reads`,
       ...back === undefined ? [] : [`first write    ${back} ms after the primary was killed`],
     );
   }

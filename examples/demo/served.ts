@@ -57,8 +57,10 @@ export async function serveDashboard(
         resolve();
       });
     });
-  if (port === undefined) await listen(USUAL_PORT).catch(() => listen(0));
-  else await listen(port);
+  await listen(port ?? USUAL_PORT).catch((cause: Error) => {
+    if (port === undefined) return listen(0);
+    throw new Error(`Choose another --port, or leave it out: ${cause.message}`, { cause });
+  });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`; // a TCP address
   return {
     url,

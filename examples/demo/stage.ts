@@ -12,6 +12,7 @@ import {
   type ClusterNode,
   failoverGrants,
   startCluster,
+  until,
 } from "../../test/cluster/mod.ts";
 import { SCHEMA } from "./load.ts";
 
@@ -27,10 +28,16 @@ export interface Stage extends AsyncDisposable {
 /** The servers are not named after their roles, because a failover changes the roles. */
 const NAMES = ["north", "south", "west"];
 
+/** After this time no failover is expected any more: a dashboard user may have removed a replica that it needs. */
+const FAILOVER_MS = 5_000;
+
 /** Starts the cluster, and creates the client and the tables. */
 export async function buildStage(): Promise<Stage> {
   const cluster = await startCluster({ names: NAMES, synchronous: true, grants: failoverGrants() });
   const nodeOf = (id: string | undefined): ClusterNode => {
+    if (id === undefined) {
+      throw new Error("The client has no primary. Was it removed on the dashboard?");
+    }
     const node = cluster.nodes.find(({ name }) => name === id);
     if (node === undefined) throw new Error(`There is no server ${id}`);
     return node;
@@ -68,6 +75,11 @@ export async function buildStage(): Promise<Stage> {
     db,
     nodeOf,
     async bringBack(node) {
+      // A primary that is started during its failover would come back as a second primary.
+      await until(() => (db.stats().primary ?? node.name) !== node.name, {
+        what: "a failover",
+        timeoutMs: FAILOVER_MS,
+      }).catch(() => {});
       const primary = nodeOf(db.stats().primary);
       // A former primary may have unreplicated writes, so the server rejoins from a fresh copy.
       if (primary !== node) await cluster.rejoin(node, primary);

@@ -116,6 +116,14 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
     await page.context().close();
   });
 
+  test("the dialog warns before the primary is removed", async () => {
+    const page = await open(served.steer);
+    await act(page, "north", /^Remove….*north$/);
+    expect(await page.getByRole("dialog", { name: "Remove north?" }).textContent())
+      .toContain("This endpoint is the primary");
+    await page.context().close();
+  });
+
   test("the failover dialog shows the plan, and promotes the replica when confirmed", async () => {
     const page = await open(served.steer);
     await rowOf(page, "south").getByText("Healthy", { exact: true }).waitFor();

@@ -76,14 +76,14 @@ describe("reportUpkeep()", () => {
     expect(reportUpkeep(so)).toEqual([
       "recovery       rungs taken: refresh 1, pool 0, client 0, isolate 0",
       "ejection       r1 at 1.0 s for 1.0 s: it is slow",
-      "ramp           r1 from 3.0 s: 25 → 100 % of its load",
+      "ramp           r1 from 3.0 s: 25 → 100 % load",
     ]);
   });
 
   test("reportUpkeep() marks unfinished ejections and slow starts", () => {
     expect(reportUpkeep(kept(ejection("ejected"), ramp("started"))).slice(1)).toEqual([
       "ejection       r1 at 0.0 s until the end: it is slow",
-      "ramp           r1 from 1.0 s: not over",
+      "ramp           r1 from 1.0 s: unfinished",
     ]);
   });
 });

@@ -18,8 +18,8 @@ describe("paceFor()", () => {
 describe("paceInWords()", () => {
   test("paceInWords() lists each changed setting with its default", () => {
     expect(paceInWords(paceFor(30))).toBe(
-      "set (default): roundRobin (p2c), ramp 3 s (10), ejection 3 s (5), tries 1 (2), backoff 0.3 s (0.5)",
+      "options (default): roundRobin (p2c), ramp 3 s (10), ejection 3 s (5), tries 1 (2), backoff 0.3 s (0.5)",
     );
-    expect(paceInWords(paceFor(300))).toBe("set (default): roundRobin (p2c)");
+    expect(paceInWords(paceFor(300))).toBe("options (default): roundRobin (p2c)");
   });
 });

@@ -54,7 +54,7 @@ test.skipIf(missing)(
     }
     expect([await ended, said]).toEqual([0, expect.stringContaining("Every server is stopped")]);
     expect(said).toMatch(
-      /west is started again[^]*?\n[1-9]\d* reads, 0 failed; [1-9]\d* writes acknowledged, 0 lost/,
+      /Round 1: [1-9]\d* reads, 0 failed; [1-9]\d* writes acknowledged, 0 lost/,
     );
   },
 );
