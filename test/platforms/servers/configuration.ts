@@ -91,6 +91,9 @@ export function haproxyConfiguration({ haproxy, members }: Ports): string {
     "maxconn 400",
     "defaults",
     "mode tcp",
+    // For a moment the old primary and the new one both count as up. By default a connection that goes to the old one
+    // is retried there for 3 s, so chance would decide which client goes on seconds later than the others.
+    "option redispatch 1",
     "timeout connect 4s",
     "timeout check 2s",
     "timeout client 10m",
