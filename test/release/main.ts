@@ -5,7 +5,7 @@
  */
 
 import { exec, type ExecException } from "node:child_process";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
@@ -39,16 +39,12 @@ async function main(words: readonly string[]): Promise<number> {
     console.error(`No command contains ${words.join(" or ")}:\n${BEFORE_RELEASE.join("\n")}`);
     return 2;
   }
-  // Ctrl-C reaches the running command too. This process stays to remove the clone.
-  const interrupted = new AbortController();
-  process.on("SIGINT", () => interrupted.abort());
-  using clone = mkdtempDisposableSync(join(tmpdir(), "holdfast-commands-"));
-  if (!await passes('git clone --quiet "$CHECKOUT" . && npm ci', clone.path)) return 1;
+  const clone = mkdtempSync(join(tmpdir(), "holdfast-commands-"));
+  console.log(`In ${clone}, which stays with its logs unless every command passes`);
+  if (!await passes('git clone --quiet "$CHECKOUT" . && npm ci', clone)) return 1;
   let failed = 0;
-  for (const command of commands) {
-    if (!await passes(command, clone.path)) failed++;
-    if (interrupted.signal.aborted) return 130;
-  }
+  for (const command of commands) if (!await passes(command, clone)) failed++;
+  if (failed === 0) rmSync(clone, { recursive: true });
   console.log(`${commands.length - failed} passed, ${failed} failed`);
   return failed === 0 ? 0 : 1;
 }
