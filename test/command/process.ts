@@ -62,7 +62,8 @@ function clean(): Record<string, string> {
   return { PATH, HOME, TERM: "xterm" };
 }
 
-function follow(child: ChildProcess): Running {
+/** Collects a process's output. */
+export function follow(child: ChildProcess): Running {
   let [stdout, stderr] = ["", ""];
   child.stdout?.on("data", (chunk) => stdout += String(chunk));
   child.stderr?.on("data", (chunk) => stderr += String(chunk));

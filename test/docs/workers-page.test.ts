@@ -10,9 +10,11 @@ import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ROOT, run } from "../../scripts/step.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { freePort } from "../cluster/place.ts";
 import { installPacked, type PackedProject } from "../house/packed.ts";
 import { startWorkerd, type Workerd } from "../workerd/workerd.ts";
 import { blocksIn } from "./blocks.ts";
+import { commandsIn, responseOf, shell } from "./shell.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -122,6 +124,15 @@ describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
     const before = await notesOnPrimary();
     expect(await succeed("vitest", "run")).toMatch(/Tests +1 passed/);
     expect(await notesOnPrimary()).toBe(before + 1);
+  });
+
+  test("wrangler dev serves the application", async () => {
+    const [command] = commandsIn(PAGE, /^npx wrangler dev/);
+    const port = await freePort();
+    // The project's wrangler is a link, which npx does not find.
+    const line = `${command.replace("npx ", "")} --port ${port} --inspector-port 0`;
+    await using server = shell(line, project.folder);
+    expect((await responseOf(server, `http://localhost:${port}`)).status).toBe(200);
   });
 
   test("the built Worker reads from the replica, and a bookmark cookie shows the visitor's write", async () => {

@@ -17,6 +17,7 @@ import { ROOT, run } from "../../scripts/step.ts";
 import { laggingGround } from "../cluster/lagging.ts";
 import { until, whyNoCluster } from "../cluster/mod.ts";
 import { freePort } from "../cluster/place.ts";
+import { commandsIn, responseOf, shell } from "../docs/shell.ts";
 import { installPacked } from "../house/packed.ts";
 
 const EXAMPLE = join(ROOT, "examples/next");
@@ -45,6 +46,9 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     }
     const urls = ground.cluster.nodes.map((node) => node.url()).join(" ");
     writeFileSync(join(folder, ".env"), `DATABASE_URLS="${urls}"\nNEXT_TELEMETRY_DISABLED=1\n`);
+    // By default Next.js asks a hosted service for advisories.
+    const config = "export default { experimental: { agentUpgrade: false } };";
+    writeFileSync(join(folder, "next.config.js"), config);
     const next = join(folder, "node_modules/next/dist/bin/next");
     const built = await run("node", [next, "build"], folder);
     if (built.code !== 0) throw new Error(`next build: ${built.stdout}${built.stderr}`);
@@ -93,6 +97,15 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     expect((await open(cookie?.split(";")[0])).notes).toEqual(["buy rope"]);
     expect((await open()).notes).toEqual([]);
     await replica?.query("select pg_wal_replay_resume()");
+  });
+
+  test("the README's development server renders the notes", async () => {
+    await ground.cluster.waitCaughtUp();
+    const [command] = commandsIn("examples/next/README.md", /^npm run /);
+    const port = await freePort();
+    await using server = shell(command, folder, { PORT: `${port}`, NODE_ENV: "development" });
+    const response = await responseOf(server, `http://localhost:${port}`);
+    expect(await response.text()).toContain("<li>buy rope</li>");
   });
 
   test("pages are served after the primary is killed", async () => {
