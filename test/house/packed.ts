@@ -106,6 +106,15 @@ async function packInto(stage: string): Promise<Packed> {
   return { file: join(stage, filename), files: files.map(({ path }) => path) };
 }
 
+/** Links packages of this repository into a project's `node_modules`. */
+export function linkPackages(folder: string, names: readonly string[]): void {
+  for (const name of names) {
+    const link = join(folder, "node_modules", name);
+    mkdirSync(join(link, ".."), { recursive: true });
+    symlinkSync(join(ROOT, "node_modules", name), link, "junction");
+  }
+}
+
 /**
  * Makes it. `beside` are packages of the project's own that the user has installed too: they are links, because
  * no registry is asked.
@@ -117,11 +126,7 @@ export async function installPacked(beside: readonly string[]): Promise<PackedPr
     writeFileSync(join(folder, "package.json"), `{ "private": true, "type": "module" }`);
     const quietly = ["--offline", "--ignore-scripts", "--no-audit", "--no-fund"];
     await must("npm", ["install", ...quietly, file], folder);
-    for (const name of beside) {
-      const link = join(folder, "node_modules", name);
-      mkdirSync(join(link, ".."), { recursive: true });
-      symlinkSync(join(ROOT, "node_modules", name), link, "junction");
-    }
+    linkPackages(folder, beside);
     return {
       folder,
       files,
