@@ -65,8 +65,16 @@ async function dispatch({ subcommand, url, tokenFile, json }: CommandLine): Prom
 }
 
 async function printStatus(api: ApiClient, json: boolean): Promise<ExitCode> {
-  const text = await (await api.request("/stats")).text();
-  const stats = JSON.parse(text) as StatsResponse; // the route guarantees this type
+  const read = async (): Promise<[string, StatsResponse]> => {
+    const text = await (await api.request("/stats")).text();
+    return [text, JSON.parse(text) as StatsResponse]; // the route guarantees this type
+  };
+  let [text, stats] = await read();
+  if (stats.endpoints.every(({ role }) => role === "unknown")) {
+    // Before its first call a client knows no role. `/ready` asks the servers; if it fails, the statistics show why.
+    await api.request("/ready").then((response) => response.text(), () => {});
+    [text, stats] = await read();
+  }
   print(json ? text : statusText(stats, currentTerminal()));
   return isHealthy(stats) ? EXIT.success : EXIT.failure;
 }

@@ -2,6 +2,7 @@
 
 import { Hono } from "hono";
 import { expect, onTestFinished, test } from "vitest";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { failoverGrants, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { commandsIn, shell, whyNoProgram } from "../docs/shell.ts";
 import { installPacked } from "../house/packed.ts";
@@ -31,8 +32,12 @@ test.skipIf(missing)(`the commands of docs/command.md run ${missing ?? ""}`, asy
   const names = ["north", "south", "west"];
   await using cluster = await startCluster({ names, grants: failoverGrants() });
   await cluster.primary.query("create table users as select 7 as id, 'Ann' as name");
-  await using api = await startHttpApi(cluster);
-  await api.db.query("select 1");
+  // No roles are declared and no call is made, so `status` has to ask for the roles.
+  const endpoints = cluster.nodes.map((node) => ({
+    id: node.name,
+    connector: postgres(node.url()),
+  }));
+  await using api = await startHttpApi(cluster, {}, { endpoints });
   let isWatched = false;
   const server = await served(
     new Hono().use("/db/events", async (_context, next) => {
