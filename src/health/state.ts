@@ -187,6 +187,8 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Whether it is believed to be alive, and since when. */
   health: Health;
   healthSince: number;
+  /** Since when other processes suspect it, and until when that holds without news from the store. */
+  suspicion: { readonly since: number; readonly until: number } | undefined;
   /** The recovery under way. */
   ladder: Ladder;
   /** The measurements of the last full probe. */

@@ -1,0 +1,22 @@
+/**
+ * Suspicion, as in SWIM (Das, Gupta and Motivala, 2002): one failure, here or in another process,
+ * makes calls try an endpoint last until it answers again. It takes no endpoint out of use.
+ *
+ * @module
+ */
+
+import { answeredAt } from "../topology/split-brain.ts";
+import type { HealthClient, HealthEndpoint } from "./state.ts";
+
+/** Whether the endpoint's last attempt has failed, as far as this process knows. */
+export function isSuspect(client: HealthClient, endpoint: HealthEndpoint): boolean {
+  const { health, suspicion } = endpoint;
+  if (health.state === "suspect" && health.successes === 0 && checksSuspects(client)) return true;
+  return suspicion !== undefined && answeredAt(endpoint) <= suspicion.since &&
+    client.runtime.clock.now() < suspicion.until;
+}
+
+/** Whether a health check follows a failure. If none does, only calls can end a suspicion. */
+export function checksSuspects({ settings, sharedMonitoring }: HealthClient): boolean {
+  return settings.probe.intervalMs > 0 || sharedMonitoring !== undefined;
+}
