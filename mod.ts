@@ -160,6 +160,7 @@ export type {
   ConnectOptions,
   Connector,
   ConnectorProblem,
+  Inspection,
   Notice,
   Notification,
   PipelineReceiver,

@@ -14,7 +14,7 @@ import type { HealthCheckReplies, PoolCheckout, RpcOutcome } from "./pool/rpc-me
 /** The object's RPC methods. Call them through `pooled(connector, { by: namespace })`, which decodes the replies. */
 export interface PoolObject {
   open(endpoint: string, lifeline: unknown): object;
-  look(endpoint: string, what: string): Promise<unknown>;
+  look(endpoint: string, what: string, isFull?: boolean): Promise<unknown>;
   stats(endpoint: string): Promise<unknown>;
 }
 
@@ -48,9 +48,9 @@ export function poolClass<Env, Instance extends object>(
       return createCheckout(() => this.#poolFor(endpoint).createClient(), lifeline as LivenessStub);
     }
 
-    look(endpoint: string, what: string): Promise<RpcOutcome<unknown>> {
+    look(endpoint: string, what: string, isFull?: boolean): Promise<RpcOutcome<unknown>> {
       return outcomeOf(() =>
-        runHealthCheck(this.#poolFor(endpoint), what as keyof HealthCheckReplies)
+        runHealthCheck(this.#poolFor(endpoint), what as keyof HealthCheckReplies, isFull === true)
       );
     }
 

@@ -1,6 +1,7 @@
 /**
  * The deep health check: the third and fourth check of a full probe. Can the endpoint run
- * transactions, and what are its connections, lag and position?
+ * transactions, and what are its connections, lag and position? The PostgreSQL connectors answer
+ * both from the result of the role query, without another statement.
  *
  * A failure does not mean that the endpoint is down: it lowers its score, and alerts see it.
  *
@@ -9,8 +10,7 @@
 
 import type { Check } from "../model/event.ts";
 import type { Failure } from "../model/failure.ts";
-import type { Role } from "../model/endpoint.ts";
-import type { Connection, Vitals } from "../ports/connector.ts";
+import type { Connection, Inspection, Vitals } from "../ports/connector.ts";
 import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-warnings.ts";
 import { noResponse } from "../pool/pool-failure.ts";
@@ -25,18 +25,18 @@ import type { HealthClient, HealthEndpoint } from "./state.ts";
 export async function runDeepHealthCheck(
   endpoint: HealthEndpoint,
   connection: Connection,
-  { client, role, bound }: {
+  { client, known, bound }: {
     readonly client: HealthClient;
-    readonly role: Role;
+    readonly known: Inspection;
     readonly bound: Bound;
   },
 ): Promise<Check | undefined> {
-  const failedTransaction = await checkTransaction(endpoint, connection, bound, role === "primary");
-  const failedMeasurement = await readVitals(endpoint, connection, bound);
+  const failedTransaction = await checkTransaction(endpoint, connection, bound, known);
+  const failedMeasurement = await readVitals(endpoint, connection, bound, known);
   const { lagMs, position } = endpoint.vitals;
   const { load } = endpoint.member;
   const isKept = isMonitored(client, endpoint);
-  if (role !== "replica" || !isKept) load.lagMs = undefined;
+  if (known.role !== "replica" || !isKept) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
   else if (failedMeasurement === undefined) {
     load.lagMs = lagMs;
@@ -57,12 +57,12 @@ async function checkTransaction(
   endpoint: HealthEndpoint,
   connection: Connection,
   bound: Bound,
-  mustWrite: boolean,
+  known: Inspection,
 ): Promise<Check | undefined> {
   if (connection.rehearse === undefined) return undefined;
   try {
-    const { writable } = await withTimeout(connection.rehearse(), bound, late);
-    endpoint.canTransact = writable || !mustWrite;
+    const { writable } = await withTimeout(connection.rehearse(known), bound, late);
+    endpoint.canTransact = writable || known.role !== "primary";
   } catch {
     endpoint.canTransact = false;
     // The connection may still be busy with the check that ran out of time.
@@ -75,10 +75,11 @@ async function readVitals(
   endpoint: HealthEndpoint,
   connection: Connection,
   bound: Bound,
+  known: Inspection,
 ): Promise<Check | undefined> {
   if (connection.measure === undefined) return undefined;
   try {
-    endpoint.vitals = await withTimeout(connection.measure(), bound, late);
+    endpoint.vitals = await withTimeout(connection.measure(known), bound, late);
     return undefined;
   } catch {
     endpoint.vitals = UNKNOWN;

@@ -229,8 +229,8 @@ async function openAndAsk(
   const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
   const { counts } = endpoint.pool;
   // Only the first time: the login's own time would count as the endpoint's latency.
-  const asksRole = endpoint.member.said === undefined;
-  const connectBound = { ...bound, limitMs, counts, asksRole };
+  const asksRole = endpoint.member.said === undefined && (context.depth === "full" ? "full" : true);
+  const connectBound = { ...bound, limitMs, counts, asksRole } as const;
   const connection = await openConnection(endpoint.connector, connectBound, keep);
   noteConnect(scope.client, endpoint, startedAt);
   try {
@@ -275,7 +275,7 @@ async function runChecks(
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
   const told = atLogin?.report ?? await withTimeout(
-    connection.inspect(),
+    connection.inspect(depth === "full"),
     bound,
     () => noAnswer(endpoint.id, limitMs),
   );
@@ -283,9 +283,13 @@ async function runChecks(
   const report = noteReport(client, endpoint, { report: told, elapsedMs });
   // The first calls of a process wait for this report, and would wait for the deep check too.
   const isAwaited = report.role === "primary" && endpoint.member.role === "unknown" &&
-    client.running > 0;
+    client.running > 0 && told.vitals === undefined;
   const failed = depth === "full" && !isAwaited
-    ? await runDeepHealthCheck(endpoint, connection, { client, role: report.role, bound })
+    ? await runDeepHealthCheck(endpoint, connection, {
+      client,
+      known: { ...told, ...report },
+      bound,
+    })
     : undefined;
   endpoint.lastError = undefined;
   return { alive: true, report, failed };
@@ -295,8 +299,10 @@ async function runChecks(
 function noteReport(
   { runtime }: HealthClient,
   { pool, member }: HealthEndpoint,
-  { report, elapsedMs }: LoginReport,
+  answer: LoginReport,
 ): RoleReport {
+  const { writable: _writable, vitals: _vitals, measuringMs = 0, ...report } = answer.report;
+  const elapsedMs = Math.max(0, answer.elapsedMs - measuringMs);
   pool.pipelines.recordProbe(elapsedMs);
   probed(member.load, elapsedMs, runtime.clock.now());
   return report.isAssumed === true

@@ -25,7 +25,7 @@ const GRACE_MS = 500;
 /** The limit of a connect, and where to record what its failure shows of the endpoint. */
 export interface ConnectBound extends Bound {
   readonly counts?: PoolCounts;
-  readonly asksRole?: boolean | undefined;
+  readonly asksRole?: boolean | "full" | undefined;
 }
 
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */
@@ -47,7 +47,7 @@ export async function openConnection(
       ...options,
       signal: controller.signal,
       ...(sendEarly === undefined ? {} : { sendEarly }),
-      ...(asksRole === true ? { asksRole } : {}),
+      ...(asksRole ? { asksRole } : {}),
     });
     connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));
     return await withTimeout(

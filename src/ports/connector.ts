@@ -166,9 +166,19 @@ export interface StepsOutcome {
   readonly failure?: Failure | undefined;
 }
 
+/** A role report, with the rest of a full health check if the same statement has brought it. */
+export interface Inspection extends RoleReport {
+  /** The answer of `rehearse`. */
+  readonly writable?: boolean;
+  /** The answer of `measure`. */
+  readonly vitals?: Vitals;
+  /** How long the server took to measure the vitals. This time does not count as its latency. */
+  readonly measuringMs?: number;
+}
+
 /** @internal The answer of `inspect` that came with a login, and how long it took. */
 export interface LoginReport {
-  readonly report: RoleReport;
+  readonly report: Inspection;
   readonly elapsedMs: number;
 }
 
@@ -251,8 +261,11 @@ export interface Connection {
     read: LimitedRead,
     receiver: PipelineReceiver<LimitedAnswer>,
   ): boolean;
-  /** Asks the server for its role. The query bypasses any query cache. */
-  inspect(): Promise<RoleReport>;
+  /**
+   * Asks the server for its role. The query bypasses any query cache. With `isFull`, `rehearse` and `measure` are called
+   * next, with the result: a connector may ask for everything in this one statement, and answer those two from it.
+   */
+  inspect(isFull?: boolean): Promise<Inspection>;
   /** @internal What `ConnectOptions.asksRole` has brought, if anything. */
   readonly loginReport?: LoginReport | undefined;
   /**
@@ -260,12 +273,12 @@ export interface Connection {
    * false if the database would refuse a write. Rejects with a `Failure` if the database cannot even begin or
    * end a transaction. Absent: the connector cannot check this.
    */
-  rehearse?(): Promise<{ readonly writable: boolean }>;
+  rehearse?(known?: Inspection): Promise<{ readonly writable: boolean }>;
   /**
    * Asks the server for its load and lag. The query bypasses any query cache. Absent: the connector cannot do
    * this.
    */
-  measure?(): Promise<Vitals>;
+  measure?(known?: Inspection): Promise<Vitals>;
   /**
    * Asks the server for its replication position. With `reach`, a replica answers once it has reached that
    * position, or when the time is over. The query bypasses any query cache. `undefined`: the user may not read
@@ -319,8 +332,8 @@ export interface ConnectOptions {
    * transaction there, now or later in the login.
    */
   readonly sendEarly?: (connection: Connection) => boolean;
-  /** @internal The server's role is about to be asked for: a connector may do that with the login. */
-  readonly asksRole?: boolean;
+  /** @internal The server's role is about to be asked for: a connector may do that with the login. `full`: see `inspect`. */
+  readonly asksRole?: boolean | "full";
 }
 
 /**

@@ -66,20 +66,23 @@ function resolved(optionsFor: () => HoldfastOptions): ReturnType<typeof resolveO
 export function runHealthCheck<Check extends keyof HealthCheckReplies>(
   pool: PoolProxy,
   check: Check,
+  isFull: boolean,
 ): Promise<HealthCheckReplies[Check]> {
   // A Worker of another version may request a check that this version does not have.
   const run: HealthCheckRunners[Check] | undefined = HEALTH_CHECKS[check];
-  return run === undefined ? rejectUnsupported("such check") : pool.probe(check, run);
+  if (run === undefined) return rejectUnsupported("such check");
+  return pool.probe(isFull ? `full ${check}` : check, (connection) => run(connection, isFull));
 }
 
 type HealthCheckRunners = {
   readonly [Check in keyof HealthCheckReplies]: (
     connection: Connection,
+    isFull: boolean,
   ) => Promise<HealthCheckReplies[Check]>;
 };
 
 const HEALTH_CHECKS: HealthCheckRunners = {
-  inspect: (connection) => connection.inspect(),
+  inspect: (connection, isFull) => connection.inspect(isFull),
   rehearse: (connection) => connection.rehearse?.() ?? rejectUnsupported("rehearse()"),
   measure: (connection) => connection.measure?.() ?? Promise.resolve({}),
 };

@@ -30,6 +30,7 @@ export interface PoolStub {
   look<Check extends keyof HealthCheckReplies>(
     endpoint: string,
     check: Check,
+    isFull?: boolean,
   ): Promise<RpcOutcome<HealthCheckReplies[Check]>>;
   stats(endpoint: string): Promise<RpcOutcome<PoolStats>>;
 }

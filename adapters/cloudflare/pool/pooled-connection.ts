@@ -8,8 +8,7 @@
 import type { Role } from "../../../src/model/endpoint.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
-import type { Connection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
+import type { Connection, Inspection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
 import { callFailure, poolFailure, unsendable } from "./failure.ts";
 import type { CheckoutStub, PoolStub } from "./namespace.ts";
 import { isCloneable, toCloneable } from "./cloneable.ts";
@@ -77,16 +76,17 @@ export class PooledConnection implements Connection {
     });
   }
 
-  inspect(): Promise<RoleReport> {
-    return this.#healthCheck("inspect");
+  inspect(isFull?: boolean): Promise<Inspection> {
+    return this.#healthCheck("inspect", isFull);
   }
 
-  rehearse(): Promise<{ readonly writable: boolean }> {
-    return this.#healthCheck("rehearse");
+  rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
+    const writable = known?.writable;
+    return writable === undefined ? this.#healthCheck("rehearse") : Promise.resolve({ writable });
   }
 
-  measure(): Promise<Vitals> {
-    return this.#healthCheck("measure");
+  measure(known?: Inspection): Promise<Vitals> {
+    return Promise.resolve(known?.vitals ?? this.#healthCheck("measure"));
   }
 
   async promote(): Promise<void> {
@@ -184,10 +184,11 @@ export class PooledConnection implements Connection {
 
   async #healthCheck<Check extends keyof HealthCheckReplies>(
     check: Check,
+    isFull = false,
   ): Promise<HealthCheckReplies[Check]> {
     this.#assertReady();
     return await this.#call(async () =>
-      readOutcome(await this.#unlessClosed(this.#requestHealthCheck(check)))
+      readOutcome(await this.#unlessClosed(this.#requestHealthCheck(check, isFull)))
     );
   }
 
@@ -197,14 +198,15 @@ export class PooledConnection implements Connection {
    */
   async #requestHealthCheck<Check extends keyof HealthCheckReplies>(
     check: Check,
+    isFull: boolean,
   ): Promise<RpcOutcome<HealthCheckReplies[Check]>> {
     const { stub, endpoint } = this.#parts;
     try {
-      return await stub().look(endpoint, check);
+      return await stub().look(endpoint, check, isFull);
     } catch (thrown) {
       const hasCrashed = callFailure(thrown).phase === "sent";
       if (!hasCrashed || this.#closeReason !== undefined) throw thrown;
-      return await stub().look(endpoint, check);
+      return await stub().look(endpoint, check, isFull);
     }
   }
 

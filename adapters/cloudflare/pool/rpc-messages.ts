@@ -8,12 +8,11 @@
 import type { Role } from "../../../src/model/endpoint.ts";
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
-import type { RunOptions, Vitals } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
+import type { Inspection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
 
 /** The result type of each health check that a pool object can run. */
 export interface HealthCheckReplies {
-  readonly inspect: RoleReport;
+  readonly inspect: Inspection;
   readonly rehearse: { readonly writable: boolean };
   readonly measure: Vitals;
 }

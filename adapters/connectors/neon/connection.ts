@@ -20,10 +20,10 @@ import {
 import type {
   Connection,
   ConnectOptions,
+  Inspection,
   RunOptions,
   Vitals,
 } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
 import {
   type CheckedConnection,
   HealthChecks,
@@ -165,20 +165,20 @@ export class NeonConnection implements Connection {
     return this.#runBatch(statements, terms, options, this.#takeCheck());
   }
 
-  inspect(): Promise<RoleReport> {
-    return this.#healthChecks.inspect();
+  inspect(isFull?: boolean): Promise<Inspection> {
+    return this.#healthChecks.inspect(isFull);
   }
 
   place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {
     return this.#healthChecks.place(reach);
   }
 
-  measure(): Promise<Vitals> {
-    return this.#healthChecks.measure();
+  measure(known?: Inspection): Promise<Vitals> {
+    return this.#healthChecks.measure(known);
   }
 
-  rehearse(): Promise<{ readonly writable: boolean }> {
-    return this.#healthChecks.rehearse();
+  rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
+    return this.#healthChecks.rehearse(known);
   }
 
   destroy(): void {

@@ -9,11 +9,11 @@ import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
   Connection,
+  Inspection,
   RunOptions,
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
 import { HttpRequest } from "./http-request.ts";
 import {
   broken,
@@ -129,15 +129,17 @@ export class PlanetscaleConnection implements Connection {
     }
   }
 
-  inspect(): Promise<RoleReport> {
-    return this.#parts.healthChecks.role(this.#runHealthQuery);
+  async inspect(isFull?: boolean): Promise<Inspection> {
+    const { role } = await this.#parts.healthChecks.role(this.#runHealthQuery);
+    return isFull ? { role, writable: role === "primary" } : { role };
   }
 
-  measure(): Promise<Vitals> {
-    return this.#parts.healthChecks.vitals(this.#runHealthQuery);
+  measure(known?: Inspection): Promise<Vitals> {
+    return this.#parts.healthChecks.vitals(this.#runHealthQuery, known);
   }
 
-  async rehearse(): Promise<{ readonly writable: boolean }> {
+  async rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
+    if (known?.writable !== undefined) return { writable: known.writable };
     // This health check runs BEGIN and ROLLBACK, which would end a transaction that the application has open.
     if (this.#transaction !== "none") {
       throw clientFailure("A transaction is open already", "BUSY", "usable");

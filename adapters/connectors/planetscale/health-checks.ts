@@ -62,8 +62,8 @@ export class PlanetscaleHealthChecks {
    * Measures a replica's lag, which MySQL reports in whole seconds. Connection counts are omitted: the limiting
    * resource is Vitess's pools, and MySQL's counts do not show their usage.
    */
-  async vitals(run: RunHealthQuery): Promise<Vitals> {
-    if ((await this.role(run)).role === "primary") return {};
+  async vitals(run: RunHealthQuery, known?: RoleReport): Promise<Vitals> {
+    if ((known ?? await this.role(run)).role === "primary") return {};
     for (const query of this.#lagQueries) {
       const answer = await this.#runIfSupported(run, query);
       if (answer === undefined) {

@@ -16,13 +16,13 @@ import type {
 import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
 import type {
   Connection,
+  Inspection,
   Notice,
   Notification,
   RunOptions,
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
 import {
   type CheckedConnection,
   HealthChecks,
@@ -246,20 +246,20 @@ export class PostgresJsConnection implements Connection {
     }
   }
 
-  inspect(): Promise<RoleReport> {
-    return this.#checks.inspect();
+  inspect(isFull?: boolean): Promise<Inspection> {
+    return this.#checks.inspect(isFull);
   }
 
   place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {
     return this.#checks.place(reach);
   }
 
-  measure(): Promise<Vitals> {
-    return this.#checks.measure();
+  measure(known?: Inspection): Promise<Vitals> {
+    return this.#checks.measure(known);
   }
 
-  rehearse(): Promise<{ readonly writable: boolean }> {
-    return this.#checks.rehearse();
+  rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
+    return this.#checks.rehearse(known);
   }
 
   destroy(): void {

@@ -23,6 +23,13 @@ const READ_WRITE_QUERY =
  */
 const ASSIGN_XID = "select txid_current()::text as id";
 
+/** Columns that show in most cases whether a server accepts writes, without a transaction or a transaction ID. */
+export const WRITE_COLUMNS = {
+  readWrite: "current_setting('transaction_read_only') = 'off'",
+  // A server stops a few million IDs before 2^31. Only `ASSIGN_XID` can tell whether it has.
+  nearWraparound: "(select age(oldest_xid) > 2100000000 from pg_control_checkpoint())",
+} as const;
+
 /** SQLSTATEs of a server that refuses writes: read-only, out of transaction IDs, disk full. */
 const NO_WRITES = ["25006", "54000", "53100"];
 

@@ -10,8 +10,7 @@ import type {
   PositionWait,
   ReplicationPosition,
 } from "../../../src/model/replication-position.ts";
-import type { Vitals } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
+import type { Inspection, Vitals } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import type { RunQuery } from "./internal-query.ts";
 import { inspectRole } from "./inspect-role.ts";
@@ -61,16 +60,25 @@ export class HealthChecks {
     this.#positionQuery = new PositionQuery(this.runOptionalQuery);
   }
 
-  inspect(): Promise<RoleReport> {
-    return inspectRole(this.runQuery, this.#state.refusals, this.#connection.reportedRole);
+  inspect(isFull?: boolean): Promise<Inspection> {
+    const { refusals, lags } = this.#state;
+    return inspectRole(
+      this.runQuery,
+      refusals,
+      this.#connection.reportedRole,
+      isFull ? lags : undefined,
+    );
   }
 
-  measure(): Promise<Vitals> {
-    return measureLoad(this.runQuery, this.#state.refusals, this.#state.lags);
+  async measure(known?: Inspection): Promise<Vitals> {
+    return known?.vitals ??
+      await measureLoad(this.runQuery, this.#state.refusals, this.#state.lags);
   }
 
-  async rehearse(): Promise<{ readonly writable: boolean }> {
-    return { writable: await checkWrites(this.#connection, this.#state.refusals) };
+  async rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
+    return {
+      writable: known?.writable ?? await checkWrites(this.#connection, this.#state.refusals),
+    };
   }
 
   place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {

@@ -1,5 +1,6 @@
 /**
- * Queries a server's role (primary or replica), timeline and identity.
+ * Queries a server's role (primary or replica), timeline and identity. For a full health check the same statement also
+ * asks whether it accepts writes, and for its load.
  *
  * @module
  */
@@ -8,8 +9,12 @@ import type { Role } from "../../../src/model/endpoint.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
+import type { Inspection } from "../../../src/ports/connector.ts";
 import { firstRow, isRefusal, type RunQuery } from "./internal-query.ts";
-import type { Refusals } from "./refusals.ts";
+import { WRITE_COLUMNS } from "./check-writes.ts";
+import { LOAD_COLUMNS, readLoad } from "./measure-load.ts";
+import { IN_RECOVERY, type Refusals, withStandbyTest } from "./refusals.ts";
+import type { Lags } from "./replication-lag.ts";
 import { SERVER } from "./server-processes.ts";
 
 /**
@@ -75,8 +80,10 @@ const FORKED = `case when not standby and
     (pg_last_wal_receive_lsn() is not null or pg_last_xact_replay_timestamp() is not null)
     then (pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text end`;
 
+const NOW = "extract(epoch from clock_timestamp()) * 1000";
+
 /** The SQL expression for each column of the role query. */
-const PARTS = {
+const ROLE_PARTS = {
   generation: `case when not standby then ${PRIMARY_TIMELINE} end`,
   system: SYSTEM,
   refuses: REFUSES_WRITES,
@@ -85,7 +92,7 @@ const PARTS = {
   replicatedAt: REPLICATED,
   position: WRITTEN,
   forkedAt: FORKED,
-  reportedAt: "extract(epoch from clock_timestamp()) * 1000",
+  reportedAt: NOW,
   receiving: RECEIVING,
   received: RECEIVED,
   replayed: REPLAYED,
@@ -96,12 +103,18 @@ const PARTS = {
   replayedPosition: REPLAYED_POSITION,
 } as const;
 
+/** With those of a full check. */
+const PARTS = { ...ROLE_PARTS, ...WRITE_COLUMNS, ...LOAD_COLUMNS, measuredAt: NOW } as const;
+
 type RoleColumn = keyof typeof PARTS;
 
-const ALL = Object.keys(PARTS) as RoleColumn[];
+const ALL = Object.keys(ROLE_PARTS) as RoleColumn[];
+const FULL = Object.keys(PARTS) as RoleColumn[];
 
-/** The columns that every user may query under PostgreSQL's default privileges. */
-const UNPRIVILEGED = ALL.filter((part) => part !== "kept");
+interface ColumnQuery {
+  readonly text: string;
+  readonly parts: readonly RoleColumn[];
+}
 
 /**
  * The column lists to try, longest first. The shorter lists are fallbacks for a server that rejects the query without
@@ -114,37 +127,30 @@ const COLUMN_LISTS: readonly (readonly RoleColumn[])[] = [
   [],
 ];
 
-const IN_RECOVERY = "pg_is_in_recovery()";
 const FROM_STANDBY = `from (select ${IN_RECOVERY} as standby offset 0) as here`;
+
 /**
- * Detects a standby from settings, which need no privilege: `in_hot_standby`, or before PostgreSQL 14
- * `transaction_read_only`.
+ * Queries the server's role, omitting values that the server refuses. Rejects with a `Failure` on other errors.
+ *
+ * @param lags given for a full check
  */
-const BY_SETTINGS = `(coalesce(current_setting('in_hot_standby', true),
-  current_setting('transaction_read_only')) = 'on')`;
-
-/** Replaces `pg_is_in_recovery()` with {@link BY_SETTINGS} if the user may not call the function. */
-export function withStandbyTest(text: string, refusals: Refusals): string {
-  return refusals.allows(IN_RECOVERY) ? text : text.replaceAll(IN_RECOVERY, BY_SETTINGS);
-}
-
-/** Queries the server's role, omitting values that the server refuses. Rejects with a `Failure` on other errors. */
 export async function inspectRole(
   runQuery: RunQuery,
   refusals: Refusals,
   reportedRole: (() => Role | undefined) | undefined,
-): Promise<RoleReport> {
-  const first = firstText(refusals);
+  lags?: Lags,
+): Promise<Inspection> {
+  const first = firstQuery(refusals, lags);
   if (first !== undefined) {
-    const row = await refusals.row(runQuery, first);
+    const row = await refusals.row(runQuery, first.text);
     if (row === undefined) await refusals.refresh(runQuery);
-    const report = row && firstReport(refusals, row);
+    const report = row && firstReport(refusals, row, first, lags);
     if (report !== undefined) return report;
   }
   // The loop terminates, because each refusal rules out one more query.
-  for (let next = nextQuery(refusals); next !== undefined; next = nextQuery(refusals)) {
+  for (let next = nextQuery(refusals, lags); next !== undefined; next = nextQuery(refusals, lags)) {
     const values = await refusals.row(runQuery, next.text);
-    if (values !== undefined) return roleReport(values, next.parts);
+    if (values !== undefined) return inspection(values, next, lags);
   }
   const setting = await refusals.row(runQuery, "show transaction_read_only");
   if (setting === undefined) await runQuery("select 1", true);
@@ -155,40 +161,59 @@ export async function inspectRole(
 export interface RoleQuery {
   readonly text: string;
   /** Converts the query's result to a report. Returns `undefined` if more queries are needed. */
-  read(answer: Answer | Failure): RoleReport | undefined;
+  read(answer: Answer | Failure): Inspection | undefined;
 }
 
 /**
  * Returns the first role query, which also looks up the user's function privileges. Returns `undefined` if the
  * privileges were already looked up, or if the server is known to refuse the query.
  */
-export function firstRoleQuery(refusals: Refusals): RoleQuery | undefined {
-  const text = firstText(refusals);
-  if (text === undefined || !refusals.allows(text)) return undefined;
+export function firstRoleQuery(refusals: Refusals, lags?: Lags): RoleQuery | undefined {
+  const first = firstQuery(refusals, lags);
+  if (first === undefined || !refusals.allows(first.text)) return undefined;
+  const { text } = first;
   return {
     text,
     read(answer) {
-      if (!(answer instanceof Failure)) return firstReport(refusals, firstRow(answer));
+      if (!(answer instanceof Failure)) return firstReport(refusals, firstRow(answer), first, lags);
       if (isRefusal(answer)) refusals.note(text, answer);
       return undefined;
     },
   };
 }
 
-function firstText(refusals: Refusals): string | undefined {
-  return refusals.firstQuery(
-    ["standby", ...UNPRIVILEGED.map((part) => PARTS[part])].join(),
-    FROM_STANDBY,
+/** The query that also looks up the privileges, if that is due. Only a full check renews them. */
+function firstQuery(refusals: Refusals, lags: Lags | undefined): ColumnQuery | undefined {
+  if (!(lags ? refusals.isExpired : refusals.isNew)) return undefined;
+  // Under PostgreSQL's default privileges, every user may query all columns but one.
+  const parts = (lags ? FULL : ALL).filter((part) =>
+    refusals.isNew ? part !== "kept" : isAllowed(refusals, part)
   );
+  const columns = ["standby", ...parts.map((part) => PARTS[part])].join();
+  const text = refusals.firstQuery(
+    withStandbyTest(columns, refusals),
+    withStandbyTest(FROM_STANDBY, refusals),
+  );
+  return { text, parts };
+}
+
+function isAllowed(refusals: Refusals, part: RoleColumn): boolean {
+  return refusals.allows(withStandbyTest(PARTS[part], refusals));
 }
 
 /**
  * Builds a report from the first query's row. Returns `undefined` if another query is needed: either the user lacks a
  * privilege, or the server is a standby without a WAL receiver whose timeline can be read from its WAL files.
  */
-function firstReport(refusals: Refusals, row: readonly unknown[]): RoleReport | undefined {
+function firstReport(
+  refusals: Refusals,
+  row: readonly unknown[],
+  query: ColumnQuery,
+  lags: Lags | undefined,
+): Inspection | undefined {
   const values = refusals.readFirstResult(row);
-  const report = values && roleReport(values, UNPRIVILEGED);
+  const report = values && inspection(values, query, lags);
+  if (query.parts.includes("kept")) return report;
   return report?.receiving === false && refusals.allows(WAL_FILE_TIMELINE) ? undefined : report;
 }
 
@@ -206,9 +231,10 @@ function bareReport(readOnly: unknown, reported: Role | undefined): RoleReport {
 /** The most complete query that the server is not known to refuse. */
 function nextQuery(
   refusals: Refusals,
-): { readonly text: string; readonly parts: readonly RoleColumn[] } | undefined {
-  for (const wanted of COLUMN_LISTS) {
-    const parts = wanted.filter((part) => refusals.allows(PARTS[part]));
+  lags: Lags | undefined,
+): ColumnQuery | undefined {
+  for (const wanted of lags ? [FULL, ...COLUMN_LISTS] : COLUMN_LISTS) {
+    const parts = wanted.filter((part) => isAllowed(refusals, part));
     const columns = parts.map((part, i) => `${PARTS[part]} as part${i}`);
     // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
     const query = parts.length === 0
@@ -222,13 +248,26 @@ function nextQuery(
   return undefined;
 }
 
-function roleReport(
+type Reported = Partial<Record<RoleColumn, unknown>>;
+
+function inspection(
   [recovering, ...values]: readonly unknown[],
-  parts: readonly RoleColumn[],
-): RoleReport {
-  const reported: Partial<Record<RoleColumn, unknown>> = Object.fromEntries(
-    parts.map((part, i) => [part, values[i]]),
-  );
+  { parts }: ColumnQuery,
+  lags: Lags | undefined,
+): Inspection {
+  const reported: Reported = Object.fromEntries(parts.map((part, i) => [part, values[i]]));
+  const report = roleReport(recovering, reported);
+  const { readWrite, nearWraparound, measuredAt, reportedAt } = reported;
+  if (lags === undefined || typeof readWrite !== "boolean") return report;
+  return {
+    ...report,
+    ...(readWrite && nearWraparound === true ? {} : { writable: readWrite }),
+    vitals: readLoad(reported, lags),
+    measuringMs: Number(measuredAt) - Number(reportedAt) || 0,
+  };
+}
+
+function roleReport(recovering: unknown, reported: Reported): RoleReport {
   const identity = {
     ...(typeof reported.system === "string" ? { system: reported.system } : {}),
     ...(typeof reported.server === "string" ? { server: reported.server } : {}),

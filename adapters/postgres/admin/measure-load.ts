@@ -6,8 +6,7 @@
 
 import type { Vitals } from "../../../src/ports/connector.ts";
 import { jsonArray, type RunQuery } from "./internal-query.ts";
-import { withStandbyTest } from "./inspect-role.ts";
-import type { Refusals } from "./refusals.ts";
+import { type Refusals, withStandbyTest } from "./refusals.ts";
 import { LAG, type Lags } from "./replication-lag.ts";
 
 /**
@@ -36,9 +35,22 @@ const POSITION = `select json_build_array((case
     else pg_current_wal_lsn()
   end - '0/0'::pg_lsn)::text)::text`;
 
-interface LoadQuery {
-  readonly text: string;
-  readonly read: (values: readonly unknown[]) => Vitals;
+/** The SQL expression for each part of the load. */
+export const LOAD_COLUMNS: Readonly<Record<LoadColumn, string>> = {
+  connections: `(${CONNECTIONS})`,
+  lag: `(${LAG})`,
+  walPosition: `(${POSITION})`,
+};
+
+type LoadColumn = "connections" | "lag" | "walPosition";
+
+/** Reads the values of {@link LOAD_COLUMNS}, of which any may be missing. */
+export function readLoad(values: Partial<Record<LoadColumn, unknown>>, lags: Lags): Vitals {
+  return {
+    ...readConnections(jsonArray(values.connections)),
+    ...optional("lagMs", lags.read(jsonArray(values.lag))),
+    ...readPosition(jsonArray(values.walPosition)),
+  };
 }
 
 /**
@@ -51,20 +63,16 @@ export async function measureLoad(
   lags: Lags,
 ): Promise<Vitals> {
   await refusals.refresh(runQuery);
-  const all: readonly LoadQuery[] = [
-    { text: CONNECTIONS, read: readConnections },
-    { text: LAG, read: (values) => optional("lagMs", lags.read(values)) },
-    { text: POSITION, read: readPosition },
-  ];
-  const textOf = (parts: readonly LoadQuery[]): string => {
-    const columns = parts.map(({ text }, i) => `(${text}) as part${i}`);
+  const all = Object.keys(LOAD_COLUMNS) as LoadColumn[];
+  const textOf = (parts: readonly LoadColumn[]): string => {
+    const columns = parts.map((part, i) => `${LOAD_COLUMNS[part]} as part${i}`);
     // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
     return withStandbyTest(`select ${columns.join(", ")}, random() as uncached`, refusals);
   };
-  const measure = async (parts: readonly LoadQuery[]): Promise<Vitals | undefined> => {
+  const measure = async (parts: readonly LoadColumn[]): Promise<Vitals | undefined> => {
     const values = await refusals.row(runQuery, textOf(parts));
     return values &&
-      Object.assign({}, ...parts.map(({ read }, i) => read(jsonArray(values[i])))) as Vitals;
+      readLoad(Object.fromEntries(parts.map((part, i) => [part, values[i]])), lags);
   };
   const allowed = all.filter((part) => refusals.allows(textOf([part])));
   const together = allowed.length === 0 ? {} : await measure(allowed);

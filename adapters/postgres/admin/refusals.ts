@@ -84,22 +84,31 @@ export class Refusals {
       !functionsIn(text).some((name) => this.#denied.includes(name) || this.#refused.has(name));
   }
 
+  /** Whether the privileges have never been looked up. */
+  get isNew(): boolean {
+    return this.#catalogReadAt === -Infinity;
+  }
+
+  /** Whether the privileges are to be looked up, for the first time or again. */
+  get isExpired(): boolean {
+    return Date.now() - this.#catalogReadAt >= CATALOG_VALID_MS;
+  }
+
   /** Reloads the privileges from the catalog, if they have expired. */
   async refresh(runQuery: RunQuery): Promise<void> {
-    if (Date.now() - this.#catalogReadAt >= CATALOG_VALID_MS) await this.#queryCatalog(runQuery);
+    if (this.isExpired) await this.#queryCatalog(runQuery);
   }
 
   /**
-   * Combines a connector's first query with the catalog lookup, to save a round trip. The query runs only if the lookup
-   * permits all its functions. Returns `undefined` if the catalog was already read.
+   * Combines a query with the catalog lookup, to save a round trip. The query runs only if the lookup
+   * permits all its functions.
    *
    * A plain CASE cannot guard the query, because PostgreSQL checks function privileges even in a branch that is not
    * taken (`ExecInitFunc`, execExpr.c). The query is therefore passed as a string to the text search function
    * `ts_stat`, which runs it as dynamic SQL and returns the JSON result as a single lexeme. `query_to_xml` could do the
    * same, but does not exist in every build.
    */
-  firstQuery(columns: string, from: string): string | undefined {
-    if (this.#catalogReadAt !== -Infinity) return undefined;
+  firstQuery(columns: string, from: string): string {
     const query = `select array_to_tsvector(array[json_build_array(${columns})::text]) ${from}`;
     return `${DENIED}, case when not denied && '{${functionsIn(query).join()}}'
       then (select word from ts_stat('${query.replaceAll("'", "''")}')) end as answer ${CATALOG}`;
@@ -178,6 +187,20 @@ export class Refusals {
     this.#denied = typeof denied === "string" ? denied.split(",") : [];
     this.#catalogReadAt = Date.now();
   }
+}
+
+/** Whether the server is a standby. */
+export const IN_RECOVERY = "pg_is_in_recovery()";
+/**
+ * Detects a standby from settings, which need no privilege: `in_hot_standby`, or before PostgreSQL 14
+ * `transaction_read_only`.
+ */
+const BY_SETTINGS = `(coalesce(current_setting('in_hot_standby', true),
+  current_setting('transaction_read_only')) = 'on')`;
+
+/** Replaces `pg_is_in_recovery()` with {@link BY_SETTINGS} if the user may not call the function. */
+export function withStandbyTest(text: string, refusals: Refusals): string {
+  return refusals.allows(IN_RECOVERY) ? text : text.replaceAll(IN_RECOVERY, BY_SETTINGS);
 }
 
 function functionsIn(text: string): readonly string[] {

@@ -149,11 +149,13 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   /** Logs in. Rejects with a `Failure` in phase `connecting`. */
-  async login(pipelining?: LoginPipelining, asksRole = false): Promise<void> {
+  async login(pipelining?: LoginPipelining, asksRole?: boolean | "full"): Promise<void> {
     const pipeline = this.#pipeline;
     if (pipeline.state === "ended") throw alreadyEndedFailure(pipeline.endedBy);
-    const { descriptions, refusals } = this.#parts;
-    const role = asksRole ? firstRoleQuery(refusals) : undefined;
+    const { descriptions, refusals, lags } = this.#parts;
+    const role = asksRole
+      ? firstRoleQuery(refusals, asksRole === "full" ? lags : undefined)
+      : undefined;
     const extraQuery: LoginQuery | undefined = role && {
       text: role.text,
       answered: (answer, elapsedMs) => {

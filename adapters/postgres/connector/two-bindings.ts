@@ -16,11 +16,11 @@ import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
   Connection,
   ConnectOptions,
+  Inspection,
   RunOptions,
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
-import type { RoleReport } from "../../../src/model/role-report.ts";
 import { busy, connectionFailure } from "../protocol/failure.ts";
 import type { Connect } from "./open.ts";
 
@@ -90,16 +90,16 @@ class TwoBindingConnection implements Connection {
     return await connection.runScript?.(text, options) ?? [];
   }
 
-  async inspect(): Promise<RoleReport> {
-    return await (await this.#connectionTo("fresh")).inspect();
+  async inspect(isFull?: boolean): Promise<Inspection> {
+    return await (await this.#connectionTo("fresh")).inspect(isFull);
   }
 
-  async rehearse(): Promise<{ readonly writable: boolean }> {
-    return await (await this.#connectionTo("fresh")).rehearse?.() ?? { writable: true };
+  async rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
+    return await (await this.#connectionTo("fresh")).rehearse?.(known) ?? { writable: true };
   }
 
-  async measure(): Promise<Vitals> {
-    return await (await this.#connectionTo("fresh")).measure?.() ?? {};
+  async measure(known?: Inspection): Promise<Vitals> {
+    return await (await this.#connectionTo("fresh")).measure?.(known) ?? {};
   }
 
   async place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {

@@ -55,6 +55,7 @@ describe.skipIf(missing)(`health checks ${missing ?? ""}`, () => {
       create function aurora.pg_last_wal_receive_lsn() ${RAISES};
       create function aurora.pg_last_wal_replay_lsn() ${RAISES};
       create role on_aurora login; alter role on_aurora set search_path = aurora, pg_catalog`);
+    await primary.query("create role logged login; alter role logged set log_statement = 'all'");
     await cluster.waitCaughtUp();
   });
   afterEach(async () => {
@@ -79,10 +80,11 @@ describe.skipIf(missing)(`health checks ${missing ?? ""}`, () => {
   async function check(connector: Connector): Promise<RoleReport & { writable: unknown }> {
     const connection = await connector.connect({ timeoutMs: 10_000 });
     try {
-      const report = await connection.inspect();
-      const writable = (await connection.rehearse?.())?.writable;
-      await connection.measure?.();
-      return { ...report, writable };
+      const report = await connection.inspect(true);
+      const writable = (await connection.rehearse?.(report))?.writable;
+      await connection.measure?.(report);
+      const { vitals: _vitals, measuringMs: _measuringMs, ...role } = report;
+      return { ...role, writable };
     } finally {
       await connection.close();
     }
@@ -92,6 +94,42 @@ describe.skipIf(missing)(`health checks ${missing ?? ""}`, () => {
   function errors(): readonly string[] {
     return cluster.nodes.flatMap((node) => node.tail(100_000).match(/ERROR: .*/g) ?? []).sort();
   }
+
+  test.each(CONNECTORS)(
+    "over %s are one statement each, also when privileges are looked up",
+    async (name) => {
+      for (const node of [primary, replica]) {
+        const connector = await connectorTo(node, name, { user: "logged" });
+        const connection = await connector.connect({ timeoutMs: 10_000 });
+        closing.push(() => connection.close());
+        const logged = (): number => node.tail(100_000).split(/LOG: +(?:statement|execute)/).length;
+        for (const laterMs of [0, 0, 120_000]) {
+          const later = Date.now() + laterMs;
+          vi.spyOn(Date, "now").mockReturnValue(later);
+          const before = logged();
+          const known = await connection.inspect(true);
+          expect(await connection.rehearse?.(known)).toEqual({ writable: node === primary });
+          expect(await connection.measure?.(known)).toEqual({
+            connectionsUsed: expect.any(Number),
+            connectionsMax: expect.any(Number),
+            position: expect.any(BigInt),
+            lagMs: node === primary ? undefined : expect.any(Number),
+          });
+          expect(logged() - before).toBe(1);
+          expect(await connection.inspect()).toMatchObject({ role: known.role });
+          expect(logged() - before).toBe(2);
+        }
+      }
+    },
+  );
+
+  test("come with the login, lag included", async () => {
+    const connector = await connectorTo(replica, "postgres");
+    const connection = await connector.connect({ timeoutMs: 10_000, asksRole: "full" });
+    closing.push(() => connection.close());
+    expect(connection.loginReport?.report)
+      .toMatchObject({ role: "replica", writable: false, vitals: { lagMs: expect.any(Number) } });
+  });
 
   /** A server in front of the node for which `word` is a syntax error. */
   async function without(word: RegExp, node: ClusterNode): Promise<{ readonly port: number }> {
