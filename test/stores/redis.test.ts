@@ -1,7 +1,7 @@
 import { Redis as UpstashRedis } from "@upstash/redis";
 import { type Cluster, Redis as Ioredis } from "ioredis";
 import { createClient, type createCluster } from "redis";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   type EvalScript,
   redisStore,
@@ -45,6 +45,44 @@ describe.skipIf(missing !== undefined)("redisStore() in Redis", () => {
     const before = upstash.commands();
     for (let i = 0; i < 5; i++) await tell(up("p"));
     expect(upstash.commands() - before).toBe(5);
+  });
+
+  /** The commands that Redis ran meanwhile, those inside scripts included. */
+  async function commandsOf(work: () => Promise<unknown>): Promise<number> {
+    await redis.config("RESETSTAT");
+    await work();
+    const counts = (await redis.info("commandstats")).matchAll(
+      /cmdstat_(?!config).*?:calls=(\d+)/g,
+    );
+    return [...counts].reduce((sum, [, calls]) => sum + Number(calls), 0);
+  }
+
+  test("a read costs one command and a swap five, with each client", async () => {
+    const nodeRedis = await createClient({ url: server.url }).connect();
+    onTestFinished(() => nodeRedis.destroy());
+    const { url, token } = upstash;
+    const clients = [
+      viaIoredis(redis),
+      viaNodeRedis(nodeRedis),
+      viaUpstash(new UpstashRedis({ url, token })),
+      viaUpstash(new UpstashRedis({ url, token, automaticDeserialization: false })),
+      viaBun({ send: (command, args) => redis.call(command, ...args) }),
+    ];
+    for (const [i, client] of clients.entries()) {
+      const open = () => redisStore({ client, key: `cost-${i}` });
+      const store = open();
+      const isolate = { type: "isolate", endpoint: "q" } as const;
+      await store.command({ ...isolate, endpoint: "p" });
+      expect(await commandsOf(() => store.command(isolate))).toBeLessThanOrEqual(1 + 5);
+      expect(await commandsOf(() => open().command(isolate))).toBe(1);
+    }
+  });
+
+  test("a new process with a wrong clock writes by the clock of Redis", async () => {
+    const wrong = vi.spyOn(Date, "now").mockReturnValue(1_000);
+    onTestFinished(() => wrong.mockRestore());
+    await reporter(redisStore({ client: viaIoredis(redis), key: "clock" })).tell(up("p"));
+    expect(await redis.hget("{clock}:state", "text")).toMatch(/"heardAt":\d{13}/);
   });
 
   test("all keys share one cluster slot and have an expiry", async () => {

@@ -6,11 +6,14 @@
  */
 
 import { StoreError } from "../../../src/errors.ts";
+import { quotaError } from "../cell/quota-error.ts";
 
 /** The retry delay after an overload or quota error, chosen to equal the time limit of a circuit's half-open trial. */
 const OVERLOADED_RETRY_MS = 10_000;
 
 const CLOSED = /bad resource|already closed|database is closed/i;
+/** Deno Deploy says "KV reads quota is exhausted." */
+const QUOTA = /quota/i;
 const LOCKED = /database (?:file )?is (?:locked|busy)/i;
 
 interface KvErrorRule {
@@ -50,8 +53,8 @@ const ERROR_RULES: readonly KvErrorRule[] = [
     overloaded: true,
   },
   {
-    pattern: /quota|exceeded|too many|rate limit|overload|\b(?:429|503)\b/i,
-    advice: "The database is overloaded: a quota is used up, or it gets too many requests.",
+    pattern: /exceeded|too many|rate limit|overload|\b(?:429|503)\b/i,
+    advice: "The database is overloaded: it gets too many requests.",
     overloaded: true,
   },
   {
@@ -89,6 +92,7 @@ const UNKNOWN =
 export function storeError(action: string, thrown: unknown): StoreError {
   if (thrown instanceof StoreError) return thrown;
   const text = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : "";
+  if (QUOTA.test(text)) return quotaError("deno-kv", { retryAfterMs: OVERLOADED_RETRY_MS });
   const { advice, overloaded } = ERROR_RULES.find(({ pattern }) => pattern.test(text)) ??
     { advice: UNKNOWN };
   return new StoreError(

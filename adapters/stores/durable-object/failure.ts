@@ -6,12 +6,21 @@
  */
 
 import { isHoldfastError, StoreError } from "../../../src/errors.ts";
+import { quotaError } from "../cell/quota-error.ts";
+
+/** Cloudflare's error for each daily limit: requests, duration, rows read and rows written. */
+const QUOTA = /Exceeded allowed .* in Durable Objects free tier/i;
+
+/** The error for a used-up quota; `undefined`: something else was thrown. */
+export function quotaErrorOf(thrown: unknown): StoreError | undefined {
+  return QUOTA.test(readError(thrown).message) ? quotaError("durable-object") : undefined;
+}
 
 /** Converts an RPC error to a `StoreError`. The original message is dropped because it may contain a secret. */
 export function storeErrorOf(thrown: unknown): Error {
   if (isHoldfastError(thrown)) return thrown;
   const { message, overloaded, remote, retryable } = readError(thrown);
-  return new StoreError(
+  return quotaErrorOf(thrown) ?? new StoreError(
     `The durable-object store ${describeFailure(message, { overloaded, remote, retryable })}. ` +
       "Until it answers each isolate relies on its own health checks.",
     { overloaded },

@@ -13,6 +13,7 @@ import {
   StoreError,
   UsageError,
 } from "../../../src/errors.ts";
+import { quotaErrorOf } from "./failure.ts";
 
 /**
  * The result or error of an RPC call. Never rename or remove a field: during a deploy, the Worker and the object may
@@ -20,15 +21,22 @@ import {
  */
 export type Reply =
   | { readonly done: unknown }
-  | { readonly refused: { readonly code: string; readonly message: string } };
+  | {
+    readonly refused: {
+      readonly code: string;
+      readonly message: string;
+      readonly overloaded?: boolean;
+    };
+  };
 
 /** Runs `work`, and wraps its result or error in a reply. Never rejects. */
 export async function replyTo(work: () => unknown): Promise<Reply> {
   try {
     return { done: await work() };
   } catch (error) {
-    const { code, message } = isHoldfastError(error) ? error : GENERIC_ERROR;
-    return { refused: { code, message } };
+    const quota = quotaErrorOf(error);
+    const { code, message } = quota ?? (isHoldfastError(error) ? error : GENERIC_ERROR);
+    return { refused: { code, message, ...(quota && { overloaded: true }) } };
   }
 }
 
@@ -56,7 +64,11 @@ export function invalidReplyError(): StoreError {
 }
 
 function refusalOf(refused: unknown): HoldfastError {
-  const { code, message } = { ...GENERIC_ERROR, ...(typeof refused === "object" ? refused : {}) };
+  const { code, message, overloaded } = {
+    overloaded: false,
+    ...GENERIC_ERROR,
+    ...(typeof refused === "object" ? refused : {}),
+  };
   const text = String(message);
   switch (code) {
     case "FAILOVER":
@@ -64,6 +76,6 @@ function refusalOf(refused: unknown): HoldfastError {
     case "USAGE":
       return new UsageError(text);
     default:
-      return new StoreError(text);
+      return new StoreError(text, { overloaded });
   }
 }

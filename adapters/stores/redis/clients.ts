@@ -1,5 +1,5 @@
 /**
- * Adapters that run `EVAL` on four Redis clients. Three have an `eval` method, each with a different signature. A
+ * Adapters that run `EVAL` and `HMGET` on four Redis clients. Three have an `eval` method, each with a different signature. A
  * client may be a `Proxy`, so its library cannot be detected, and the user chooses the adapter.
  *
  * @module
@@ -11,6 +11,22 @@ export type EvalScript = (
   keys: readonly string[],
   args: readonly string[],
 ) => Promise<unknown>;
+
+/** An `EvalScript` that can also read a hash without a script. Upstash bills each command inside a script. */
+export interface RedisCommands extends EvalScript {
+  /** Resolves with the client's reply to `HMGET`, or returns `undefined` if the client has no such method. */
+  readonly hmget?: (key: string, fields: readonly string[]) => unknown;
+}
+
+function withHmget(run: EvalScript, hmget: NonNullable<RedisCommands["hmget"]>): RedisCommands {
+  return Object.assign(run, { hmget });
+}
+
+/** A user's own wrapper of a client may have `eval` alone. */
+function callIfPresent(client: object, name: string, ...args: unknown[]): unknown {
+  const method: unknown = Reflect.get(client, name);
+  return typeof method === "function" ? Reflect.apply(method, client, args) : undefined;
+}
 
 /** The method that the store needs from `new Redis()` of `@upstash/redis`. */
 export interface UpstashClient {
@@ -34,20 +50,32 @@ export interface BunRedisClient {
 
 /** Adapts an `@upstash/redis` client. It uses HTTP, which suits Workers, Vercel's Edge runtime and Deno Deploy. */
 export function viaUpstash(client: UpstashClient): EvalScript {
-  return (script, keys, args) => client.eval(script, [...keys], [...args]);
+  return withHmget(
+    (script, keys, args) => client.eval(script, [...keys], [...args]),
+    (key, fields) => callIfPresent(client, "hmget", key, ...fields),
+  );
 }
 
 /** Adapts an `ioredis` client or cluster client. */
 export function viaIoredis(client: IoredisClient): EvalScript {
-  return (script, keys, args) => client.eval(script, keys.length, ...keys, ...args);
+  return withHmget(
+    (script, keys, args) => client.eval(script, keys.length, ...keys, ...args),
+    (key, fields) => callIfPresent(client, "hmget", key, ...fields),
+  );
 }
 
 /** Adapts a `redis` (node-redis) client or cluster client. Connect it first: `await client.connect()`. */
 export function viaNodeRedis(client: NodeRedisClient): EvalScript {
-  return (script, keys, args) => client.eval(script, { keys: [...keys], arguments: [...args] });
+  return withHmget(
+    (script, keys, args) => client.eval(script, { keys: [...keys], arguments: [...args] }),
+    (key, fields) => callIfPresent(client, "hmGet", key, fields),
+  );
 }
 
 /** Adapts Bun's built-in Redis client. */
 export function viaBun(client: BunRedisClient): EvalScript {
-  return (script, keys, args) => client.send("EVAL", [script, `${keys.length}`, ...keys, ...args]);
+  return withHmget(
+    (script, keys, args) => client.send("EVAL", [script, `${keys.length}`, ...keys, ...args]),
+    (key, fields) => client.send("HMGET", [key, ...fields]),
+  );
 }

@@ -6,6 +6,7 @@
  */
 
 import { StoreError } from "../../../src/errors.ts";
+import { quotaError } from "../cell/quota-error.ts";
 
 /** Matches the Redis error prefix at the start of a message, such as `OOM` in `OOM command not …`. */
 const ERROR_PREFIX = /^(?:[A-Za-z]*Error: )?([A-Z]{2,20})(?: |$)/;
@@ -28,10 +29,14 @@ const OTHER_PREFIXES: ReadonlySet<string> = new Set([
 /** Matches the error codes of Node and Bun. */
 const CODE = /^(?:E[A-Z]{2,20}|(?:ERR|NR)_[A-Z_]{1,60})$/;
 /**
- * Matches overload errors: out of memory, loading, busy with a script, too many connections, or Upstash's plan limits.
+ * Matches overload errors: out of memory, loading, busy with a script, too many connections, or Upstash's rate limits.
  */
 const OVERLOADED =
   /^(?:OOM|LOADING|BUSY)\b|max(?:imum)? (?:number of clients|requests|concurrent|daily)|rate.?limit|too many requests|\b429\b/i;
+
+/** Upstash's errors for a plan's requests and size (upstash.com/docs/redis/troubleshooting). */
+const QUOTA =
+  /max (?:daily |monthly )?(?:requests?|bandwidth) limit exceeded|capacity quota exceeded/i;
 
 /** Matches the errors that a client library or the server raises when the wrong `via…` adapter is used. */
 const WRONG_ADAPTER =
@@ -57,6 +62,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 /** Creates a `StoreError` with the error's code and advice, if they are known. */
 export function storeErrorOf(thrown: unknown): StoreError {
   const { message, codes } = readError(thrown);
+  if (QUOTA.test(message)) return quotaError("redis");
   if (WRONG_ADAPTER.test(message)) {
     return new StoreError(
       `The redis store's client rejected the EVAL arguments: ${ADAPTER_HINT}`,
@@ -68,7 +74,7 @@ export function storeErrorOf(thrown: unknown): StoreError {
   const advice = code === undefined ? undefined : ADVICE[code];
   const because = advice ??
     (overloaded
-      ? "it is overloaded, or over its quota"
+      ? "it is overloaded"
       : UNKNOWN_COMMAND.test(message)
       ? "it does not support EVAL"
       : undefined);

@@ -13,6 +13,7 @@ import { newerFormatError } from "../cell/stored-state.ts";
 import { readHolder, readLease } from "../cell/lease-request.ts";
 import type { EvalScript } from "./clients.ts";
 import { invalidReplyError, storeErrorOf } from "./failure.ts";
+import { readHash } from "./read-hash.ts";
 import { SCRIPT } from "./script.ts";
 
 /** The options of `redisStore()`. */
@@ -56,12 +57,26 @@ export function redisStore(options: RedisStoreOptions): LeasingStore {
     return parseReply(raw);
   }
 
+  /** How far the clock of Redis is ahead of this process's; `undefined`: no script has returned its time yet. */
+  let aheadMs: number | undefined;
+
+  function cellValueOf({ first, second, text }: ScriptReply): CellValue {
+    aheadMs = second - Date.now();
+    return { text: text === "" ? undefined : text, mark: `${first}`, now: second };
+  }
+
   const cell: Cell = {
     name: "redis",
     swapsInOneTrip: true,
-    read: async () => cellValueOf(await run("state", "get")),
-    async swap({ mark }, text): Promise<Swap> {
-      const reply = await run("state", "swap", mark, text, `${KEY_TTL_MS}`);
+    async read(): Promise<CellValue> {
+      const hash = await readHash(client, `${prefix}:state`);
+      if (hash === undefined) return cellValueOf(await run("state", "get"));
+      return { ...hash, now: Date.now() + (aheadMs ?? 0) };
+    },
+    async swap({ mark, now }, text): Promise<Swap> {
+      // The script checks this process's clock once, so that no state is written by a wrong one.
+      const unchecked = aheadMs === undefined ? [`${now}`] : [];
+      const reply = await run("state", "swap", mark, text, `${KEY_TTL_MS}`, ...unchecked);
       const reading = cellValueOf(reply);
       return reply.done
         ? { swapped: true, reading: { ...reading, text } }
@@ -99,10 +114,6 @@ function parseReply(raw: unknown): ScriptReply {
   const [, done, first, second, text = ""] = parts;
   if (done === "2") throw newerFormatError("redis", "a lease");
   return { done: done === "1", first: Number(first), second: Number(second), text };
-}
-
-function cellValueOf({ first, second, text }: ScriptReply): CellValue {
-  return { text: text === "" ? undefined : text, mark: `${first}`, now: second };
 }
 
 function problemsOf(client: unknown, key: unknown): readonly OptionProblem[] {

@@ -10,7 +10,8 @@
  * like JSON.
  *
  * - `get` → `0 mark now text`
- * - `swap mark text keepMs` → `1 mark now`, or the reply of `get` after a conflict
+ * - `swap mark text keepMs [now]` → `1 mark now`, or the reply of `get` after a conflict, or if the caller's `now` is
+ *   more than a second off
  * - `lease holder ttlMs keepMs` → `1 token forMs` or `0 token retryAfterMs`
  * - `unlease holder` → `1 token 0`, or `0 token 0` if `holder` did not hold the lease
  *
@@ -30,7 +31,8 @@ local function after(n) return int(math.max((tonumber(n) or 0) + 1, now)) end
 if op == 'get' or op == 'swap' then
   local was = redis.call('HMGET', key, 'mark', 'text')
   local mark = was[1] or '0'
-  if op == 'get' or mark ~= who then
+  local skew = math.abs((tonumber(ARGV[5]) or now) - now)
+  if op == 'get' or mark ~= who or skew > 1000 then
     return '0 ' .. mark .. ' ' .. int(now) .. ' ' .. (was[2] or '')
   end
   mark = after(mark)
