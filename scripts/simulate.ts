@@ -12,29 +12,47 @@
  *
  * With `--platform`, holdfast promotes no server. A hosting platform loses writes, upgrades and restores, and clients
  * must find the new primary in time (`test/simulation/platform/`).
+ *
+ * `--quotas [--hours h]` prints a day's use of the free plans, and `--one-call` what clients of one call each make of a
+ * frozen replica. Both run the real client and stores (`test/simulation/invocations/`). Further words pick rows:
+ * `--quotas fresh,warm redis frozen`, `--one-call 100/s object`. With `--one-call --hyperdrive` the frozen replica
+ * is silent at the statement, and not at the login.
  */
 
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { type Ended, play } from "../test/simulation/failover/play.ts";
+import { printOneCall, printQuotas } from "../test/simulation/invocations/tables.ts";
 import { playPlatform } from "../test/simulation/platform/play.ts";
 
 const PROGRESS_EVERY_MS = 30_000;
 /** The maximum number of failed runs that the summary lists. */
 const MAX_LISTED = 10;
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     failovers: { type: "string", default: "10000" },
     seed: { type: "string", default: "1" },
     seconds: { type: "string", default: "3600" },
     restores: { type: "boolean", default: false },
     platform: { type: "boolean", default: false },
+    quotas: { type: "boolean", default: false },
+    hyperdrive: { type: "boolean", default: false },
+    hours: { type: "string", default: "24" },
+    "one-call": { type: "boolean", default: false },
   },
 });
 const wanted = Number(values.failovers);
 const first = Number(values.seed);
 const limitMs = Number(values.seconds) * 1_000;
+
+if (values.quotas) {
+  process.exit(await printQuotas(positionals, Number(values.hours), first) ? 0 : 1);
+}
+if (values["one-call"]) {
+  process.exit(await printOneCall(positionals, values.hyperdrive, first) ? 0 : 1);
+}
 
 /** The totals of all runs with one cluster configuration. */
 interface RunTotals {

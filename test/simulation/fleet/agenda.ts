@@ -40,14 +40,22 @@ export class Agenda {
 
   /** Lets everything happen that is due by then. */
   runUntil(instant: number): void {
-    for (;;) {
-      const next = this.#heap[0];
-      if (next === undefined || next.at > instant) break;
-      this.#takeFirst();
-      this.#now = next.at;
-      next.run();
-    }
+    while (this.nextAt <= instant) this.step();
     this.#now = instant;
+  }
+
+  /** When the next event is due; `Infinity` without one. */
+  get nextAt(): number {
+    return this.#heap[0]?.at ?? Infinity;
+  }
+
+  /** Runs the next event. */
+  step(): void {
+    const next = this.#heap[0];
+    if (next === undefined) return;
+    this.#takeFirst();
+    this.#now = next.at;
+    next.run();
   }
 
   #takeFirst(): void {
