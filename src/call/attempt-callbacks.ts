@@ -13,11 +13,11 @@ import type { LocalFailure } from "./local-failure.ts";
 export type AttemptError = Failure | LocalFailure | ClosedError;
 
 /** How an attempt reports its end: by one call of `resolve` or `reject`, or by none if it was cancelled. */
-export interface AttemptCallbacks<R> {
-  resolve(answer: Answer<R>): void;
-  reject(reason: AttemptError): void;
+export interface AttemptCallbacks<R, A = unknown> {
+  resolve(answer: Answer<R>, attempt: A): void;
+  reject(reason: AttemptError, attempt: A): void;
   /** The attempt is still running at `dueAt`. Returns when to call this again. */
-  overdue?(now: number, dueAt: number): number;
+  overdue?(now: number, dueAt: number, attempt: A): number;
 }
 
 /**

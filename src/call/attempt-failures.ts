@@ -144,6 +144,14 @@ export function whyNotUsable(
   }
   if (kind === "unavailable") pool.release(lease, true, client.runtime.clock.now());
   else pool.destroy(lease, "told another role");
+  return noLongerServes(endpoint, kind);
+}
+
+/** The endpoint's state or role has changed while the call waited for a connection. */
+export function noLongerServes(
+  endpoint: HealthEndpoint,
+  kind: "unavailable" | "readOnly",
+): LocalFailure {
   return unsent(kind, `Endpoint "${endpoint.id}" can no longer serve this call`);
 }
 

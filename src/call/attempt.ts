@@ -85,10 +85,10 @@ export class Attempt<R>
   waitsSince: number;
   lane: Lane;
   readonly #client: CallClient;
-  readonly #endpoint: HealthEndpoint;
+  readonly endpoint: HealthEndpoint;
   readonly #pool: Pool;
   readonly operation: Operation;
-  readonly #callbacks: AttemptCallbacks<R>;
+  readonly #callbacks: AttemptCallbacks<R, Attempt<R>>;
   /**
    * When the statement could begin: the wait for a connection is not part of the endpoint's latency. Measured in
    * `deadlineTimers.awake` time, so that a busy event loop of our own is not part of it either.
@@ -107,17 +107,17 @@ export class Attempt<R>
   #isForsaken = false;
   #checkAt: number;
   #liveness: LivenessCheck | undefined = undefined;
-  /** When to call `overdue`: a hedged read sends its second attempt then. */
+  /** When to call `overdue`: a hedged read may start another attempt then. */
   overdueAt: number | undefined = undefined;
 
   constructor(
     client: CallClient,
     endpoint: HealthEndpoint,
     operation: Operation,
-    callbacks: AttemptCallbacks<R>,
+    callbacks: AttemptCallbacks<R, Attempt<R>>,
   ) {
     this.#client = client;
-    this.#endpoint = endpoint;
+    this.endpoint = endpoint;
     this.#pool = operation.scope.poolOf(endpoint);
     this.operation = operation;
     this.#callbacks = callbacks;
@@ -146,8 +146,8 @@ export class Attempt<R>
 
   start(): void {
     if (this.operation.trace !== undefined) this.operation.attemptBeganAt = this.operation.now;
-    closeWindowIfDue(this.#client, this.#endpoint, this.operation.now);
-    began(this.#endpoint.member.load);
+    closeWindowIfDue(this.#client, this.endpoint, this.operation.now);
+    began(this.endpoint.member.load);
     this.#client.requestWatchdog?.add(this, this.operation.now);
     if (this.operation.signal !== undefined) {
       // A signal that has fired already sends no event.
@@ -170,7 +170,7 @@ export class Attempt<R>
   sendEarly(connection: Connection): Promise<unknown> | undefined {
     // Only once: a read that breaks its connection would be sent again and again.
     if (this.#early !== undefined) return undefined;
-    this.#early = sendEarlyRead<R>(this.#endpoint, connection, this.operation);
+    this.#early = sendEarlyRead<R>(this.endpoint, connection, this.operation);
     if (this.#early !== undefined) this.begins();
     return this.#early?.answer;
   }
@@ -181,7 +181,7 @@ export class Attempt<R>
       this.#dropEarly();
       this.begins();
     }
-    const localFailure = whyNotUsable(this.#client, this.#endpoint, this.operation, lease);
+    const localFailure = whyNotUsable(this.#client, this.endpoint, this.operation, lease);
     if (localFailure === undefined) this.#run(lease);
     else this.#fail(localFailure);
   }
@@ -191,11 +191,11 @@ export class Attempt<R>
     const operation = this.operation;
     const hasWaited = this.#acquireBy !== undefined;
     if (
-      hasWaited && !(this.#isQuick() && mayJoin(this.#client, this.#endpoint, operation, lease))
+      hasWaited && !(this.#isQuick() && mayJoin(this.#client, this.endpoint, operation, lease))
     ) {
       return false;
     }
-    if (!sendPipelined(this.#endpoint, pipeline, operation)) return false;
+    if (!sendPipelined(this.endpoint, pipeline, operation)) return false;
     if (hasWaited) this.#runAt = pipeline.beganAt;
     this.#hold(lease);
     this.#pipeline = pipeline;
@@ -204,10 +204,10 @@ export class Attempt<R>
 
   stalled(): void {
     if (this.#copy !== undefined) return;
-    const { load } = this.#endpoint.member;
+    const { load } = this.endpoint.member;
     const operation = this.operation;
     this.#copy = new PipelineCopy<R>(
-      this.#endpoint,
+      this.endpoint,
       operation,
       this.waitsSince,
       (answer, ranMs) => {
@@ -216,7 +216,7 @@ export class Attempt<R>
         operation.now = this.#client.runtime.clock.now();
         operation.serviceMs = ranMs;
         ended(load, ranMs, operation.now);
-        this.#callbacks.resolve(answer);
+        this.#callbacks.resolve(answer, this);
       },
     );
     this.#pool.requeue(this.#copy);
@@ -241,12 +241,12 @@ export class Attempt<R>
   }
 
   refused(failure: Failure): void {
-    this.#fail(refusedByPool(this.#endpoint, this.operation, failure));
+    this.#fail(refusedByPool(this.endpoint, this.operation, failure));
   }
 
   /** Ends this attempt without a report, because the other one of a hedged read won. Returns whether it was sent. */
   cancel(): boolean {
-    const { load } = this.#endpoint.member;
+    const { load } = this.endpoint.member;
     const lease = this.lease;
     const operation = this.operation;
     this.#settle();
@@ -258,7 +258,7 @@ export class Attempt<R>
       return false;
     }
     this.#destroyConnection(lease, "overtaken");
-    operation.serviceMs = this.#ranMs(operation.now);
+    operation.serviceMs = this.ranMs(operation.now);
     overtaken(load, operation.serviceMs, operation.now);
     return true;
   }
@@ -269,21 +269,23 @@ export class Attempt<R>
     const now = this.#client.runtime.clock.now();
     this.#followProgress(now);
     if (now >= this.operation.deadlineAt) return this.#expire();
-    if (this.lease && isOnReplaced(this.#endpoint, this.operation, this.lease, now)) {
+    const isLate = this.#liveness !== undefined || now >= this.#checkAt;
+    if (isLate && this.lease && isOnReplaced(this.endpoint, this.operation, this.lease, now)) {
       return this.giveUp(primaryReplaced("unknown"));
     }
     if (this.#acquireDeadline(now) <= now) {
       const served = this.#pool.counts.waited - this.#servedBefore;
-      if (!keepsWaiting(this.#endpoint, this.operation, served, now)) {
-        return this.giveUp(acquireTimeout(this.operation.scope, this.#endpoint));
+      if (!keepsWaiting(this.endpoint, this.operation, served, now)) {
+        return this.giveUp(acquireTimeout(this.operation.scope, this.endpoint));
       }
       this.#waitFrom(this.#client.deadlineTimers.awake(now));
     }
     if (this.overdueAt !== undefined && now >= this.overdueAt) {
-      this.overdueAt = this.#callbacks.overdue?.(now, this.overdueAt);
+      this.overdueAt = this.#callbacks.overdue?.(now, this.overdueAt, this);
+      if (this.isSettled) return;
     }
     if (now >= this.#checkAt) {
-      this.#liveness ??= new LivenessCheck(this.#endpoint, this.operation, this);
+      this.#liveness ??= new LivenessCheck(this.endpoint, this.operation, this);
       this.#checkAt = now + this.#liveness.run(now);
     }
     this.#arm(now);
@@ -330,14 +332,14 @@ export class Attempt<R>
   #hold(lease: Lease): void {
     this.lease = lease;
     if (this.operation.mayWrite) {
-      this.operation.safety = safetyOn(this.#endpoint, lease.connection);
+      this.operation.safety = safetyOn(this.endpoint, lease.connection);
     }
   }
 
   #run(lease: Lease): void {
     this.#hold(lease);
     noteStatement(lease, this.#pool.clock);
-    if (isOnReplaced(this.#endpoint, this.operation, lease, Infinity)) {
+    if (isOnReplaced(this.endpoint, this.operation, lease, Infinity)) {
       return this.giveUp(primaryReplaced("no"));
     }
     if (!lease.connection.usable) {
@@ -348,13 +350,13 @@ export class Attempt<R>
     }
     if (this.#isQuick() && this.#early === undefined) {
       const pipeline = new Pipeline(this.#pool, lease, this, this.#runAt);
-      if (sendPipelined(this.#endpoint, pipeline, this.operation)) {
+      if (sendPipelined(this.endpoint, pipeline, this.operation)) {
         this.#pipeline = pipeline;
         return this.#pool.pipelines.begin(pipeline, this);
       }
     }
     this.#early?.take?.();
-    (this.#early?.answer ?? runStatement<R>(this.#endpoint, lease, this.operation, this)).then(
+    (this.#early?.answer ?? runStatement<R>(this.endpoint, lease, this.operation, this)).then(
       (answer) => this.answered(lease, answer, this.#client.runtime.clock.now()),
       (thrown: unknown) => this.failed(lease, thrown),
     );
@@ -363,7 +365,7 @@ export class Attempt<R>
   answered(lease: Lease, answer: Answer<R>, now: number): void {
     if (this.isSettled) return;
     const operation = this.operation;
-    const endpoint = this.#endpoint;
+    const endpoint = this.endpoint;
     if (isAnswerInDoubt(endpoint, operation, lease, now)) {
       return this.giveUp(primaryReplaced("unknown"));
     }
@@ -380,7 +382,7 @@ export class Attempt<R>
     handleAnswer(operation.scope, endpoint, lease.connection);
     if (operation.pinnedConnection === undefined) this.#releaseConnection(lease);
     else pinConnection(operation, endpoint, lease);
-    this.#callbacks.resolve(answer);
+    this.#callbacks.resolve(answer, this);
   }
 
   failed(lease: Lease, thrown: unknown): void {
@@ -401,13 +403,13 @@ export class Attempt<R>
 
   #expire(): void {
     const sent = this.lease !== undefined;
-    this.operation.serviceMs = sent ? this.#ranMs(this.#client.runtime.clock.now()) : 0;
+    this.operation.serviceMs = sent ? this.ranMs(this.#client.runtime.clock.now()) : 0;
     // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
     if (sent) {
       reportSilence(
         this.operation.scope,
-        this.#endpoint,
-        isAlive(this.operation.scope, this.#endpoint),
+        this.endpoint,
+        isAlive(this.operation.scope, this.endpoint),
       );
     }
     this.giveUp(deadlinePassed(this.operation, sent ? undefined : this.#pool.permits));
@@ -429,13 +431,13 @@ export class Attempt<R>
     this.#settle();
     const sent = this.lease !== undefined;
     const { now } = this.operation;
-    if (sent) recordFailedCost(this.operation, this.#pool, this.#runAt, this.#ranMs(now));
-    recordLoadFailure(this.#endpoint.member.load, reason, {
+    if (sent) recordFailedCost(this.operation, this.#pool, this.#runAt, this.ranMs(now));
+    recordLoadFailure(this.endpoint.member.load, reason, {
       sent,
-      elapsedMs: this.#ranMs(now),
+      elapsedMs: this.ranMs(now),
       now,
     });
-    this.#callbacks.reject(reason);
+    this.#callbacks.reject(reason, this);
   }
 
   /** The read that was sent with a login may have run, and its answer will not be used. */
@@ -447,21 +449,21 @@ export class Attempt<R>
   }
 
   #recordLost(failure: LocalFailure): void {
-    const failed = classifyAttempt(failure, this.#endpoint, this.operation);
-    recordLostCopy(this.#endpoint, this.operation, failed);
+    const failed = classifyAttempt(failure, this.endpoint, this.operation);
+    recordLostCopy(this.endpoint, this.operation, failed);
   }
 
   /** Its request was cut off (Workers): a call that never ends must not count as load for ever. */
   onAbandoned(): void {
     this.#isForsaken = true;
-    abandoned(this.#endpoint.member.load);
+    abandoned(this.endpoint.member.load);
   }
 
   begins(): void {
     this.#runAt = this.#client.deadlineTimers.awake(this.#client.runtime.clock.now());
   }
 
-  #ranMs(now: number): number {
+  ranMs(now: number): number {
     this.#followProgress(now);
     return this.#client.deadlineTimers.awake(now) - this.#runAt;
   }
@@ -472,21 +474,21 @@ export class Attempt<R>
     this.#client.deadlineTimers.remove(this);
     this.#client.requestWatchdog?.remove(this);
     if (this.lane === "slow") this.#pool.bulkhead.leave(this);
-    if (this.#isForsaken) began(this.#endpoint.member.load);
+    if (this.#isForsaken) began(this.endpoint.member.load);
     const { signal } = this.operation;
     if (signal !== undefined) this.#pool.abortListeners.delete(signal, this);
   }
 
   #releaseConnection(lease: Lease, failure?: Failure): void {
     if (this.#pipeline !== undefined) return;
-    if (isKeptByCaller(this.#endpoint, this.operation, lease, failure)) return;
+    if (isKeptByCaller(this.endpoint, this.operation, lease, failure)) return;
     const { classification } = this.operation.statement;
     this.#pool.release(lease, !classification.leavesState, this.operation.now);
   }
 
   #destroyConnection(lease: Lease, because: CloseReason): void {
     if (this.#pipeline !== undefined) return this.#pipeline.leave(this, because);
-    if (this.operation.pinnedConnection !== undefined) {
+    if (this.operation.pinnedConnection?.lease === lease) {
       this.operation.pinnedConnection.lease = undefined;
     }
     this.#pool.destroy(lease, because);

@@ -14,6 +14,7 @@ import {
   reportProbeSuccess,
   reportSilence,
 } from "../health/record-attempt.ts";
+import { hedgeDelayMs } from "./rules/hedge.ts";
 import type { CallClient, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
@@ -48,6 +49,15 @@ export function p95Ms({ latencySketch, tailLatency }: HealthEndpoint, now: numbe
   // Still unknown: the next answer may be the tenth, so it is computed again at once.
   tailLatency.readAt = p95 === 0 ? -Infinity : now;
   return p95;
+}
+
+/** When the second attempt is due. None for what turned out to be a write since the call began. */
+export function hedgeDelayFor(
+  endpoint: HealthEndpoint,
+  { hedge, safety, now }: Operation,
+): number | undefined {
+  if (hedge === undefined || safety !== "read") return undefined;
+  return hedgeDelayMs(hedge, "after" in hedge ? p95Ms(endpoint, now) : 0);
 }
 
 /**

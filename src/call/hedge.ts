@@ -1,6 +1,7 @@
 /**
- * Hedged read: when the first attempt takes long, a second one is sent to another endpoint. The first answer wins, and the
- * other attempt is cancelled. If one attempt fails, the other one decides, unless the failure is final.
+ * Hedged read: another attempt starts on another endpoint when those under way are silent (`silence.ts`), or when the first
+ * one takes longer than the option `hedge` allows. The first answer wins, and the other attempts are cancelled. If one
+ * attempt fails, the others decide, unless the failure is final.
  *
  * @module
  */
@@ -8,19 +9,29 @@
 import { ClosedError } from "../errors.ts";
 import type { Answer } from "../model/result.ts";
 import { balance, withdraw } from "./rules/retry-budget.ts";
-import { decideHedge, endsHedge, hedgeDelayMs } from "./rules/hedge.ts";
-import { Attempt, attempt } from "./attempt.ts";
+import { decideHedge, endsHedge } from "./rules/hedge.ts";
+import { LOOK_MS } from "./rules/silence.ts";
+import { Attempt } from "./attempt.ts";
 import type { AttemptCallbacks, AttemptError } from "./attempt-callbacks.ts";
+import { endpointSilent, noLongerServes } from "./attempt-failures.ts";
 import { attributeFailure } from "./attribute-failure.ts";
-import { elsewhere, selectHedgeEndpoint } from "../routing/select-endpoint.ts";
+import { elsewhere, hasPeer, selectHedgeEndpoint } from "../routing/select-endpoint.ts";
 import { closedUnderway } from "./prepare-operation.ts";
-import { reportOvertaken } from "../health/record-attempt.ts";
-import { p95Ms, reportOvertakenFirst } from "./hedge-delay.ts";
+import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
+import { reportEndpointFailure, reportOvertaken } from "../health/record-attempt.ts";
+import { isSuspect } from "../health/suspicion.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { classifyAttempt } from "./local-failure.ts";
 import { recordLostCopy, rememberWrite } from "./second-copy.ts";
+import { type Silence, SilenceWatch } from "./silence.ts";
 import type { CallClient, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+
+/** Whether the call is a read that another endpoint might serve. */
+export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
+  return operation.work === "read" && endpoints.size > 1 &&
+    operation.preference.mode !== "primary" && operation.pinnedConnection?.lease === undefined;
+}
 
 /** As `attempt`. Afterwards `operation.endpoint` is the endpoint of the attempt that decided. */
 export function attemptHedged<R>(
@@ -28,200 +39,214 @@ export function attemptHedged<R>(
   endpoint: HealthEndpoint,
   operation: Operation,
 ): Promise<Answer<R>> {
-  const afterMs = hedgeDelayFor(client, endpoint, operation);
-  if (afterMs === undefined) return attempt<R>(client, endpoint, operation);
   return new Promise((resolve, reject) => {
-    new HedgedRead<R>(client, { endpoint, operation, afterMs }, { resolve, reject }).start();
+    new HedgedRead<R>(endpoint, operation, resolve, reject).start(client);
   });
 }
 
-/** When the second attempt is due. None for what turned out to be a write since the call began. */
-function hedgeDelayFor(
-  client: CallClient,
-  endpoint: HealthEndpoint,
-  { hedge, safety, now }: Operation,
-): number | undefined {
-  if (hedge === undefined || safety !== "read") return undefined;
-  return hedgeDelayMs(hedge, "after" in hedge ? p95Ms(endpoint, now) : 0);
-}
-
-interface Start {
-  readonly endpoint: HealthEndpoint;
-  readonly operation: Operation;
-  readonly afterMs: number;
-}
-
-class HedgedRead<R> {
-  readonly #client: CallClient;
+/** Nearly every read ends before `overdue`, and allocates nothing but this and its attempt. */
+class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
+  /** The call's state, which is also that of the first attempt. Each later attempt has a copy. */
   readonly #operation: Operation;
-  readonly #afterMs: number;
-  readonly #promise: AttemptCallbacks<R>;
-  readonly #first: HedgedAttempt<R>;
-  #second: HedgedAttempt<R> | undefined;
+  readonly #resolve: (answer: Answer<R>) => void;
+  readonly #reject: (reason: AttemptError) => void;
+  readonly #first: Attempt<R>;
+  #wasSuspect = false;
+  /** The delay that the option `hedge` asks for, until it is over. */
+  #delayMs: number | undefined;
+  #running: Map<Attempt<R>, SilenceWatch> | undefined;
+  /** The later attempts, and how long the read had waited before each. */
+  #hedges: Map<Attempt<R>, number> | undefined;
+  /** A second copy was refused because it writes. */
+  #isWrite = false;
 
   constructor(
-    client: CallClient,
-    { endpoint, operation, afterMs }: Start,
-    promise: AttemptCallbacks<R>,
+    endpoint: HealthEndpoint,
+    operation: Operation,
+    resolve: (answer: Answer<R>) => void,
+    reject: (reason: AttemptError) => void,
   ) {
-    this.#client = client;
     this.#operation = operation;
-    this.#afterMs = afterMs;
-    this.#promise = promise;
-    this.#first = new HedgedAttempt(client, endpoint, operation, this);
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#first = new Attempt(operation.scope.client, endpoint, operation, this);
   }
 
-  start(): void {
-    this.#first.start(this.#operation.now + this.#afterMs);
+  start(client: CallClient): void {
+    const { endpoint, operation } = this.#first;
+    this.#wasSuspect = isSuspect(client, endpoint);
+    this.#delayMs = operation.hedge && client.hooks.hedging?.delayMs(endpoint, operation);
+    this.#first.overdueAt = operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS);
+    this.#first.start();
   }
 
-  /** The first attempt takes long: sends the second one, or returns when to check again. */
-  overdue(now: number, dueAt: number): number {
-    const client = this.#client;
+  /** An attempt takes long: starts another one if that is due, and returns when to look again. */
+  overdue(now: number, dueAt: number, current: Attempt<R>): number {
     const operation = this.#operation;
-    const first = this.#first.endpoint;
-    // The endpoint turned out to be a primary: an unknown function in the statement may write there.
-    if (operation.safety !== "read") return Infinity;
-    const view: Operation = {
-      ...operation,
-      now,
-      tried: [...operation.tried, first.id],
-      isSecondCopy: true,
-    };
+    const { client } = operation.scope;
+    const running = this.#running ??= new Map([
+      [current, new SilenceWatch(current, this.#wasSuspect)],
+    ]);
+    const tried = [...operation.tried, ...[...running.keys()].map(({ endpoint }) => endpoint.id)];
+    const view: Operation = { ...operation, now, tried };
+    const mayCopy = !this.#isWrite && mayRunTwice(operation);
     const decision = decideHedge({
       dueAt,
       now,
-      attempt: operation.attempts - operation.reroutes,
+      attempt: operation.attempts - operation.reroutes - operation.waits,
       maxAttempts: client.settings.execution.retry.maxAttempts,
-      elsewhere: elsewhere(client, view),
+      elsewhere: (mayCopy || current.lease === undefined) && elsewhere(client, view),
       budget: balance(client.budget, now) >= 1,
     });
     if (decision.action === "wait") return decision.until;
-    const endpoint = decision.action === "send" ? chooseHedgeEndpoint(client, view) : undefined;
-    if (endpoint === undefined) return Infinity;
-    withdraw(client.budget, now);
-    operation.attempts++;
-    this.#second = new HedgedAttempt<R>(client, endpoint, view, this);
-    this.#emit("sent");
-    this.#second.start(Infinity);
-    return Infinity;
+    if (decision.action === "leave" && running.size === 1) return Infinity;
+    const watch = running.get(current) as SilenceWatch;
+    const isLast = [...running.keys()].at(-1) === current;
+    // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
+    const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, view));
+    const lookAt = now + watch.look(now, isBrief);
+    if (decision.action === "leave") return lookAt;
+    const delayMs = this.#delayMs ?? Infinity;
+    if (isLast && [...running.values()].every(({ silence }) => silence !== undefined)) {
+      const afterMs = Math.round(now - this.#first.waitsSince);
+      const isSent = mayCopy && this.#send(view, afterMs, true);
+      if (!isSent && running.size === 1) moveIfUnsent(current, watch.silence);
+    } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
+    else if (operation.safety === "read") this.#send(view, delayMs, false);
+    this.#delayMs = undefined;
+    return lookAt;
   }
 
-  answered(current: HedgedAttempt<R>, answer: Answer<R>): void {
-    this.#endOther(current);
-    this.#finish(current, current === this.#first ? "first" : "second");
-    this.#promise.resolve(answer);
+  #send(view: Operation, afterMs: number, isSilent: boolean): boolean {
+    const { client } = view.scope;
+    const endpoint = chooseHedgeEndpoint(client, view, isSilent);
+    if (endpoint === undefined) return false;
+    withdraw(client.budget, view.now);
+    view.attempts = ++this.#operation.attempts;
+    view.isSecondCopy ||= view.pinnedConnection === undefined;
+    view.isPositionChecked = false;
+    const hedge = new Attempt<R>(client, endpoint, view, this);
+    this.#running?.set(hedge, new SilenceWatch(hedge, isSuspect(client, endpoint)));
+    (this.#hedges ??= new Map()).set(hedge, afterMs);
+    this.#emit(hedge, afterMs);
+    hedge.overdueAt = view.now + LOOK_MS;
+    hedge.start();
+    return true;
   }
 
-  failed(current: HedgedAttempt<R>, reason: AttemptError): void {
-    if (this.#otherOf(current)?.running === true && !(reason instanceof ClosedError)) {
-      const failed = classifyAttempt(reason, current.endpoint, current.operation);
-      // The second copy may not write. If the read does, the outcome of the first one counts.
-      const isRefusedCopy = current === this.#second && failed.outcome.kind === "readOnly";
-      if (isRefusedCopy) rememberWrite(this.#client, current.operation);
-      if (isRefusedCopy || !endsHedge(failed.outcome.kind)) {
-        attributeFailure(this.#client, current.endpoint, current.operation, failed);
-        if (failed.outcome.executed !== "no") {
-          this.#operation.mayHaveRun = true;
-          if (current === this.#first) recordLostCopy(current.endpoint, this.#operation, failed);
-        }
-        this.#operation.tried = [...this.#operation.tried, current.endpoint.id];
-        return;
+  resolve(answer: Answer<R>, current: Attempt<R>): void {
+    if (this.#hedges !== undefined) this.#finish(current, true);
+    this.#resolve(answer);
+  }
+
+  reject(reason: AttemptError, current: Attempt<R>): void {
+    if (this.#hedges === undefined) return this.#reject(reason);
+    this.#running?.delete(current);
+    const isClosed = reason instanceof ClosedError;
+    if (!isClosed && this.#running?.size !== 0 && this.#goesOnWithout(current, reason)) return;
+    this.#finish(current, false);
+    // Only after cancelling the other attempts it is known whether the statement may have run.
+    this.#reject(isClosed ? closedUnderway(this.#operation) : reason);
+  }
+
+  /** Records the failure of one attempt among several, unless it ends them all. */
+  #goesOnWithout({ endpoint, operation }: Attempt<R>, reason: AttemptError): boolean {
+    const call = this.#operation;
+    const { client } = call.scope;
+    const isFirst = operation === call;
+    if (client.hooks.passesBy?.(client, endpoint, operation, reason) === true) {
+      call.laggingReplicas = operation.laggingReplicas;
+      if (!isFirst) call.attempts--;
+    } else {
+      const failed = classifyAttempt(reason, endpoint, operation);
+      // A second copy may not write. If the read does, the outcome of the first one counts.
+      if (!isFirst && failed.outcome.kind === "readOnly") {
+        this.#isWrite = true;
+        rememberWrite(client, operation);
+      } else if (endsHedge(failed.outcome.kind)) return false;
+      attributeFailure(client, endpoint, operation, failed);
+      if (failed.outcome.executed !== "no" && call.pinnedConnection === undefined) {
+        call.mayHaveRun = true;
+        if (isFirst) recordLostCopy(endpoint, call, failed);
       }
     }
-    this.#endOther(current);
-    this.#finish(current, "neither");
-    // Only after cancelling the other attempt it is known whether the statement may have run.
-    this.#promise.reject(reason instanceof ClosedError ? closedUnderway(this.#operation) : reason);
-  }
-
-  #otherOf(current: HedgedAttempt<R>): HedgedAttempt<R> | undefined {
-    return current === this.#first ? this.#second : this.#first;
-  }
-
-  #endOther(current: HedgedAttempt<R>): void {
-    const other = this.#otherOf(current);
-    if (other?.running !== true) return;
-    if (other.cancel()) this.#operation.mayHaveRun = true;
-    tellAttempt(other.operation, other.endpoint, undefined, true);
-    if (other === this.#first) reportOvertakenFirst(this.#client, other.endpoint, other.operation);
-    else reportOvertaken(this.#client, other.endpoint, other.operation.circuitRound);
+    call.tried = [...call.tried, endpoint.id];
+    return true;
   }
 
   /** Copies the state of the attempt that decided into the call, which goes on as if there had been no other. */
-  #finish(current: HedgedAttempt<R>, winner: "first" | "second" | "neither"): void {
+  #finish(current: Attempt<R>, isAnswered: boolean): void {
+    const call = this.#operation;
     const { endpoint, operation } = current;
-    this.#operation.endpoint = endpoint;
-    this.#operation.now = operation.now;
-    this.#operation.attemptBeganAt = operation.attemptBeganAt;
-    this.#operation.circuitRound = operation.circuitRound;
-    this.#operation.serviceMs = operation.serviceMs;
-    if (operation.safety === "write") this.#operation.safety = "write";
-    if (this.#second !== undefined) this.#emit("over", winner);
+    for (const [other, { silence }] of this.#running ?? []) {
+      if (!other.isSettled) this.#cancel(other, silence);
+    }
+    call.endpoint = endpoint;
+    call.now = operation.now;
+    call.attemptBeganAt = operation.attemptBeganAt;
+    call.circuitRound = operation.circuitRound;
+    call.serviceMs = operation.serviceMs;
+    call.isPositionChecked = operation.isPositionChecked;
+    if (operation.safety === "write") call.safety = "write";
+    for (const [hedge, afterMs] of this.#hedges ?? []) {
+      const winner = current === hedge ? "second" : current === this.#first ? "first" : "neither";
+      this.#emit(hedge, afterMs, isAnswered ? winner : "neither");
+    }
   }
 
-  #emit(phase: "sent" | "over", winner?: "first" | "second" | "neither"): void {
-    if (this.#second === undefined) return;
-    this.#client.bus.emit({
+  #cancel(loser: Attempt<R>, silence: Silence | undefined): void {
+    const { endpoint, operation } = loser;
+    const { scope, scope: { client }, circuitRound: round, pinnedConnection } = operation;
+    if (loser.cancel() && pinnedConnection === undefined) this.#operation.mayHaveRun = true;
+    tellAttempt(operation, endpoint, undefined, true);
+    if (silence !== undefined) scope.poolOf(endpoint).cancelUnwantedConnects();
+    if (silence === "observed") reportSilent(client, endpoint, round);
+    else if (silence === undefined && loser === this.#first && operation.hedge !== undefined) {
+      client.hooks.hedging?.overtaken(client, endpoint, operation);
+    } else reportOvertaken(client, endpoint, round);
+  }
+
+  #emit(hedge: Attempt<R>, afterMs: number, winner?: "first" | "second" | "neither"): void {
+    this.#operation.scope.client.bus.emit({
       type: "hedge",
       endpoint: this.#first.endpoint.id,
-      to: this.#second.endpoint.id,
-      afterMs: this.#afterMs,
-      phase,
-      ...(winner === undefined ? {} : { winner }),
+      to: hedge.endpoint.id,
+      afterMs,
+      ...(winner === undefined ? { phase: "sent" } : { phase: "over", winner }),
     });
   }
 }
 
-/** One of the two attempts, with its own copy of the call's state. */
-class HedgedAttempt<R> implements AttemptCallbacks<R> {
-  readonly endpoint: HealthEndpoint;
-  readonly operation: Operation;
-  readonly #read: HedgedRead<R>;
-  readonly #attempt: Attempt<R>;
-  running = true;
+/** Not an unknown function on a primary, nor a script, whose second copy not every connector can keep from writing. */
+function mayRunTwice({ safety, refusesHedge, batch, isScript, plan }: Operation): boolean {
+  if (safety !== "read" || refusesHedge || isScript) return false;
+  return batch !== undefined || plan.classification.statements <= 1;
+}
 
-  constructor(
-    client: CallClient,
-    endpoint: HealthEndpoint,
-    operation: Operation,
-    read: HedgedRead<R>,
-  ) {
-    this.endpoint = endpoint;
-    this.operation = operation;
-    this.#read = read;
-    this.#attempt = new Attempt<R>(client, endpoint, operation, this);
-  }
+/** A read that can have no second copy is retried elsewhere, if it still waits for a connection. */
+function moveIfUnsent<R>(attempt: Attempt<R>, silence: Silence | undefined): void {
+  const { endpoint, operation, lease } = attempt;
+  if (lease !== undefined) return;
+  const observed = silence === "observed" ? endpointSilent(endpoint, operation, false) : undefined;
+  attempt.giveUp(observed ?? noLongerServes(endpoint, "unavailable"));
+  operation.scope.poolOf(endpoint).cancelUnwantedConnects();
+}
 
-  start(overdueAt: number): void {
-    this.#attempt.overdueAt = overdueAt;
-    this.#attempt.start();
-  }
-
-  cancel(): boolean {
-    this.running = false;
-    return this.#attempt.cancel();
-  }
-
-  resolve(answer: Answer<R>): void {
-    this.running = false;
-    this.#read.answered(this, answer);
-  }
-
-  reject(reason: AttemptError): void {
-    this.running = false;
-    this.#read.failed(this, reason);
-  }
-
-  overdue(now: number, dueAt: number): number {
-    return this.#read.overdue(now, dueAt);
-  }
+/** One pause of a server overtakes all its reads together: that makes it suspect, and opens no circuit. A trial fails. */
+function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: number): void {
+  if (endpoint.circuit.phase !== "closed") {
+    reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
+  } else if (endpoint.health.state === "alive") updateHealth(client, endpoint, FAILED_QUERY);
 }
 
 /** The user's own balance function may throw: that must not end the first attempt. */
-function chooseHedgeEndpoint(client: CallClient, view: Operation): HealthEndpoint | undefined {
+function chooseHedgeEndpoint(
+  client: CallClient,
+  view: Operation,
+  isSilent: boolean,
+): HealthEndpoint | undefined {
   try {
-    return selectHedgeEndpoint(client, view);
+    return selectHedgeEndpoint(client, view, isSilent);
   } catch {
     return undefined;
   }

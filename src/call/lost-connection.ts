@@ -13,6 +13,7 @@ import { askOverAny } from "../health/ask-over-any-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { LOOK_MS } from "./rules/silence.ts";
 import type { CallScope, IdleQuestion, Operation } from "./state.ts";
 
 /**
@@ -65,14 +66,29 @@ export async function findLost(
   );
 }
 
-/** Whether the server reports the connection as idle, by an answer that is at most `FRESH_MS` old. */
+/** As `findLost`, by one question that is asked after `since`: enough for a second copy, not to give up the first. */
+export async function seemsLost(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  { connection: { backend } }: Lease,
+  since: number,
+): Promise<boolean> {
+  if (backend === undefined) return false;
+  const { received } = backend;
+  if (!(await isIdle(operation.scope, endpoint, backend, since))) return false;
+  const underwayMs = LOOK_MS + (endpoint.connectMs ?? 0) + sizeOf(operation) / SLOWEST;
+  await wait(operation.scope, operation.signal, underwayMs);
+  return backend.received === received;
+}
+
+/** Whether the server reports the connection as idle, by a recent answer. */
 async function isIdle(
   scope: CallScope,
   endpoint: HealthEndpoint,
   backend: Backend,
+  notBefore: number = scope.runtime.clock.now() - FRESH_MS,
 ): Promise<boolean> {
   const { idleQueries } = scope.pending;
-  const notBefore = scope.runtime.clock.now() - FRESH_MS;
   const last = idleQueries.get(endpoint);
   if (last === undefined || last.askedAt < notBefore || !last.about.has(backend)) {
     // One question at a time. Statements that come meanwhile share the next one.

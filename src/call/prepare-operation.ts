@@ -170,6 +170,7 @@ class CallOperation implements Operation {
   firstCopy = undefined;
   readonly hasIdempotencyKey;
   readonly hedge;
+  readonly refusesHedge;
   laggingReplicas = NONE;
   isPositionChecked = false;
   attemptBeganAt = 0;
@@ -219,6 +220,7 @@ class CallOperation implements Operation {
     this.mayCommit = call.mayCommit === true;
     this.isSecondCopy = call.isSecondCopy === true;
     this.hasIdempotencyKey = call.hasIdempotencyKey === true;
+    this.refusesHedge = call.hedge === false;
     this.hedge = isRead ? hedgeOf(client, call) : undefined;
   }
 }

@@ -7,6 +7,7 @@
 
 import type { Answer, Result, Row } from "../model/result.ts";
 import { attempt } from "./attempt.ts";
+import { attemptHedged, mayHedge } from "./hedge.ts";
 import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
@@ -133,6 +134,7 @@ function attemptOnce<R>(
 ): Promise<Answer<R>> {
   operation.attempts++;
   operation.endpoint = endpoint;
-  const hedged = operation.hedge && client.hooks.hedging?.attempt<R>(client, endpoint, operation);
-  return hedged ?? attempt<R>(client, endpoint, operation);
+  return mayHedge(client, operation)
+    ? attemptHedged<R>(client, endpoint, operation)
+    : attempt<R>(client, endpoint, operation);
 }

@@ -179,8 +179,10 @@ export interface Operation {
   readonly mayCommit: boolean;
   /** Whether the call carries an idempotency key: then it can be found out later whether the write was committed. */
   readonly hasIdempotencyKey: boolean;
-  /** When to send a second attempt to another endpoint (hedged read); `undefined`: never. */
+  /** When to send a second attempt to another endpoint (hedged read); `undefined`: only if the first is silent. */
   readonly hedge: HedgeStrategy | undefined;
+  /** The call has `hedge: false`: it never runs on two endpoints at once. */
+  readonly refusesHedge: boolean;
   /** The endpoint of the present attempt; of a hedged read, the one whose result counts. */
   endpoint: HealthEndpoint | undefined;
   attempts: number;
@@ -226,7 +228,7 @@ export interface CallHooks {
   beforeSelection?(client: CallClient, operation: Operation): Promise<void> | undefined;
   /** No endpoint can take the call. It fails, unless this hook knows of something to wait for. */
   nowhere(client: CallClient, operation: Operation, nowhere: NoEndpoint): Promise<void> | undefined;
-  /** Runs hedged reads. */
+  /** For the option `hedge`. */
   readonly hedging?: Hedging;
   /** A connection was found, and a statement with a bookmark is about to be sent on it. */
   beforeStatement?(
@@ -256,13 +258,10 @@ export interface CallHooks {
   ended?(scope: CallScope, operation: Operation): void;
 }
 
-/** Runs an attempt of a hedged read. */
+/** Hedges reads that are slow, on an endpoint that is not silent. */
 export interface Hedging {
-  attempt<R>(
-    client: CallClient,
-    endpoint: HealthEndpoint,
-    operation: Operation,
-  ): Promise<Answer<R>>;
+  delayMs(endpoint: HealthEndpoint, operation: Operation): number | undefined;
+  overtaken(client: CallClient, endpoint: HealthEndpoint, operation: Operation): void;
 }
 
 /** An attempt that failed. */

@@ -6,7 +6,7 @@
  */
 
 import { Bookmarks } from "../dispatch/bookmarks.ts";
-import { attemptHedged } from "../call/hedge.ts";
+import { hedgeDelayFor, reportOvertakenFirst } from "../call/hedge-delay.ts";
 import { allDelivered, checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
 import type {
   Alerts,
@@ -103,7 +103,7 @@ export const exactlyOnce: ExactlyOnce = {
 
 export const hedgedReads: HedgedReads = {
   name: "hedgedReads",
-  callHooks: () => ({ hedging: { attempt: attemptHedged } }),
+  callHooks: () => ({ hedging: { delayMs: hedgeDelayFor, overtaken: reportOvertakenFirst } }),
 };
 
 export const alerts: Alerts = {

@@ -201,8 +201,8 @@ export interface RecoveryEventRecord {
 }
 
 /**
- * Hedged read: a slow read was sent to a second endpoint as well. There are two events: `sent`, and `over` with
- * the winner.
+ * Hedged read: a read that was slow, or whose endpoint was silent, was sent to a second endpoint as well. There are two
+ * events for each further endpoint: `sent`, and `over` with the winner.
  */
 export interface HedgeEventRecord {
   readonly type: "hedge";
@@ -214,7 +214,7 @@ export interface HedgeEventRecord {
   readonly afterMs: number;
   /** `sent`: the second attempt started. `over`: the hedged read ended. */
   readonly phase: "sent" | "over";
-  /** The endpoint that responded first. `neither`: both failed, or the failure of one was final. */
+  /** The endpoint that responded first. `neither`: both failed, the failure of one was final, or a third responded. */
   readonly winner?: "first" | "second" | "neither";
 }
 

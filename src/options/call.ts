@@ -34,7 +34,7 @@ export interface QueryOptions {
   readonly signal?: AbortSignal;
   /** Which endpoints may serve the call if it reads. @default {the session's, else the client's} */
   readonly readPreference?: ReadPreferenceName | ReadPreferenceOptions;
-  /** Hedged read: when a slow read is sent to a second endpoint as well. @default {the client's `hedge`} */
+  /** Hedged read: when a slow read is sent to a second endpoint as well; `false`: not even if the first is silent. @default {the client's `hedge`} */
   readonly hedge?: HedgeOptions | false;
   /**
    * Commits a write exactly once, even if its response is lost. holdfast commits a token with the write, and looks up

@@ -60,6 +60,7 @@ export interface FactoryHost {
   readonly isClosed: boolean;
   /** Rises when connections that are being opened are not wanted any more. */
   readonly generation: number;
+  progressAt: number;
   /** The open connections. */
   readonly leases: ReadonlySet<Lease>;
   add(connection: Connection, askedAt: number, because: ConnectReason): void;
@@ -93,6 +94,8 @@ export class ConnectionFactory {
   #connectMs = UNKNOWN_CONNECT_MS;
   /** The end of the pause after a refused connection. */
   #pausedUntil = 0;
+  /** How often the connects under way were cancelled for lack of callers. */
+  #cancelled = 0;
   #growTimer: Timer | undefined;
   /**
    * The time that callers have waited since `#waitedSince`; `Infinity`: a connection was opened for
@@ -198,6 +201,12 @@ export class ConnectionFactory {
     cancelAll(this.#cancels);
   }
 
+  /** Cancels the connects under way. That is no refusal by the server. */
+  cancel(): void {
+    this.#cancelled++;
+    cancelAll(this.#cancels);
+  }
+
   /** Cancels the connects under way, because the pool is closed. */
   stop(): void {
     this.#growTimer?.cancel();
@@ -235,13 +244,15 @@ export class ConnectionFactory {
   async #connect(because: ConnectReason): Promise<void> {
     const host = this.#host;
     const { clock, permits, generation, counts } = host;
+    const cancelled = this.#cancelled;
     permits.connecting++;
     const askedAt = clock.now();
     const early = host.earlyReads?.begin();
     try {
       const limitMs = this.#limits.connectTimeoutMs;
       const asksRole = this.#watch.asksRole?.();
-      const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole };
+      const onProgress = (): void => void (host.progressAt = clock.now());
+      const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole, onProgress };
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);
       early?.end();
       permits.connecting--;
@@ -253,7 +264,9 @@ export class ConnectionFactory {
       early?.end();
       permits.connecting--;
       // Callers that wait get connections of the next generation.
-      if (generation === host.generation) this.#refused(thrown as Failure);
+      if (generation === host.generation && cancelled === this.#cancelled) {
+        this.#refused(thrown as Failure);
+      }
     }
     host.ended();
   }

@@ -40,6 +40,10 @@ export class EarlyReads {
     this.#host = host;
   }
 
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
   /** A connect begins. */
   begin(): EarlyRead {
     let isOver = false;

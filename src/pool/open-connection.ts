@@ -26,12 +26,13 @@ const GRACE_MS = 500;
 export interface ConnectBound extends Bound {
   readonly counts?: PoolCounts;
   readonly asksRole?: boolean | "full" | undefined;
+  readonly onProgress?: () => void;
 }
 
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */
 export async function openConnection(
   connector: Connector,
-  { counts, asksRole, ...bound }: ConnectBound,
+  { counts, asksRole, onProgress, ...bound }: ConnectBound,
   waitUntil?: (work: Promise<unknown>) => void,
   sendEarly?: ConnectOptions["sendEarly"],
 ): Promise<Connection> {
@@ -48,6 +49,7 @@ export async function openConnection(
       signal: controller.signal,
       ...(sendEarly === undefined ? {} : { sendEarly }),
       ...(asksRole ? { asksRole } : {}),
+      ...(onProgress === undefined ? {} : { onProgress }),
     });
     connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));
     return await withTimeout(

@@ -76,6 +76,8 @@ export class Pool {
   );
   /** The clock as it was last read when a connection was returned: reading it costs time. */
   #now = 0;
+  /** When a connect last made a step; `-Infinity`: the connector has reported none. */
+  progressAt: number = -Infinity;
   isClosed = false;
 
   constructor(connector: Connector, place: PoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
@@ -171,6 +173,11 @@ export class Pool {
   /** Removes a waiter from the queue: its deadline passed or its call was aborted. */
   forget(waiter: Waiter): void {
     if (this.waiters.delete(waiter)) this.permits.waiting--;
+  }
+
+  /** Cancels the connects to a silent endpoint, unless a caller waits for them. */
+  cancelUnwantedConnects(): void {
+    if (this.permits.waiting === 0) this.#factory.cancel();
   }
 
   /**

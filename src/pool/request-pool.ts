@@ -89,6 +89,10 @@ export class RequestPool extends Pool {
     super.forget(waiter);
   }
 
+  override cancelUnwantedConnects(): void {
+    if (!this.earlyReads.hasWaiters) super.cancelUnwantedConnects();
+  }
+
   override release(lease: Lease, reuse: boolean, now: number): void {
     this.earlyReads.abandon(lease.connection);
     super.release(lease, reuse, now);

@@ -334,6 +334,8 @@ export interface ConnectOptions {
   readonly sendEarly?: (connection: Connection) => boolean;
   /** @internal The server's role is about to be asked for: a connector may do that with the login. `full`: see `inspect`. */
   readonly asksRole?: boolean | "full";
+  /** @internal To be called when the socket is asked for, and whenever the server answers a step of the connect. */
+  readonly onProgress?: () => void;
 }
 
 /**

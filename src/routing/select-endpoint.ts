@@ -24,6 +24,7 @@ import {
 import { sweepIfDue } from "../health/outlier-detection.ts";
 import { tiersFor } from "./selection-cache.ts";
 import { recheckOutdated } from "../health/recheck-outdated.ts";
+import { isSuspect } from "../health/suspicion.ts";
 import { takeTrial } from "../health/record-attempt.ts";
 import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
@@ -66,11 +67,12 @@ export function selectEndpoint(
 /**
  * An endpoint for the second attempt of a hedged read, other than the first one's; or none. If the statement calls an unknown
  * function, which may write, only replicas are suitable. An endpoint where calls wait for a connection gets no second
- * attempts: those calls would wait longer.
+ * attempts: those calls would wait longer. That does not hold if the first endpoint is silent.
  */
 export function selectHedgeEndpoint(
   client: RoutingClient,
   operation: RoutingOperation,
+  isSilent: boolean,
 ): HealthEndpoint | undefined {
   const tried = operation.plan.classification.callsUnknown === true
     ? [...operation.tried, ...idsOfNonReplicas(client)]
@@ -82,7 +84,7 @@ export function selectHedgeEndpoint(
     others,
     outlierFilter(client, operation) ?? UNTRIED,
   );
-  if (chosen === undefined || waitingCalls(operation, chosen) > 0) return undefined;
+  if (chosen === undefined || (!isSilent && waitingCalls(operation, chosen) > 0)) return undefined;
   chosen.wantedAt = operation.now;
   takeTrialIfDue(client, chosen, operation.now);
   operation.circuitRound = chosen.circuit.round;
@@ -111,6 +113,28 @@ export function elsewhere(client: RoutingClient, operation: RoutingOperation): b
   return false;
 }
 
+/** Whether one of those is as good for the read as `endpoint`, and neither suspect nor the primary. */
+export function hasPeer(
+  client: RoutingClient,
+  endpoint: HealthEndpoint,
+  operation: RoutingOperation,
+): boolean {
+  for (const tier of tiersFor(client, operation)) {
+    for (const member of tier) {
+      const other = client.endpoints.get(member.endpoint.id);
+      if (!other || member.role === "primary" || operation.tried.includes(other.id)) continue;
+      if (isEligible(client, member, operation.now) && !isSuspect(client, other)) return true;
+    }
+    if (tier.includes(endpoint.member)) break;
+  }
+  return false;
+}
+
+/** Whether the endpoint's circuit was opened, or isolated, after the present attempt began. */
+export function hasOpenedSince({ circuit }: HealthEndpoint, operation: RoutingOperation): boolean {
+  return circuit.phase !== "closed" && circuit.round !== operation.circuitRound;
+}
+
 /**
  * Checks the selection again when a connection was waited for: the circuit may have opened meanwhile, or the endpoint may
  * no longer be the primary, as the connection's handshake says. A replica would refuse a write, but it would answer a read
@@ -123,9 +147,7 @@ export function whyNoLonger(
   told: Role | undefined,
 ): "unavailable" | "readOnly" | undefined {
   if (isFenced(client, endpoint)) return "unavailable";
-  if (endpoint.circuit.phase !== "closed" && endpoint.circuit.round !== operation.circuitRound) {
-    return "unavailable";
-  }
+  if (hasOpenedSince(endpoint, operation)) return "unavailable";
   if (operation.work === "read" && operation.preference.mode !== "primary") {
     return mayStillRead(client, endpoint, operation) ? undefined : "unavailable";
   }

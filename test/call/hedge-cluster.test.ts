@@ -1,8 +1,13 @@
-/** What only real servers can show: the loser's backend stops working. */
+/** What only real servers can show: the loser's backend stops working, and the drivers' silent steps are noticed. */
 
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
+import { Pool } from "../../adapters/pg/mod.ts";
+import { firstOf } from "../stage/hedge.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import { type Connector, createHoldfast, type HoldfastEvent } from "../../mod.ts";
+import { type Connector, createHoldfast, type Holdfast, type HoldfastEvent } from "../../mod.ts";
 import {
   type Cluster,
   type ClusterNode,
@@ -50,6 +55,55 @@ describe.skipIf(missing)(`a hedged read on real replicas ${missing ?? ""}`, () =
       },
     };
   }
+
+  const PORT = "select current_setting('port')::int as port";
+  const CALLS = {
+    query: async (db: Holdfast) => (await db.query(PORT)).rows,
+    pg: async (db: Holdfast) => (await new Pool(db).query(PORT)).rows,
+    transaction: async (db: Holdfast) =>
+      (await db.transaction((tx) => tx.query(PORT), { readOnly: true })).rows,
+    stream: (db: Holdfast) => Array.fromAsync(db.stream(PORT)),
+  };
+
+  test.each(
+    [
+      ["query", "user", postgresJs],
+      ["query", "as port", postgres],
+      ["pg", "user", postgres],
+      ["transaction", "pg_backend_pid", postgres],
+      ["stream", "user", postgres],
+    ] as const,
+  )(
+    "%s leaves a replica that is silent from the message with '%s' on",
+    async (call, word, driver) => {
+      const proxy = createServer((client) => {
+        const server = connect(slow.port, "127.0.0.1");
+        let isSilent = false;
+        client.on("data", (bytes) => (isSilent ||= bytes.includes(word)) || server.write(bytes));
+        server.on("error", () => {}).pipe(client);
+        client.on("error", () => {}).on("close", () => server.destroy());
+      }).listen(0, "127.0.0.1");
+      using _ = { [Symbol.dispose]: () => void proxy.close() };
+      await once(proxy, "listening");
+      const url = Object.assign(new URL(slow.url()), {
+        port: (proxy.address() as AddressInfo).port,
+      });
+      const events: HoldfastEvent[] = [];
+      await using db = createHoldfast({
+        endpoints: [
+          { id: "primary", role: "primary", connector: driver(cluster.primary.url()) },
+          { id: "silent", role: "replica", connector: driver(url.href) },
+          { id: "quick", role: "replica", connector: driver(quick.url()) },
+        ],
+        readPreference: "secondary",
+        balance: firstOf,
+        probe: { intervalMs: 0, doubtAfterMs: 30_000 },
+        observer: (event) => events.push(event),
+      });
+      expect(await CALLS[call](db)).toEqual([{ port: quick.port }]);
+      expect(events).toContainEqual(expect.objectContaining({ type: "hedge", winner: "second" }));
+    },
+  );
 
   test("query() returns the fast replica's result and cancels the read on the slow replica", async () => {
     const events: HoldfastEvent[] = [];

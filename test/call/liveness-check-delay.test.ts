@@ -26,9 +26,8 @@ test("a hanging query that usually takes 1 ms triggers a liveness check after 10
 test("a hanging query without history triggers a liveness check after probe.doubtAfterMs", async () => {
   const s = stage({ probe: { intervalMs: 0, doubtAfterMs: 2_000, timeoutMs: 300 } });
   await practised(s, "select 1");
-  next(s.b, "silence", "silence");
-  next(s.c, "silence", "silence");
-  void s.db.query("select 2", [], { ...SECONDARY, timeoutMs: 10_000 }).catch(() => {});
+  next(s.a, "silence", "silence");
+  void s.db.query("select 2", [], { timeoutMs: 10_000 }).catch(() => {});
   await s.clock.advance(1_900);
   expect(told(s, "probe")).toEqual([]);
   await s.clock.advance(200);

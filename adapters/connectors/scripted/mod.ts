@@ -276,6 +276,7 @@ export class ScriptedConnector implements Connector {
 
   async #connect(connectorNumber: number, options?: ConnectOptions): Promise<ScriptedConnection> {
     this.connects++;
+    options?.onProgress?.();
     await this.pass();
     if (options?.signal?.aborted === true) throw connectFailure("ABORT_ERR");
     if (connectorNumber <= this.#jammed) await this.#hang(options);

@@ -26,9 +26,11 @@ export class ConnectDeadline {
   #failure: Failure | undefined;
   /** Whether the server accepted the socket. A timeout after that may mean that a suspended database is resuming. */
   isReached = false;
+  readonly onProgress: () => void;
 
   constructor(options: ConnectOptions) {
     this.#timer = afterAwake(clock, options.timeoutMs, () => this.#end("CONNECT_TIMEOUT"));
+    this.onProgress = options.onProgress ?? (() => {});
     this.#signal = options.signal;
     if (this.#signal?.aborted === true) this.#end("ABORT_ERR");
     else this.#signal?.addEventListener("abort", this.#aborted);

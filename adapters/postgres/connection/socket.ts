@@ -30,6 +30,7 @@ const SMALL_READ_BUFFER_BYTES = 4_096;
  */
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
   const socket = dial(address);
+  deadline.onProgress();
   // A socket without a listener for `error` ends the process.
   socket.on("error", () => {});
   try {
@@ -181,6 +182,7 @@ function next<T = void>(
     };
     const onEvent = (bytes?: Buffer): void => {
       done();
+      deadline.onProgress();
       try {
         // Without `take`, `T` is `void`.
         resolve(take?.(bytes ?? Buffer.alloc(0)) as T);

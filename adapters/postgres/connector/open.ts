@@ -44,9 +44,10 @@ export function opener(target: Target, logins: Logins): Connect {
       const account = accountOf(await logins.next(resolved, deadline), resolved.database);
       const open: Open = async (ahead) => {
         const sent = startup;
+        const socket = await openSocket(resolved.address, deadline);
         const opened = new PostgresConnection({
           target: { ...resolved, startup: sent },
-          socket: await openSocket(resolved.address, deadline),
+          socket,
           account,
           cancel: (abandoned) => canceller.cancel(abandoned, options.waitUntil),
           lags,
@@ -54,6 +55,7 @@ export function opener(target: Target, logins: Logins): Connect {
           descriptions: descriptions ?? new Descriptions(),
           ownTypes,
         });
+        socket.on("data", deadline.onProgress);
         deadline.onExpiry((failure) => opened.end(failure));
         try {
           const send = ahead?.isDirect ? sendEarly && (() => sendEarly(opened)) : undefined;
@@ -66,6 +68,8 @@ export function opener(target: Target, logins: Logins): Connect {
           if (fewer === undefined) throw error;
           startup = fewer;
           return await open(ahead);
+        } finally {
+          socket.off("data", deadline.onProgress);
         }
       };
       const logIn = () => known.logins.connect(open, () => hasTime);
