@@ -31,6 +31,7 @@ import {
 } from "../stores/cell/store-operation.ts";
 import { PersistentState, type SqlStorage } from "../stores/durable-object/mod.ts";
 import { Alarm, type AlarmStorage } from "./alarm.ts";
+import { OwnDatabase } from "./own-database.ts";
 import { runCommand } from "./run-command.ts";
 import { SnapshotCopier } from "./snapshot-copy.ts";
 import { copyOf } from "./options.ts";
@@ -61,6 +62,7 @@ export interface CoordinatorParts {
 export class Coordinator {
   readonly #rules: ClusterRules;
   readonly #probes: boolean;
+  readonly #own: OwnDatabase;
   readonly #state: PersistentState;
   readonly #alarm: Alarm;
   readonly #copier: SnapshotCopier | undefined;
@@ -82,10 +84,11 @@ export class Coordinator {
 
   /** Throws an `OptionError` if the options are invalid. */
   constructor({ storage, options, waitUntil }: CoordinatorParts) {
-    const { settings } = resolveOptions(options, EVERY_OPTION);
+    const { settings, stations } = resolveOptions(options, EVERY_OPTION);
     const now = (): number => Date.now();
     this.#rules = settings.sharing.rules;
     this.#probes = settings.probe.intervalMs > 0;
+    this.#own = new OwnDatabase(stations);
     this.#waitUntil = waitUntil;
     this.#alarm = new Alarm(storage, now);
     this.#state = new PersistentState({
@@ -111,9 +114,10 @@ export class Coordinator {
   /** Merges an isolate's report into the shared state, and returns the new snapshot. */
   sync(report: Report): Snapshot {
     const before = this.#state.cluster;
-    this.#lastReportAt = this.#state.now();
     const snapshot = this.#apply(syncOperation(report));
-    const silent = unresponsiveIn(report, this.#state.cluster);
+    if (!this.#own.isSubjectOf(snapshot)) return snapshot;
+    this.#lastReportAt = this.#state.now();
+    const silent = unresponsiveIn(report, snapshot);
     this.#unresponsive = new Set([...this.#unresponsive, ...silent]);
     const hasNewSuspect = silent.size > 0 || hasNewFailureReport(before, this.#state.cluster);
     if (this.#probes && hasNewSuspect) this.#requestUrgentCheck();
@@ -132,9 +136,16 @@ export class Coordinator {
 
   /** Runs an operator command. A failover or failback changes the database first, and then the shared state. */
   async command(command: Command): Promise<Snapshot> {
-    const operation = commandOperation(command);
+    const operation = commandOperation(this.#own.named(command));
+    const own = this.#own.commandFor(command);
+    if (own === undefined) return this.#withProbesFlag(this.#apply(operation));
+    const state = snapshotOf(
+      this.#own.stateIn(this.#state.cluster),
+      this.#state.now(),
+      this.#rules,
+    );
     this.#runningCommands++;
-    const shouldRecord = await runCommand(this.#db, command, this.#state.cluster)
+    const shouldRecord = await runCommand(this.#db, own, this.#own.translate(state))
       .finally(() => this.#runningCommands--);
     const snapshot = shouldRecord ? this.#apply(operation) : this.snapshot();
     this.#scheduleWork();
@@ -205,7 +216,7 @@ export class Coordinator {
 
   /** The time until the next task is due, or `undefined` if the object has no reason to wake up. */
   #wakeInMs(): number | undefined {
-    const { cluster } = this.#state;
+    const cluster = this.#own.stateIn(this.#state.cluster);
     const now = this.#state.now();
     const soonest: number[] = [];
     const isUsed = now - this.#lastReportAt <= IDLE_AFTER_MS;
@@ -228,7 +239,7 @@ export class Coordinator {
    * and is not stored in the shared state.
    */
   #withProbesFlag(snapshot: Snapshot): Snapshot {
-    return { ...snapshot, probes: this.#probes };
+    return { ...snapshot, probes: this.#probes && this.#own.isSubjectOf(snapshot) };
   }
 
   /**
@@ -275,7 +286,7 @@ function hasNewFailureReport(before: Cluster, after: Cluster): boolean {
 }
 
 /** The ids of the known endpoints that the report marks as unresponsive. */
-function unresponsiveIn(report: Report, { endpoints }: Cluster): ReadonlySet<string> {
+function unresponsiveIn(report: Report, { endpoints }: Snapshot): ReadonlySet<string> {
   const reported = readReport(report)?.endpoints.filter(({ silent }) => silent).map(({ id }) => id);
   return new Set(endpoints.flatMap(({ id }) => reported?.includes(id) ? [id] : []));
 }

@@ -4,10 +4,9 @@
  * @module
  */
 
-import type { Cluster } from "../../src/sharing/rules/state.ts";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
-import type { Command } from "../../src/model/shared-state.ts";
+import type { Command, Snapshot } from "../../src/model/shared-state.ts";
 
 /**
  * Promotes the target of a failover or failback, and returns whether the command should be recorded in the shared
@@ -16,10 +15,10 @@ import type { Command } from "../../src/model/shared-state.ts";
 export async function runCommand(
   db: Holdfast,
   command: Command,
-  cluster: Cluster,
+  snapshot: Snapshot,
 ): Promise<boolean> {
   refuseUnknown(db, command);
-  const change = changeOf(command, cluster);
+  const change = changeOf(command, snapshot);
   if (change === undefined) return true;
   // After a restart of the Durable Object, `db` does not know which endpoint is the primary. Load the shared state,
   // then query the endpoints for their roles.
@@ -51,7 +50,7 @@ function refuseUnknown(db: Holdfast, command: Command): void {
 
 function changeOf(
   command: Command,
-  { assignment }: Cluster,
+  { assignment }: Snapshot,
 ): { readonly from: string; readonly to: string } | undefined {
   switch (command.type) {
     case "failover":

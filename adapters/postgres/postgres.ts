@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Connector, ConnectorProblem } from "../../src/ports/connector.ts";
+import type { Connector, ConnectorProblem, ServerAddress } from "../../src/ports/connector.ts";
 import { type HyperdriveBinding, isBinding } from "./config/hyperdrive.ts";
 import { directOptions, type PostgresOptions, readOptions, type Target } from "./config/options.ts";
 import { formatHostPort } from "./config/primary-conninfo.ts";
@@ -90,6 +90,7 @@ function connectorTo(
     maxParams: MAX_PARAMS,
     problems,
     scalesToZero: target.scalesToZero,
+    serverAddress: serverAddressOf(target),
     ...(followAt === undefined ? {} : { followAt }),
     ...(direct === undefined ? {} : { direct }),
     // The new connector starts without pending cancels, lag measurements or cached types. Only `logins` is kept.
@@ -100,6 +101,19 @@ function connectorTo(
     connect: problems.length > 0
       ? refuseToConnect("postgres", problems)
       : connectTo(target, logins),
+  };
+}
+
+/** Hyperdrive has none: its host name differs in each isolate. */
+function serverAddressOf(target: Target): ServerAddress | undefined {
+  if (target.hyperdrive !== undefined) return undefined;
+  const { address, others, database, user, startup, sessionType } = target;
+  return {
+    hosts: [address, ...others].map(({ host, port }) => `${host}:${port}`),
+    database,
+    user: typeof user === "string" ? user : undefined,
+    options: String(startup["options"] ?? ""),
+    target: others.length > 0 ? sessionType : undefined,
   };
 }
 

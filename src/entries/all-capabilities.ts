@@ -53,6 +53,7 @@ import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
 import { awaitSharedState, isColdStart } from "../sharing/cold-start.ts";
 import { returnLease } from "../sharing/monitor-lease.ts";
 import { isolateEverywhere, releaseHere } from "../sharing/operator-isolation.ts";
+import { withServerNames } from "../sharing/server-identity.ts";
 import { createSharedState } from "../sharing/shared-state.ts";
 import { sharingStats } from "../sharing/sharing-stats.ts";
 import type { SharingOperation, SharingScope } from "../sharing/state.ts";
@@ -151,9 +152,10 @@ export const sharing: Sharing = {
   readOptions: readSharing,
   isolateEverywhere,
   releaseHere,
-  state: ({ settings: { sharing: { store } } }) => ({
-    sharedState: store && createSharedState(store, sync),
-  }),
+  state(client) {
+    const { store } = client.settings.sharing;
+    return { sharedState: store && createSharedState(withServerNames(client, store), sync) };
+  },
   callHooks: ({ sharedState }) =>
     sharedState === undefined ? {} : {
       begin(scope: SharingScope, operation: SharingOperation) {

@@ -3,7 +3,7 @@
  * It is plain JSON with a version.
  *
  * Every time in it is a duration ("so long ago", "for so long yet"), because clocks of two machines are never
- * compared. It holds no secrets: an endpoint is named by its id.
+ * compared. It holds no secrets: an endpoint is named by its id and a hash of its address.
  *
  * Old and new versions run side by side during a deploy. So fields are only ever added, a reader ignores fields
  * it does not know, and it takes an unknown word for the harmless one (`sharing/rules/codec.ts`).
@@ -15,6 +15,19 @@ import type { Role } from "./endpoint.ts";
 
 /** The version of the format. It rises only when older versions would misread the new one. */
 export const SHARED_STATE_FORMAT = 1;
+
+/** @internal The server behind an endpoint's id. */
+export interface ServerName {
+  readonly id: string;
+  /** A hash of the address; empty if the connector has none. */
+  readonly server: string;
+}
+
+/** @internal A server that the store knows. */
+export interface KnownServer extends ServerName {
+  /** The databases of one store are numbered from 1. */
+  readonly database: number;
+}
 
 /** The role that an endpoint claims for itself. */
 export interface RoleClaim {
@@ -68,6 +81,8 @@ export interface Report {
   /** The reporter was elected to probe the endpoints for all processes, and runs calls as well. */
   readonly looks?: boolean;
   readonly endpoints: readonly EndpointReport[];
+  /** @internal The servers behind the sender's ids. */
+  readonly servers?: readonly ServerName[];
 }
 
 /** The shared state of one endpoint: what the store concludes from all reports. */
@@ -138,6 +153,8 @@ export interface Snapshot {
   readonly probes: boolean;
   readonly endpoints: readonly EndpointSnapshot[];
   readonly assignment?: Assignment;
+  /** @internal The servers behind the ids. */
+  readonly servers?: readonly KnownServer[];
 }
 
 /** An operator's command to all processes. */
@@ -156,3 +173,6 @@ export type Command =
   | { readonly type: "failover"; readonly from: string; readonly to: string }
   /** Undoes the last `failover`. */
   | { readonly type: "failback" };
+
+/** @internal A command, with the servers behind its ids if a client sent it. */
+export type ClientCommand = Command & Pick<Report, "servers">;

@@ -397,6 +397,8 @@ export interface Connector {
    * @default {false}
    */
   readonly scalesToZero?: boolean;
+  /** @internal What a store knows the server by. Absent: by the endpoint's id. */
+  readonly serverAddress?: ServerAddress | undefined;
   /** The address at which replicas reach this server (`host:port`). Absent: unknown. */
   readonly followAt?: string;
   /**
@@ -408,4 +410,16 @@ export interface Connector {
   renew?(): Connector;
   /** Rejects with a `Failure` in phase `connecting`. */
   connect(options: ConnectOptions): Promise<Connection>;
+}
+
+/** @internal Where a connector leads, the same in every process. It never holds a password. */
+export interface ServerAddress {
+  /** Each as `host:port`, or the origin of an HTTP API. */
+  readonly hosts: readonly string[];
+  readonly database?: string | undefined;
+  /** Counts only as far as it selects the server or the database. So does the startup parameter `options`. */
+  readonly user?: string | undefined;
+  readonly options?: string | undefined;
+  /** The kind of server that is chosen at these hosts. */
+  readonly target?: string | undefined;
 }

@@ -21,6 +21,8 @@ export interface StoreTerms {
 export interface ClaimRequest {
   readonly endpoint: string;
   readonly reporter: string;
+  /** @internal The servers behind the sender's ids. */
+  readonly servers?: NonNullable<Report["servers"]>;
 }
 
 /** Whether the trial is granted. One process has it at a time, for `forMs`. */

@@ -6,6 +6,7 @@
  */
 
 import { withHosts } from "./host-beliefs.ts";
+import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { adopt, type Adoption } from "./rules/adopt.ts";
 import type { Belief, Beliefs } from "./rules/merge.ts";
@@ -55,6 +56,7 @@ function applyAll(client: SharingClient, sharedState: SharedState, beliefs: Beli
 export function applyToNewEndpoint(client: SharingClient, { id }: SharingEndpoint): void {
   const { sharedState } = client;
   if (sharedState?.beliefs === undefined) return;
+  translateAgain(client, sharedState);
   const { assignment } = sharedState.beliefs;
   if (assignment?.from === id || assignment?.to === id) sharedState.lastRoleCommand = undefined;
   applySnapshot(client, sharedState, sharedState.beliefs);

@@ -7,6 +7,7 @@
 import type { CallClient, CallScope, CallSettings, Operation } from "../call/state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ClusterRules } from "../model/cluster-rules.ts";
+import type { Snapshot } from "../model/shared-state.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { Store } from "../ports/store.ts";
 import type { Circuit } from "../health/rules/circuit-breaker.ts";
@@ -75,6 +76,8 @@ export interface SharedState {
   reporter: string;
   seq: number;
   beliefs: Beliefs | undefined;
+  /** The last snapshot, under the ids that the store gave it (`server-identity.ts`). */
+  untranslated?: Snapshot;
   /** When the next sync is due; `-Infinity`: with the first call. */
   dueAt: number;
   /**

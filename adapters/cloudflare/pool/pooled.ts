@@ -91,6 +91,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     appliesSettings: connector?.appliesSettings === true,
     problems,
     scalesToZero: connector?.scalesToZero ?? false,
+    serverAddress: connector?.serverAddress,
     lends: connector,
     connections,
     endpoint,

@@ -62,6 +62,7 @@ export function neon(options: string | NeonOptions): NeonConnector {
 }
 
 function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]): NeonConnector {
+  const { host, port = 5432, database, user, options } = target;
   return {
     name: "neon",
     dialect: "postgres",
@@ -71,6 +72,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     appliesSettings: true,
     batches: true,
     problems,
+    serverAddress: { hosts: [`${host}:${port}`], database, user, options },
     scalesToZero: target.scalesToZero,
     // The new connector inherits no state: no pending cancel requests, lag measurements or list of refused queries.
     renew: () => connectorTo(target, problems),

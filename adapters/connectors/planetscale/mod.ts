@@ -65,6 +65,12 @@ function connectorTo(
     transport: "http",
     transactions: true,
     problems,
+    // All branches of a region have one host, where the user's name selects the branch.
+    serverAddress: {
+      hosts: [target.base],
+      database: target.username,
+      target: target.isReplica ? "replica" : undefined,
+    },
     scalesToZero: false,
     // The new connector starts without cached sessions or health check state.
     renew: () => connectorTo(target, problems),

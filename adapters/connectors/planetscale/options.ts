@@ -60,6 +60,7 @@ export interface PlanetscaleOptions {
 export interface PlanetscaleTarget {
   /** The base URL of the API: `https://host/psdb.v1alpha1.Database/`. */
   readonly base: string;
+  readonly username: string;
   readonly authorization: string;
   readonly isReplica: boolean;
   /** The statements that run at the start of each session. */
@@ -115,6 +116,7 @@ export function readOptions(
   return {
     target: {
       base: baseOf(options, url, problems),
+      username,
       authorization: `Basic ${base64(`${username}:${password}`)}`,
       isReplica: target === "replica",
       setup: target === "replica" ? ["use @replica"] : [],

@@ -17,7 +17,7 @@ import { toHosts } from "../../postgres/connection/several-hosts.ts";
 import { CANCEL_LIMIT_MS, Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { connectionFailure, credentialsFailure } from "../../postgres/protocol/failure.ts";
 import { PostgresJsConnection } from "./connection.ts";
-import { hostsOf, isBehindHyperdrive } from "./hosts.ts";
+import { hostsOf, isBehindHyperdrive, serverAddressOf } from "./hosts.ts";
 import {
   endAtOnce,
   failureOf,
@@ -39,6 +39,7 @@ export function connectorOver(target: PostgresJsTarget): Connector {
     appliesSettings: true,
     maxParams: MAX_PARAMS,
     problems,
+    serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),
     renew: () => connectorOver(target),
     connect: problems.length > 0 ? refuseToConnect("postgres-js", problems) : connectTo(target),
   };

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ServerAddress } from "../../../src/ports/connector.ts";
 import { isHyperdriveHost } from "../../postgres/config/hyperdrive.ts";
 import type { SessionType } from "../../postgres/config/url.ts";
 import { newInstance, type PostgresJsTarget } from "./instance.ts";
@@ -40,4 +41,18 @@ export function hostsOf(target: PostgresJsTarget): Hosts | undefined {
     return [`${host}:${port}`, { ...plain, options: { ...options, ...address } }] as const;
   });
   return { targets, type: type || undefined };
+}
+
+/** Where the target leads; `undefined`: Hyperdrive or the user's own socket decides. */
+export function serverAddressOf(target: PostgresJsTarget): ServerAddress | undefined {
+  if (isBehindHyperdrive(target) || "socket" in target.options) return undefined;
+  const { host, port, path, database, user, connection, target_session_attrs: type } =
+    newInstance(target).options;
+  return {
+    hosts: path ? [path] : host.map((name, i) => `${name}:${port[i] ?? port[0]}`),
+    database,
+    user,
+    options: String(connection["options"] ?? ""),
+    target: host.length > 1 ? type : undefined,
+  };
 }

@@ -71,6 +71,7 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
     transactions: false,
     batches: true,
     problems,
+    serverAddress: { hosts: [target.base] },
     renew: () => connectorTo(target, problems),
     connect: problems.length > 0 ? refuseToConnect("remote", problems) : createConnect(target),
   };

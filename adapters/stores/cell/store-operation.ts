@@ -5,6 +5,8 @@
  */
 
 import { readCommand, readReport } from "../../../src/sharing/rules/codec.ts";
+import { withServers } from "../../../src/sharing/rules/identity/server-codec.ts";
+import { keyFor, stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
 import { readId, readReporter } from "../../../src/sharing/rules/read-json.ts";
 import { trialOf } from "../../../src/sharing/rules/shared-circuit.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
@@ -32,9 +34,10 @@ export interface StoreOperation<T> {
 export function syncOperation(input: Report): StoreOperation<Snapshot> {
   const report = readReport(input);
   if (report === undefined) throw invalidInputError("report");
+  const event = { type: "report", report } as const;
   return {
-    event: { type: "report", report },
-    answer: (after, _before, { now, rules }) => snapshotOf(after, now, rules),
+    event,
+    answer: (after, _before, { now, rules }) => snapshotOf(stateFor(after, event), now, rules),
   };
 }
 
@@ -47,9 +50,10 @@ export function commandOperation(input: Command): StoreOperation<Snapshot> {
         '{ type: "failover", from, to } with two endpoints; and { type: "failback" }',
     );
   }
+  const event = { type: "command", command } as const;
   return {
-    event: { type: "command", command },
-    answer: (after, _before, { now, rules }) => snapshotOf(after, now, rules),
+    event,
+    answer: (after, _before, { now, rules }) => snapshotOf(stateFor(after, event), now, rules),
   };
 }
 
@@ -61,9 +65,11 @@ export function claimOperation(input: ClaimRequest): StoreOperation<ClaimAnswer>
   const endpoint = readId(input.endpoint);
   const reporter = readReporter(input.reporter);
   if (endpoint === undefined || reporter === undefined) throw invalidInputError("claim");
+  const event = { type: "claim", request: withServers({ endpoint, reporter }, input) } as const;
   return {
-    event: { type: "claim", request: { endpoint, reporter } },
-    answer: (after, before, context) => claimAnswer(after, before, endpoint, context),
+    event,
+    answer: (after, before, context) =>
+      claimAnswer(after, before, keyFor(after, event, endpoint), context),
   };
 }
 

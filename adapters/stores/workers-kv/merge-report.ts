@@ -6,6 +6,7 @@
  * @module
  */
 
+import { stepByServer } from "../../../src/sharing/rules/identity/translate-event.ts";
 import type { StepContext } from "../../../src/sharing/rules/shared-circuit.ts";
 import { isBusy } from "../../../src/sharing/rules/snapshot.ts";
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
@@ -22,7 +23,22 @@ export interface MergeContext {
  * Returns the state after a report. A reported success on an endpoint whose circuit is open counts as a passed
  * half-open trial, once a trial is due.
  */
-export function mergeReport(before: Cluster, report: Report, { now, step }: MergeContext): Cluster {
+export function mergeReport(before: Cluster, report: Report, context: MergeContext): Cluster {
+  const { now } = context;
+  const after = stepByServer(
+    before,
+    { type: "report", report },
+    now,
+    (part, event) => withTrials(part, event.report, context),
+  );
+  // Use the time as the new version. A counter incremented from a stale read could be lower than a version that other
+  // isolates have already seen, and they would then ignore this change.
+  return after.version === before.version
+    ? after
+    : { ...after, version: Math.max(after.version, Math.floor(now)) };
+}
+
+function withTrials(before: Cluster, report: Report, { now, step }: MergeContext): Cluster {
   let cluster = before;
   const endpoints = report.endpoints.map((endpointReport): EndpointReport => {
     if (!isPassedTrial(cluster, endpointReport, now)) return endpointReport;
@@ -32,17 +48,12 @@ export function mergeReport(before: Cluster, report: Report, { now, step }: Merg
     cluster = claimed;
     return { ...endpointReport, trial: { token: claimed.tokens, passed: true } };
   });
-  const after = stepSharedState(
+  return stepSharedState(
     cluster,
     { type: "report", report: { ...report, endpoints } },
     now,
     step,
   );
-  // Use the time as the new version. A counter incremented from a stale read could be lower than a version that other
-  // isolates have already seen, and they would then ignore this change.
-  return after.version === before.version
-    ? after
-    : { ...after, version: Math.max(after.version, Math.floor(now)) };
 }
 
 function isPassedTrial(

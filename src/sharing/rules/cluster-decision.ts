@@ -92,7 +92,7 @@ function withoutExpired(endpoint: SharedEndpoint, now: number, forMs: number): S
  * Drops endpoints that no process has reported for too long: they were renamed, or are not used any
  * more.
  */
-function withoutForgotten(cluster: Cluster, now: number): Cluster {
+export function withoutForgotten(cluster: Cluster, now: number): Cluster {
   const endpoints = cluster.endpoints.filter(({ heardAt, removed, circuit }) => {
     return now - heardAt <= FORGET_MS || removed === true || circuit.phase === "isolated";
   });

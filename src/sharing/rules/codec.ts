@@ -10,12 +10,12 @@
  */
 
 import type { Command, Report, Snapshot } from "../../model/shared-state.ts";
-import { toCluster } from "./read-state.ts";
+import { fromStored, toStored, withServers } from "./identity/server-codec.ts";
 import { toCommand, toReport, toSnapshot } from "./read-wire.ts";
 import type { Cluster } from "./state.ts";
 
 export function encodeCluster(cluster: Cluster): string {
-  return JSON.stringify(cluster);
+  return JSON.stringify(toStored(cluster));
 }
 
 /**
@@ -23,22 +23,26 @@ export function encodeCluster(cluster: Cluster): string {
  * it.
  */
 export function decodeCluster(text: string): Cluster | undefined {
-  return parseOrUndefined((json: string) => toCluster(JSON.parse(json)), text);
+  return parseOrUndefined((json: string) => fromStored(JSON.parse(json)), text);
 }
 
 /** A process's report; `undefined`: it is invalid. */
 export function readReport(value: unknown): Report | undefined {
-  return parseOrUndefined(toReport, value);
+  return readMessage(toReport, value);
 }
 
 /** A store's answer; `undefined`: it is invalid. */
 export function readSnapshot(value: unknown): Snapshot | undefined {
-  return parseOrUndefined(toSnapshot, value);
+  return readMessage(toSnapshot, value);
 }
 
 /** An operator's command; `undefined`: it is invalid. */
 export function readCommand(value: unknown): Command | undefined {
-  return parseOrUndefined(toCommand, value);
+  return readMessage(toCommand, value);
+}
+
+function readMessage<T>(read: (value: unknown) => T | undefined, value: unknown): T | undefined {
+  return parseOrUndefined((received) => withServers(read(received), received), value);
 }
 
 /** Invalid JSON throws, and so may an object that an RPC passed. */

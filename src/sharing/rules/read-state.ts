@@ -58,7 +58,8 @@ export function toCluster(value: unknown): Cluster | undefined {
   };
 }
 
-function toAssigned(value: unknown): Assigned | undefined {
+/** A change of the primary; `undefined`: it is invalid. */
+export function toAssigned(value: unknown): Assigned | undefined {
   const fields = fieldsOf(value);
   const told = toAssignment(value);
   if (fields === undefined || told === undefined) return undefined;
@@ -79,7 +80,8 @@ function toPresence(fields: Fields): Presence | undefined {
   const at = readNumber(field(fields, "at"));
   if (reporter === undefined || at === undefined) return undefined;
   const seq = readCount(field(fields, "seq")) ?? 0;
-  return { reporter, seq, at, prober: field(fields, "prober") === true };
+  const database = given("database", readCount(field(fields, "database")));
+  return { reporter, seq, at, prober: field(fields, "prober") === true, ...database };
 }
 
 function toMass(value: unknown): ReporterCount {

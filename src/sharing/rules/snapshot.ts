@@ -13,6 +13,7 @@ import {
 } from "../../model/shared-state.ts";
 import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { size, spreadMs } from "./fleet.ts";
+import { withShownIds } from "./identity/translate-snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
 import type { Assigned, Cluster, SharedEndpoint } from "./state.ts";
 
@@ -26,7 +27,7 @@ export function snapshotOf(
   const { fleet, origin, version, assignment } = cluster;
   const spread = spreadMs(fleet, now, rules);
   const pace = isBusy(cluster) ? rules.busySyncMs : rules.quietSyncMs;
-  return {
+  return withShownIds(cluster, {
     v: SHARED_STATE_FORMAT,
     origin,
     version,
@@ -36,7 +37,7 @@ export function snapshotOf(
     probes,
     endpoints: cluster.endpoints.map((one) => beliefOf(one, now)),
     ...(assignment === undefined ? {} : { assignment: assignmentOf(assignment, now) }),
-  };
+  });
 }
 
 function assignmentOf({ at, ...rest }: Assigned, now: number): Assignment {

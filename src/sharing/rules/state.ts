@@ -10,9 +10,14 @@
  */
 
 import type { Role } from "../../model/endpoint.ts";
+import type { KnownServer } from "../../model/shared-state.ts";
 
 /** The most endpoints that are shared. */
 export const MAX_ENDPOINTS = 64;
+/** The most servers that are known. An endpoint with several hosts counts once more. */
+export const MAX_SERVERS = 96;
+/** The most databases whose last change of the primary is kept. */
+export const MAX_ASSIGNMENTS = 8;
 /**
  * The most accusers that are stored for one endpoint: half of the largest fleet that is counted and
  * not extrapolated.
@@ -118,6 +123,8 @@ export interface SharedEndpoint {
 
 /** A reporter that is stored by name. */
 export interface Presence {
+  /** Absent: it named no servers, and counts for every database. */
+  readonly database?: number;
   readonly reporter: string;
   readonly seq: number;
   readonly at: number;
@@ -141,6 +148,12 @@ export interface Assigned {
   readonly at: number;
 }
 
+/** A row of the table of servers (`identity/register.ts`). */
+export interface StoredServer extends KnownServer {
+  /** The server's id everywhere else in the stored state. */
+  readonly key: string;
+}
+
 export interface Cluster {
   readonly v: number;
   readonly origin: string;
@@ -154,4 +167,9 @@ export interface Cluster {
   readonly fleet: Fleet;
   readonly endpoints: readonly SharedEndpoint[];
   readonly assignment?: Assigned;
+  /** Those of further databases. */
+  readonly otherAssignments?: readonly Assigned[];
+  readonly servers?: readonly StoredServer[];
+  /** Hashes of the latest lists of endpoints that processes have reported. */
+  readonly lists?: readonly string[];
 }

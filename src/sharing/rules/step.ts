@@ -5,24 +5,21 @@
  * @module
  */
 
-import { type Command, type Report, SHARED_STATE_FORMAT } from "../../model/shared-state.ts";
+import { type Report, SHARED_STATE_FORMAT } from "../../model/shared-state.ts";
 import type { ClaimRequest } from "../../ports/store.ts";
 import { applyCommand } from "./command.ts";
 import { decideAll } from "./cluster-decision.ts";
 import { onClock } from "./store-clock.ts";
 import { evidenceValidMs } from "./evidence.ts";
 import { coveredMs, isKnownReport, noReporters, othersPresent, recordReporter } from "./fleet.ts";
+import type { ClusterEvent } from "./event.ts";
+import { stepByServer } from "./identity/translate-event.ts";
 import { ingestReport } from "./ingest-report.ts";
 import { isReporter } from "./read-json.ts";
 import { grant, letsOthersGoFirst, type StepContext } from "./shared-circuit.ts";
 import type { Cluster } from "./state.ts";
 
-export type ClusterEvent =
-  | { readonly type: "report"; readonly report: Report }
-  | { readonly type: "claim"; readonly request: ClaimRequest }
-  | { readonly type: "command"; readonly command: Command }
-  /** Time went by: see `due.ts`. */
-  | { readonly type: "tick" };
+export type { ClusterEvent };
 
 /**
  * The state of an empty store. `origin`: a random name. A store that lost its data gets a new one.
@@ -48,7 +45,20 @@ export function stepSharedState(
   now: number,
   context: StepContext,
 ): Cluster {
-  const cluster = onClock(before, now, context.rules);
+  return stepByServer(
+    onClock(before, now, context.rules),
+    event,
+    now,
+    (part, translated) => stepDatabase(part, translated, now, context),
+  );
+}
+
+function stepDatabase(
+  cluster: Cluster,
+  event: ClusterEvent,
+  now: number,
+  context: StepContext,
+): Cluster {
   switch (event.type) {
     case "report":
       return report(cluster, event.report, now, context);

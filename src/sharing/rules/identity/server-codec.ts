@@ -1,0 +1,95 @@
+/**
+ * The servers in messages and in the stored state.
+ *
+ * Earlier releases drop unknown fields when they write, but keep an unknown endpoint for an hour. So each row of the table
+ * of servers is stored as an endpoint with nothing but an id: `@server <server> <database> <key's hash> <id>`.
+ *
+ * @module
+ */
+
+import type { KnownServer } from "../../../model/shared-state.ts";
+import {
+  field,
+  type Fields,
+  fieldsOf,
+  given,
+  isId,
+  readCount,
+  readId,
+  readList,
+} from "../read-json.ts";
+import { toAssigned, toCluster } from "../read-state.ts";
+import {
+  type Cluster,
+  MAX_ASSIGNMENTS,
+  MAX_ENDPOINTS,
+  MAX_SERVERS,
+  type StoredServer,
+} from "../state.ts";
+import { keysInUse, MAX_LISTS } from "./register.ts";
+import { digest } from "./server-name.ts";
+
+const ROW = /^@server (\w{0,13}) (\d{1,3}) (\w{0,13}) (.*)$/s;
+
+/** The parsed message, with the servers that the received value names. */
+export function withServers<T>(message: T, received: unknown): T {
+  const list = field(fieldsOf(received) ?? {}, "servers");
+  const servers = readList(list, MAX_SERVERS, toServer, ({ id }) => id);
+  return message === undefined || servers.length === 0 ? message : { ...message, servers };
+}
+
+function toServer(fields: Fields): KnownServer | undefined {
+  const id = readId(field(fields, "id"));
+  const server = field(fields, "server");
+  if (id === undefined || typeof server !== "string" || !/^\w{0,13}$/.test(server)) {
+    return undefined;
+  }
+  return { id, server, database: readCount(field(fields, "database")) ?? 0 };
+}
+
+/** The state as it is written. */
+export function toStored(cluster: Cluster): object {
+  const { servers, ...rest } = cluster;
+  if (servers === undefined) return cluster;
+  const rows = servers.map(({ server, database, key, id }) => {
+    const head = `@server ${server} ${database}`;
+    const whole = `${head} ${key === id ? "" : digest(key)} ${id}`;
+    return isId(whole)
+      ? { id: whole }
+      : { id: `${head} ${digest(key)} `, ...(key === id ? {} : { longId: id }) };
+  });
+  return { ...rest, endpoints: [...rest.endpoints, ...rows] };
+}
+
+function itemsOf(fields: Fields, name: string, limit: number): readonly unknown[] {
+  const value = field(fields, name);
+  return Array.isArray(value) ? value.slice(0, limit) : [];
+}
+
+function textOf(entry: unknown, name: string): string {
+  return readId(field(fieldsOf(entry) ?? {}, name)) ?? "";
+}
+
+/** The state that was written; `undefined`: it is unusable. */
+export function fromStored(value: unknown): Cluster | undefined {
+  const fields = fieldsOf(value) ?? {};
+  const entries = itemsOf(fields, "endpoints", MAX_ENDPOINTS + MAX_SERVERS);
+  const rows = entries.filter((one) => ROW.test(textOf(one, "id")));
+  const plain = toCluster({ ...fields, endpoints: entries.filter((one) => !rows.includes(one)) });
+  if (plain === undefined || rows.length === 0) return plain;
+  const others = itemsOf(fields, "otherAssignments", MAX_ASSIGNMENTS).flatMap((one) =>
+    toAssigned(one) ?? []
+  );
+  const cluster = { ...plain, ...given("otherAssignments", plain.assignment && others) };
+  const keys = keysInUse(cluster);
+  const servers = readList(rows, MAX_SERVERS, (row) => toRow(row, keys), ({ key }) => key);
+  return { ...cluster, servers, lists: itemsOf(fields, "lists", MAX_LISTS).filter(isId) };
+}
+
+function toRow(row: Fields, keys: readonly string[]): StoredServer {
+  const [, server = "", database, hash = "", shortId] = ROW.exec(textOf(row, "id")) ?? [];
+  const id = shortId || textOf(row, "longId");
+  // Where nothing is stored under the key, any unused key will do.
+  const key = hash === "" ? id : keys.find((one) => digest(one) === hash) ?? hash;
+  return { id: id || key, server, database: Number(database), key };
+}

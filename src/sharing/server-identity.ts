@@ -1,0 +1,82 @@
+/**
+ * A client's access to its store: each request names the servers behind the client's ids, and each answer is translated
+ * to those ids. A store that knows no servers, such as an earlier release's coordinator, goes by the ids.
+ *
+ * @module
+ */
+
+import type { ServerName, Snapshot } from "../model/shared-state.ts";
+import type { LeasingStore, Store, StrongStore } from "../ports/store.ts";
+import { readSnapshot } from "./rules/codec.ts";
+import { databasesOf, serverNames } from "./rules/identity/server-name.ts";
+import { withOwnIds } from "./rules/identity/translate-snapshot.ts";
+import { merge } from "./rules/merge.ts";
+import { isLeasing, isStrong } from "./shared-state.ts";
+import type { SharedState, SharingClient } from "./state.ts";
+
+function namesOf({ endpoints }: SharingClient): readonly ServerName[] | undefined {
+  return serverNames(
+    [...endpoints.values()].map(({ member: { endpoint }, connector }) => ({ endpoint, connector })),
+  );
+}
+
+/** The store, as this client uses it. */
+export function withServerNames(
+  client: SharingClient,
+  store: Store,
+): Store | StrongStore | LeasingStore {
+  function exchange<T>(message: T, send: (named: T) => Promise<Snapshot>): Promise<Snapshot> {
+    const servers = namesOf(client);
+    return servers === undefined
+      ? send(message)
+      : Promise.resolve(send({ ...message, servers })).then((answer) => translated(client, answer));
+  }
+  const advisory: Store = {
+    name: store.name,
+    consistency: store.consistency,
+    sync: (report, terms) => exchange(report, (named) => store.sync(named, terms)),
+  };
+  if (!isStrong(store)) return advisory;
+  const strong: StrongStore = {
+    ...advisory,
+    consistency: "strong",
+    command: (command, terms) => exchange(command, (named) => store.command(named, terms)),
+    claim(request, terms) {
+      const servers = namesOf(client);
+      return store.claim({ ...request, ...(servers && { servers }) }, terms);
+    },
+  };
+  if (!isLeasing(store)) return strong;
+  return {
+    ...strong,
+    lease: (request) => store.lease({ ...request, name: leaseName(client, request.name) }),
+    unlease: (request) => store.unlease({ ...request, name: leaseName(client, request.name) }),
+  } satisfies LeasingStore;
+}
+
+function translated(client: SharingClient, answer: Snapshot): Snapshot {
+  const snapshot = readSnapshot(answer);
+  const { sharedState } = client;
+  if (snapshot === undefined || sharedState === undefined) return answer;
+  const last = sharedState.untranslated;
+  if (last?.origin !== snapshot.origin || last.version <= snapshot.version) {
+    sharedState.untranslated = snapshot;
+  }
+  return withOwnIds({ ...answer, ...snapshot }, namesOf(client));
+}
+
+/** Each database has leases of its own. The first one shares them with earlier releases. */
+function leaseName(client: SharingClient, name: string): string {
+  const [database = 1] = databasesOf(
+    namesOf(client) ?? [],
+    client.sharedState?.untranslated?.servers ?? [],
+  );
+  return database === 1 ? name : `${name}-${database}`;
+}
+
+/** Translates the last snapshot again, after the client's endpoints have changed. */
+export function translateAgain(client: SharingClient, sharedState: SharedState): void {
+  const { beliefs, untranslated } = sharedState;
+  if (beliefs === undefined || untranslated?.servers === undefined) return;
+  sharedState.beliefs = merge(beliefs, withOwnIds(untranslated, namesOf(client)), beliefs.takenAt);
+}
