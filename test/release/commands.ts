@@ -28,6 +28,8 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run simulate -- --failovers 100 --seed 1",
   "npm run simulate -- --seconds 3 --restores",
   "npm run simulate -- --seconds 3 --platform",
+  "npm run simulate -- --quotas --hours 2 fresh object",
+  "npm run simulate -- --one-call --hyperdrive 1/s",
   "npm run differential -- --minutes 0.2 --seed 1 --keep-going",
   "npm run differential -- --surface pool --topology direct --seed 123",
   "npm run chaos -- --minutes 0.3 --seed 7",

@@ -70,7 +70,7 @@ export const OTHER_DAYS: readonly Day[] = [
 
 export interface DayResult {
   readonly failed: number;
-  /** The quotas that were used at all, scaled to 24 hours. */
+  /** The quotas that were used at all. A run of less than 24 hours is continued at the rate of its second half. */
   readonly used: readonly { quota: Quota; count: number; ratio: number }[];
 }
 
@@ -103,9 +103,12 @@ export async function playDay(day: Day, hours: number, seed: number): Promise<Da
       world.invoke(region(), (ctx) => scheduled({}, {}, ctx));
     });
   }
+  await world.runUntil(endMs / 2);
+  const atHalf = structuredClone(world.usage);
   await world.runUntil(endMs);
   const used = (Object.keys(FREE_PER_DAY) as Quota[]).map((quota) => {
-    const count = world.usage[quota] * 24 / hours;
+    const perHour = (world.usage[quota] - atHalf[quota]) / (hours / 2);
+    const count = world.usage[quota] + perHour * (24 - hours);
     return { quota, count, ratio: count / FREE_PER_DAY[quota] };
   });
   return { failed: visitor.failed, used: used.filter(({ count }) => count > 0) };

@@ -73,7 +73,7 @@ function kvNamespace(world: World): KvNamespace {
 }
 
 /** Answers as `adapters/stores/redis/script.ts` does, and counts EVAL and each command inside it. */
-function upstash(world: World): UpstashClient {
+function upstash(world: World): UpstashClient & { hmget(key: string): Promise<unknown> } {
   const { usage } = world;
   const send = link(world, REQUESTS_PER_SECOND);
   const states = new Map<string, { readonly mark: number; readonly text: string }>();
@@ -103,6 +103,12 @@ function upstash(world: World): UpstashClient {
   }
 
   return {
+    hmget: (key) =>
+      send(() => {
+        usage.redisCommands++;
+        const was = states.get(key);
+        return was === undefined ? [null, null] : [`${was.mark}`, was.text];
+      }),
     eval: (_script, [key = ""], args) =>
       send(() => {
         usage.redisCommands += 3; // EVAL, TIME, HMGET
