@@ -202,13 +202,13 @@ const config: OxlintConfig = {
     {
       files: [
         "*.config.ts",
-        "test/{http,requests,workerd}/**/*-worker.ts",
+        "test/{fleet,http,requests,workerd}/**/*-worker.ts",
         "test/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
         "bench/workloads/pages-worker.ts",
         "bench/requests/requests-worker.ts",
         "bench/worker/programs/*-worker.ts",
-        "examples/{workers,hono-drizzle}/worker.ts",
+        "examples/{demo,workers,hono-drizzle}/worker.ts",
         "examples/next/app/*.tsx",
         "examples/vercel-edge/api/*.ts",
       ],

@@ -42,6 +42,8 @@ export const HELP: string = `Usage: npm run demo -- [options]
 
 Builds a PostgreSQL primary with two streaming replicas in a temporary folder, sends reads and
 writes through holdfast, and kills, slows, freezes and fails over the servers meanwhile.
+Then, for ten seconds, fresh isolates of a Cloudflare Worker meet a frozen replica, with and without
+the Durable Object.
 
   --seconds <n>   length of the timeline, ${MIN_SECONDS} to ${MAX_SECONDS} (default 30)
   --readers <n>   callers that read, 1 to ${MAX_CALLERS} (default ${READERS})

@@ -9,11 +9,13 @@ import { whyNoCluster } from "../../test/cluster/mod.ts";
 import { type DemoOptions, HELP, parse } from "./args.ts";
 import { type Audience, runDemo } from "./demo.ts";
 import { runEndless } from "./endless.ts";
+import { failedReads, reportIsolates, runIsolates } from "./isolates.ts";
 import { paceFor, paceInWords } from "./pace.ts";
 import { report, reportUpkeep } from "./report.ts";
 import { openScreen } from "./screen.ts";
 import { plainLine } from "./table.ts";
 import { promisesKept } from "./tally.ts";
+import { runStep } from "./timeline.ts";
 import { line } from "./words.ts";
 
 const REDRAW_MS = 250;
@@ -44,16 +46,16 @@ async function serveUntil(signal: AbortSignal, options: DemoOptions): Promise<nu
   return isKept ? 0 : 1;
 }
 
-/** Runs the timeline once and returns the exit code. */
+/** Runs the timeline and the second act, and returns the exit code. */
 async function runOnce(signal: AbortSignal, options: DemoOptions): Promise<number> {
   const audience = audienceFor(options);
   const result = await runDemo(options, audience, signal).finally(() => audience.close());
-  console.log(
-    options.json
-      ? JSON.stringify(result, null, 2)
-      : ["", ...reportUpkeep(result), ...report(result)].join("\n"),
-  );
-  return promisesKept(result) && result.readErrors === 0 ? 0 : 1;
+  const print = options.json ? () => {} : console.log;
+  print(["", ...reportUpkeep(result), ...report(result)].join("\n"));
+  const isolates = await runStep("fresh isolates", () => runIsolates(print, signal));
+  print(reportIsolates(isolates).join("\n"));
+  if (options.json) console.log(JSON.stringify({ ...result, isolates }, null, 2));
+  return promisesKept(result) && result.readErrors + failedReads(isolates) === 0 ? 0 : 1;
 }
 
 async function main(options: DemoOptions): Promise<number> {

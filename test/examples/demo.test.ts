@@ -41,11 +41,15 @@ describe.skipIf(whyNoCluster())("the demo", { timeout: 240_000 }, () => {
       /^failover by command/,
       /^replica\d follows replica\d/,
       /^primary is back, as a replica/,
+      /^replica1 frozen/,
     ].map((step) => expect.stringMatching(step)));
     expect(stdout).toMatch(/^reads +[1-9]\d*, failed 0,/m);
     expect(stdout).toMatch(/^lost +0$/m);
     expect(stdout).toMatch(/^first write +\d+ ms after the primary was killed$/m);
-    expect(stdout).toMatch(/No read failed\.\nEverything acknowledged is in the database\.\n$/);
+    expect(stdout).toMatch(/No read failed\.\nEverything acknowledged is in the database\.\n/);
+    expect(stdout).toMatch(/^isolate +no store +with the Durable Object$/m);
+    expect(stdout.match(/^ +\d+( +\w+ +\d+ ms ?■*){2}$/gm)).toHaveLength(16);
+    expect(stdout).toMatch(/No isolate's read failed\.\n$/);
   });
 
   test("prints only its result with --json, and reads go on without a primary", async () => {
@@ -62,6 +66,8 @@ describe.skipIf(whyNoCluster())("the demo", { timeout: 240_000 }, () => {
     expect(result.acknowledged).toBeGreaterThan(0);
     // More than those that were in flight when the primary was killed.
     expect(result.readsDuringOutage).toBeGreaterThan(2);
+    const read = { ms: expect.any(Number), server: expect.stringMatching(/^(replica2|primary)$/) };
+    expect(result.isolates.at(-1)).toEqual({ frozen: true, withoutStore: read, withObject: read });
     expect(code).toBe(0);
   });
 

@@ -52,7 +52,8 @@ export function parse(argv: readonly string[]): Options | string {
   }
 }
 
-function chosen<T extends string>(
+/** The names that a repeatable option selects, by default all. Throws for an unknown name. */
+export function chosen<T extends string>(
   option: string,
   given: readonly string[] | undefined,
   all: readonly T[],

@@ -38,6 +38,7 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm ci --prefix test/matrix/node-22 && npm run test:matrix -- --write",
   "npm run test:platforms -- --event kill --way haproxy",
   "npm run test:platforms -- --update",
+  "npm run test:fleet -- --event frozen --setup node-redis --distance near",
   ...PARTS.map((part) => `npm run bench -- --quick --only ${part}`),
   "npm run bench -- --quick --only throughput --runtime node --workload mixed --json",
   "npm run bench -- --quick --only workloads --section node",

@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
+import { build, type BuildOptions } from "esbuild";
 import { NODE_MODULES } from "./node-modules.ts";
 
 const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
@@ -26,12 +26,12 @@ function names(): Record<string, string> {
 export async function bundle(
   entry: URL,
   packages: Readonly<Record<string, string>> = {},
+  overrides: BuildOptions = {},
 ): Promise<string> {
   const { outputFiles: [file] } = await build({
     entryPoints: [fileURLToPath(entry)],
     absWorkingDir: ROOT,
     bundle: true,
-    write: false,
     format: "esm",
     target: "es2022",
     // As wrangler does.
@@ -41,6 +41,8 @@ export async function bundle(
     alias: { ...names(), ...packages },
     plugins: [NODE_MODULES],
     logLevel: "silent",
+    ...overrides,
+    write: false,
   });
   if (file === undefined) throw new Error(`esbuild made nothing of ${entry.href}`);
   return file.text;

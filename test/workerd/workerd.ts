@@ -40,6 +40,10 @@ export interface WorkerdOptions {
   readonly flags?: readonly string[];
   /** Names of the `WorkerEntrypoint` classes it exports: each is a service binding to isolate 0. */
   readonly services?: readonly string[];
+  /** Names of Worker Loader bindings, with which the worker starts further isolates. */
+  readonly loaders?: readonly string[];
+  /** A folder that keeps the data of Durable Objects and KV for the next start. */
+  readonly dataFolder?: string;
   /** Hyperdrive bindings: where each leads to. workerd hands on what is sent, without a pool or a cache. */
   readonly hyperdrives?: Readonly<Record<string, string>>;
   /** Whether the worker has `gc()`. workerd warns of an RPC result that nobody disposed only when it is collected. */
@@ -139,6 +143,7 @@ export async function startWorkerd(options: WorkerdOptions): Promise<Workerd> {
     telemetry: { enabled: false },
     log: new NoOpLog(),
     logRequests: false,
+    ...options.dataFolder === undefined ? {} : { resourcePersistencePath: options.dataFolder },
     unsafeInspectDurableObjects: true,
     handleStructuredLogs: ({ message }: { readonly message: string }) => {
       // With another flag for V8, workerd cannot use the code that was compiled for it, and says so.
@@ -177,6 +182,7 @@ function workerOf(isolate: number, contents: string, options: WorkerdOptions): W
         ...(options.services ?? []).map((
           name,
         ) => [name, { type: "worker", worker: nameOf(0), exportName: name }]),
+        ...(options.loaders ?? []).map((name) => [name, { type: "worker-loader" }]),
         ...kv.map((name) => [name, { type: "kv", id: name }]),
         ...objects.map((name) => [
           name,

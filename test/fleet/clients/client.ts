@@ -1,0 +1,15 @@
+/** The application's client: a list of URLs, a read preference and a store. */
+
+import { connect } from "../../../adapters/postgres/mod.ts";
+import type { Holdfast, Store } from "../../../mod.ts";
+
+export function createClient(
+  { urls, maxLagMs }: { readonly urls: readonly string[]; readonly maxLagMs?: number | undefined },
+  store: Store | undefined,
+): Holdfast {
+  const mode = "secondaryPreferred";
+  return connect(urls, {
+    readPreference: maxLagMs === undefined ? mode : { mode, maxLagMs },
+    ...store && { store },
+  });
+}

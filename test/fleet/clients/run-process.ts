@@ -1,0 +1,15 @@
+/** The life of a process: one call, `close()`, and an exit that leaves no time for anything else. */
+
+import process from "node:process";
+import type { Store } from "../../../mod.ts";
+import { createClient } from "./client.ts";
+import { callOnce, type Invocation } from "./invocation.ts";
+
+export async function runProcess(openStore: (invocation: Invocation) => Store): Promise<never> {
+  const invocation: Invocation = JSON.parse(process.argv[2] ?? "");
+  const store = invocation.store === "none" ? undefined : openStore(invocation);
+  const db = createClient(invocation, store);
+  console.log(JSON.stringify(await callOnce(invocation, (text, params) => db.query(text, params))));
+  await db.close();
+  process.exit(0);
+}
