@@ -24,8 +24,8 @@ export interface IsolateRound {
 }
 
 const HEALTHY_ROUNDS = 2;
-const ROUNDS = 16;
-const ROUND_MS = 450;
+const ROUNDS = 14;
+const ROUND_MS = 400;
 const MS_PER_BLOCK = 30;
 const MAX_BLOCKS = 14;
 

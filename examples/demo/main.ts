@@ -9,7 +9,6 @@ import { whyNoCluster } from "../../test/cluster/mod.ts";
 import { type DemoOptions, HELP, parse } from "./args.ts";
 import { type Audience, runDemo } from "./demo.ts";
 import { runEndless } from "./endless.ts";
-import { failedReads, reportIsolates, runIsolates } from "./isolates.ts";
 import { paceFor, paceInWords } from "./pace.ts";
 import { report, reportUpkeep } from "./report.ts";
 import { openScreen } from "./screen.ts";
@@ -52,6 +51,8 @@ async function runOnce(signal: AbortSignal, options: DemoOptions): Promise<numbe
   const result = await runDemo(options, audience, signal).finally(() => audience.close());
   const print = options.json ? () => {} : console.log;
   print(["", ...reportUpkeep(result), ...report(result)].join("\n"));
+  // Loading workerd's tools would delay the start of the first act.
+  const { failedReads, reportIsolates, runIsolates } = await import("./isolates.ts");
   const isolates = await runStep("fresh isolates", () => runIsolates(print, signal));
   print(reportIsolates(isolates).join("\n"));
   if (options.json) console.log(JSON.stringify({ ...result, isolates }, null, 2));

@@ -48,7 +48,7 @@ describe.skipIf(whyNoCluster())("the demo", { timeout: 240_000 }, () => {
     expect(stdout).toMatch(/^first write +\d+ ms after the primary was killed$/m);
     expect(stdout).toMatch(/No read failed\.\nEverything acknowledged is in the database\.\n/);
     expect(stdout).toMatch(/^isolate +no store +with the Durable Object$/m);
-    expect(stdout.match(/^ +\d+( +\w+ +\d+ ms ?■*){2}$/gm)).toHaveLength(16);
+    expect(stdout.match(/^ +\d+( +\w+ +\d+ ms ?■*){2}$/gm)).toHaveLength(14);
     expect(stdout).toMatch(/No isolate's read failed\.\n$/);
   });
 

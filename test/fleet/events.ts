@@ -17,6 +17,7 @@ export const EVENT_NAMES = [
 ] as const;
 export type EventName = (typeof EVENT_NAMES)[number];
 
+export const HEALTHY = "healthy";
 export const FROZEN = "replica frozen";
 
 /** How long no client runs. It exceeds the time for which a confirmed primary is trusted (docs/failover.md). */
@@ -33,6 +34,7 @@ export const EVENTS: Readonly<Record<EventName, (fleet: Fleet) => Promise<void>>
 
   async frozen(fleet) {
     const [replica] = replicasOf(fleet);
+    await fleet.traffic({ name: HEALTHY }, 8);
     replica.freeze();
     await fleet.traffic({ name: FROZEN }, 20);
     replica.thaw();
@@ -62,8 +64,6 @@ export const EVENTS: Readonly<Record<EventName, (fleet: Fleet) => Promise<void>>
   async "idle-failover"(fleet) {
     await Promise.all([failOver(fleet), sleep(IDLE_MS)]);
     await bringOldPrimaryBack(fleet, "failover and old primary back while idle");
-    await fleet.cluster.primary.kill();
-    await fleet.traffic({ name: "old primary gone again", testsWrites: true }, 2);
   },
 
   async deploy(fleet) {

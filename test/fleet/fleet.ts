@@ -47,7 +47,7 @@ export async function play(
   await cluster.waitCaughtUp();
   await using fleet = new Fleet(cluster, options);
   await fleet.start();
-  await fleet.traffic({ name: "healthy" }, 2);
+  await fleet.traffic({ name: "first calls" }, 2);
   await event(fleet);
   const rows = await fleet.primary.query<{ key: string }>("select key from note");
   return fleet.calls.map((call) => ({

@@ -3,7 +3,7 @@
 import { mean } from "../../bench/figure.ts";
 import { textOf } from "../../scripts/page-table.ts";
 import type { StoreName } from "./clients/invocation.ts";
-import { FROZEN } from "./events.ts";
+import { FROZEN, HEALTHY } from "./events.ts";
 import {
   type CheckedCall,
   groupsOf,
@@ -54,9 +54,7 @@ export function shortTable(calls: readonly CheckedCall[]): string {
 
 function slowdownOf(calls: readonly CheckedCall[], distance: Distance): string {
   const reads = calls.filter((call) => isRead(call) && call.distance === distance);
-  const phases = ["healthy", FROZEN].map((name) =>
-    reads.filter(({ phase }) => phase.name === name)
-  );
+  const phases = [HEALTHY, FROZEN].map((name) => reads.filter(({ phase }) => phase.name === name));
   if (phases.some((phase) => phase.length === 0)) return "";
   return `${phases.map((phase) => whole(mean(durationsOf(phase)))).join(" → ")} ms`;
 }
