@@ -12,11 +12,12 @@ import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
+import { awaitConfirmation } from "./confirm-primary.ts";
 import { decideRetry } from "./decide-retry.ts";
 import { pause } from "./retry-pause.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
-import { reportGivenUp, reportSuccess } from "../health/record-attempt.ts";
+import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";
 import { classifyAttempt } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
@@ -62,6 +63,12 @@ async function run<R>(client: CallClient, operation: Operation): Promise<Result<
         continue;
       }
       try {
+        ready = awaitConfirmation(chosen, operation); // a write: is it still the primary?
+        if (ready !== undefined) {
+          reportOvertaken(client, chosen, operation.circuitRound);
+          await ready;
+          continue;
+        }
         return succeed(await attemptOnce<R>(client, chosen, operation), chosen, operation);
       } catch (thrown) {
         const retry = retryOrThrow(thrown, chosen, operation);

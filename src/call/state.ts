@@ -49,8 +49,28 @@ export interface CallScope extends HealthScope {
     readonly probes: Map<HealthEndpoint, Promise<ProbeResult>>;
     /** The last question to each endpoint about the connections in use (`lost-connection.ts`). */
     readonly idleQueries: WeakMap<HealthEndpoint, IdleQuestion>;
+    readonly confirmation: Confirmation;
   };
   poolOf(endpoint: HealthEndpoint): Pool;
+}
+
+/** Whether writes may go to the primary (`confirm-primary.ts`). */
+export interface Confirmation {
+  /** Until then they may without a further look, as long as the topology is this one. */
+  renewAt: number;
+  topology: CallClient["topology"] | undefined;
+  round: ConfirmationRound | undefined;
+}
+
+/** The rivals of the primary are being asked. */
+export interface ConfirmationRound {
+  readonly since: number;
+  /** When the wait for silent rivals ends at the latest. */
+  silentBy: number;
+  /** The functions that wake the calls, in the order of their arrival. */
+  readonly waiting: Set<() => void>;
+  /** Calls wait, or were woken and have not gone on yet. */
+  holdsCalls?: boolean;
 }
 
 /** One question to the server, about all connections in use on an endpoint. */

@@ -216,6 +216,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     positions: new Map(),
     missedBookmark: undefined,
     withheldClaim: undefined,
+    roleCheck: { checkedAt: -Infinity, stage: "asking", stageAt: -Infinity },
     reportsNoPosition: false,
     rejoinStatus: undefined,
     wantedAt: -Infinity,

@@ -74,6 +74,7 @@ export function nothingPending(): IoScope["pending"] {
     primarySearch: undefined,
     positionQueries: { underway: undefined, next: undefined },
     idleQueries: new WeakMap(),
+    confirmation: { renewAt: -Infinity, topology: undefined, round: undefined },
   };
 }
 

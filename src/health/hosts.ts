@@ -10,9 +10,7 @@ import type { Failure } from "../model/failure.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { isSameServer } from "../topology/rules/members.ts";
 import { updateTopology } from "../topology/update-topology.ts";
-import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
-
-type Probe = (scope: HealthScope, endpoint: HealthEndpoint) => Promise<unknown>;
+import type { HealthClient, HealthEndpoint } from "./state.ts";
 
 /** The hosts of the endpoint with this id, in their order. An endpoint with one address is its own only host. */
 export function hostsOf<E extends HealthEndpoint>(
@@ -66,50 +64,6 @@ export function spareAttempts(
 /** Whether a search may find a host for a read: some get none before their role is known (`routing/rules/hosts.ts`). */
 export function hasUnknownHost({ topology }: HealthClient): boolean {
   return topology.members.some((m) => m.endpoint.host !== undefined && m.role === "unknown");
-}
-
-/**
- * The first search of a process without background tasks, if it has one endpoint: the hosts are asked one after the other, as
- * libpq does. A login at each would cost every new isolate, and its request has few connections. Resolves to whether a host
- * is the primary; `undefined`: this is another search.
- */
-export function askHostsInTurn(scope: HealthScope, probe: Probe): Promise<boolean> | undefined {
-  const { runtime, topology: { members } } = scope.client;
-  const of = members[0]?.endpoint.host?.of;
-  const isFirst = members.every((m) => m.endpoint.host?.of === of && m.generation === undefined);
-  if (runtime.background || of === undefined || !isFirst) return undefined;
-  return firstPrimary(scope, hostsOf(scope.client, of.id), probe);
-}
-
-async function firstPrimary(
-  scope: HealthScope,
-  hosts: readonly HealthEndpoint[],
-  probe: Probe,
-): Promise<boolean> {
-  for (const host of hosts) {
-    if (isUnasked(host)) await probe(scope, host);
-    if (host.member.role === "primary") return host.member.absence === undefined;
-  }
-  return false;
-}
-
-function isUnasked({ member }: HealthEndpoint): boolean {
-  return member.said === undefined && member.absence === undefined;
-}
-
-/** Probes the hosts before this one, if it claims to be the first primary: the first round then waits for them. */
-export function askEarlierHosts(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  report: RoleReport,
-  probe: Probe,
-): void {
-  if (report.role !== "primary" || scope.client.topology.epoch > 0) return;
-  const hosts = hostsOf(scope.client, declaredId(endpoint.id));
-  if (hosts.some(({ member }) => member.role === "primary")) return;
-  for (const host of hosts.slice(0, hosts.indexOf(endpoint)).filter(isUnasked)) {
-    scope.keep(probe(scope, host));
-  }
 }
 
 /**

@@ -9,7 +9,7 @@
  * @module
  */
 
-import { askEarlierHosts, takesTurn } from "./hosts.ts";
+import { takesTurn } from "./hosts.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Check } from "../model/event.ts";
 import { isBarred } from "../model/role-event.ts";
@@ -32,11 +32,17 @@ import {
   askRivals,
   isRepeatedPrimaryClaim,
 } from "../topology/split-brain.ts";
-import { endRoundIfHeard, GRACE_MS, holdClaim, isEarlyClaim } from "../topology/first-round.ts";
+import {
+  endRoundIfHeard,
+  holdClaim,
+  isEarlyClaim,
+  isUnasked,
+  noteStage,
+} from "../topology/first-round.ts";
+import { rivalsOf } from "../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "./record-attempt.ts";
 import { updateRejoinStatus } from "../topology/rejoin-status.ts";
 import { ANSWERED_PROBE, updateHealth } from "./health-state.ts";
-import { wait } from "../async/abortable-wait.ts";
 import { isRemoved } from "./is-monitored.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
@@ -86,7 +92,8 @@ export async function isAlive(scope: HealthScope, endpoint: HealthEndpoint): Pro
  * unless the login brings its answer.
  */
 export function needsFirstReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
-  return endpoint?.member.role === "unknown" && endpoint.member.said === undefined &&
+  return (endpoint?.member.role === "unknown" || endpoint?.roleCheck.isWanted === true) &&
+    endpoint.member.said === undefined &&
     endpoint.sharedProbe.since === undefined && !client.isMonitoring;
 }
 
@@ -157,6 +164,7 @@ async function probeAndApply(
   const startedAt = typeof how === "string" ? client.runtime.clock.now() : how.askedAt;
   const { round } = endpoint.circuit;
   const doubt = reportSlowPrimary(scope, endpoint);
+  noteStage(client, endpoint, "asking");
   const asked = await probeConnection(scope, endpoint, how, onDone);
   doubt?.cancel();
   if (scope.over || isRemoved(client, endpoint)) return asked;
@@ -170,6 +178,11 @@ async function probeAndApply(
     ...(failed === undefined ? {} : { failed }),
   });
   noteWriteRefusal(client, endpoint, found);
+  if (found !== NO_NEWS && !(found.alive && found.report !== undefined)) {
+    // A probe that took longer was frozen with its process.
+    const latest = startedAt + client.settings.pool.connectTimeoutMs;
+    noteChecked(endpoint, Math.min(client.runtime.clock.now(), latest));
+  }
   if (!found.alive) {
     applySilence(client, endpoint);
     const { kind } = classifyFailure(found.failure, endpoint.connector.dialect);
@@ -185,13 +198,13 @@ async function probeAndApply(
   }
   const { report } = found;
   if (report === undefined) return found;
-  await probeDeclaredPrimary(scope, endpoint, report);
-  askEarlierHosts(scope, endpoint, report, probe);
   const { probes } = scope.pending;
   const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
-  const isApplied = isEarlyClaim(scope, endpoint, report, probes)
-    ? await holdClaim(scope, endpoint, probes, apply)
+  const isApplied = isEarlyClaim(client, endpoint, report)
+    ? await applyAfterRivals(scope, endpoint, apply)
     : apply();
+  noteChecked(endpoint, startedAt);
+  endpoint.roleCheck.storedTimeline = undefined;
   if (isApplied) {
     endRoundIfHeard(scope, endpoint, probes);
     askRivals(scope, endpoint, (id) => {
@@ -241,29 +254,25 @@ function noteWriteRefusal(
 }
 
 /**
- * Probes the declared primary before another endpoint's claim to be the primary is believed. A
- * replica's address that leads to another cluster, or to a restored backup, reaches a primary too,
- * and would get writes.
+ * Asks the other endpoints before a first claim is believed. It may be that of an old primary, of a
+ * restored backup or of another cluster.
  */
-async function probeDeclaredPrimary(
+function applyAfterRivals(
   scope: HealthScope,
   endpoint: HealthEndpoint,
-  { role, system }: RoleReport,
-): Promise<void> {
-  const { client } = scope;
-  if (role !== "primary" || system === undefined || endpoint.member.endpoint.role === "primary") {
-    return;
+  apply: () => boolean,
+): Promise<boolean> {
+  const all = [...scope.client.endpoints.values()];
+  const rivals = rivalsOf(endpoint, all);
+  noteStage(scope.client, endpoint, "answered");
+  for (const other of all.filter(isUnasked)) {
+    if (rivals.includes(other) || other.member.role === "primary") scope.keep(probe(scope, other));
   }
-  const declared = [...client.endpoints.values()].find((other) => {
-    const { role: believed, endpoint: declared, said, absence, draining } = other.member;
-    const isDeclared = believed === "primary" || declared.role === "primary";
-    return isDeclared && other !== endpoint && said === undefined && absence === undefined &&
-      !draining;
-  });
-  // A declared primary that died must not hold up its successor for long.
-  if (declared !== undefined) {
-    await wait(scope, undefined, GRACE_MS, probe(scope, declared));
-  }
+  return holdClaim(scope, endpoint, scope.pending.probes, apply);
+}
+
+function noteChecked({ roleCheck }: HealthEndpoint, at: number): void {
+  roleCheck.checkedAt = Math.max(roleCheck.checkedAt, at);
 }
 
 /**

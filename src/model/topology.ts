@@ -62,6 +62,8 @@ export interface PrimaryClaim {
   readonly since: number;
   /** Whether the server was known as a replica before. If so, it was promoted. */
   readonly wasReplica: boolean;
+  /** @internal When it last reported that. */
+  readonly replicaAt?: number | undefined;
   /** Its `transactions`, `replicatedAt` and `forkedAt` at that time (`RoleReport`). */
   readonly transactions: number | undefined;
   readonly replicatedAt: number | undefined;
@@ -85,6 +87,8 @@ export interface Trend {
   readonly steadySince: number;
   /** The servers that have answered at its address, latest first. */
   readonly servers: readonly string[];
+  /** @internal When the latest of them first answered in place of another. */
+  readonly restartedAt?: number | undefined;
   /** Whether its address leads to several servers at a time, as a load balancer's does. */
   readonly isBalanced: boolean;
   /** Whether the next connection may lead to a primary: the last one did, or one of its several servers is one. */

@@ -399,6 +399,8 @@ export interface Connector {
   readonly scalesToZero?: boolean;
   /** @internal What a store knows the server by. Absent: by the endpoint's id. */
   readonly serverAddress?: ServerAddress | undefined;
+  /** @internal The provider fails over behind the address, so the endpoint is never promoted in place of another. */
+  readonly hasFixedRole?: boolean;
   /** The address at which replicas reach this server (`host:port`). Absent: unknown. */
   readonly followAt?: string;
   /**

@@ -47,7 +47,7 @@ function endpointReportOf(endpoint: SharingEndpoint, now: number): EndpointRepor
   const { member, shared } = endpoint;
   const { role, generation, confirmedAt } = member;
   const knowsRole = confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
-    (role === "primary" || role === "replica");
+    (role === "primary" || (role === "replica" && member.claim === undefined));
   const { lagMs } = member.load;
   const knowsLag = lagMs !== undefined && shared.ownLag;
   return {

@@ -37,6 +37,7 @@ export function applyRoles(
     return role !== undefined && role.at > commandedAt && !(isReader && role.role === "primary");
   });
   const primaries = latestPrimaries(words);
+  for (const belief of beliefs.endpoints) noteStoredRole(client, belief, primaries);
   for (const { id, role } of words) {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || role === undefined) continue;
@@ -46,6 +47,26 @@ export function applyRoles(
     const isDisputed = role.role === "primary" && primaries.length > 1;
     updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
     if (contradicts(endpoint, role)) requestProbe(client, sharedState, endpoint, role);
+  }
+}
+
+/** What others found confirms a primary, or puts it in doubt, by its age (`topology/rules/confirmation.ts`). */
+function noteStoredRole(
+  { endpoints }: SharingClient,
+  { id, role, phase, openedAt }: Belief,
+  primaries: readonly string[],
+): void {
+  const endpoint = endpoints.get(id);
+  if (endpoint === undefined) return;
+  const { roleCheck, member: { said } } = endpoint;
+  roleCheck.storedAt = Math.max(
+    role?.role === "replica" ? role.at : -Infinity,
+    phase === "open" ? openedAt : -Infinity,
+  );
+  // It outlasts the snapshot: this client's own report of an old primary would displace it there.
+  if (role?.role !== "primary") roleCheck.storedTimeline = undefined;
+  else if (primaries.includes(id) && role.at > (said?.at ?? -Infinity)) {
+    roleCheck.storedTimeline = role.generation;
   }
 }
 

@@ -7,32 +7,39 @@
 
 import { wait } from "../async/abortable-wait.ts";
 import type { RoleReport } from "../model/role-report.ts";
+import { answerBy, type ProbeStage } from "./rules/confirmation.ts";
 import type { FirstRound, TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";
 
-/** How long the other endpoints may still answer once one reports itself the primary (our choice). */
-export const GRACE_MS = 200;
+/** How often a wait for probes looks at their stages, which may change in another request (our choice). */
+export const RECHECK_MS = 50;
 
 /** The endpoints whose probes are under way. */
 type Probes = ReadonlyMap<TopologyEndpoint, unknown>;
 
-/** Whether the report is a claim to be the first primary, and others may yet contest it. */
+/** Notes how far the endpoint's probe has come. */
+export function noteStage(
+  { runtime }: TopologyClient,
+  { roleCheck }: TopologyEndpoint,
+  stage: ProbeStage,
+): void {
+  roleCheck.stage = stage;
+  roleCheck.stageAt = runtime.clock.now();
+}
+
+/** Whether the report would make the endpoint the first primary, and others may contest that. */
 export function isEarlyClaim(
-  scope: TopologyScope,
-  endpoint: TopologyEndpoint,
-  { role, generation }: RoleReport,
-  probes: Probes,
+  { topology: { epoch, members } }: TopologyClient,
+  { member }: TopologyEndpoint,
+  { role, generation, system }: RoleReport,
 ): boolean {
-  const { epoch, members } = scope.client.topology;
-  const of = endpoint.member.endpoint.host?.of;
-  // Without generations there is no contest, but hosts still have an order.
-  if (role !== "primary" || epoch > 0 || (generation === undefined && of === undefined)) {
-    return false;
-  }
-  const isTaken = members.some((m) =>
-    m.role === "primary" && (of === undefined || m.endpoint.host?.of === of)
-  );
-  return !isTaken &&
-    ((scope.firstRound?.claims.size ?? 0) > 0 || isAnyAwaited(scope, endpoint, probes));
+  // Without a generation or a system identifier there is no contest, but hosts still have an order.
+  return role === "primary" && epoch === 0 && member.role !== "primary" && members.length > 1 &&
+    (generation ?? system ?? member.endpoint.host) !== undefined;
+}
+
+/** Whether the endpoint has neither answered a probe nor failed one. */
+export function isUnasked({ member }: TopologyEndpoint): boolean {
+  return member.said === undefined && member.absence === undefined;
 }
 
 /** Holds a claim until the round ends. Resolves to what `apply` returns then. */
@@ -42,15 +49,15 @@ export async function holdClaim(
   probes: Probes,
   apply: () => boolean,
 ): Promise<boolean> {
-  const now = scope.client.runtime.clock.now();
   const round = scope.firstRound?.claims.size
     ? scope.firstRound
-    : scope.firstRound = { claims: new Map(), until: now + GRACE_MS };
+    : scope.firstRound = { claims: new Map(), since: scope.runtime.clock.now() };
   const applied = new Promise<boolean>((resolve) =>
     round.claims.set(endpoint, () => resolve(apply()))
   );
-  endRoundIfHeard(scope, endpoint, probes);
-  await wait(scope, undefined, Math.max(0, round.until - now), applied);
+  while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
+    await wait(scope, undefined, RECHECK_MS, applied);
+  }
   applyClaims(scope.client, round);
   return await applied;
 }
@@ -62,19 +69,20 @@ export function endRoundIfHeard(
   probes: Probes,
 ): void {
   const round = scope.firstRound;
-  if (round?.claims.size && !isAnyAwaited(scope, endpoint, probes)) {
+  if (round?.claims.size && !isAnyAwaited(scope, round, endpoint, probes)) {
     applyClaims(scope.client, round);
   }
 }
 
 function isAnyAwaited(
-  { firstRound }: TopologyScope,
+  { runtime }: TopologyScope,
+  { claims, since }: FirstRound,
   endpoint: TopologyEndpoint,
   probes: Probes,
 ): boolean {
   return [...probes.keys()].some((one) =>
-    one !== endpoint && one.member.said === undefined && one.member.absence === undefined &&
-    one.member.endpoint.access !== "readOnly" && firstRound?.claims.has(one) !== true
+    one !== endpoint && isUnasked(one) && one.member.endpoint.access !== "readOnly" &&
+    !claims.has(one) && runtime.clock.now() < answerBy(one.roleCheck, since)
   );
 }
 

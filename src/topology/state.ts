@@ -11,6 +11,7 @@ import type { ReadPreference } from "../model/read-preference.ts";
 import type { Member } from "../model/topology.ts";
 import type { PoolClient, PoolEndpoint, PoolScope, PoolSettings } from "../pool/state.ts";
 import type { PositionHistory } from "../time/position-history.ts";
+import type { RoleCheck } from "./rules/confirmation.ts";
 import type { RejoinStatus } from "./rules/rejoin-status.ts";
 import type { PrimaryPolicy } from "./rules/sole-primary.ts";
 import type { RoleReport } from "../model/role-report.ts";
@@ -47,6 +48,8 @@ export interface TopologyEndpoint extends PoolEndpoint {
   readonly shared: { readonly probedAt: number };
   /** Its claim to be the primary, while that is not applied (`same-server.ts`). */
   withheldClaim: WithheldClaim | undefined;
+  /** When it was last asked for its role. */
+  readonly roleCheck: RoleCheck;
   /** How far its changes had come, while it is the primary. */
   positionHistory: PositionHistory;
   /**
@@ -86,7 +89,7 @@ export interface TopologyOperation extends ObservabilityOperation {
 /** The claims that are held, each with the function that applies it. */
 export interface FirstRound {
   readonly claims: Map<TopologyEndpoint, () => void>;
-  readonly until: number;
+  readonly since: number;
 }
 
 /** A claim to be the primary that was not applied, and since when it is known. */

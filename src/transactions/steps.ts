@@ -6,6 +6,7 @@
  */
 
 import { attempt } from "../call/attempt.ts";
+import { awaitConfirmation } from "../call/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { runOptionsFor } from "../call/operation.ts";
 import type { Operation } from "../call/state.ts";
@@ -119,7 +120,10 @@ export class Steps {
     const whole = this.#whole;
     whole.attempts = 1;
     whole.circuitRound = this.#endpoint.circuit.round;
-    return attempt<Row>(this.#scope.client, this.#endpoint, whole).then(
+    const { client } = this.#scope;
+    const answered = awaitConfirmation(this.#endpoint, whole)
+      ?.then(() => attempt<Row>(client, this.#endpoint, whole), (thrown) => this.#giveUp(thrown));
+    return (answered ?? attempt<Row>(client, this.#endpoint, whole)).then(
       (answer) => this.#ended(this.#outcome?.answers ?? [answer]),
       (thrown: unknown) => {
         const outcome = this.#outcome;
@@ -129,6 +133,14 @@ export class Steps {
         this.failed = { thrown, ...this.#failedStep(thrown) };
       },
     );
+  }
+
+  /** As an attempt that is given up: steps that were sent with the login may still run on the connection. */
+  #giveUp(thrown: unknown): never {
+    const { pinnedConnection: pinned } = this.#calls[0] as PinnedCall;
+    if (pinned.lease) this.#scope.poolOf(this.#endpoint).destroy(pinned.lease, "abandoned");
+    pinned.lease = undefined;
+    throw thrown;
   }
 
   /** Reports the steps, and makes their results. Those before `from` get none, and `failed.at` counts from there. */

@@ -409,6 +409,7 @@ export class TransactionConnection {
       await steps.send();
       const { failed, operations } = steps;
       if (failed?.at === 0 && this.state === "open") {
+        if (this.#isReplaced(endpoint)) return await this.#beginAgain(begin, "destroy");
         const retry = () => retryQuery(operations[0], endpoint, failed.thrown);
         return await this.#beginAgain(
           begin,

@@ -74,6 +74,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     problems,
     serverAddress: { hosts: [`${host}:${port}`], database, user, options },
     scalesToZero: target.scalesToZero,
+    hasFixedRole: true,
     // The new connector inherits no state: no pending cancel requests, lag measurements or list of refused queries.
     renew: () => connectorTo(target, problems),
     connect: problems.length > 0 ? refuseToConnect("neon", problems) : createConnect(target),

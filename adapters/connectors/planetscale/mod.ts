@@ -72,6 +72,7 @@ function connectorTo(
       target: target.isReplica ? "replica" : undefined,
     },
     scalesToZero: false,
+    hasFixedRole: true,
     // The new connector starts without cached sessions or health check state.
     renew: () => connectorTo(target, problems),
     connect: problems.length > 0 ? refuse(problems) : createConnect(target),

@@ -6,11 +6,11 @@
 
 import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/abortable-wait.ts";
-import { askHostsInTurn } from "../../health/hosts.ts";
-import { probe } from "../../health/probe.ts";
-import { GRACE_MS } from "../../topology/first-round.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
+
+/** How long a search goes on once the known primary has answered (our choice). */
+const GRACE_MS = 200;
 
 /**
  * Probes all endpoints for the primary, in one search at a time. Resolves when all have answered or timed out, or a moment
@@ -18,7 +18,7 @@ import type { FailoverScope } from "../state.ts";
  */
 export function searchPrimary(scope: FailoverScope): Promise<void> {
   const { client, pending } = scope;
-  pending.primarySearch ??= inTurnOrAll(scope).then(() => {
+  pending.primarySearch ??= allOrFirst(scope).then(() => {
     pending.primarySearch = undefined;
     client.searchedAt = client.runtime.clock.now();
     admitWaiting(client);
@@ -40,11 +40,6 @@ export function connectDuringSearch(scope: FailoverScope): void {
   void pool.growTowards(pool.permits.most - 1, "first need");
 }
 
-function inTurnOrAll(scope: FailoverScope): Promise<void> {
-  const inTurn = askHostsInTurn(scope, probe);
-  return inTurn?.then((isFound) => isFound ? undefined : allOrFirst(scope)) ?? allOrFirst(scope);
-}
-
 function allOrFirst(scope: FailoverScope): Promise<void> {
   const { clock } = scope.client.runtime;
   const startedAt = clock.now();
@@ -56,13 +51,9 @@ function allOrFirst(scope: FailoverScope): Promise<void> {
     for (const looking of looks) {
       void looking.then(async ({ alive, endpoint }) => {
         if (!alive || endpoint.member.role !== "primary") return;
-        // A claim that was held in the first round has used up some of the time.
-        const until = scope.firstRound?.until ?? -Infinity;
-        await wait(
-          scope,
-          undefined,
-          until > startedAt ? Math.max(0, until - clock.now()) : GRACE_MS,
-        );
+        // A claim of the first round has waited for the other endpoints already.
+        const wasHeld = (scope.firstRound?.since ?? -Infinity) >= startedAt;
+        await wait(scope, undefined, wasHeld ? 0 : GRACE_MS);
         resolve();
       });
     }

@@ -16,8 +16,10 @@
  * takes them and lacks nothing.
  *
  * A client that has just met both has no past to compare with. Instead of rules 2 and 3 it takes
- * the one with more transactions. It also takes a newer one that has far more of them although
- * replicas follow the other: they may not have been repointed after a failover.
+ * the newer generation, and of one generation the one with more transactions: stray writes must not
+ * make an old primary win. So does a client that has missed the promotion. The first also takes a
+ * newer one with far more transactions although replicas follow the other: they may not have been
+ * repointed after a failover.
  *
  * @module
  */
@@ -33,6 +35,8 @@ export interface Contest {
   readonly firstRoundUntil?: number | undefined;
 }
 
+/** For how long the answers of its rivals confirm a primary (our choice): no platform fails over much faster. */
+export const CONFIRMED_MS = 5_000;
 /**
  * Two primaries first seen within this time were met together: it is not known when either was
  * promoted (our choice: a probe interval).
@@ -88,11 +92,11 @@ export function decideContest(contest: Contest, now: number): "newer" | "older" 
   if (older !== undefined && areSeenTogether(newer, older, now)) {
     const more = transactionsLead(contest);
     if (lead < 0) return !isSame && more > FAR_MORE ? "newer" : "older";
-    return lead > 0 || more > 0 || (more === 0 && !isSame) ? "newer" : "older";
+    return lead > 0 || more > 0 || !isSame ? "newer" : "older";
   }
   if (isSame) return "older";
   if (lead !== 0) return lead > 0 ? "newer" : "older";
-  return lacksAny(contest) ? "older" : "newer";
+  return lacksAny(contest) && !mayBeStray(contest) ? "older" : "newer";
 }
 
 /** The endpoints that have to answer first: their earlier reports are what is in question. */
@@ -180,6 +184,18 @@ function transactionsLead({ newer, older, replicas }: Contest): number {
   ];
   const most = Math.max(0, ...others.map(transactionsOf));
   return most === 0 ? 1 : transactionsOf(newer) - most;
+}
+
+/**
+ * Whether all that only the older one has may have been written after a failover that this client missed: it was not
+ * looking, or the older one was restarted meanwhile.
+ */
+function mayBeStray({ newer: { claim }, older }: Contest): boolean {
+  if (claim?.replicaAt === undefined || claim.hadMore) return false;
+  if (older?.trend === undefined || older.absence !== undefined) return false;
+  const { restartedAt = -Infinity } = older.trend;
+  return claim.since - claim.replicaAt > CONFIRMED_MS ||
+    (restartedAt > claim.replicaAt && restartedAt < claim.since + CONFIRMED_MS);
 }
 
 function lacksAny(contest: Contest): boolean {

@@ -31,7 +31,7 @@ export interface PrimaryPolicy {
 /** An address that moves may lead to the old server and the new one in turn (our choice). */
 export const SETTLE_MS = 2_000;
 /** A primary that is restarted, or a switchover, is usually back within this time (our choice). */
-const BRIEF_MS = 10_000;
+export const BRIEF_MS = 10_000;
 /**
  * While the platform can still promote a replica that has more: Patroni does after its `ttl` and
  * `loop_wait`, 30 and 10 s.

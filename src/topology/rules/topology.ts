@@ -231,7 +231,17 @@ function claimOf(
   const wasReplica = last?.role === "replica";
   const hadMore = wasReplica && ((last.replicatedAt ?? 0) > (replicatedAt ?? Infinity) ||
     (trend?.replicated ?? 0) > (transactions ?? Infinity));
-  return { generation, since: now, wasReplica, transactions, replicatedAt, forkedAt, hadMore };
+  const replicaAt = wasReplica ? before?.at : undefined;
+  return {
+    generation,
+    since: now,
+    wasReplica,
+    replicaAt,
+    transactions,
+    replicatedAt,
+    forkedAt,
+    hadMore,
+  };
 }
 
 /**

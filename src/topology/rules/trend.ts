@@ -27,6 +27,7 @@ export function nextTrend(
   return {
     steadySince: isSteady ? steadySince : now,
     servers: [...new Set([server ?? [], servers].flat())].slice(0, MAX_SERVERS),
+    restartedAt: last !== undefined && last.server !== server ? now : trend?.restartedAt,
     isBalanced,
     reachesPrimary: role === "primary" || (isBalanced && trend?.reachesPrimary === true),
     replicated: Math.max(transactions, isIdle ? replicated : 0),

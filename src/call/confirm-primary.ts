@@ -1,0 +1,201 @@
+/**
+ * Confirms the primary against its rivals before a write (`topology/rules/confirmation.ts`). The rivals are probed while
+ * the write's connection logs in. A client that writes steadily renews its confirmation beside its writes.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import { probe } from "../health/probe.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { RECHECK_MS } from "../topology/first-round.ts";
+import {
+  answerBy,
+  awaitedReports,
+  confirmedAt,
+  doubtedUntil,
+  isOutranked,
+  isUnheard,
+  knownAt,
+  RENEW_MS,
+  rivalsOf,
+} from "../topology/rules/confirmation.ts";
+import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
+import { aborted } from "./attempt-failures.ts";
+import { unsent } from "./local-failure.ts";
+import { closedUnderway } from "./prepare-operation.ts";
+import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
+
+/** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
+const PAUSE_MS = 500;
+
+/**
+ * What the call has to wait for before it is sent to the endpoint; `undefined`: nothing. The endpoint may have lost its
+ * role by then. Rejects as an attempt does that was not sent.
+ */
+export function awaitConfirmation(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+): Promise<void> | undefined {
+  const { scope, now, pinnedConnection } = operation;
+  const { confirmation } = scope.pending;
+  if (now < confirmation.renewAt && confirmation.topology === scope.client.topology) {
+    return undefined;
+  }
+  if (endpoint.member.role !== "primary") return undefined;
+  const writes = operation.work === "write" || operation.safety === "write" ||
+    pinnedConnection?.needsPrimary === true;
+  // No call overtakes a write that waits.
+  const mustWait = confirmation.round?.holdsCalls === true ||
+    (writes && !checkAndRenew(scope, endpoint, now));
+  // A transaction may begin with the login: it waits before it uses an answer (`transactions/steps.ts`).
+  if (!mustWait || pinnedConnection?.onLogin !== undefined) return undefined;
+  return confirmation.round && join(confirmation.round, endpoint, operation);
+}
+
+/** Whether the primary is confirmed. Begins a round if it is not, or not for long. */
+function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): boolean {
+  const { client: { endpoints, topology }, pending: { confirmation } } = scope;
+  const rivals = rivalsOf(primary, endpoints.values());
+  const isOpen = isInDoubt(primary, rivals, now) ||
+    awaitedReports(topology, primary, rivals).length > 0;
+  const at = isOpen ? -Infinity : confirmedAt(primary, rivals);
+  confirmation.topology = topology;
+  confirmation.renewAt = at + RENEW_MS;
+  if (now < confirmation.renewAt) return true;
+  // A round that was frozen with its process has old answers.
+  if (confirmation.round === undefined || now - confirmation.round.since > RENEW_MS) {
+    primary.roleCheck.isWanted = true;
+    confirmation.round = { since: now, silentBy: Infinity, waiting: new Set() };
+    scope.keep(runRound(scope, primary, confirmation.round));
+  }
+  confirmation.renewAt = Math.min(now + PAUSE_MS, at + CONFIRMED_MS);
+  return now < confirmation.renewAt;
+}
+
+function isInDoubt(
+  primary: HealthEndpoint,
+  rivals: readonly HealthEndpoint[],
+  now: number,
+): boolean {
+  const { roleCheck } = primary;
+  roleCheck.doubtedSince = isOutranked(primary, rivals) ? roleCheck.doubtedSince ?? now : undefined;
+  return now < doubtedUntil(roleCheck);
+}
+
+function join(
+  round: ConfirmationRound,
+  endpoint: HealthEndpoint,
+  operation: Operation,
+): Promise<void> {
+  const { scope, signal, now, deadlineAt, pinnedConnection } = operation;
+  const { clock } = scope.runtime;
+  const pool = scope.poolOf(endpoint);
+  round.holdsCalls = true;
+  // A silent rival must not use up a short timeout.
+  round.silentBy = Math.min(round.silentBy, (now + deadlineAt) / 2);
+  if (pinnedConnection?.lease === undefined) {
+    void pool.growTowards(scope.connectionBudget ? round.waiting.size + 1 : 1, "first need");
+  }
+  return new Promise((resolve, reject) => {
+    const end = (error = scope.over ? closedUnderway(operation) as Error : undefined): void => {
+      timer.cancel();
+      round.waiting.delete(end);
+      if (signal !== undefined) pool.abortListeners.delete(signal, listener);
+      operation.now = clock.now();
+      if (error === undefined) return resolve();
+      round.holdsCalls = round.waiting.size > 0;
+      operation.attempts ||= 1;
+      operation.endpoint = endpoint;
+      reject(error);
+    };
+    const listener = { abort: () => end(aborted(false)) };
+    const timer = clock.after(
+      deadlineAt - now,
+      () => end(unsent("timeout", "another endpoint may have become the primary")),
+    );
+    round.waiting.add(end);
+    if (signal?.aborted === true) listener.abort();
+    else if (signal !== undefined) pool.abortListeners.add(signal, listener);
+  });
+}
+
+/** A probe of a round. `underWay` is absent when it has ended. */
+interface Question {
+  readonly askedAt: number;
+  readonly isRepeated: boolean;
+  underWay: Promise<unknown> | undefined;
+}
+
+/** Asks until the primary is confirmed or has lost its role, then lets the calls go on in their order. Never rejects. */
+async function runRound(
+  scope: CallScope,
+  primary: HealthEndpoint,
+  round: ConfirmationRound,
+): Promise<void> {
+  const { client, pending: { confirmation }, runtime: { clock } } = scope;
+  const asked = new Map<HealthEndpoint, Question>();
+  // The write's own connect comes first: a request has few connections.
+  await Promise.resolve();
+  const goesOn = (): boolean =>
+    !scope.over && confirmation.round === round && primary.member.role === "primary";
+  while (goesOn() && askWhatIsOpen(scope, primary, round, asked)) {
+    const answers = [...asked.values()].flatMap(({ underWay }) => underWay ?? []);
+    const leftMs = round.silentBy - clock.now();
+    const limitMs = leftMs > 0 ? Math.min(leftMs, RECHECK_MS) : RECHECK_MS;
+    await wait(scope, undefined, limitMs, Promise.race(answers));
+    // A later write takes a doubt up again.
+    if (round.waiting.size === 0 && answers.length === 0) break;
+  }
+  if (confirmation.round !== round) return;
+  const isConfirmed = goesOn() && round.waiting.size > 0;
+  if (round.waiting.size === 0) return void (confirmation.round = undefined);
+  const { topology } = client;
+  const wake = (): void => round.waiting.forEach((end) => end());
+  // This runs right before the first call that is woken. One that comes sooner still queues behind them.
+  void Promise.resolve().then(() => {
+    const renewAt = isConfirmed ? clock.now() + PAUSE_MS : -Infinity;
+    Object.assign(confirmation, { round: undefined, topology, renewAt });
+    wake();
+  });
+  wake();
+}
+
+/** Probes the endpoints whose answers are missing. Returns whether there is anything to wait for. */
+function askWhatIsOpen(
+  scope: CallScope,
+  primary: HealthEndpoint,
+  { since, silentBy }: ConfirmationRound,
+  asked: Map<HealthEndpoint, Question>,
+): boolean {
+  const { endpoints, topology, runtime } = scope.client;
+  const now = runtime.clock.now();
+  // The first question may join a probe from before it was needed, so there may be a second one.
+  const isAsking = (endpoint: HealthEndpoint): boolean => {
+    const last = asked.get(endpoint);
+    if (last?.underWay !== undefined) return true;
+    if (last?.isRepeated === true) return false;
+    const underWay = probe(scope, endpoint).then(() => question.underWay = undefined);
+    const question: Question = { askedAt: now, isRepeated: last !== undefined, underWay };
+    asked.set(endpoint, question);
+    scope.keep(underWay);
+    return true;
+  };
+  const rivals = rivalsOf(primary, endpoints.values());
+  let isOpen = false;
+  for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
+    if (isAsking(rival) && now < answerBy(rival.roleCheck, since, silentBy)) isOpen = true;
+    else rival.roleCheck.checkedAt = since;
+  }
+  for (const id of awaitedReports(topology, primary, rivals)) {
+    const endpoint = endpoints.get(id);
+    if (endpoint !== undefined && isAsking(endpoint)) isOpen = true;
+  }
+  if (!isInDoubt(primary, rivals, now)) return isOpen;
+  for (const rival of rivals.filter(isUnheard)) {
+    if (now - (asked.get(rival)?.askedAt ?? -Infinity) < PAUSE_MS) continue;
+    asked.delete(rival);
+    isAsking(rival);
+  }
+  return true;
+}

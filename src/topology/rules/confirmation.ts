@@ -1,0 +1,124 @@
+/**
+ * A declared, listed, remembered or stored role is a hint with an age: a write needs a primary whose rivals were asked
+ * within `CONFIRMED_MS`, by this client or by another one that told the store. Pure; `call/confirm-primary.ts` asks, and
+ * `primary-contest.ts` decides if a rival claims the role.
+ *
+ * @module
+ */
+
+import type { Member, Topology } from "../../model/topology.ts";
+import { undecidedBy } from "./primary-claims.ts";
+import { CONFIRMED_MS } from "./primary-contest.ts";
+import { BRIEF_MS } from "./sole-primary.ts";
+
+/** A write renews a confirmation of this age, and does not wait for that. */
+export const RENEW_MS: number = CONFIRMED_MS / 2;
+
+/** How long a server may be silent at each stage of a probe before a write goes on without its answer (our choices). */
+const PATIENCE_MS = {
+  /** Over an open connection: a probe gives that up sooner, and connects. */
+  asking: 1_000,
+  /** More than a round trip between continents. */
+  connecting: 450,
+  /** The connector tells nothing before the login is complete, which takes up to six round trips. */
+  loggingIn: 2_000,
+  answering: 1_500,
+  /** Its claim waits for the other servers (`first-round.ts`). */
+  answered: BRIEF_MS,
+} as const;
+
+export type ProbeStage = keyof typeof PATIENCE_MS;
+
+/** When an endpoint was asked for its role. Plain data, which requests share. */
+export interface RoleCheck {
+  /** When the last question was put that it has answered, or has left unanswered for long enough. */
+  checkedAt: number;
+  /** The stage of its latest probe, and since when. */
+  stage: ProbeStage;
+  stageAt: number;
+  /** When another client last found it a replica, or down. */
+  storedAt?: number;
+  /** The timeline on which another client found it the primary, unless it has answered this one since. */
+  storedTimeline?: number | undefined;
+  /** Of a primary: since when a newer timeline is known whose primary does not answer. */
+  doubtedSince?: number | undefined;
+  /** Of a primary: a write has waited for its confirmation. */
+  isWanted?: boolean;
+}
+
+/** An endpoint, as far as this rule needs it. */
+export interface Contender {
+  readonly member: Member;
+  readonly roleCheck: Readonly<RoleCheck>;
+  readonly connector: { readonly scalesToZero?: boolean; readonly hasFixedRole?: boolean };
+}
+
+/** The endpoints that may have been promoted in this one's place. A database that sleeps is not woken for that. */
+export function rivalsOf<E extends Contender>(primary: E, all: Iterable<E>): E[] {
+  return [...all].filter(({ member, connector }) =>
+    member !== primary.member && member.endpoint.access !== "readOnly" && !member.draining &&
+    connector.scalesToZero !== true && connector.hasFixedRole !== true
+  );
+}
+
+/** The time of the oldest answer on which the primary's role rests; `Infinity`: it has no rival. */
+export function confirmedAt({ member }: Contender, rivals: readonly Contender[]): number {
+  const appointedAt = member.appointed === true ? member.confirmedAt : undefined;
+  return Math.max(appointedAt ?? -Infinity, Math.min(...rivals.map(knownAt)));
+}
+
+/** When this client or another one last asked the rival. */
+export function knownAt({ roleCheck: { checkedAt, storedAt = -Infinity } }: Contender): number {
+  return Math.max(checkedAt, storedAt);
+}
+
+/** The ids of the endpoints whose reports are needed to decide a rival's claim, or to compare timelines. */
+export function awaitedReports(
+  topology: Topology,
+  primary: Contender,
+  rivals: readonly Contender[],
+): readonly string[] {
+  const claimants = rivals.map(({ member }) => member).filter(({ role, said, absence }) =>
+    role !== "primary" && said?.report.role === "primary" && absence === undefined
+  );
+  const { said, absence, endpoint } = primary.member;
+  const isNeeded = said === undefined && absence === undefined &&
+    (claimants.length > 0 || missingTimeline(rivals) > 1);
+  return isNeeded ? [endpoint.id] : claimants.flatMap((m) => undecidedBy(topology, m.endpoint.id));
+}
+
+/** Whether a rival that does not answer may be the primary of a newer timeline, which is known to exist. */
+export function isOutranked({ member }: Contender, rivals: readonly Contender[]): boolean {
+  return member.appointed !== true && missingTimeline(rivals) > (member.generation ?? Infinity);
+}
+
+/** Until when writes wait for that rival. Then the only living primary is followed, as in `sole-primary.ts`. */
+export function doubtedUntil({ doubtedSince = -Infinity }: RoleCheck): number {
+  return doubtedSince + BRIEF_MS;
+}
+
+/** Whether the last question to the endpoint brought no report. */
+export function isUnheard({ member: { said, absence }, roleCheck }: Contender): boolean {
+  return said === undefined || absence !== undefined || said.at < roleCheck.checkedAt;
+}
+
+/** The newest timeline that the store or a replica tells of, and whose primary this client has not met; 0: none. */
+function missingTimeline(rivals: readonly Contender[]): number {
+  if (!rivals.some(isUnheard)) return 0;
+  const newest = Math.max(...rivals.map((one) => {
+    if (isUnheard(one)) return one.roleCheck.storedTimeline ?? 0;
+    const { receiving, timeline = 0 } = one.member.said?.report ?? {};
+    return receiving === true && one.member.role !== "foreign" ? timeline : 0;
+  }));
+  return rivals.some(({ member }) => member.generation === newest) ? 0 : newest;
+}
+
+/**
+ * Until when a probe's answer is waited for, by one who has needed it `since` then. `latest` applies to a server that has
+ * given no sign of life.
+ */
+export function answerBy({ stage, stageAt }: RoleCheck, since: number, latest = Infinity): number {
+  // An older probe was cut off with its request, or frozen with its process.
+  const until = (stageAt > since - CONFIRMED_MS ? stageAt : since) + PATIENCE_MS[stage];
+  return stage === "answering" || stage === "answered" ? until : Math.min(until, latest);
+}
