@@ -33,9 +33,6 @@ export type ClientOptions =
  * roles, all targets after the first count as replicas. The first counts as the primary if it uses holdfast's own
  * driver without Hyperdrive; otherwise its role is detected. `readPreference` decides whether reads go to replicas.
  *
- * If an old primary can come back at the first address after a failover, the first writes may go there. Use
- * `createHoldfast` without roles then (docs/failover.md#split-brain).
- *
  * @throws an `OptionError` that lists every invalid option
  *
  * @example

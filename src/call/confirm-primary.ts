@@ -8,7 +8,7 @@
 import { wait } from "../async/abortable-wait.ts";
 import { probe } from "../health/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { RECHECK_MS } from "../topology/first-round.ts";
+import { isUnasked, RECHECK_MS } from "../topology/first-round.ts";
 import {
   answerBy,
   awaitedReports,
@@ -175,6 +175,7 @@ function askWhatIsOpen(
     const last = asked.get(endpoint);
     if (last?.underWay !== undefined) return true;
     if (last?.isRepeated === true) return false;
+    endpoint.roleCheck.isWanted = true;
     const underWay = probe(scope, endpoint).then(() => question.underWay = undefined);
     const question: Question = { askedAt: now, isRepeated: last !== undefined, underWay };
     asked.set(endpoint, question);
@@ -182,6 +183,8 @@ function askWhatIsOpen(
     return true;
   };
   const rivals = rivalsOf(primary, endpoints.values());
+  // An operator's choice holds against a rival of its own timeline, once that is known.
+  if (primary.member.appointed === true && isUnasked(primary) && isAsking(primary)) return true;
   let isOpen = false;
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
     if (isAsking(rival) && now < answerBy(rival.roleCheck, since, silentBy)) isOpen = true;

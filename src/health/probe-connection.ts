@@ -29,6 +29,7 @@ import { noResponse } from "../pool/pool-failure.ts";
 import { isRemoved } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../async/with-timeout.ts";
 import { saidBy } from "../outcomes/error-details.ts";
+import { followLogin, noteStage } from "../topology/first-round.ts";
 import { recordError } from "./unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
 
@@ -147,7 +148,10 @@ async function askIdle(
   context: ProbeContext,
 ): Promise<ProbeResult | undefined> {
   try {
+    const askedAt = context.bound.clock.now();
     const result = await runChecks(scope.client, endpoint, lease.connection, context);
+    // The next write may need it again.
+    if (endpoint.roleCheck.isWanted === true) lease.heardAt = askedAt;
     const { role } = endpoint.member;
     context.onDone(() => {
       const pool = scope.poolOf(endpoint);
@@ -228,11 +232,14 @@ async function openAndAsk(
   const keep = scope.connectionBudget && ((work: Promise<unknown>) => scope.keep(work));
   const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
   const { counts } = endpoint.pool;
-  // Only the first time: the login's own time would count as the endpoint's latency.
-  const asksRole = endpoint.member.said === undefined && (context.depth === "full" ? "full" : true);
-  const connectBound = { ...bound, limitMs, counts, asksRole } as const;
+  // The login's own time would count as the endpoint's latency: later only where a write may wait for the answer.
+  const isUrgent = endpoint.member.said === undefined || endpoint.roleCheck.isWanted === true;
+  const asksRole = isUrgent && (context.depth === "full" ? "full" : true);
+  const onProgress = followLogin(scope.client, endpoint);
+  const connectBound = { ...bound, limitMs, counts, asksRole, onProgress } as const;
   const connection = await openConnection(endpoint.connector, connectBound, keep);
   noteConnect(scope.client, endpoint, startedAt);
+  noteStage(scope.client, endpoint, "answering");
   try {
     const atLogin = connection.loginReport;
     const result = await runChecks(scope.client, endpoint, connection, { ...context, atLogin });

@@ -272,6 +272,7 @@ function applyAfterRivals(
 }
 
 function noteChecked({ roleCheck }: HealthEndpoint, at: number): void {
+  roleCheck.isWanted = false;
   roleCheck.checkedAt = Math.max(roleCheck.checkedAt, at);
 }
 

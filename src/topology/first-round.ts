@@ -26,15 +26,31 @@ export function noteStage(
   roleCheck.stageAt = runtime.clock.now();
 }
 
+/** The steps of a connect that a frozen server takes too: the socket is asked for, and its kernel accepts it. */
+const SOCKET_STEPS = 2;
+
+/** A probe connects. Returns its `ConnectOptions.onProgress`. */
+export function followLogin(client: TopologyClient, endpoint: TopologyEndpoint): () => void {
+  let steps = 0;
+  noteStage(client, endpoint, "loggingIn");
+  return () => noteStage(client, endpoint, ++steps > SOCKET_STEPS ? "answering" : "connecting");
+}
+
 /** Whether the report would make the endpoint the first primary, and others may contest that. */
 export function isEarlyClaim(
   { topology: { epoch, members } }: TopologyClient,
   { member }: TopologyEndpoint,
   { role, generation, system }: RoleReport,
 ): boolean {
-  // Without a generation or a system identifier there is no contest, but hosts still have an order.
-  return role === "primary" && epoch === 0 && member.role !== "primary" && members.length > 1 &&
-    (generation ?? system ?? member.endpoint.host) !== undefined;
+  if (role !== "primary" || epoch > 0 || member.role === "primary" || members.length === 1) {
+    return false;
+  }
+  const of = member.endpoint.host?.of;
+  const isTaken = members.some((m) =>
+    m.role === "primary" && (of === undefined || m.endpoint.host?.of === of)
+  );
+  // A declared primary says which database is meant. Without generations, hosts still have an order.
+  return system !== undefined || (!isTaken && (generation ?? of) !== undefined);
 }
 
 /** Whether the endpoint has neither answered a probe nor failed one. */

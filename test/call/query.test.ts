@@ -95,7 +95,7 @@ describe("query() retries", () => {
     const s = stage();
     s.a.die();
     const answer = s.db.query(INSERT);
-    await s.clock.advance(2);
+    await s.clock.advance(4);
     s.a.revive();
     expect((await s.clock.runUntil(answer)).attempts).toBe(2);
     expect(s.a.statements).toEqual([INSERT]);

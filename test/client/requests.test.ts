@@ -54,6 +54,7 @@ describe("with request-scoped I/O", () => {
 
   test("a request's calls use at most five connections, leaving one for health checks", async () => {
     const s = requestStage(place, { balance: "roundRobin" });
+    await place.clock.runUntil(place.request(() => s.db.discover()).answer);
     let most = 0;
     const count = (): Reply => {
       most = Math.max(most, s.a.open + s.b.open + s.c.open);
@@ -156,6 +157,7 @@ describe("with request-scoped I/O", () => {
   describe("a manual failover", () => {
     test("delays the writes of other requests until it completes", async () => {
       const s = requestStage(place);
+      await place.clock.runUntil(place.request(() => s.db.discover()).answer);
       const handover = place.request(() => s.db.failover("a", "b"));
       const writes = requests(
         place,

@@ -366,7 +366,7 @@ test("isolate and release reach processes that list one host or several for the 
   }
 });
 
-test("a new isolate skips the hosts listed after the primary, and follows a failover", async () => {
+test("a new isolate asks every host once, and follows a failover", async () => {
   using place = new RequestPlatform();
   const { clock } = place;
   const { a, b, c } = threeHosts(clock);
@@ -375,7 +375,7 @@ test("a new isolate skips the hosts listed after the primary, and follows a fail
   const write = () =>
     clock.runUntil(place.request((ctx) => db.session({ ctx }).query(WRITE)).answer);
   await write();
-  expect([b.connects, a.connects, c.connects]).toEqual([1, 0, 0]);
+  expect([b.connects, a.connects, c.connects]).toEqual([1, 1, 1]);
   b.die();
   promote(c);
   await write();

@@ -78,7 +78,9 @@ test.skipIf(missing).each([2, 1])(
 
     await using fresh = open(cluster, []);
     await fresh.discover();
-    await write(fresh);
+    // Without a replica that follows the primary, a new client takes this for a failover.
+    if (replicas > 1) await write(fresh);
+    else expect(fresh.stats().primary).toBe(restored.name);
     const count = "select count(*)::int as rows from t where id >= 0";
     expect(await primary.query(count)).toEqual([{ rows: written }]);
     expect(await restored.query("select 1 from t where id < 0")).toEqual([]);

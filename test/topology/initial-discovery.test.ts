@@ -53,12 +53,12 @@ describe.each([["one endpoint per server", separate], ["one URL", oneUrl]])(
     );
 
     test.each([0, 1])(
-      "a frozen replica at index %i delays the first write by at most about 200 ms",
+      "a frozen replica at index %i delays the first write by at most about 450 ms",
       async (place) => {
         const p = new Platform();
         const frozen = Object.assign(p.node("replica"), { condition: "silent" });
         const db = p.create(endpoints([p.node("primary")].toSpliced(place, 0, frozen)));
-        expect((await p.write(db)).ms).toBeLessThan(220);
+        expect((await p.write(db)).ms).toBeLessThan(470);
       },
     );
   },
@@ -73,9 +73,9 @@ test("a restored backup that responds first but gets no write causes no history 
 });
 
 test.each(ORDERS)(
-  "a write accepted by a declared old primary is reported as lost (%i, %i and %i ms)",
+  "a write accepted by an old primary beside a silent rival is reported as lost (%i, %i and %i ms)",
   async (...latencies) => {
-    const { p, a, nodes } = twoPrimaries("b", latencies.map((ms, i) => i === 1 ? 300 + ms : ms));
+    const { p, a, nodes } = twoPrimaries("b", latencies.map((ms, i) => i === 1 ? 600 + ms : ms));
     const db = p.create(
       separate(nodes).map((one, i) => ({ ...one, role: i ? "replica" : "primary" })),
     );

@@ -60,7 +60,8 @@ test("an endpoint can be replaced before the new endpoint's first health check",
   await s.clock.advance(1);
   const removed = s.db.removeEndpoint("a");
   expect((await s.clock.runUntil(s.db.query(INSERT), 1_000)).servedBy).toBe("b");
-  expect(await s.clock.runUntil(open, 5_000)).toBe("a");
+  // It had not begun: it waited for the new endpoint's role.
+  expect(await s.clock.runUntil(open, 5_000)).toBe("b");
   await s.clock.runUntil(removed);
   expect(told(s, "returned")).toEqual([]);
 });

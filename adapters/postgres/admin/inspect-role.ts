@@ -44,10 +44,10 @@ const RECEIVER = "from pg_stat_get_wal_receiver() where pid is not null";
 const RECEIVED = `case when standby then (select received_tli ${RECEIVER}) end`;
 const RECEIVING = `case when standby then exists (select ${RECEIVER}) end`;
 /**
- * The WAL position that a standby has received, or 0 if it has received no WAL since it started. Needs no privilege.
+ * The WAL position that the server has received as a standby, or 0 if it has received no WAL since it started. Needs no
+ * privilege.
  */
-const RECEIVED_POSITION = `case when standby
-  then coalesce(pg_last_wal_receive_lsn() - '0/0'::pg_lsn, 0)::text end`;
+const RECEIVED_POSITION = "coalesce(pg_last_wal_receive_lsn() - '0/0'::pg_lsn, 0)::text";
 const REPLAYED_POSITION =
   "case when standby then (pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text end";
 /** The timeline of a standby without a WAL receiver, from its WAL files. */
@@ -164,18 +164,19 @@ export interface RoleQuery {
   read(answer: Answer | Failure): Inspection | undefined;
 }
 
-/**
- * Returns the first role query, which also looks up the user's function privileges. Returns `undefined` if the
- * privileges were already looked up, or if the server is known to refuse the query.
- */
+/** Returns the query with which {@link inspectRole} would begin, or `undefined` if the server is known to refuse it. */
 export function firstRoleQuery(refusals: Refusals, lags?: Lags): RoleQuery | undefined {
   const first = firstQuery(refusals, lags);
-  if (first === undefined || !refusals.allows(first.text)) return undefined;
-  const { text } = first;
+  const query = first ?? nextQuery(refusals, lags);
+  if (query === undefined || !refusals.allows(query.text)) return undefined;
+  const { text } = query;
   return {
     text,
     read(answer) {
-      if (!(answer instanceof Failure)) return firstReport(refusals, firstRow(answer), first, lags);
+      if (!(answer instanceof Failure)) {
+        const row = firstRow(answer);
+        return first ? firstReport(refusals, row, first, lags) : inspection(row, query, lags);
+      }
       if (isRefusal(answer)) refusals.note(text, answer);
       return undefined;
     },
@@ -283,6 +284,7 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       ...numericField("followers", reported.followers),
       ...numericField("position", reported.position),
       ...numericField("forkedAt", reported.forkedAt),
+      ...(reported.forkedAt && reported.receivedPosition === "0" ? { isRestored: true } : {}),
       ...numericField("reportedAt", reported.reportedAt),
     };
   }

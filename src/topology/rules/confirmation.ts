@@ -42,7 +42,7 @@ export interface RoleCheck {
   storedTimeline?: number | undefined;
   /** Of a primary: since when a newer timeline is known whose primary does not answer. */
   doubtedSince?: number | undefined;
-  /** Of a primary: a write has waited for its confirmation. */
+  /** A write needs its report: a login is to ask for it. */
   isWanted?: boolean;
 }
 

@@ -16,9 +16,9 @@
  * takes them and lacks nothing.
  *
  * A client that has just met both has no past to compare with. Instead of rules 2 and 3 it takes
- * the newer generation, and of one generation the one with more transactions: stray writes must not
- * make an old primary win. So does a client that has missed the promotion. The first also takes a
- * newer one with far more transactions although replicas follow the other: they may not have been
+ * the newer generation, as does a client that has missed the promotion: stray writes must not make
+ * an old primary win. More transactions decide within a generation, and against a known backup. A
+ * newer one with far more of them wins although replicas follow the other: they may not have been
  * repointed after a failover.
  *
  * @module
@@ -92,7 +92,9 @@ export function decideContest(contest: Contest, now: number): "newer" | "older" 
   if (older !== undefined && areSeenTogether(newer, older, now)) {
     const more = transactionsLead(contest);
     if (lead < 0) return !isSame && more > FAR_MORE ? "newer" : "older";
-    return lead > 0 || more > 0 || !isSame ? "newer" : "older";
+    return lead > 0 || more > 0 || (!isSame && (more === 0 || !isRestored(newer)))
+      ? "newer"
+      : "older";
   }
   if (isSame) return "older";
   if (lead !== 0) return lead > 0 ? "newer" : "older";
@@ -190,12 +192,17 @@ function transactionsLead({ newer, older, replicas }: Contest): number {
  * Whether all that only the older one has may have been written after a failover that this client missed: it was not
  * looking, or the older one was restarted meanwhile.
  */
-function mayBeStray({ newer: { claim }, older }: Contest): boolean {
+function mayBeStray({ newer, older }: Contest): boolean {
+  const { claim, role } = newer;
+  if (role === "outdated" || isRestored(newer)) return false;
   if (claim?.replicaAt === undefined || claim.hadMore) return false;
   if (older?.trend === undefined || older.absence !== undefined) return false;
   const { restartedAt = -Infinity } = older.trend;
-  return claim.since - claim.replicaAt > CONFIRMED_MS ||
-    (restartedAt > claim.replicaAt && restartedAt < claim.since + CONFIRMED_MS);
+  return claim.since - claim.replicaAt > CONFIRMED_MS || restartedAt > claim.replicaAt;
+}
+
+function isRestored({ said }: Member): boolean {
+  return said?.report.isRestored === true;
 }
 
 function lacksAny(contest: Contest): boolean {
