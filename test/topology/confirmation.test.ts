@@ -47,12 +47,12 @@ describe.each(Object.entries(WRITES))("a %s goes to the new primary", (_, write)
   });
 });
 
-test("a connection that was reserved before the failover sends no write", async () => {
+test("a connection that was reserved before the failover moves with its first write", async () => {
   const { p, a, create, failOver } = pair();
   const reserved = await p.clock.runUntil(create().reserve());
   failOver();
   await p.clock.advance(6_000);
-  expect(await errorOf(p, reserved.query(INSERT))).toMatchObject({ executed: "no" });
+  expect((await p.clock.runUntil(reserved.query(INSERT))).servedBy).toBe("b");
   expect(writesOn(a)).toBe(0);
 });
 
@@ -129,6 +129,17 @@ test.each(["hasFixedRole", "scalesToZero"])("an endpoint with %s is not asked", 
 });
 
 describe("with a store", () => {
+  test("a rival that only others had seen as a replica wins against stray writes", async () => {
+    const { p, b, create, failOver } = pair();
+    b.die();
+    const db = create({ store: new StagedStore(p.clock) });
+    await p.clock.runUntil(db.discover());
+    await p.clock.advance(60_000);
+    b.revive();
+    failOver();
+    expect((await p.write(db)).by).toBe("b");
+  });
+
   test.each([[1_000, "a"], [6_000, "b"]])("a rival's role of %i ms ago: %s", async (agoMs, by) => {
     const { p, create, failOver } = pair();
     const store = new StagedStore(p.clock);

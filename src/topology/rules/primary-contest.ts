@@ -195,10 +195,11 @@ function transactionsLead({ newer, older, replicas }: Contest): number {
 function mayBeStray({ newer, older }: Contest): boolean {
   const { claim, role } = newer;
   if (role === "outdated" || isRestored(newer)) return false;
-  if (claim?.replicaAt === undefined || claim.hadMore) return false;
+  if (claim === undefined || claim.hadMore) return false;
   if (older?.trend === undefined || older.absence !== undefined) return false;
   const { restartedAt = -Infinity } = older.trend;
-  return claim.since - claim.replicaAt > CONFIRMED_MS || restartedAt > claim.replicaAt;
+  const { since, replicaAt = -Infinity } = claim;
+  return since - replicaAt > CONFIRMED_MS || restartedAt > replicaAt;
 }
 
 function isRestored({ said }: Member): boolean {
