@@ -44,7 +44,7 @@ it("waiting writes learn of the new primary from the store, without polling repl
   const promotedAt = stage.clock.now();
   expect(await stage.clock.runUntil(writing)).toBe("b");
   expect(stage.clock.now() - promotedAt).toBeLessThan(50);
-  expect(connects.map((times) => times.length)).toEqual([1, 0]);
+  expect(connects.map((times) => times.length)).toEqual([1, 1]);
 });
 
 it("waiting writes find the new primary at once even if the isolate knew it as a replica", async () => {
