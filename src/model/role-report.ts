@@ -54,8 +54,8 @@ export interface RoleReport {
   readonly position?: number;
   /** On a primary that was a replica: the position up to which its history is its former primary's. */
   readonly forkedAt?: number;
-  /** @internal On a primary: it was recovered from an archive since its start, and has never followed a primary. */
-  readonly isRestored?: boolean;
+  /** @internal On a primary: it has followed another primary since its start. */
+  readonly hasStreamed?: boolean;
   /** On a primary: the time of this report by its own clock, in milliseconds since 1970. */
   readonly reportedAt?: number;
 }

@@ -129,7 +129,7 @@ test.each(["hasFixedRole", "scalesToZero"])("an endpoint with %s is not asked", 
 });
 
 describe("with a store", () => {
-  test("a rival that only others had seen as a replica wins against stray writes", async () => {
+  test("a rival that was never seen as a replica wins against stray writes", async () => {
     const { p, b, create, failOver } = pair();
     b.die();
     const db = create({ store: new StagedStore(p.clock) });

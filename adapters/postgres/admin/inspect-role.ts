@@ -284,7 +284,7 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       ...numericField("followers", reported.followers),
       ...numericField("position", reported.position),
       ...numericField("forkedAt", reported.forkedAt),
-      ...(reported.forkedAt && reported.receivedPosition === "0" ? { isRestored: true } : {}),
+      ...(Number(reported.receivedPosition) > 0 ? { hasStreamed: true } : {}),
       ...numericField("reportedAt", reported.reportedAt),
     };
   }

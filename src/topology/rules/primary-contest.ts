@@ -202,8 +202,9 @@ function mayBeStray({ newer, older }: Contest): boolean {
   return since - replicaAt > CONFIRMED_MS || restartedAt > replicaAt;
 }
 
+/** Whether it has left recovery without having followed a primary, as a backup does. */
 function isRestored({ said }: Member): boolean {
-  return said?.report.isRestored === true;
+  return said?.report.forkedAt !== undefined && said.report.hasStreamed !== true;
 }
 
 function lacksAny(contest: Contest): boolean {

@@ -16,6 +16,8 @@ export interface Server {
   /** When the last transaction that it replicated was made. */
   replicatedAt: number | undefined;
   forkedAt: number | undefined;
+  /** It has received changes since its start. */
+  hasStreamed?: boolean;
   /** The server that it follows; `undefined`: it is a primary. */
   upstream: Server | undefined;
   /** Its replication is stuck. */
@@ -57,6 +59,7 @@ export class Cluster {
       if (upstream === undefined || !receives(one)) continue;
       if (upstream.transactions > one.transactions) one.replicatedAt = now;
       one.transactions = upstream.transactions;
+      one.hasStreamed = true;
       one.timeline = upstream.timeline;
     }
   }
@@ -70,6 +73,7 @@ export class Cluster {
   start(server: Server): void {
     server.isUp = true;
     server.run++;
+    server.hasStreamed = false;
     server.forkedAt = undefined;
     server.replicatedAt = undefined;
   }
@@ -98,6 +102,7 @@ export class Cluster {
       ...common,
       ...(forkedAt === undefined ? {} : { forkedAt }),
       role: "primary",
+      hasStreamed: server.hasStreamed === true,
       generation: timeline,
       position: transactions * BYTES,
       followers: this.servers.filter((one) => one.upstream === server && receives(one)).length,

@@ -160,13 +160,14 @@ class Run {
   }
 
   /**
-   * Whether an old primary runs that has about as many transactions as its successor, or more. To a
-   * process without a past that successor looks like a restored backup.
+   * Whether a replica follows an old primary that has about as many transactions as its successor, or
+   * more. To a process without a past that successor looks like a restored backup.
    */
   #isAmbiguous(): boolean {
     const { lead, others } = this.#cluster;
-    return others.some(({ isUp, upstream, transactions }) =>
-      isUp && upstream === undefined && lead.transactions - transactions <= FAR_MORE
+    return others.some(({ upstream }) =>
+      upstream?.isUp === true && upstream !== lead &&
+      lead.transactions - upstream.transactions <= FAR_MORE
     );
   }
 

@@ -57,7 +57,7 @@ describe("a restored backup beside a running primary", () => {
   });
 
   test("is outdated if it lacks a single transaction, even with no replica to compare", () => {
-    const heard = after(two, [3, "b", promoted(2, 500)], [3, "a", primary(1, 501)]);
+    const heard = after(two, [60, "b", promoted(2, 500)], [60, "a", primary(1, 501)]);
     expect(roles(heard)).toEqual({ a: "primary", b: "outdated" });
   });
 
@@ -238,7 +238,7 @@ describe("a process that starts when there are already two primaries", () => {
     const restored: readonly Word[] = [[0, "a", primary(1, 900)], [
       0,
       "b",
-      primary(2, 450, { isRestored: true }),
+      promoted(2, 450),
     ]];
     const replaced: readonly Word[] = [[0, "a", primary(1, 900)], [0, "b", primary(2, 450)]];
     for (const reverse of [false, true]) {
