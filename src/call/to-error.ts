@@ -23,6 +23,7 @@ import { REQUEST_LIMIT, type ServerReport } from "../model/failure.ts";
 import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
+import { poolerRefusal } from "../outcomes/pooler.ts";
 import { redact } from "../outcomes/redact.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import { saidBy } from "../outcomes/error-details.ts";
@@ -115,7 +116,11 @@ export function toError(
       );
     case "exhausted": {
       const isOurs = failed.earlier === undefined && failure?.code !== REQUEST_LIMIT;
-      const advice = isOurs ? ". Allow more connections (pool.max), or send less at once" : "";
+      const advice = failure !== undefined && poolerRefusal(failure) === "quota"
+        ? ". Hyperdrive's daily quota of queries is used up: wait until it renews, or upgrade the plan"
+        : isOurs
+        ? ". Allow more connections (pool.max), or send less at once"
+        : "";
       const text = `${said.replace(/\.$/, "")}; the statement did not run${advice}`;
       return new ExhaustedError(worded(text), facts);
     }

@@ -14,6 +14,7 @@ export type Refusal =
   | "full"
   | "busy"
   | "noSlot"
+  | "quota"
   | "noServer"
   | "unavailable"
   | "misconfigured"
@@ -27,6 +28,8 @@ const OUTCOMES: Readonly<Record<Refusal, Outcome>> = {
   busy: { kind: "overloaded", scope: "endpoint", executed: "no" },
   // Hyperdrive's pool is full, with statements of this application or of others. The server may be idle.
   noSlot: { kind: "exhausted", scope: "client", executed: "no" },
+  // The account has sent all queries that Hyperdrive's free plan allows in a day. The server is well.
+  quota: { kind: "exhausted", scope: "client", executed: "no" },
   noServer: { kind: "unavailable", scope: "endpoint", executed: "no" },
   unavailable: { kind: "unavailable", scope: "endpoint", executed: "no" },
   misconfigured: { kind: "misconfigured", scope: "endpoint", executed: "no" },
@@ -76,6 +79,8 @@ const messages = lazy((): readonly Message[] => [
   ["58000", /^Timed out while waiting for an open slot in the pool/, "noSlot"],
   ["58000", /^Failed to acquire a connection from the pool/, "unavailable"],
   ["58000", /^Server connection attempt failed/, "noServer"],
+  // As its users report it. The code is not documented, so any counts.
+  ["", /^Usage limit for account exceeded/, "quota"],
 ]);
 
 /**
@@ -85,7 +90,8 @@ const messages = lazy((): readonly Message[] => [
 export function poolerRefusal({ code, message, report }: Failure): Refusal | undefined {
   if (report?.routine !== undefined) return undefined;
   // A proxy that speaks HTTP may pass a refused login on without its code.
-  const hasCode = (own: string, refusal: Refusal): boolean => own === code || refusal === "full";
+  const hasCode = (own: string, refusal: Refusal): boolean =>
+    own === code || own === "" || refusal === "full";
   return messages().find(([own, words, refusal]) => hasCode(own, refusal) && words.test(message))
     ?.[2];
 }

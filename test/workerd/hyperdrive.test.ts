@@ -157,6 +157,18 @@ describe.skipIf(missing)(`Hyperdrive bindings in workerd ${missing ?? ""}`, () =
     expect((await ask(COUNT)).value?.[0]?.servedBy).toBe("main");
   });
 
+  test("a call's error names Hyperdrive's used-up quota", async () => {
+    await settled();
+    const message = "Usage limit for account exceeded, usage renews at 2030-01-01 00:00:00 UTC";
+    main.fault = copy.fault = { kind: "answer", when: "before", message };
+    for (const statement of [ADD, COUNT]) {
+      expect((await ask(statement)).error).toMatchObject({
+        message: expect.stringMatching(/renews at 2030.*daily quota of queries is used up/),
+        executed: "no",
+      });
+    }
+  });
+
   test("if Hyperdrive cannot reach its database, reads fail over and a write is not executed", async () => {
     await settled();
     copy.fault = {

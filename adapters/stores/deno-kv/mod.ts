@@ -64,7 +64,7 @@ export interface DenoKvStoreOptions {
   readonly kv?: DenoKvSource;
   /**
    * The prefix of every key: 1 to 5 parts of up to 100 characters each. Use one prefix per SQL database, because two
-   * databases under one prefix would mix up their endpoints. The default is enough if one application with one database
+   * databases under one prefix share its limits and `command()`. The default is enough if one application with one database
    * uses this KV, as is usual on Deno Deploy and with a local file.
    * @default {["holdfast"]}
    */

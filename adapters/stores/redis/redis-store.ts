@@ -22,8 +22,8 @@ export interface RedisStoreOptions {
   readonly client: EvalScript;
   /**
    * The prefix of the store's Redis keys, 1 to 100 characters. Use one prefix per database, such as the application's
-   * name plus the database's. There is no default, because two applications under one prefix would mix up their
-   * endpoints and failovers. On Redis Cluster all of the store's keys are in one hash slot.
+   * name plus the database's. There is no default, because applications under one prefix share its limits and
+   * its `command()`. On Redis Cluster all of the store's keys are in one hash slot.
    */
   readonly key: string;
 }
