@@ -85,17 +85,19 @@ function layer(name: string, index: number): OxlintOverride[] {
       group: ["../../*.ts", "!../../errors.ts"],
       ...own,
     }),
-    forbidImports([`src/${name}/rules/**/*.ts`], ...patterns, {
-      group: [
-        "../*.ts",
-        "../../*.ts",
-
-        "!../../errors.ts",
-        "../../*/*.ts",
-        ...PURE.map((pure) => `!../../${pure}/*.ts`),
-      ],
-      message: "What lies under rules/ imports only rules and what is pure (src/README.md, law 3).",
-    }),
+    ...[["*.ts", "../"], ["*/*.ts", "../../"]].map(([files, up]) =>
+      forbidImports([`src/${name}/rules/${files}`], ...patterns, {
+        group: [
+          `${up}*.ts`,
+          `${up}../*.ts`,
+          `!${up}../errors.ts`,
+          `${up}../*/*.ts`,
+          ...PURE.map((pure) => `!${up}../${pure}/*.ts`),
+        ],
+        message:
+          "What lies under rules/ imports only rules and what is pure (src/README.md, law 3).",
+      })
+    ),
   ];
 }
 

@@ -5,10 +5,12 @@
  * @module
  */
 
-import type { ConfiguredEndpoint } from "../../src/client/settings.ts";
-import { splitHosts } from "../../src/client/split-hosts.ts";
 import type { ClientCommand, ServerName, Snapshot } from "../../src/model/shared-state.ts";
-import { matchServers, serverNames } from "../../src/sharing/rules/identity/server-name.ts";
+import {
+  type AddressedEndpoint,
+  matchServers,
+  serverNames,
+} from "../../src/sharing/rules/identity/server-name.ts";
 import { stateFor } from "../../src/sharing/rules/identity/translate-event.ts";
 import { withOwnIds } from "../../src/sharing/rules/identity/translate-snapshot.ts";
 import type { Cluster } from "../../src/sharing/rules/state.ts";
@@ -18,8 +20,7 @@ export class OwnDatabase {
   readonly #ids: readonly string[];
   readonly #names: readonly ServerName[] | undefined;
 
-  constructor(endpoints: readonly ConfiguredEndpoint[]) {
-    const members = endpoints.flatMap((one) => splitHosts(one, endpoints.length === 1));
+  constructor(members: readonly AddressedEndpoint[]) {
     this.#ids = members.map(({ endpoint }) => endpoint.id);
     this.#names = serverNames(members);
   }

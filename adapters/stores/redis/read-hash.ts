@@ -23,9 +23,10 @@ export async function readHash(
   if (typeof reply !== "object") return undefined;
   // `@upstash/redis` returns an object with each value parsed as JSON, and `null` for a missing key.
   const parsed = fieldsOf(reply);
-  const [mark, text]: readonly unknown[] = Array.isArray(reply)
+  const values: readonly unknown[] = Array.isArray(reply)
     ? reply
     : [parsed?.["mark"], parsed?.["text"]];
+  const [mark, text] = values;
   const version = mark ?? 0;
   if (typeof version !== "string" && typeof version !== "number") return undefined;
   const json = typeof text === "string" ? text : fieldsOf(text) && JSON.stringify(text);

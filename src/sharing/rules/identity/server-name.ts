@@ -8,6 +8,12 @@ import { declaredId, type Endpoint } from "../../../model/endpoint.ts";
 import type { ServerName } from "../../../model/shared-state.ts";
 import type { Connector, ServerAddress } from "../../../ports/connector.ts";
 
+/** An endpoint, or one of its hosts, with the connector that has its address. */
+export interface AddressedEndpoint {
+  readonly endpoint: Endpoint;
+  readonly connector: Connector;
+}
+
 /** The part of a user's name by which a pooler selects the server: `app.project`, `app@server`, `app.branch|replica`. */
 const TENANT = /[.@|][^.@]*$/;
 /** The same in the startup parameter `options`, for Neon, Supavisor and CockroachDB. */
@@ -35,7 +41,7 @@ function serverAt({ hosts, user = "", database, options = "", target }: ServerAd
  * address, and the store goes by the ids.
  */
 export function serverNames(
-  members: readonly { readonly endpoint: Endpoint; readonly connector: Connector }[],
+  members: readonly AddressedEndpoint[],
 ): readonly ServerName[] | undefined {
   const addresses = new Map<string, ServerAddress | undefined>();
   for (const { endpoint: { id, host }, connector: { serverAddress } } of members) {
