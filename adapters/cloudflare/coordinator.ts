@@ -11,9 +11,8 @@
  */
 
 import { EVERY_OPTION } from "../../src/options/every-option.ts";
-import { readReport } from "../../src/sharing/rules/codec.ts";
 import { due } from "../../src/sharing/rules/due.ts";
-import { isBusy, snapshotOf } from "../../src/sharing/rules/snapshot.ts";
+import { snapshotOf, syncPaceMs } from "../../src/sharing/rules/snapshot.ts";
 import type { Cluster } from "../../src/sharing/rules/state.ts";
 import { createHoldfastOn } from "../../src/entries/create-holdfast.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
@@ -35,6 +34,7 @@ import { OwnDatabase } from "./own-database.ts";
 import { runCommand } from "./run-command.ts";
 import { SnapshotCopier } from "./snapshot-copy.ts";
 import { copyOf } from "./options.ts";
+import { changesPrimary } from "../../src/client/idle-duties.ts";
 
 /**
  * After this long without a report from an isolate, the health checks stop, unless an endpoint is down or recovering.
@@ -79,8 +79,9 @@ export class Coordinator {
   #isChecking = false;
   /** The number of operator commands in progress. */
   #runningCommands = 0;
-  /** The ids of endpoints that isolates have reported as unresponsive since the last sync of `#db`. */
-  #unresponsive: ReadonlySet<string> = new Set();
+  /** Whether checks go on between reports: for an automatic failover, or because the application chose their interval. */
+  readonly #keepsInterval: boolean;
+  #lastCheckAt = -Infinity;
 
   /** Throws an `OptionError` if the options are invalid. */
   constructor({ storage, options, waitUntil }: CoordinatorParts) {
@@ -89,6 +90,7 @@ export class Coordinator {
     this.#rules = settings.sharing.rules;
     this.#probes = settings.probe.intervalMs > 0;
     this.#own = new OwnDatabase(stations);
+    this.#keepsInterval = changesPrimary({ settings }) || settings.probe.isIntervalGiven;
     this.#waitUntil = waitUntil;
     this.#alarm = new Alarm(storage, now);
     this.#state = new PersistentState({
@@ -117,9 +119,7 @@ export class Coordinator {
     const snapshot = this.#apply(syncOperation(report));
     if (!this.#own.isSubjectOf(snapshot)) return snapshot;
     this.#lastReportAt = this.#state.now();
-    const silent = unresponsiveIn(report, snapshot);
-    this.#unresponsive = new Set([...this.#unresponsive, ...silent]);
-    const hasNewSuspect = silent.size > 0 || hasNewFailureReport(before, this.#state.cluster);
+    const hasNewSuspect = hasNewFailureReport(before, this.#state.cluster);
     if (this.#probes && hasNewSuspect) this.#requestUrgentCheck();
     this.#scheduleWork();
     // Check now: an alarm takes 20 to 50 ms to fire. The alarm stays set in case the runtime cancels this work.
@@ -188,6 +188,7 @@ export class Coordinator {
     // reported as failing.
     this.#needsUrgentCheck = false;
     this.#isChecking = true;
+    if (this.#state.now() >= this.#nextCheckAt) this.#lastCheckAt = this.#state.now();
     const { nextInMs } = await this.#db.tick();
     this.#isChecking = false;
     this.#nextCheckAt = this.#state.now() + nextInMs;
@@ -219,8 +220,12 @@ export class Coordinator {
     const cluster = this.#own.stateIn(this.#state.cluster);
     const now = this.#state.now();
     const soonest: number[] = [];
-    const isUsed = now - this.#lastReportAt <= IDLE_AFTER_MS;
-    if (isBusy(cluster) || (isUsed && this.#probes)) {
+    // Health checks follow traffic. In a long outage the isolates run the trials.
+    const isUsed = this.#keepsInterval
+      ? now - this.#lastReportAt <= IDLE_AFTER_MS
+      : this.#lastReportAt > this.#lastCheckAt;
+    const isBusy = syncPaceMs(cluster, now, this.#rules) < this.#rules.quietSyncMs;
+    if (isBusy || (isUsed && this.#probes)) {
       soonest.push(due(cluster, now, this.#rules).wakeInMs ?? Infinity);
       if (this.#probes) {
         soonest.push(
@@ -242,27 +247,12 @@ export class Coordinator {
     return { ...snapshot, probes: this.#probes && this.#own.isSubjectOf(snapshot) };
   }
 
-  /**
-   * Marks the endpoints that isolates reported as unresponsive as `accused` (suspected to be down), so that the
-   * coordinator's client checks them. The flag is set only in the returned snapshot, and is not stored.
-   */
-  #withSuspects(snapshot: Snapshot): Snapshot {
-    const silent = this.#unresponsive;
-    if (silent.size === 0) return snapshot;
-    this.#unresponsive = new Set();
-    const endpoints = snapshot.endpoints.map((one) =>
-      silent.has(one.id) ? { ...one, accused: true } : one
-    );
-    return { ...snapshot, endpoints };
-  }
-
   /** The store of the coordinator's own client. It accesses the shared state directly, without RPC. */
   #localStore(): StrongStore {
     return {
       name: "durable-object",
       consistency: "strong",
-      sync: async (report) =>
-        this.#withSuspects(this.#withProbesFlag(this.#apply(syncOperation(report)))),
+      sync: async (report) => this.#withProbesFlag(this.#apply(syncOperation(report))),
       claim: async (request) => this.#apply(claimOperation(request)),
       // Record nothing while `Coordinator.command()` runs, because that method records the operator's command itself.
       // The client executes a failback as a failover in the opposite direction. If both were recorded, the failback
@@ -277,16 +267,12 @@ export class Coordinator {
 
 const TICK: StoreOperation<undefined> = { event: { type: "tick" }, answer: () => undefined };
 
-/** Whether any endpoint is reported as down by a process that did not report it as down before. */
+/** Whether any endpoint has become suspect, or is reported as down by a process that did not report it as down before. */
 function hasNewFailureReport(before: Cluster, after: Cluster): boolean {
-  return after.endpoints.some(({ id, accusers }) => {
-    const previous = before.endpoints.find((one) => one.id === id)?.accusers ?? [];
+  return after.endpoints.some(({ id, accusers, suspicion }) => {
+    const known = before.endpoints.find((one) => one.id === id);
+    if (suspicion !== undefined && suspicion.since !== known?.suspicion?.since) return true;
+    const previous = known?.accusers ?? [];
     return accusers.some(({ reporter }) => !previous.some((one) => one.reporter === reporter));
   });
-}
-
-/** The ids of the known endpoints that the report marks as unresponsive. */
-function unresponsiveIn(report: Report, { endpoints }: Snapshot): ReadonlySet<string> {
-  const reported = readReport(report)?.endpoints.filter(({ silent }) => silent).map(({ id }) => id);
-  return new Set(endpoints.flatMap(({ id }) => reported?.includes(id) ? [id] : []));
 }

@@ -7,7 +7,7 @@
 
 import { coldStartWaitMs } from "../sharing/shared-state.ts";
 import { watchFullServer } from "../health/full-server.ts";
-import { monitorEndpoint, startMonitor } from "../health/monitor.ts";
+import { planProbes, startMonitor, watchDoubts } from "../health/monitor.ts";
 import { watchPrimary } from "../failover/waiting/follow-primary.ts";
 import { watchRecovery } from "../health/recovery.ts";
 import { beginUsage } from "./usage.ts";
@@ -25,6 +25,7 @@ export function startBackgroundTasks(client: ClientState): void {
     watchFullServer(client, endpoint);
     warm(client, endpoint);
   }
+  watchDoubts(client);
   startMonitor(client);
 }
 
@@ -34,7 +35,7 @@ export function startForEndpoint(client: ClientState, endpoint: EndpointState): 
   if (!client.hasBackgroundTasks) return;
   watchFullServer(client, endpoint);
   warm(client, endpoint);
-  monitorEndpoint(client, endpoint);
+  planProbes(client);
 }
 
 /** Opens the pool's minimum of connections, if the runtime may open any between requests. */

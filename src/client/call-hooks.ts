@@ -16,6 +16,7 @@ import { reroute } from "../failover/waiting/reroute.ts";
 import { returnTicket } from "../failover/waiting/wait-queue.ts";
 import type { FailoverClient, FailoverOperation } from "../failover/state.ts";
 import type { ClientState } from "./client-state.ts";
+import { probeAfterCall } from "../health/monitor.ts";
 
 export const CALL_HOOKS: CallHooks = {
   beforeSelection: (client: FailoverClient, operation: FailoverOperation) =>
@@ -27,8 +28,10 @@ export const CALL_HOOKS: CallHooks = {
   afterFailure: (client: FailoverClient, operation: FailoverOperation, failed) =>
     awaitEndpoint(client, operation, waitAfterFailure(client, operation, failed), failed.toError),
   reroute,
-  ended({ client }, { ticket }) {
+  ended(scope, { ticket, now }) {
+    const { client } = scope;
     if (ticket !== undefined) returnTicket(client as FailoverClient, ticket, "answered");
+    probeAfterCall(scope, now);
   },
 };
 

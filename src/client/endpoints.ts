@@ -46,6 +46,7 @@ import { CALL_HOOKS, combineHooks } from "./call-hooks.ts";
 import type { Capability, ClientState, EndpointState } from "./client-state.ts";
 import { outward, watchHosts } from "./host-events.ts";
 import { splitHosts } from "./split-hosts.ts";
+import { MIN_INTERVAL_MS, noProbes } from "../health/rules/probe-schedule.ts";
 
 /** The time span of the quantiles in the statistics. */
 const SKETCH_SPAN_MS = 10_000;
@@ -92,6 +93,12 @@ export function createClientState(
     sharedMonitoring: undefined,
     tickedUntil: 0,
     isMonitoring: false,
+    monitor: {
+      timer: undefined,
+      wakeAt: Infinity,
+      reviewAt: now + MIN_INTERVAL_MS,
+      notBefore: -Infinity,
+    },
     hasBackgroundTasks: false,
     closed: false,
     over: false,
@@ -224,8 +231,7 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     poolerTest: undefined,
     lastAsPrimary: undefined,
     replacement: undefined,
-    probeTimer: undefined,
-    nextProbeAt: Infinity,
+    probes: noProbes(),
     shared: createEndpointSharedState(),
   };
   if (connector.scalesToZero === true) client.sleepers++;
@@ -280,7 +286,8 @@ export async function removeEndpoint(client: ClientState, endpoint: EndpointStat
  */
 export async function closeClient(client: ClientState): Promise<void> {
   client.closed = true;
-  for (const endpoint of client.endpoints.values()) cancelTimers(endpoint);
+  for (const endpoint of client.endpoints.values()) endpoint.recoveryTimer?.cancel();
+  client.monitor.timer?.cancel();
   for (const capability of client.capabilities) await capability.closing?.(client);
   const unfinished = client.capabilities.flatMap((one) => one.unfinished?.(client) ?? []);
   if (client.running > 0) unfinished.push(whenIdle(client));
@@ -320,17 +327,11 @@ async function closeEndpoint(
   endpoint: EndpointState,
   limitMs: number,
 ): Promise<void> {
-  cancelTimers(endpoint);
+  endpoint.recoveryTimer?.cancel();
   const drained = endpoint.pool.drain();
   if (limitMs > 0) await wait(client, undefined, limitMs, drained);
   endpoint.pool.destroyAll();
   await drained;
-}
-
-/** Cancels the endpoint's timers. */
-function cancelTimers(endpoint: EndpointState): void {
-  endpoint.probeTimer?.cancel();
-  endpoint.recoveryTimer?.cancel();
 }
 
 /** Connections are kept only if the connector has any and they may outlive a request. */

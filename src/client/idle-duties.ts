@@ -10,11 +10,14 @@ import type { ClientState } from "./client-state.ts";
  * Whether the client has work without any call: others rely on its probes, or it may have to
  * replace a primary.
  */
-export function worksWithoutCalls(
-  { runtime, settings: { recovery }, sharedState }: ClientState,
-): boolean {
-  return runtime.coordinates === true || sharedState !== undefined ||
-    recovery.failover === "automatic" || recovery.failback === "automatic";
+export function worksWithoutCalls(client: ClientState): boolean {
+  return client.runtime.coordinates === true || client.sharedState !== undefined ||
+    changesPrimary(client);
+}
+
+/** Whether the client fails over or back by itself. */
+export function changesPrimary({ settings: { recovery } }: Pick<ClientState, "settings">): boolean {
+  return recovery.failover === "automatic" || recovery.failback === "automatic";
 }
 
 /** Whether anything outside receives the client's events or alerts. */

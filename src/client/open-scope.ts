@@ -10,7 +10,7 @@ import type { WaitUntil } from "../pool/state.ts";
 import type { ClientState, IoScope, ScopeSource } from "./client-state.ts";
 import { KnownRequests } from "./known-requests.ts";
 import { ProcessScope } from "./process-scope.ts";
-import { RequestScope } from "./request-scope.ts";
+import { inOwnScope, RequestScope } from "./request-scope.ts";
 import { closeWhenUnreachable } from "./usage.ts";
 
 /** What a session is told of its request. */
@@ -64,15 +64,7 @@ export async function inScope<T>(
   task: (scope: IoScope) => Promise<T>,
 ): Promise<T> {
   client.suspension?.noteCall();
-  if (client.runtime.persistentIO) return await task(client.scope);
-  const kept: Promise<unknown>[] = [];
-  const scope = new RequestScope(client, (work) => kept.push(work));
-  try {
-    return await task(scope);
-  } finally {
-    await Promise.all(kept);
-    await scope.close();
-  }
+  return await (client.runtime.persistentIO ? task(client.scope) : inOwnScope(client, task));
 }
 
 /** Each call runs in the scope of the request that makes it. */

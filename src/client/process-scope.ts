@@ -56,6 +56,10 @@ export class ProcessScope implements IoScope, ScopeSource {
     if (this.parent !== undefined) suspension?.awaitClosing(this.#waitUntil);
   }
 
+  detach(work: (scope: this) => Promise<void>): void {
+    this.keep(work(this));
+  }
+
   /** Every call begins here, in its request. */
   current(): IoScope {
     this.client.suspension?.noteCall(this.#waitUntil);

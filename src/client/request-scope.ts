@@ -85,6 +85,10 @@ export class RequestScope implements IoScope {
     keepAlive(this.waitUntil, work.then(afterwards, afterwards));
   }
 
+  detach(work: (scope: this) => Promise<void>): void {
+    this.keep(inOwnScope(this.client, (scope) => work(scope as this)));
+  }
+
   /** Counts a session among its users. */
   join(session: object): void {
     if (this.#sessions.has(session)) return;
@@ -167,6 +171,21 @@ export class RequestScope implements IoScope {
       limits,
       watch,
     );
+  }
+}
+
+/** Runs a task with connections of its own, which are closed when it and its background work are over. */
+export async function inOwnScope<T>(
+  client: ClientState,
+  task: (scope: RequestScope) => Promise<T>,
+): Promise<T> {
+  const kept: Promise<unknown>[] = [];
+  const scope = new RequestScope(client, (work) => kept.push(work));
+  try {
+    return await task(scope);
+  } finally {
+    await Promise.all(kept);
+    await scope.close();
   }
 }
 

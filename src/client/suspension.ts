@@ -9,7 +9,7 @@
  * @module
  */
 
-import { resumeMonitor } from "../health/monitor.ts";
+import { planProbes } from "../health/monitor.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { ClientState, Suspension } from "./client-state.ts";
@@ -83,7 +83,7 @@ class IdleSuspension implements Suspension {
     const isNew = (waitUntil !== undefined || this.#isAttached) && this.#takeOver(waitUntil, now);
     if (this.#holder !== undefined && (isNew || wasPaused)) this.#checkIn(this.#pauseAt - now);
     if (!wasPaused) return;
-    resumeMonitor(client);
+    planProbes(client);
     for (const { pool } of client.endpoints.values()) pool.ended();
   }
 

@@ -7,7 +7,7 @@
 
 import { startBackgroundTasks } from "./background-tasks.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
-import { probeIfDue, startMonitor } from "../health/monitor.ts";
+import { planProbes, runDueProbes, startMonitor } from "../health/monitor.ts";
 import type { ClientState, IoScope } from "./client-state.ts";
 
 /**
@@ -33,14 +33,14 @@ export async function tick(scope: IoScope): Promise<TickResult> {
   startBackgroundTasks(client);
   startMonitor(client);
   for (const capability of client.capabilities) await capability.beforeProbes?.(scope);
-  await probeIfDue(scope);
+  await runDueProbes(scope);
   sweepIfDue(client, clock.now());
   for (const capability of client.capabilities) await capability.afterProbes?.(scope);
   return { nextInMs: nextInMs(client) };
 }
 
 function nextInMs(client: ClientState): number {
-  const due = [...client.endpoints.values()].map((endpoint) => endpoint.nextProbeAt);
+  const due = [planProbes(client)];
   const now = client.runtime.clock.now();
   for (const capability of client.capabilities) due.push(capability.dueAt?.(client) ?? Infinity);
   return Math.max(1, Math.min(...due, AWAITED_MS + now) - now);

@@ -7,7 +7,7 @@
  */
 
 import { closeClient } from "./endpoints.ts";
-import { hasListeners, worksWithoutCalls } from "./idle-duties.ts";
+import { changesPrimary, hasListeners, worksWithoutCalls } from "./idle-duties.ts";
 import type { ClientState, Usage } from "./client-state.ts";
 
 /**
@@ -21,6 +21,9 @@ const UNUSED_MS = 1_800_000;
  */
 const REPLACED_MS = 10_000;
 
+/** How long statistics that were read are expected to be read again: longer than the default interval of Prometheus. */
+const WATCHED_MS = 90_000;
+
 /** Starts the record with the first call. */
 export function beginUsage(client: ClientState): Usage {
   const { instances, clock } = client.runtime;
@@ -30,7 +33,19 @@ export function beginUsage(client: ClientState): Usage {
     instance: instances?.enter(keyOf(client), now),
     unusedSince: () => unusedSince(client),
     isReplaced: () => isReplaced(client),
+    isWatched: () => followsStore(client) || hasListeners(client) || probesForAll(client),
+    followsStore: () => followsStore(client),
   };
+}
+
+/** Whether it may have to fail over, or its statistics are being read. */
+function followsStore(client: ClientState): boolean {
+  const sinceMs = client.runtime.clock.now() - (client.usage?.watchedAt ?? -Infinity);
+  return sinceMs < WATCHED_MS || changesPrimary(client);
+}
+
+function probesForAll({ runtime, sharedState }: ClientState): boolean {
+  return runtime.coordinates === true || sharedState?.prober === "mine";
 }
 
 /** Records that the application has read the present statistics. */
@@ -44,6 +59,8 @@ export function noteWatched({ usage, runtime }: ClientState): void {
  */
 function unusedSince(client: ClientState): number | undefined {
   const { usage, running, runtime: { clock } } = client;
+  // An open connection keeps a Durable Object in memory, which is billed.
+  if (client.runtime.coordinates === true && !changesPrimary(client)) return clock.now();
   if (usage === undefined || running > 0 || worksWithoutCalls(client)) return undefined;
   const usedAt = lastUse(client, usage);
   let since = usedAt + UNUSED_MS;

@@ -65,6 +65,7 @@ import { runBatch } from "../transactions/batch.ts";
 import { queryReadOnly } from "../transactions/read-only-query.ts";
 import { runTransaction } from "../transactions/retry-transaction.ts";
 import { ReservedConnection } from "../reserved.ts";
+import { lastReport } from "../sharing/last-report.ts";
 
 export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
@@ -165,7 +166,7 @@ export const sharing: Sharing = {
         syncWithCall(scope, operation.now);
         return undefined;
       },
-      ended: (scope: SharingScope, { now }) => syncWithCall(scope, now),
+      ended: (scope: SharingScope, { now, endpoint }) => syncWithCall(scope, now, endpoint),
     },
   start: (client) => client.sharedState && startSharing(client, client.sharedState),
   startForEndpoint: applyToNewEndpoint,
@@ -178,6 +179,7 @@ export const sharing: Sharing = {
     client.sharedState?.timer?.cancel();
     return returnLease(client);
   },
+  unfinished: lastReport,
 };
 
 export const listening: Listening = { name: "listening", listenOn, closing: stopListening };

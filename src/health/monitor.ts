@@ -1,14 +1,15 @@
 /**
- * The health monitor: probes every endpoint at intervals. A probe shows which endpoint is the
- * primary, and whether one with an open circuit answers again.
+ * The health monitor: runs the checks that are due (`rules/probe-schedule.ts`). A timer drives it
+ * where one runs between requests; so do `tick()` and the end of a call.
  *
  * @module
  */
 
-import { isInUse } from "./hosts.ts";
+import { wait } from "../async/abortable-wait.ts";
 import type { Pool } from "../pool/pool.ts";
-import { admits, at, cooldownMs } from "./rules/circuit-breaker.ts";
-import { rejoinDelayMs } from "./rejoining.ts";
+import { isInDoubt } from "../topology/rules/lineage.ts";
+import { isInUse } from "./hosts.ts";
+import { isMonitored, probesByClock } from "./is-monitored.ts";
 import { probe } from "./probe.ts";
 import {
   reportAnswered,
@@ -17,160 +18,174 @@ import {
   reportProbeSuccess,
   takeTrial,
 } from "./record-attempt.ts";
-import { isMonitored, isRemoved, probesByClock } from "./is-monitored.ts";
+import { rejoinLateMs } from "./rejoining.ts";
+import { admits, at } from "./rules/circuit-breaker.ts";
+import {
+  FAST_INTERVAL_MS,
+  MIN_INTERVAL_MS,
+  probeDueAt,
+  type ProbeFacts,
+} from "./rules/probe-schedule.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
+import { checksSuspects } from "./suspicion.ts";
+import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
 
-/**
- * The least time between two probes of one endpoint that nothing is wrong with (MongoDB's
- * minHeartbeatFrequencyMS).
- */
-const MIN_INTERVAL_MS = 500;
-/**
- * An interval varies by up to this share to either side, so that many processes do not probe in
- * step.
- */
+/** An interval varies by up to this share to either side. */
 const JITTER_RATIO = 0.1;
-/**
- * The interval of an unused client is at least this share of the time since its last use (our
- * choice).
- */
-const UNUSED_SHARE = 1;
 
-/** Starts the health monitor, if the platform allows work between requests. */
+/** Listens to the events that bring a check forward. */
+export function watchDoubts(client: HealthClient): void {
+  const doubt = (id: string): void => {
+    const history = client.endpoints.get(id)?.probes;
+    // Only the first doubt counts: failures that come and go would put the check off for ever.
+    if (history !== undefined && history.doubtedAt <= history.endedAt) {
+      history.doubtedAt = client.runtime.clock.now();
+    }
+    planProbes(client);
+  };
+  client.bus.on("circuit", ({ to, endpoint }) => to === "open" ? doubt(endpoint) : undefined);
+  client.bus.on("role", ({ to, endpoint }) => to === "outdated" ? doubt(endpoint) : undefined);
+  client.bus.on("health", ({ to, endpoint }) => to === "suspect" ? doubt(endpoint) : undefined);
+}
+
+/** Starts the checks at intervals, if the platform allows work between requests. */
 export function startMonitor(client: HealthClient): void {
   if (!probesByClock(client) || client.isMonitoring) return;
   client.isMonitoring = true;
-  // The first probe is due at once: declared roles are sometimes wrong.
-  for (const endpoint of client.endpoints.values()) {
-    scheduleProbe(client, endpoint, client.sharedMonitoring?.waitMs() ?? 0);
-  }
-  // The next probe was due at the end of the interval; an endpoint in doubt is probed sooner.
-  client.bus.on("circuit", ({ to, endpoint: id }) => {
-    if (to === "open") bringForward(client, id);
-  });
-  // A replica that follows the new primary serves again after its next probe.
-  client.bus.on("role", ({ to, endpoint: id }) => {
-    if (to === "outdated") bringForward(client, id);
-  });
-  client.bus.on("health", ({ to, endpoint: id }) => {
-    if (to === "suspect") bringForward(client, id);
-  });
-  // The client is used again after a long pause: what it knows of its endpoints is old.
-  client.bus.on("connection", ({ change }) => {
-    if (change !== "opened" || client.usage?.unusedSince() !== undefined) return;
-    const latest = client.runtime.clock.now() +
-      (1 + JITTER_RATIO) * client.settings.probe.intervalMs;
-    for (const endpoint of client.endpoints.values()) {
-      if (endpoint.nextProbeAt > latest && endpoint.nextProbeAt < Infinity) {
-        scheduleProbe(client, endpoint, 0);
-      }
-    }
-  });
+  client.monitor.notBefore = client.runtime.clock.now() + (client.sharedMonitoring?.waitMs() ?? 0);
+  planProbes(client);
 }
 
-/** Goes on after a pause, in which the probes that were due were left out. */
-export function resumeMonitor(client: HealthClient): void {
-  const now = client.runtime.clock.now();
-  for (const endpoint of client.endpoints.values()) {
-    const { nextProbeAt } = endpoint;
-    if (nextProbeAt < Infinity) scheduleProbe(client, endpoint, Math.max(0, nextProbeAt - now));
-  }
+/** Asks for a check because of what another process has seen. */
+export function requestProbe(client: HealthClient, endpoint: HealthEndpoint): void {
+  endpoint.probes.requestedAt = client.runtime.clock.now();
+  planProbes(client);
 }
 
-/** Includes an endpoint that was added while the monitor runs. */
-export function monitorEndpoint(client: HealthClient, endpoint: HealthEndpoint): void {
-  if (!client.isMonitoring) return;
-  scheduleProbe(client, endpoint, 0);
-}
-
-/**
- * Another process had trouble with the endpoint, and this one probes for all: a probe is due now,
- * unless there has just been one.
- */
+/** As `requestProbe`, unless the endpoint has just answered a check, or the client makes none by itself. */
 export function probeSoon(client: HealthClient, endpoint: HealthEndpoint): void {
-  const now = client.runtime.clock.now();
-  if (!client.isMonitoring || now - endpoint.shared.probedAt < MIN_INTERVAL_MS) return;
-  if (now < endpoint.nextProbeAt) scheduleProbe(client, endpoint, 0);
+  const isRecent = client.runtime.clock.now() - endpoint.shared.probedAt < MIN_INTERVAL_MS;
+  if (isMonitored(client, endpoint) && !isRecent) requestProbe(client, endpoint);
 }
 
-/**
- * Only ever brings the next probe forward: failures that come and go would put it off each time,
- * for ever.
- */
-function bringForward(client: HealthClient, id: string): void {
-  const endpoint = client.endpoints.get(id);
-  if (endpoint === undefined) return;
-  const delayMs = nextDelay(client, endpoint);
-  if (client.runtime.clock.now() + delayMs < endpoint.nextProbeAt) {
-    scheduleProbe(client, endpoint, delayMs);
+/** Sets the timer, if there is one, and returns when the next check is due. */
+export function planProbes(client: HealthClient): number {
+  const { monitor, runtime: { clock, background }, settings } = client;
+  const now = clock.now();
+  const next = Math.min(...[...client.endpoints.values()].map((one) => dueAt(client, one, now)));
+  // Calls, and the age of what other processes found, change the schedule without an event.
+  monitor.reviewAt = Math.min(next, now + MIN_INTERVAL_MS);
+  const reviewMs = client.isMonitoring ? (1 + JITTER_RATIO) * settings.probe.intervalMs : Infinity;
+  const wakeAt = Math.max(now, Math.min(next, now + reviewMs));
+  if (background && !client.closed && wakeAt < monitor.wakeAt) {
+    monitor.timer?.cancel();
+    monitor.wakeAt = wakeAt;
+    monitor.timer = clock.background(wakeAt - now, () => {
+      monitor.wakeAt = Infinity;
+      void runDueProbes(client.scope, Math.max(wakeAt, clock.now()));
+    });
+  }
+  return wakeAt;
+}
+
+/** A call has ended: the checks that are due begin, and outlast it. Nearly always one comparison. */
+export function probeAfterCall(scope: HealthScope, now: number): void {
+  const { client } = scope;
+  if (now < client.monitor.reviewAt) return;
+  if (planProbes(client) > client.runtime.clock.now() || client.runtime.background) return;
+  scope.detach(probeUntilSure);
+}
+
+/** No later call may come to decide about a suspect endpoint. */
+async function probeUntilSure(scope: HealthScope): Promise<void> {
+  const { endpoints, settings: { probe: { fall, rise } } } = scope.client;
+  for (let left = fall + rise; left > 0; left--) {
+    await runDueProbes(scope);
+    if (![...endpoints.values()].some(({ health }) => health.state === "suspect")) return;
+    if (await wait(scope, undefined, FAST_INTERVAL_MS + 1) === "closed") return;
   }
 }
 
-/** Sets the time of the endpoint's next probe. There is only one: the latest call decides. */
-function scheduleProbe(client: HealthClient, endpoint: HealthEndpoint, delayMs: number): void {
-  endpoint.probeTimer?.cancel();
-  if (client.closed || endpoint.member.draining || isRemoved(client, endpoint)) return;
-  endpoint.nextProbeAt = client.runtime.clock.now() + delayMs;
-  if (!client.runtime.background) return; // The next tick probes it.
-  endpoint.probeTimer = client.runtime.clock.background(
-    delayMs,
-    () => void probeNow(client.scope, endpoint),
+/** Runs the checks that are due. Never rejects. */
+export async function runDueProbes(
+  scope: HealthScope,
+  now: number = scope.client.runtime.clock.now(),
+): Promise<void> {
+  const { client } = scope;
+  if (client.closed || client.suspension?.stopsProbes === true) return;
+  const running: Promise<void>[] = [];
+  for (const endpoint of client.endpoints.values()) {
+    if (dueAt(client, endpoint, now) <= now) running.push(runProbe(scope, endpoint));
+    else if (
+      client.usage?.unusedSince() === undefined && dutyFor(client, endpoint, now) === "all"
+    ) {
+      for (const lease of endpoint.pool.leases) if (lease.keptAt > -Infinity) lease.keptAt = now;
+    }
+  }
+  planProbes(client);
+  await Promise.all(running);
+}
+
+function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
+  const { usage, endpoints, settings, topology, monitor } = client;
+  const { member, health, healthSince, circuit, probes } = endpoint;
+  if (member.draining) return Infinity;
+  const duty = dutyFor(client, endpoint, now);
+  const isDispensable = usage?.isReplaced() === true || endpoints.size === 1;
+  return Math.max(
+    monitor.notBefore,
+    probeDueAt({
+      ...probes,
+      duty,
+      intervalMs: settings.probe.intervalMs || PROBE_NUMBERS.intervalMs,
+      health,
+      healthSince,
+      circuit,
+      isRoleSure: member.role === "primary" || member.role === "replica",
+      rejoinLateMs: duty === "all" || member.said?.report.receivedPosition !== undefined
+        ? rejoinLateMs(endpoint, now) ??
+          (duty !== "all" && isInDoubt(topology, member) ? Infinity : undefined)
+        : undefined,
+      isWatched: settings.probe.isIntervalGiven || usage?.isWatched() === true,
+      calledAt: Math.max(...[...endpoints.values()].map(({ wantedAt }) => wantedAt)),
+      provenAt: member.role === "primary" ? endpoint.answeredAt : -Infinity,
+      abandonedAt: (isDispensable ? usage?.unusedSince() : undefined) ?? Infinity,
+    }),
   );
 }
 
-/**
- * Makes the probes that are due, for a platform that calls `tick()` instead of running timers.
- * Never rejects.
- */
-export async function probeIfDue(scope: HealthScope): Promise<void> {
-  const { client } = scope;
-  const now = client.runtime.clock.now();
-  const due = [...client.endpoints.values()].filter((endpoint) => now >= endpoint.nextProbeAt);
-  await Promise.all(due.map((endpoint) => probeNow(scope, endpoint)));
+function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): ProbeFacts["duty"] {
+  const { health, circuit, connector, wantedAt } = endpoint;
+  if (client.sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return "requests";
+  if (health.state === "suspect" && !checksSuspects(client)) return "requests";
+  if (!client.isMonitoring || !probesByClock(client)) return "doubts";
+  if (connector.scalesToZero !== true) return "all";
+  // A database that scales to zero is left asleep, unless it is in doubt while calls want it.
+  const { intervalMs } = client.settings.probe;
+  if (health.state !== "alive" || circuit.phase !== "closed") {
+    return now - wantedAt <= intervalMs ? "all" : "requests";
+  }
+  return [...client.endpoints.values()].some((one) => now - one.wantedAt <= intervalMs)
+    ? "doubts"
+    : "requests";
 }
 
-async function probeNow(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
+async function runProbe(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
   const { client } = scope;
-  if (client.suspension?.stopsProbes === true) return;
-  const startedAt = client.runtime.clock.now();
-  endpoint.nextProbeAt = Infinity;
-  const isDue = !isLeftAsleep(client, endpoint) &&
-    client.sharedMonitoring?.isMonitoredElsewhere(endpoint) !== true;
-  if (isDue) await probeAndReport(scope, endpoint);
-  const since = client.usage?.unusedSince();
+  const { clock, random } = client.runtime;
+  const { probes } = endpoint;
+  const startedAt = probes.runningSince = clock.now();
+  probes.requestedAt = Infinity;
+  await probeAndReport(scope, endpoint);
+  probes.runningSince = undefined;
+  probes.endedAt = clock.now();
+  probes.jitter = 1 + JITTER_RATIO * (2 * random() - 1);
   // An unused client needs neither an open connection nor a fresh result.
-  if (since !== undefined) closeIdle(endpoint.pool);
-  else if (isDue && isMonitored(client, endpoint) && endpoint.health.state === "alive") {
+  if (client.usage?.unusedSince() !== undefined) closeIdle(endpoint.pool);
+  else if (isMonitored(client, endpoint) && endpoint.health.state === "alive") {
     keepReady(client, endpoint.pool, isInUse(client, endpoint), startedAt);
   }
-  scheduleProbe(
-    client,
-    endpoint,
-    Math.max(nextDelay(client, endpoint), unusedDelay(client, since)),
-  );
-}
-
-/**
- * How long an unused client waits for its next probe: ever longer, where no other endpoint depends
- * on the result. That is so if another client has taken this one's place, or if there is only one
- * endpoint.
- */
-function unusedDelay(client: HealthClient, since: number = Infinity): number {
-  if (since === Infinity || !(client.usage?.isReplaced() === true || client.endpoints.size === 1)) {
-    return 0;
-  }
-  return UNUSED_SHARE * (client.runtime.clock.now() - since);
-}
-
-/**
- * Whether a database that scales to zero is left asleep. It is probed only if something is wrong
- * with it or its role is unknown, and if a call wanted it within the last interval.
- */
-function isLeftAsleep(client: HealthClient, endpoint: HealthEndpoint): boolean {
-  if (endpoint.connector.scalesToZero !== true) return false;
-  const isWell = endpoint.health.state === "alive" && endpoint.circuit.phase === "closed";
-  const now = client.runtime.clock.now();
-  return isWell || now - endpoint.wantedAt > client.settings.probe.intervalMs;
+  planProbes(client);
 }
 
 async function probeAndReport(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
@@ -194,64 +209,6 @@ async function probeAndReport(scope: HealthScope, endpoint: HealthEndpoint): Pro
 }
 
 /**
- * The interval for an endpoint that is suspect, that has just failed, or that begins to answer
- * again: most are back in a moment (a restart takes a tenth of a second). This is half as often as
- * AWS's driver probes after a failover (failover2: every 100 ms for 30 s), because every process
- * does it.
- */
-const FAST_INTERVAL_MS = 200;
-/**
- * After this time a suspect endpoint is no longer probed that often: it answers, but cannot be
- * worked with.
- */
-const FAST_FOR_MS = 2_000;
-/**
- * An endpoint that is down is probed after this share of its time down, so its return is not
- * noticed much too late.
- */
-const DOWN_SHARE = 0.1;
-
-/**
- * The time until the next probe: the usual interval, less if the endpoint is down or in doubt (as
- * MongoDB and HAProxy do).
- */
-function nextDelay(client: HealthClient, endpoint: HealthEndpoint): number {
-  const { intervalMs } = client.settings.probe;
-  const now = client.runtime.clock.now();
-  const jitter = 1 + JITTER_RATIO * (2 * client.runtime.random() - 1);
-  const usual = intervalMs * jitter;
-  const sinceMs = now - endpoint.healthSince;
-  switch (endpoint.health.state) {
-    case "down":
-      if (endpoint.health.successes > 0) return Math.min(usual, FAST_INTERVAL_MS);
-      return Math.min(usual, Math.max(FAST_INTERVAL_MS, DOWN_SHARE * sinceMs * jitter));
-    case "suspect":
-      return Math.min(
-        usual,
-        sinceMs < FAST_FOR_MS ? FAST_INTERVAL_MS : Math.max(MIN_INTERVAL_MS, usual / 2),
-      );
-    case "alive":
-      return Math.min(usual, delayWhileUnsure(endpoint, usual, now));
-    default:
-      return endpoint.health.state satisfies never;
-  }
-}
-
-/**
- * The same for an endpoint that is alive, with an open circuit or a role in doubt (MongoDB: 5 s
- * then). The next half-open trial may be due sooner.
- */
-function delayWhileUnsure(endpoint: HealthEndpoint, usual: number, now: number): number {
-  const { circuit, member: { role } } = endpoint;
-  const isSure = role === "primary" || role === "replica";
-  if (circuit.phase === "closed" && isSure) return usual;
-  if (circuit.phase === "open" && circuit.openings === 1) return FAST_INTERVAL_MS;
-  const trialInMs = circuit.phase === "closed" ? usual : cooldownMs(circuit, now);
-  const delayMs = Math.max(MIN_INTERVAL_MS, Math.min(usual / 2, trialInMs));
-  return Math.min(delayMs, rejoinDelayMs(endpoint, now));
-}
-
-/**
  * Keeps one connection to the endpoint open, even if there has been no call for a while: the bare
  * driver would not have to connect either. A connection that has just answered a probe is not closed
  * for being idle (`pool/idle-connections.ts`).
@@ -265,6 +222,7 @@ function keepReady({ runtime }: HealthClient, pool: Pool, isUsed: boolean, asked
   const now = runtime.clock.now();
   // The process may have been frozen before it read the answer.
   lease.heardAt = pool.mayFreeze ? askedAt : now;
+  lease.keptAt = now;
   pool.putBack(lease, now);
 }
 

@@ -83,19 +83,11 @@ export function isRejoining(
   return rejoinStatus.state === "following" && now - rejoinStatus.since < REJOIN_EXPECTED_MS;
 }
 
-/** The interval of probes while a replica is about to follow. */
-const SOON_MS = 200;
-/** A replica that is late is probed after this share of its time out (our choice). */
-const LATE_SHARE = 0.05;
-
-/**
- * The time between two probes of a replica that may yet follow; `Infinity`: it is none. A platform
- * repoints its replicas seconds after the promotion (Patroni: in its next `loop_wait`).
- */
-export function rejoinDelayMs(endpoint: HealthEndpoint, now: number): number {
-  if (isRejoining(endpoint, now)) return SOON_MS;
-  const { circuit, member: { role, said }, rejoinStatus } = endpoint;
-  const isLate = circuit.phase === "closed" && role === "outdated" &&
-    said?.report.receivedPosition !== undefined && rejoinStatus?.state === "following";
-  return isLate ? Math.max(SOON_MS, LATE_SHARE * (now - rejoinStatus.since)) : Infinity;
+/** For how long an outdated endpoint is overdue to follow the primary; `Infinity`: it is not expected to. */
+export function rejoinLateMs(endpoint: HealthEndpoint, now: number): number | undefined {
+  const { member: { role, said }, rejoinStatus } = endpoint;
+  if (role !== "outdated") return undefined;
+  if (isRejoining(endpoint, now)) return 0;
+  const isLate = said?.report.receivedPosition !== undefined && rejoinStatus?.state === "following";
+  return isLate ? now - rejoinStatus.since : Infinity;
 }

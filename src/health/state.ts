@@ -32,11 +32,14 @@ import type { Health, HealthOptions } from "./rules/health-state.ts";
 import type { OutlierOptions, Outliers } from "./rules/outlier-detection.ts";
 import type { Ladder, LadderOptions, LadderStep } from "./rules/recovery-ladder.ts";
 import type { Ramp } from "./rules/slow-start.ts";
+import type { ProbeHistory } from "./rules/probe-schedule.ts";
 
 /** How and when endpoints are probed. */
 export interface ProbeSettings extends HealthOptions {
   /** The time between two probes of one endpoint; 0: no probes at intervals. */
   readonly intervalMs: number;
+  /** Whether the application chose the interval, which then never grows. */
+  readonly isIntervalGiven: boolean;
   readonly timeoutMs: number;
   /**
    * After this time without an answer to a statement, holdfast asks whether the endpoint is alive.
@@ -101,6 +104,17 @@ export interface Sweep {
   elapsedMs: number;
 }
 
+/** What drives the health checks. */
+export interface Monitor {
+  timer: Timer | undefined;
+  /** When the timer fires; `Infinity`: none is set. */
+  wakeAt: number;
+  /** From when the end of a call looks for checks that are due. */
+  reviewAt: number;
+  /** Until when the first checks wait for the shared state. */
+  notBefore: number;
+}
+
 /** Decides which process probes, where several share a store. */
 export interface SharedMonitoring {
   /** Whether another process probes this endpoint for all. */
@@ -115,6 +129,10 @@ export interface ClientUse {
   unusedSince(): number | undefined;
   /** Whether another client for the same endpoints was created since this one was last used. */
   isReplaced(): boolean;
+  /** Whether a listener, an alert, a reader of the statistics or a failover depends on its health checks. */
+  isWatched(): boolean;
+  /** Whether it needs the latest shared state even without calls. */
+  followsStore(): boolean;
 }
 
 /** Starts to examine a primary that does not answer, if this process may have to replace it. */
@@ -144,6 +162,7 @@ export interface HealthClient extends TopologyClient {
   tickedUntil: number;
   /** Whether endpoints are probed at intervals, by timers or by `tick()`. */
   isMonitoring: boolean;
+  readonly monitor: Monitor;
   /** The number of running calls. */
   running: number;
   /** `undefined`: this process does all its probes itself. */
@@ -221,12 +240,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   wantedAt: number;
   /** The last role that a connection reported unasked. */
   lastToldRole: Role | undefined;
-  /** The timer of the next probe, if there is one. */
-  probeTimer: Timer | undefined;
-  /** When the next probe is due; `Infinity`: there is none. */
-  nextProbeAt: number;
-  /** When a read last had it probed because it is outdated. Absent: never. */
-  recheckedAt?: number;
+  readonly probes: ProbeHistory;
   readonly shared: ProbeTimes;
 }
 
@@ -262,6 +276,8 @@ export interface HealthScope extends TopologyScope {
   /** The probes under way, shared by all callers that may wait for the same promise. */
   readonly pending: { readonly probes: Map<HealthEndpoint, Promise<ProbeResult>> };
   poolOf(endpoint: HealthEndpoint): Pool;
+  /** Runs work that goes on after the request has closed its connections. The work never rejects. */
+  detach(work: (scope: this) => Promise<void>): void;
 }
 
 /** A call under way, as far as this folder and those below know it. */

@@ -56,11 +56,12 @@ export interface EndpointReport {
   readonly saw?: "up" | "down";
   /** The time since the last answer (`up`) or the last failure (`down`). */
   readonly agoMs?: number;
-  /**
-   * A probe of the endpoint has no answer yet. That is no evidence against it, but a reason for the elected
-   * prober to check.
-   */
+  /** The last attempt has failed or has no answer. That makes the endpoint suspect, and takes it from no process. */
   readonly silent?: boolean;
+  /** The time since the first of the attempts that have failed in a row. */
+  readonly silentForMs?: number;
+  /** The process is ready to check the endpoint for all: the store grants it a trial that is due. */
+  readonly checks?: boolean;
   readonly role?: RoleClaim;
   readonly lag?: LagReport;
   /** The result of a half-open trial that this process had claimed. */
@@ -80,6 +81,8 @@ export interface Report {
   readonly prober?: boolean;
   /** The reporter was elected to probe the endpoints for all processes, and runs calls as well. */
   readonly looks?: boolean;
+  /** The reporter does not report at each interval. A store whose writes cost need not record a report that changes nothing. */
+  readonly occasional?: boolean;
   readonly endpoints: readonly EndpointReport[];
   /** @internal The servers behind the sender's ids. */
   readonly servers?: readonly ServerName[];
@@ -112,6 +115,10 @@ export interface EndpointSnapshot {
   readonly held?: boolean;
   /** Some processes find the endpoint down, but too few to open the circuit. The elected prober should check it. */
   readonly accused?: boolean;
+  /** For how long no process has had an answer after a failure. Calls try the endpoint last. */
+  readonly suspectForMs?: number;
+  /** The trial under way, and the reporter that was granted it. */
+  readonly trial?: { readonly token: number; readonly by: string };
   /** The reason, in a few words. */
   readonly because?: string;
   /** Slow start: the endpoint came back `elapsedMs` ago, and gets its full share of the load after `overMs`. */
@@ -155,6 +162,10 @@ export interface Snapshot {
   readonly assignment?: Assignment;
   /** @internal The servers behind the ids. */
   readonly servers?: readonly KnownServer[];
+  /** The store did not record the report, so it does not count the reporter yet. */
+  readonly unrecorded?: boolean;
+  /** Why the store could be read but not written. */
+  readonly refusal?: string;
 }
 
 /** An operator's command to all processes. */

@@ -90,7 +90,10 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     } as BudgetOptions,
     hedge: read("hedge", readHedge),
     pool: { ...pool, connectTimeoutMs: timeout["connectionMs"] } as unknown as Settings["pool"],
-    probe: inspector.group("probe", given["probe"], PROBE_KEYS) as unknown as Settings["probe"],
+    probe: {
+      ...inspector.group("probe", given["probe"], PROBE_KEYS),
+      isIntervalGiven: Reflect.get(Object(given["probe"]) as object, "intervalMs") !== undefined,
+    } as unknown as Settings["probe"],
     recovery,
     buffer: readBuffer(inspector, given["buffer"], { circuit, execution: strategy, recovery }),
     tokens: has.exactlyOnce?.readOptions(inspector, given["tokens"]) ?? NO_TOKENS,

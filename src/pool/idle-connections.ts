@@ -150,7 +150,7 @@ export class IdleConnections {
    * after a quiet time: the bare driver would not have to connect either.
    */
   #usedByProbes(limit: number): Lease | undefined {
-    return this.#leases.findLast(({ heardAt }) => heardAt > limit);
+    return this.#leases.findLast(({ heardAt, keptAt }) => Math.max(heardAt, keptAt) > limit);
   }
 
   /**

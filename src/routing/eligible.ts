@@ -11,6 +11,7 @@ import { passesRamp } from "../health/slow-start.ts";
 import { isMonitored } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { isSuspect } from "../health/suspicion.ts";
 
 /** Which endpoints a selection leaves out. */
 export interface SelectionFilter {
@@ -21,12 +22,21 @@ export interface SelectionFilter {
    * second or two for a frozen server. They are only tried if there is no other.
    */
   readonly down: boolean;
+  readonly suspects?: boolean;
 }
 
 /** Not tried yet, and not ejected as an outlier. */
 export const UNTRIED_AND_EVEN: SelectionFilter = { tried: true, ejected: true, down: true };
 /** Not tried yet. */
 export const UNTRIED: SelectionFilter = { tried: true, ejected: false, down: true };
+/** Not tried yet, and not suspect: a later tier comes before a suspect endpoint. */
+export const UNSUSPECTED: SelectionFilter = {
+  tried: true,
+  ejected: false,
+  down: true,
+  suspects: true,
+};
+
 /** Tried or not. */
 export const ALLOW_TRIED: SelectionFilter = { tried: false, ejected: false, down: true };
 /** Everything that the circuit breaker admits. */
@@ -59,6 +69,7 @@ function mayServe(
   if (endpoint === undefined || !admitsCall(client, endpoint, now)) return false;
   if (passesOver.tried && tried.includes(endpoint.id)) return false;
   if (passesOver.down && isDown(client, endpoint)) return false;
+  if (passesOver.suspects === true && isSuspect(client, endpoint)) return false;
   return !(passesOver.ejected && endpoint.ejectedUntil > 0);
 }
 
@@ -86,7 +97,8 @@ function hasAny(
 
 /** Only for endpoints with health checks: without them, only calls can show whether an endpoint is down. */
 function isInDoubt(client: RoutingClient, endpoint: HealthEndpoint): boolean {
-  return endpoint.health.state !== "alive" && isMonitored(client, endpoint);
+  return (endpoint.health.state !== "alive" && isMonitored(client, endpoint)) ||
+    isSuspect(client, endpoint);
 }
 
 /** Leaves out endpoints whose slow start does not admit this call; unless none admits it. */

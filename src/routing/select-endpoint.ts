@@ -18,17 +18,17 @@ import {
   isEligible,
   isFenced,
   type SelectionFilter,
+  UNSUSPECTED,
   UNTRIED,
   UNTRIED_AND_EVEN,
 } from "./eligible.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
 import { tiersFor } from "./selection-cache.ts";
-import { recheckOutdated } from "../health/recheck-outdated.ts";
-import { isSuspect } from "../health/suspicion.ts";
 import { takeTrial } from "../health/record-attempt.ts";
 import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { isSuspect } from "../health/suspicion.ts";
 
 /** Why no endpoint can take the call now. */
 export type NoEndpoint =
@@ -49,10 +49,6 @@ export function selectEndpoint(
   // Only the sweep ends the ejection of an outlier, because it begins slow start. If the time alone ended it, the endpoint
   // would get its full load at once.
   if (client.ejections > 0) sweepIfDue(client, operation.now);
-  const isUnmonitored = client.sleepers > 0 || !probesByClock(client);
-  if (isUnmonitored && operation.work === "read" && operation.preference.mode !== "primary") {
-    recheckOutdated(operation.scope, operation.now);
-  }
   const tiers = tiersFor(client, operation);
   const chosen = dueTrial(client, tiers, operation) ?? pickPreferred(client, tiers, operation);
   if (chosen === undefined) return whyNoEndpoint(client, tiers, operation.now);
@@ -226,8 +222,11 @@ function pickPreferred(
 ): HealthEndpoint | undefined {
   const filter = outlierFilter(client, operation);
   const notEjected = filter === undefined ? undefined : pick(client, tiers, operation, filter);
-  return notEjected ?? pick(client, tiers, operation, UNTRIED) ??
-    pick(client, tiers, operation, ALLOW_TRIED) ??
+  const untried = notEjected ?? pick(client, tiers, operation, UNTRIED);
+  if (untried !== undefined && operation.work === "read" && isSuspect(client, untried)) {
+    return pick(client, tiers, operation, UNSUSPECTED) ?? untried;
+  }
+  return untried ?? pick(client, tiers, operation, ALLOW_TRIED) ??
     pick(client, tiers, operation, ALLOW_DOWN);
 }
 

@@ -8,7 +8,7 @@
 import { withHosts } from "./host-beliefs.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
-import { adopt, type Adoption } from "./rules/adopt.ts";
+import { adopt, type Adoption, validMs } from "./rules/adopt.ts";
 import type { Belief, Beliefs } from "./rules/merge.ts";
 import { isOver, type Ramp } from "../health/rules/slow-start.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
@@ -16,7 +16,7 @@ import { findingsValidMs, isProber } from "./monitor-lease.ts";
 import { forget } from "../health/rules/load.ts";
 import { applyRoles } from "./follow-roles.ts";
 import { probeSoon } from "../health/monitor.ts";
-import { isFresh, isStrong } from "./shared-state.ts";
+import { isFresh } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import { updateHealth } from "../health/health-state.ts";
@@ -44,7 +44,13 @@ function applyAll(client: SharingClient, sharedState: SharedState, beliefs: Beli
     applyRemoval(client, endpoint, belief);
     applyLag(client, sharedState, endpoint, belief);
     applyCircuit(client, endpoint, belief, { share: sharedState, beliefs });
-    if (!belief.accused || !isProber(client, sharedState)) continue;
+    const since = belief.suspectSince;
+    endpoint.suspicion = since === undefined
+      ? undefined
+      : { since, until: beliefs.takenAt + validMs(beliefs.nextSyncMs) };
+    const isUnchecked = since !== undefined &&
+      since > (endpoint.probes.runningSince ?? endpoint.probes.endedAt);
+    if (!(belief.accused || isUnchecked) || !isProber(client, sharedState)) continue;
     probeSoon(client, endpoint);
     // A caller elsewhere has waited long enough: the check whether the endpoint is alive starts at
     // once.
@@ -92,7 +98,6 @@ function applyCircuit(
     now: client.runtime.clock.now(),
     fleet: beliefs.fleet,
     nextSyncMs: beliefs.nextSyncMs,
-    trialsAreShared: isStrong(share.store) || beliefs.probes,
     random: client.runtime.random(),
   });
   endpoint.shared.adopted = adoption.adopted;

@@ -12,7 +12,7 @@
  */
 
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
-import { drawReporter } from "./shared-state.ts";
+import { drawReporter, isRegular } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import { isProber } from "./monitor-lease.ts";
@@ -33,13 +33,17 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
     v: SHARED_STATE_FORMAT,
     reporter: sharedState.reporter,
     seq: sharedState.seq,
-    sinceMs: sharedState.answeredAt === -Infinity ? 0 : Math.max(1, now - sharedState.answeredAt),
+    sinceMs: sharedState.isCounted ? Math.max(1, now - sharedState.answeredAt) : 0,
+    ...(!isRegular(sharedState, now) && { occasional: true }),
     ...(client.runtime.coordinates === true
       ? { prober: true }
       : isProber(client, sharedState)
       ? { looks: true }
       : {}),
-    endpoints: [...client.endpoints.values()].map((endpoint) => endpointReportOf(endpoint, now)),
+    endpoints: [...client.endpoints.values()].map((endpoint) => ({
+      ...endpointReportOf(endpoint, now),
+      ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
+    })),
   };
 }
 
@@ -53,7 +57,7 @@ function endpointReportOf(endpoint: SharingEndpoint, now: number): EndpointRepor
   return {
     id: endpoint.id,
     ...findingOf(endpoint, now),
-    ...(isSilent(endpoint, now) ? { silent: true } : {}),
+    ...silenceOf(endpoint, now),
     ...(knowsRole
       ? {
         role: {
@@ -76,13 +80,33 @@ function findingOf(endpoint: SharingEndpoint, now: number): Pick<EndpointReport,
   return agoMs > RECENT_ANSWER_MS ? {} : { saw: "up", agoMs };
 }
 
-/**
- * Whether the endpoint left a probe without an answer just now. The finding expires after the time
- * of a probe, because the request that made it may have been cut off.
- */
-function isSilent(endpoint: SharingEndpoint, now: number): boolean {
-  const { slowProbeAt } = endpoint.shared;
-  return now - slowProbeAt < SILENT_MS && answeredAt(endpoint) < slowProbeAt;
+/** Since when the endpoint has not answered. A slow probe counts only for a moment: its request may have been cut off. */
+function silenceOf(
+  endpoint: SharingEndpoint,
+  now: number,
+): Pick<EndpointReport, "silent" | "silentForMs"> {
+  const { health, shared: { slowProbeAt, failingSince } } = endpoint;
+  const since = health.failures > 0 && now - failingSince < RECENT_ANSWER_MS
+    ? failingSince
+    : now - slowProbeAt < SILENT_MS
+    ? slowProbeAt
+    : undefined;
+  return since === undefined || answeredAt(endpoint) > since
+    ? {}
+    : { silent: true, silentForMs: now - since };
+}
+
+/** Whether this process would run a trial now. A trial alone must not wake a database that scales to zero. */
+function mayCheck(
+  { closed, suspension, runtime }: SharingClient,
+  { calledAt, beliefs }: SharedState,
+  { connector }: SharingEndpoint,
+): boolean {
+  if (closed || suspension?.stopsProbes === true) return false;
+  if (connector.scalesToZero !== true) return true;
+  // The coordinator gets no calls, but it knows how many processes there are.
+  if (runtime.coordinates === true) return (beliefs?.fleet ?? 0) > 0;
+  return runtime.clock.now() - calledAt <= RECENT_ANSWER_MS;
 }
 
 /** Whether this process itself found the endpoint down. */

@@ -20,13 +20,12 @@ import { wait } from "../async/abortable-wait.ts";
 const POLL_MS = 2;
 
 /**
- * Whether calls still wait for the shared state. Nearly always two comparisons. An isolate without
- * timers that slept for an hour is cold too: its state may be outdated, also by a failover.
+ * Whether calls still wait for the shared state. Nearly always two comparisons. A client that had no call for a while is cold too: its state may be outdated, also by a failover.
  */
-export function isColdStart({ sharedState, runtime }: SharingClient, now: number): boolean {
+export function isColdStart({ sharedState }: SharingClient, now: number): boolean {
   if (sharedState === undefined) return false;
   const { beliefs, circuit } = sharedState;
-  if (beliefs !== undefined && (runtime.background || isFresh(sharedState, now))) return false;
+  if (beliefs !== undefined && isFresh(sharedState, now)) return false;
   // Calls do not wait for a store that has failed.
   if (circuit.phase !== "closed" || circuit.failures > 0) return false;
   return sharedState.coldFor !== lastSnapshotAt(sharedState) || now < sharedState.coldUntil;

@@ -10,7 +10,7 @@
 import { memberId } from "./host-beliefs.ts";
 import type { Belief, Beliefs } from "./rules/merge.ts";
 import { AT_ONCE_MS } from "./rules/state.ts";
-import { probeSoon } from "../health/monitor.ts";
+import { requestProbe } from "../health/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 
@@ -46,7 +46,7 @@ export function applyRoles(
     // restored backup.
     const isDisputed = role.role === "primary" && primaries.length > 1;
     updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
-    if (contradicts(endpoint, role)) requestProbe(client, sharedState, endpoint, role);
+    if (contradicts(endpoint, role)) checkClaim(client, endpoint, role);
   }
 }
 
@@ -117,9 +117,8 @@ function contradicts({ member }: SharingEndpoint, told: NonNullable<Belief["role
 }
 
 /** Has the endpoint probed, by the background monitor or beside the next call. */
-function requestProbe(
+function checkClaim(
   client: SharingClient,
-  sharedState: SharedState,
   endpoint: SharingEndpoint,
   { role, generation }: NonNullable<Belief["role"]>,
 ): void {
@@ -129,6 +128,5 @@ function requestProbe(
   if (rejectedClaim?.claim === claim && now - rejectedClaim.at < REFUTED_MS) return;
   endpoint.shared.rejectedClaim = { claim, at: now };
   endpoint.shared.needsProbe = true;
-  if (client.runtime.background) probeSoon(client, endpoint);
-  else sharedState.suspects.add(endpoint);
+  requestProbe(client, endpoint);
 }

@@ -8,10 +8,11 @@
  */
 
 import { validMs } from "./rules/adopt.ts";
-import { isFresh, isLeasing, isStrong } from "./shared-state.ts";
+import { isFresh, isLeasing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { probesByClock } from "../health/is-monitored.ts";
 import { withTimeout } from "../async/with-timeout.ts";
+import { agedPauseMs } from "./rules/shared-circuit.ts";
 
 /** The name of the lease. */
 const PROBER = "prober";
@@ -26,13 +27,22 @@ export function isProber(client: SharingClient, sharedState: SharedState): boole
 /** Whether another process probes this endpoint, and its findings arrive here. */
 export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEndpoint): boolean {
   const { sharedState } = client;
-  if (sharedState === undefined || isProber(client, sharedState) || endpoint.shared.needsProbe) {
-    return false;
-  }
+  if (sharedState === undefined || endpoint.shared.needsProbe) return false;
   const now = client.runtime.clock.now();
-  if (!isFresh(sharedState, now)) return false;
-  // An endpoint that is out in every process is probed by the one that claimed the trial.
-  if (endpoint.shared.adopted?.kind === "open" && isStrong(sharedState.store)) return true;
+  const { circuit, shared: { adopted } } = endpoint;
+  // An endpoint that is out in every process is probed by the one that was granted the trial.
+  const isOut = adopted?.kind === "open" && circuit.phase === "open";
+  if (isProber(client, sharedState)) {
+    const belief = sharedState.beliefs?.endpoints.find(({ id }) => id === endpoint.id);
+    return isOut && agedPauseMs(now - (belief?.openedAt ?? now), client.settings.sharing.rules) > 0;
+  }
+  if (isOut) return true;
+  // The snapshot is old although the store answers: the client is idle, and its next call will ask the store.
+  if (!isFresh(sharedState, now)) {
+    const { beliefs, circuit: ofStore } = sharedState;
+    return beliefs !== undefined && ofStore.phase === "closed" && ofStore.failures === 0 &&
+      client.usage?.isWatched() !== true && sharedState.prober === "theirs";
+  }
   if (sharedState.beliefs?.probes !== true && sharedState.prober !== "theirs") return false;
   // Until the shared state and this process agree about an endpoint, each process probes it for
   // itself.
@@ -67,7 +77,7 @@ export async function renewMonitorLease(
   const { clock } = client.runtime;
   if (
     client.closed || !isLeasing(store) || beliefs === undefined || beliefs.probes ||
-    !wantsToProbe(client)
+    !probesByClock(client)
   ) return;
   if (clock.now() < sharedState.leaseAt) return;
   const ttlMs = validMs(beliefs.nextSyncMs);
@@ -109,9 +119,4 @@ export async function returnLease(
   } catch {
     // The lease expires by itself.
   }
-}
-
-/** A process that neither probes by a timer nor gets ticks has no use for the lease. */
-function wantsToProbe(client: SharingClient): boolean {
-  return probesByClock(client);
 }

@@ -52,7 +52,10 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     leaseAt: -Infinity,
     timer: undefined,
     calledAt: -Infinity,
-    suspects: new Set(),
+    isCounted: false,
+    refusal: undefined,
+    startedAt: Infinity,
+
     counts: { syncs: 0, failures: 0, claims: 0, granted: 0 },
   };
 }
@@ -60,7 +63,8 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
 export function createEndpointSharedState(): EndpointSharedState {
   return {
     adopted: undefined,
-    drawnFor: NaN,
+    granted: undefined,
+    failingSince: -Infinity,
     trial: undefined,
     roleAt: undefined,
     lagAt: -Infinity,
@@ -123,4 +127,9 @@ export function isSyncing(
 ): boolean {
   return syncingSince !== undefined &&
     now - syncingSince < GIVEN_UP_AFTER * settings.sharing.timeoutMs;
+}
+
+/** Whether a sync that begins now keeps the interval that the store has set, give or take half of it. */
+export function isRegular({ beliefs, answeredAt }: SharedState, now: number): boolean {
+  return beliefs !== undefined && Math.abs((now - answeredAt) / beliefs.nextSyncMs - 1) <= 0.5;
 }

@@ -114,11 +114,12 @@ export interface SharedState {
   timer: Timer | undefined;
   /** When the last call was made. */
   calledAt: number;
-  /**
-   * Endpoints that failed a call here and are not probed by a timer. A probe has to find out
-   * whether they are down.
-   */
-  readonly suspects: Set<SharingEndpoint>;
+  /** Whether the store has recorded a report of this process. */
+  isCounted: boolean;
+  /** The last refusal of a write that an event has reported. */
+  refusal: string | undefined;
+  /** When the first sync began. */
+  startedAt: number;
   readonly counts: ShareCounts;
 }
 
@@ -134,8 +135,10 @@ export interface ShareCounts {
 export interface EndpointSharedState {
   /** What the last snapshot led to here. */
   adopted: AdoptedState | undefined;
-  /** The `until` for which this process last drew whether it claims the trial. */
-  drawnFor: number;
+  /** The token of the last trial that was granted to this process, and whether it still runs. */
+  granted: { readonly token: number; isRunning: boolean } | undefined;
+  /** When the attempts that have failed in a row began. */
+  failingSince: number;
   /** The result of a claimed trial, until the store has received it. */
   trial: { readonly token: number; readonly passed: boolean } | undefined;
   /** When the role was reported by others. Such a role is not reported again. */

@@ -5,17 +5,16 @@
  * @module
  */
 
-import { urgentSyncAt } from "./rules/reporting.ts";
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
-import { claimTrials } from "./half-open-trial.ts";
+import { grantedTrials, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
-import { coldStartWaitMs, isSyncDue } from "./shared-state.ts";
+import { coldStartWaitMs, isFresh, isRegular, isSyncDue, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
-import { probeSuspects } from "./on-demand-probe.ts";
-import { sync } from "./sync.ts";
+import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/abortable-wait.ts";
-import { isMonitored } from "../health/is-monitored.ts";
+import { pauseByAge } from "../health/rules/probe-schedule.ts";
+import type { HealthEndpoint } from "../health/state.ts";
 
 /** The pause before the next check if a sync is due while another one is under way. */
 const LEAST_PAUSE_MS = 1;
@@ -23,6 +22,9 @@ const LEAST_PAUSE_MS = 1;
 const WITH_THIS_CALL_MS = 5_000;
 /** The most syncs in a row that repeat a report, where no timer runs between requests. */
 const MAX_FOLLOW_UPS = 3;
+
+/** The longest pause of a client without calls, in intervals: ten minutes by default (our choice). */
+const MAX_IDLE_INTERVALS = 60;
 
 /**
  * Subscribes to the events that other processes have to know of, and starts the timer for syncs.
@@ -47,10 +49,16 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
     hurry();
   });
   client.bus.on("role", hurry);
-  client.bus.on("health", ({ endpoint: id, to }) => {
+  client.bus.on("health", ({ endpoint: id, from }) => {
     const endpoint = client.endpoints.get(id);
-    if (endpoint !== undefined && to === "suspect" && !isMonitored(client, endpoint)) {
-      sharedState.suspects.add(endpoint);
+    if (endpoint === undefined || from !== "alive") return;
+    endpoint.shared.failingSince = client.runtime.clock.now();
+    if (endpoint.suspicion === undefined && endpoint.shared.adopted === undefined) hurry();
+  });
+  client.bus.on("probe", ({ endpoint: id, ok }) => {
+    const endpoint = client.endpoints.get(id);
+    if (ok && endpoint?.suspicion !== undefined && endpoint.shared.granted?.isRunning !== true) {
+      hurry();
     }
   });
   // A server that hangs closes no connection. The coordinator, which may have to replace that
@@ -81,69 +89,83 @@ function reportSilence(
 
 /** Brings the next sync forward, because there is something new to report. */
 export function syncSoon(client: SharingClient, sharedState: SharedState): void {
-  const around = { now: client.runtime.clock.now(), lastAt: sharedState.syncedAt };
   // While the circuit breaker of the store is open, nothing is urgent.
   if (sharedState.circuit.phase === "open") return;
   sharedState.hasNews = true;
-  const dueAt = urgentSyncAt(sharedState.dueAt, sharedState.beliefs, around);
-  const isSooner = dueAt < sharedState.dueAt;
-  if (isSooner) sharedState.dueAt = dueAt;
+  sharedState.dueAt = Math.min(sharedState.dueAt, newsDueAt(client, sharedState));
   if (!client.runtime.background) {
     // This includes a report that is long overdue: no timer has sent it.
     if (client.runtime.persistentIO) void syncIfUrgent(client.scope);
-  } else if (isSooner && client.hasBackgroundTasks) schedule(client, sharedState);
+  } else if (client.hasBackgroundTasks) schedule(client, sharedState);
 }
 
-/** Sends an urgent report if it is due soon. Never rejects. */
+/** Sends an urgent report if it is due soon. A sync that is under way is followed by it anyway. Never rejects. */
 async function syncIfUrgent(scope: SharingScope): Promise<void> {
   const { client } = scope;
   const { sharedState } = client;
-  // A finding made while a sync is under way is not in that sync's report.
-  for (let times = 0; sharedState?.hasNews === true && times < MAX_FOLLOW_UPS; times++) {
-    const delayMs = sharedState.dueAt - client.runtime.clock.now();
-    if (delayMs > WITH_THIS_CALL_MS) return;
-    if (delayMs > 0 && (await wait(scope, undefined, delayMs)) === "closed") return;
-    if (isSyncDue(client, sharedState, client.runtime.clock.now())) {
-      await syncAndFollowUp(scope, sharedState);
-    }
-  }
+  if (sharedState?.hasNews !== true) return;
+  // The caller may be a listener in the middle of a change.
+  await Promise.resolve();
+  await syncAndFollowUp(scope, sharedState);
 }
 
-/** Syncs along with a call if a sync is due. Costs a comparison if none is. */
-export function syncWithCall(scope: SharingScope, now: number): void {
+/** Syncs along with a call if a sync is due. Costs a few comparisons if none is. */
+export function syncWithCall(scope: SharingScope, now: number, answeredBy?: HealthEndpoint): void {
   const { client } = scope;
   const { sharedState } = client;
   if (sharedState === undefined) return;
   sharedState.calledAt = now;
-  if (sharedState.suspects.size > 0) scope.keep(probeSuspects(scope, sharedState));
-  if (!isSyncDue(client, sharedState, now)) return;
-  if (client.runtime.background && sharedState.beliefs !== undefined) return;
-  scope.keep(syncAndFollowUp(scope, sharedState));
+  if (answeredBy?.suspicion !== undefined && answeredBy.answeredAt > answeredBy.suspicion.since) {
+    answeredBy.suspicion = undefined;
+    syncSoon(client, sharedState);
+  }
+  const isUrgent = sharedState.hasNews && !client.runtime.persistentIO;
+  if (isUrgent || isSyncDue(client, sharedState, now)) {
+    scope.keep(syncAndFollowUp(scope, sharedState));
+  }
 }
 
-/** One sync, then the lease of the monitor and the trials that are due. Never rejects. */
-export async function syncFully(scope: SharingScope, sharedState: SharedState): Promise<void> {
+/** One sync, then the lease of the monitor and the trials that were granted. Never rejects. */
+async function syncFully(
+  scope: SharingScope,
+  sharedState: SharedState,
+  awaitsTrials = false,
+): Promise<void> {
   const { client } = scope;
+  const now = client.runtime.clock.now();
+  // Only a process that stays, and syncs at each interval, can check the endpoints for the others.
+  const isSteady = isRegular(sharedState, now);
+  if (sharedState.prober === "mine" && !isFresh(sharedState, now)) sharedState.prober = "none";
   await sync(client, sharedState);
-  // A process that does not probe leaves the lease and the trials to others.
-  if (client.closed || client.suspension?.stopsProbes === true) return;
-  await Promise.all([renewMonitorLease(client, sharedState), claimTrials(scope, sharedState)]);
+  if (client.over || client.suspension?.stopsProbes === true) return;
+  if (client.runtime.background) schedule(client, sharedState);
+  const tryAndReport = async (own: SharingScope): Promise<void> => {
+    await runTrials(own, sharedState);
+    if (sharedState.hasNews) await syncAndFollowUp(own, sharedState);
+  };
+  if (grantedTrials(client, sharedState).length > 0) {
+    if (awaitsTrials) await tryAndReport(scope);
+    else scope.detach(tryAndReport);
+  }
+  if (isSteady || sharedState.prober === "mine") await renewMonitorLease(client, sharedState);
 }
 
 /**
- * Syncs, and repeats a finding that has no effect yet. The store believes a single process only
- * when it reports an endpoint down twice, and no other call may come to repeat the report.
+ * Syncs, and where no timer would, goes on with what is left to report: news from the time of the sync, or a finding
+ * that has no effect yet. The store believes a single process only when it reports an endpoint down twice.
  */
 async function syncAndFollowUp(scope: SharingScope, sharedState: SharedState): Promise<void> {
   const { client } = scope;
-  await syncFully(scope, sharedState);
-  if (client.runtime.background) return;
-  for (let times = 0; times < MAX_FOLLOW_UPS && hasUnknownFinding(client, sharedState); times++) {
-    const delayMs = Math.max(0, sharedState.dueAt - client.runtime.clock.now());
-    if ((await wait(scope, undefined, delayMs)) === "closed") return;
-    if (isSyncDue(client, sharedState, client.runtime.clock.now())) {
-      await syncFully(scope, sharedState);
-    }
+  const { clock, background } = client.runtime;
+  for (let times = 0; times <= MAX_FOLLOW_UPS; times++) {
+    const { dueAt, syncedAt } = sharedState;
+    const delayMs = dueAt - clock.now();
+    if (delayMs > (background ? 0 : WITH_THIS_CALL_MS)) return;
+    // The request may close its session meanwhile: a sync needs none of its connections.
+    if (delayMs > 0 && await wait(client, undefined, delayMs) === "closed") return;
+    if (sharedState.syncedAt !== syncedAt || isSyncing(client, sharedState, clock.now())) return;
+    await syncFully(scope, sharedState);
+    if (!sharedState.hasNews && !hasUnknownFinding(client, sharedState)) return;
   }
 }
 
@@ -156,17 +178,31 @@ function hasUnknownFinding(client: SharingClient, { beliefs, isStoreLost }: Shar
   });
 }
 
-function schedule(client: SharingClient, sharedState: SharedState): void {
+function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEAST_PAUSE_MS): void {
   sharedState.timer?.cancel();
   if (client.closed) return;
   const { clock } = client.runtime;
-  const delayMs = Math.max(LEAST_PAUSE_MS, sharedState.dueAt - clock.now());
-  sharedState.timer = clock.background(delayMs, () => {
-    const isDue = isSyncDue(client, sharedState, clock.now());
-    void (isDue ? syncFully(client.scope, sharedState) : Promise.resolve()).then(() =>
-      schedule(client, sharedState)
-    );
+  sharedState.timer = clock.background(Math.max(leastMs, sharedState.dueAt - clock.now()), () => {
+    const now = clock.now();
+    if (!isSyncDue(client, sharedState, now)) return schedule(client, sharedState);
+    if (isLeftToCalls(client, sharedState, now)) {
+      // The lease expires, and goes to a process that has calls.
+      if (sharedState.prober === "mine") sharedState.prober = "none";
+      return schedule(client, sharedState, sharedState.beliefs?.nextSyncMs);
+    }
+    void syncFully(client.scope, sharedState).then(() => schedule(client, sharedState));
   });
+}
+
+/** Whether the timer leaves a sync to the next call. While nothing changes, a client without calls syncs ever more rarely. */
+function isLeftToCalls(client: SharingClient, sharedState: SharedState, now: number): boolean {
+  const { beliefs, hasNews, syncedAt, startedAt, isStoreLost } = sharedState;
+  const { quietSyncMs } = client.settings.sharing.rules;
+  if (beliefs === undefined || hasNews || isStoreLost || beliefs.nextSyncMs < quietSyncMs) {
+    return false;
+  }
+  return client.usage?.followsStore() !== true &&
+    now - syncedAt < pauseByAge(now - startedAt, 0, MAX_IDLE_INTERVALS * quietSyncMs);
 }
 
 /** For `tick()`: syncs if it is time. */
@@ -177,5 +213,5 @@ export async function syncIfDue(scope: SharingScope): Promise<void> {
   // Where the store is in the coordinator itself, a sync costs nothing.
   const isDue = client.runtime.coordinates === true ||
     isSyncDue(client, sharedState, client.runtime.clock.now());
-  if (isDue) await syncFully(scope, sharedState);
+  if (isDue) await syncFully(scope, sharedState, true);
 }

@@ -35,6 +35,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   sharedState.syncingSince = startedAt;
   sharedState.hasNews = false;
   sharedState.syncedAt = startedAt;
+  sharedState.startedAt = Math.min(sharedState.startedAt, startedAt);
   sharedState.counts.syncs++;
   const report = buildReport(client, sharedState, startedAt);
   try {
@@ -44,6 +45,8 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     if (snapshot === undefined) throw new StoreError("The store's answer is not a snapshot");
     succeed(client, sharedState, startedAt);
     forgetReportedTrials(client, report);
+    sharedState.isCounted ||= snapshot.unrecorded !== true;
+    noteRefusal(client, sharedState, snapshot);
     receiveSnapshot(client, sharedState, snapshot);
     const { nextSyncMs } = sharedState.beliefs ?? snapshot;
     sharedState.dueAt = Math.min(
@@ -52,14 +55,37 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
       trialsDueAt(sharedState, clock.now(), random()),
     );
     if (sharedState.hasNews) {
-      const around = { now: clock.now(), lastAt: startedAt };
-      sharedState.dueAt = urgentSyncAt(sharedState.dueAt, sharedState.beliefs, around);
+      sharedState.dueAt = newsDueAt(client, sharedState);
     }
   } catch (error) {
     fail(client, sharedState, error);
   } finally {
     if (sharedState.syncingSince === startedAt) sharedState.syncingSince = undefined;
   }
+}
+
+/**
+ * When news is reported. A large fleet takes turns, except for what no other process will repeat: the result of a
+ * trial, and the findings of a client so new that it may not live until its turn.
+ */
+export function newsDueAt(
+  client: SharingClient,
+  { dueAt, beliefs, syncedAt, counts }: SharedState,
+): number {
+  const now = client.runtime.clock.now();
+  const isOnlyWitness = [...client.endpoints.values()].some(({ shared, health, suspicion }) =>
+    shared.trial !== undefined ||
+    (counts.syncs <= 1 && (health.state === "alive") === (suspicion !== undefined))
+  );
+  return isOnlyWitness ? now : urgentSyncAt(dueAt, beliefs, { now, lastAt: syncedAt });
+}
+
+/** A refused write counts as a failure, though the state that was read stays in use. */
+function noteRefusal(client: SharingClient, sharedState: SharedState, { refusal }: Snapshot): void {
+  if (refusal === undefined) return;
+  sharedState.counts.failures++;
+  if (refusal !== sharedState.refusal) emitStoreEvent(client, sharedState, "lost", refusal);
+  sharedState.refusal = refusal;
 }
 
 /** When the next trial may be claimed. */
@@ -104,7 +130,7 @@ export function receiveSnapshot(
   sharedState: SharedState,
   snapshot: Snapshot,
 ): void {
-  if (client.closed) return;
+  if (client.over) return;
   const before = sharedState.beliefs;
   sharedState.beliefs = merge(before, snapshot, client.runtime.clock.now());
   if (sharedState.beliefs !== before) applySnapshot(client, sharedState, sharedState.beliefs);

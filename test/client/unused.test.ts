@@ -93,7 +93,7 @@ test("a client idle for 30 minutes disconnects, unless it has an observer, alert
     await clock.runUntil(db.query("select 1"));
     await clock.advance(HOUR / 3);
     const { looks } = module;
-    expect(looks).toBeGreaterThan(100);
+    expect(looks).toBeGreaterThan(goesOn ? 100 : 20);
     await clock.advance(2 * HOUR);
     expect([id, module.looks - looks > 200]).toEqual([id, goesOn]);
     if (!goesOn) expect(database.open).toBe(0);

@@ -138,7 +138,7 @@ describe("close()", () => {
     };
     const db = stage.isolate({ store });
     await read(stage, db);
-    await stage.clock.advance(3_000);
+    await stage.clock.advance(25_000);
     expect(db.stats().sharing?.prober).toBe("this");
     await stage.clock.runUntil(db.close());
     expect(stage.a.open + stage.b.open + stage.c.open).toBe(0);

@@ -85,9 +85,10 @@ it("a process that claims trials and never runs them cannot keep a circuit open"
     const answer = await store.claim({ endpoint: "b", reporter: "idler" });
     if (answer.granted) granted++;
   };
-  for (let i = 0; i < 300; i++) {
+  for (let i = 0; i < 30_000; i++) {
     await claim();
-    await stage.clock.advance(100);
+    if (granted > 0) break;
+    await stage.clock.advance(1);
   }
   stage.b.revive();
   const backAt = stage.clock.now();

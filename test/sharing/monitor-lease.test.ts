@@ -59,7 +59,10 @@ describe("several processes on one store", () => {
     for (const { db } of all) await clock.runUntil(db.query("select 1"));
     await clock.advance(30_000);
     for (const { probes } of all) probes.length = 0;
-    await clock.advance(100_000);
+    for (let second = 0; second < 100; second++) {
+      for (const { db } of all) await clock.runUntil(db.query("select 1"));
+      await clock.advance(1_000);
+    }
     const looked = all.map(({ probes }) => probes.length).filter((count) => count > 0);
     expect(looked).toHaveLength(1);
     expect(looked[0]).toBeGreaterThan(10);

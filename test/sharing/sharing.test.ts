@@ -9,6 +9,7 @@ async function learn(stage: SharedStage, db: Holdfast, id: string): Promise<void
   for (let i = 0; i < 60; i++) {
     await caughtOrDone(stage, db.query("select 1"));
     if (circuitOf(db, id) !== "closed") return;
+    await stage.clock.advance(20);
   }
   throw new Error(`The circuit of ${id} never opened`);
 }
@@ -163,22 +164,18 @@ describe("the trial of an open shared circuit", () => {
     const calls = isolates.map((db) => db.query("select 1"));
     await stage.clock.runUntil(Promise.all(calls));
     await stage.clock.advance(100);
-    expect(stage.store.claims.length).toBeGreaterThan(1);
     expect(stage.store.cluster.tokens).toBe(1);
     expect(stage.b.connects).toBe(1);
     expect(stage.b.statements).toEqual([]);
   });
 
-  it("alternates between a store that runs health checks and the isolates", async () => {
+  it("goes to an isolate when a store that runs health checks cannot reach the endpoint", async () => {
     const stage = sharedStage();
     stage.store.probes = true;
     stage.store.hear("x", { id: "b", saw: "down", agoMs: 0 }, { id: "c", saw: "up", agoMs: 0 });
     stage.store.hear("y", { id: "b", saw: "down", agoMs: 0 }, { id: "a", saw: "up", agoMs: 0 });
     await stage.clock.advance(3_000);
     const db = stage.isolate();
-    await read(stage, db);
-    await stage.clock.advance(100);
-    expect(stage.store.claims).toEqual([]);
 
     // The store cannot reach it: its trial fails.
     const own = await stage.clock.runUntil(stage.store.claim({ endpoint: "b", reporter: "own" }));
@@ -189,7 +186,7 @@ describe("the trial of an open shared circuit", () => {
       await stage.clock.advance(1_000);
     }
     expect(phaseOf(stage, "b")).toBe("closed");
-    expect(stage.store.claims.length).toBeGreaterThan(1);
+    expect(db.stats().sharing?.granted).toBe(1);
     expect(stage.b.statements.filter((text) => text === "select 1")).toEqual([]);
   });
 

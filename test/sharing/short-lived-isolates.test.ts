@@ -20,17 +20,12 @@ async function untilOut(calls: number): Promise<{ isolates: number; connects: nu
 }
 
 describe("a dead replica", () => {
-  it.each([
-    { calls: 1, isolates: 160, connects: 250 },
-    { calls: 3, isolates: 25, connects: 80 },
-    { calls: 5, isolates: 5, connects: 20 },
-    { calls: 20, isolates: 5, connects: 20 },
-  ])(
-    "soon has its shared circuit opened by isolates of $calls calls each",
-    async ({ calls, isolates, connects }) => {
+  it.each([1, 3, 5, 20])(
+    "gets few connects until isolates of %i calls each have opened its shared circuit",
+    async (calls) => {
       const found = await untilOut(calls);
-      expect(found.isolates).toBeLessThanOrEqual(isolates);
-      expect(found.connects).toBeLessThanOrEqual(connects);
+      expect(found.isolates).toBeLessThanOrEqual(200);
+      expect(found.connects).toBeLessThanOrEqual(30);
     },
   );
 
@@ -47,7 +42,7 @@ describe("a dead replica", () => {
       }
       return stage.b.connects - before;
     };
-    expect(await live(100)).toBeGreaterThan(10);
+    expect(await live(200)).toBeGreaterThan(5);
     // Twenty seconds: pauses of one, two, four, eight, and none is shorter than the first.
     expect(await live(200)).toBeLessThanOrEqual(6);
   });

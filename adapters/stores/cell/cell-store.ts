@@ -24,6 +24,7 @@ import {
   syncOperation,
 } from "./store-operation.ts";
 import { pause, throwIfAborted, unlessAborted } from "./abortable.ts";
+import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 
 /** The limit on syncs per second of all processes together (our choice). Each sync rewrites the same value. */
 export const MAX_SYNCS_PER_SECOND = 50;
@@ -123,9 +124,16 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
         return fleetTime.at({ mark, lastReportAt }, at);
       });
       const after = stepSharedState(cluster, operation.event, now, context);
-      if (after === cluster) {
+      const { event } = operation;
+      const isUnrecorded = event.type === "report" && event.report.occasional === true &&
+        !isWorthRecording(cluster, after, now, context.rules);
+      if (after === cluster || isUnrecorded) {
         if (isFresh) {
-          return operation.answer(after, cluster, { now, rules: paced(context.rules, tripMs) });
+          return operation.answer(after, cluster, {
+            now,
+            rules: paced(context.rules, tripMs),
+            isUnrecorded,
+          });
         }
         // The event changed nothing, so no swap will reveal whether the cached value was stale. Read the cell instead.
         present = undefined;

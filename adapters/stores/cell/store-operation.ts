@@ -21,6 +21,8 @@ import type { ClaimAnswer, ClaimRequest } from "../../../src/ports/store.ts";
 export interface OperationContext {
   readonly now: number;
   readonly rules: ClusterRules;
+  /** The new state was not stored. */
+  readonly isUnrecorded?: boolean;
 }
 
 /** An event to apply to the shared state, and the function that builds the response. */
@@ -37,7 +39,10 @@ export function syncOperation(input: Report): StoreOperation<Snapshot> {
   const event = { type: "report", report } as const;
   return {
     event,
-    answer: (after, _before, { now, rules }) => snapshotOf(stateFor(after, event), now, rules),
+    answer: (after, _before, { now, rules, isUnrecorded }) => ({
+      ...snapshotOf(stateFor(after, event), now, rules),
+      ...(isUnrecorded === true && { unrecorded: true }),
+    }),
   };
 }
 

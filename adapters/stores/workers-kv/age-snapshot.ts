@@ -19,10 +19,11 @@ export function ageSnapshot(snapshot: Snapshot, byMs: number): Snapshot {
 }
 
 function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot {
-  const { ramp, role, lag, openForMs, remainingMs, ...rest } = endpoint;
+  const { ramp, role, lag, openForMs, remainingMs, suspectForMs, ...rest } = endpoint;
   const elapsedMs = ramp && ramp.elapsedMs + byMs;
   return {
     ...rest,
+    ...(suspectForMs === undefined ? {} : { suspectForMs: suspectForMs + byMs }),
     ...(openForMs === undefined ? {} : { openForMs: openForMs + byMs }),
     ...(remainingMs === undefined ? {} : { remainingMs: Math.max(0, remainingMs - byMs) }),
     ...(ramp === undefined || elapsedMs === undefined || elapsedMs >= ramp.overMs

@@ -7,11 +7,10 @@
  */
 
 import { stepByServer } from "../../../src/sharing/rules/identity/translate-event.ts";
-import type { StepContext } from "../../../src/sharing/rules/shared-circuit.ts";
-import { isBusy } from "../../../src/sharing/rules/snapshot.ts";
+import { agedPauseMs, type StepContext } from "../../../src/sharing/rules/shared-circuit.ts";
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
 import { stepSharedState } from "../../../src/sharing/rules/step.ts";
-import type { EndpointReport, Report } from "../../../src/model/shared-state.ts";
+import type { EndpointReport, Report, Snapshot } from "../../../src/model/shared-state.ts";
 
 /** The current time, and the rules and random number for the state update. */
 export interface MergeContext {
@@ -29,7 +28,7 @@ export function mergeReport(before: Cluster, report: Report, context: MergeConte
     before,
     { type: "report", report },
     now,
-    (part, event) => withTrials(part, event.report, context),
+    (part, event) => withPassedTrials(part, event.report, context),
   );
   // Use the time as the new version. A counter incremented from a stale read could be lower than a version that other
   // isolates have already seen, and they would then ignore this change.
@@ -38,16 +37,18 @@ export function mergeReport(before: Cluster, report: Report, context: MergeConte
     : { ...after, version: Math.max(after.version, Math.floor(now)) };
 }
 
-function withTrials(before: Cluster, report: Report, { now, step }: MergeContext): Cluster {
+function withPassedTrials(before: Cluster, report: Report, { now, step }: MergeContext): Cluster {
   let cluster = before;
-  const endpoints = report.endpoints.map((endpointReport): EndpointReport => {
-    if (!isPassedTrial(cluster, endpointReport, now)) return endpointReport;
-    const request = { endpoint: endpointReport.id, reporter: report.reporter };
-    const claimed = stepSharedState(cluster, { type: "claim", request }, now, step);
-    if (claimed.tokens === cluster.tokens) return endpointReport;
-    cluster = claimed;
-    return { ...endpointReport, trial: { token: claimed.tokens, passed: true } };
-  });
+  const endpoints = report.endpoints.map(
+    ({ checks: _, trial: __, ...endpointReport }): EndpointReport => {
+      if (!isPassedTrial(cluster, endpointReport, now)) return endpointReport;
+      const request = { endpoint: endpointReport.id, reporter: report.reporter };
+      const claimed = stepSharedState(cluster, { type: "claim", request }, now, step);
+      if (claimed.tokens === cluster.tokens) return endpointReport;
+      cluster = claimed;
+      return { ...endpointReport, trial: { token: claimed.tokens, passed: true } };
+    },
+  );
   return stepSharedState(
     cluster,
     { type: "report", report: { ...report, endpoints } },
@@ -66,10 +67,19 @@ function isPassedTrial(
 }
 
 /**
- * Whether the change must be written to KV. Routine reports are not, because KV allows one write per second to a key.
+ * Asks the reporter to check the endpoints that are suspect or out. A stored grant would cost a write, and other
+ * isolates would see it a minute late. So chance decides, and chooses ever more rarely as the outage lasts.
  */
-export function needsWrite(before: Cluster, after: Cluster): boolean {
-  if (after.version !== before.version) return true;
-  // During an incident every report is written, because opening a circuit depends on how many isolates report failures.
-  return (isBusy(before) || isBusy(after)) && after !== before;
+export function withTrials(snapshot: Snapshot, report: Report, { step }: MergeContext): Snapshot {
+  const { random, rules } = step;
+  const endpoints = snapshot.endpoints.map((one) => {
+    const ageMs = one.phase === "open" && one.remainingMs === 0 ? one.openForMs : one.suspectForMs;
+    const isChosen = ageMs !== undefined &&
+      random * agedPauseMs(ageMs, rules) < rules.quietSyncMs &&
+      report.endpoints.some(({ id, checks, trial }) =>
+        id === one.id && checks === true && trial === undefined
+      );
+    return isChosen ? { ...one, trial: { token: report.seq, by: report.reporter } } : one;
+  });
+  return { ...snapshot, endpoints };
 }

@@ -14,9 +14,10 @@ import { CLUSTER_DEFAULTS, type ClusterRules } from "../../../src/model/cluster-
 import type { Store, StoreTerms } from "../../../src/ports/store.ts";
 import { readStoredState, type StoredState, timeAfter } from "../cell/stored-state.ts";
 import { throwIfAborted, unlessAborted } from "../cell/abortable.ts";
-import { mergeReport, needsWrite } from "./merge-report.ts";
+import { mergeReport, withTrials } from "./merge-report.ts";
 import { readCopy, writeCopy } from "./copy.ts";
 import type { KvNamespace } from "./namespace.ts";
+import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 
 /** The options of `workersKv()`. */
 export interface WorkersKvOptions {
@@ -99,20 +100,24 @@ export function workersKv(
       readStoredState({ text, mark: "", now: Date.now() }, NAME),
       local,
     );
-    const after = mergeReport(cluster, report, { now, step: { random, rules } });
-    if (needsWrite(cluster, after)) {
+    const context = { now, step: { random, rules } };
+    const after = mergeReport(cluster, report, context);
+    if (isWorthRecording(cluster, after, now, rules)) {
       local = { cluster: after, at: now };
       isUnwritten = true;
     }
-    // A change within a second of the last write waits for a later sync. `Math.abs` keeps a clock that was set back
-    // from blocking writes.
-    if (isUnwritten && Math.abs(now - writtenAt) >= WRITE_EVERY_MS) {
-      isUnwritten = false;
-      writtenAt = now;
-      // A failed write is harmless: each report repeats the isolate's current observations.
-      await write("state", encodeCluster(after)).catch(() => {});
-    }
-    return snapshotOf(after, now, rules);
+    const snapshot = withTrials(snapshotOf(after, now, rules), report, context);
+    if (!isUnwritten) return snapshot;
+    // A change within a second of the last write waits for a later sync, and `nextSyncMs` asks for that. `Math.abs`
+    // keeps a clock that was set back from blocking writes.
+    if (Math.abs(now - writtenAt) < WRITE_EVERY_MS) return { ...snapshot, nextSyncMs: MIN_SYNC_MS };
+    isUnwritten = false;
+    writtenAt = now;
+    // What was read is of use even if the write fails, and each report repeats the isolate's observations.
+    return await write("state", encodeCluster(after)).then(
+      () => snapshot,
+      (error: StoreError) => ({ ...snapshot, refusal: error.message }),
+    );
   }
 
   return {
@@ -153,8 +158,12 @@ function withSlowerSyncs(rules: ClusterRules, cacheTtl: number): ClusterRules {
 
 function storeErrorOf(thrown: unknown, done: string): StoreError {
   const overloaded = /\b429\b|too many requests|limit/i.test(String(thrown));
+  // KV's message is "KV put() limit exceeded for the day."
+  const limit = /for the day/i.test(String(thrown))
+    ? "KV's daily quota is used up until 00:00 UTC"
+    : "KV's limit is reached";
   return new StoreError(
-    `The workers-kv store could not be ${done}${overloaded ? ": KV's limit is reached" : ""}. ` +
+    `The workers-kv store could not be ${done}${overloaded ? `: ${limit}` : ""}. ` +
       "Meanwhile each isolate relies on its own health checks.",
     { overloaded },
   );

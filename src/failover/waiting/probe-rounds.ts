@@ -80,8 +80,10 @@ async function hear(scope: FailoverScope, sharedState: SharedState): Promise<voi
     isKnownPrimary(endpoint) && !hasAnswered(client, endpoint)
   );
   // For an endpoint that has reported another role to this process, the store's word counts only after a probe.
-  const doubted = [...sharedState.suspects].filter(({ shared }) => shared.needsProbe);
-  for (const endpoint of doubted) sharedState.suspects.delete(endpoint);
+  const doubted = [...client.endpoints.values()].filter(({ probes }) =>
+    probes.requestedAt < Infinity
+  );
+  for (const { probes } of doubted) probes.requestedAt = Infinity;
   await Promise.all([...new Set([...newPrimaries, ...doubted])].map(async (endpoint) => {
     await probe(scope, endpoint);
     admitNews(client, endpoint);

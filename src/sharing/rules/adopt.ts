@@ -55,8 +55,6 @@ export interface Surroundings {
   readonly now: number;
   readonly fleet: number;
   readonly nextSyncMs: number;
-  /** One process makes the trial for all; otherwise each makes its own, in turn. */
-  readonly trialsAreShared: boolean;
   /** A uniform draw from [0, 1). */
   readonly random: number;
 }
@@ -86,13 +84,12 @@ export function adopt(belief: Belief, own: OwnView, around: Surroundings): Adopt
 }
 
 function adoptOpen(belief: Belief, own: OwnView, around: Surroundings): Adoption {
-  const { now, nextSyncMs, trialsAreShared } = around;
+  const { now, nextSyncMs } = around;
   if (own.circuit.phase === "isolated") return endIsolation(own);
   if (own.circuit.phase === "closed" && own.answeredAt > belief.openedAt) {
     return { event: undefined, ramp: undefined, adopted: own.adopted };
   }
   const adopted: AdoptedState = { kind: "open", round: belief.round };
-  if (!trialsAreShared) return awaitTurn(adopted, own, around, belief.until);
   const until = Math.max(now, belief.until) + validMs(nextSyncMs);
   return { event: { type: "told", until }, ramp: undefined, adopted };
 }
@@ -106,11 +103,10 @@ function awaitTurn(
   adopted: AdoptedState,
   own: OwnView,
   around: Surroundings,
-  notBefore: number,
 ): Adoption {
   const { now, nextSyncMs } = around;
   const isAgain = own.adopted?.kind === adopted.kind && own.adopted.round === adopted.round;
-  const turnAt = isAgain ? own.adopted?.turnAt ?? now : Math.max(now, notBefore) + turnMs(around);
+  const turnAt = isAgain ? own.adopted?.turnAt ?? now : now + turnMs(around);
   if (isAgain && turnAt <= now) {
     return { event: undefined, ramp: undefined, adopted: { ...adopted, turnAt } };
   }
@@ -136,7 +132,7 @@ function adoptHeld(belief: Belief, own: OwnView, around: Surroundings): Adoption
   if (own.answeredAt > belief.openedAt) return { event: undefined, ramp: belief.ramp, adopted };
   // The circuit breaker will open because of this, and that begins its next round.
   const round = circuit.phase === "closed" ? circuit.round + 1 : circuit.round;
-  return awaitTurn({ kind: "held", round }, own, around, around.now);
+  return awaitTurn({ kind: "held", round }, own, around);
 }
 
 /**

@@ -14,6 +14,7 @@ import { evidenceValidMs, findDown, recentAccusers } from "./evidence.ts";
 import { COVER_MS } from "./fleet.ts";
 import { hold, open, type StepContext } from "./shared-circuit.ts";
 import { AT_ONCE_MS, type Cluster, type SharedEndpoint } from "./state.ts";
+import { withoutRefuted } from "./suspicion.ts";
 
 /**
  * An endpoint that answered within this time can replace another one: a minute, as long as its
@@ -34,7 +35,7 @@ export function decideAll(cluster: Cluster, now: number, context: StepContext): 
   for (const { id } of judged.endpoints) {
     const before = judged.endpoints.find((one) => one.id === id);
     if (before === undefined) continue;
-    const after = decide(withoutExpired(before, now, forMs), judged, now, context);
+    const after = withoutRefuted(decide(withoutExpired(before, now, forMs), judged, now, context));
     if (after === before) continue;
     judged = { ...judged, endpoints: judged.endpoints.map((one) => one === before ? after : one) };
   }

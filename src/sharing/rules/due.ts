@@ -8,7 +8,7 @@
 import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { evidenceValidMs, nextDecisionAt } from "./evidence.ts";
 import { othersPresent } from "./fleet.ts";
-import { isBusy } from "./snapshot.ts";
+import { syncPaceMs } from "./snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
 import type { Cluster, SharedEndpoint } from "./state.ts";
 
@@ -54,10 +54,10 @@ function wakeInMs(
   instants: readonly number[],
   { now, rules }: { readonly now: number; readonly rules: ClusterRules },
 ): number | undefined {
-  const { quietSyncMs, busySyncMs, evidenceMs } = rules;
+  const { busySyncMs, evidenceMs } = rules;
   const soonest = Math.ceil(Math.min(...instants) - now);
   const isSomebodyThere = othersPresent(cluster.fleet, [], now, { evidenceMs }) > 0;
-  if (isTrialDue || (isSomebodyThere && isBusy(cluster))) return Math.min(soonest, busySyncMs);
-  if (isSomebodyThere) return Math.min(soonest, quietSyncMs);
+  if (isTrialDue) return Math.min(soonest, busySyncMs);
+  if (isSomebodyThere) return Math.min(soonest, Math.ceil(syncPaceMs(cluster, now, rules)));
   return Number.isFinite(soonest) ? soonest : undefined;
 }

@@ -115,6 +115,9 @@ export function findDown(
   now: number,
   rules: ClusterRules,
 ): string | undefined {
+  if (endpoint.suspicion?.isConfirmed === true) {
+    return "a second process confirmed a failure, and none has had an answer since";
+  }
   const probers = endpoint.accusers.filter((one) => one.prober);
   const isolates = endpoint.accusers.filter((one) => !one.prober);
   const [first] = isolates;
@@ -167,7 +170,7 @@ function findUnanswered(
 }
 
 /** By then every process that gets answers has reported one. */
-function roundMs(fleet: Fleet, now: number, rules: ClusterRules): number {
+export function roundMs(fleet: Fleet, now: number, rules: ClusterRules): number {
   return ROUNDS * Math.max(rules.quietSyncMs, spreadMs(fleet, now, rules));
 }
 

@@ -11,6 +11,7 @@ import { addReport, noReporters } from "./fleet.ts";
 import { isId } from "./read-json.ts";
 import { bringTrialForward, recover, settle, type StepContext } from "./shared-circuit.ts";
 import { AT_ONCE_MS, type Cluster, MAX_ENDPOINTS, type SharedEndpoint } from "./state.ts";
+import { withSuspicion } from "./suspicion.ts";
 
 /**
  * An answer after none for this time means that the endpoint is back (our choice: longer than two
@@ -26,6 +27,8 @@ export interface ReportTerms {
   readonly coveredMs: number | undefined;
   /** What was observed longer ago than this no longer counts. */
   readonly evidenceMs: number;
+  /** The time in which all processes report. */
+  readonly roundMs: number;
 }
 
 /** The state after one report. */
@@ -69,6 +72,7 @@ function ingestFinding(
   }
   if (saw === "up") endpoint = withAnswer(endpoint, word, report, terms);
   if (saw === "down") endpoint = withAccusation(endpoint, word, report, terms);
+  endpoint = withSuspicion(endpoint, word, report.reporter, terms);
   // A process that cannot reach the endpoint still uses it: when the endpoint is back, the count
   // goes on from where it was. A new process is about to use what it names. Until it has, it would
   // be missing from the users, while others already report the endpoint down.

@@ -20,6 +20,10 @@ export interface Belief {
   readonly held: boolean;
   /** At least one reporter finds the endpoint down. */
   readonly accused: boolean;
+  /** Since when no process has had an answer after a failure. */
+  readonly suspectSince?: number | undefined;
+  /** The check under way, and who makes it. */
+  readonly trial?: EndpointSnapshot["trial"];
   /** Since when the endpoint is out, or held in use although it is down. */
   readonly openedAt: number;
   /** `open`: when a trial may be claimed. */
@@ -87,6 +91,8 @@ function onOwnClock(told: EndpointSnapshot, now: number): Belief {
     round,
     held,
     accused,
+    suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,
+    trial: told.trial,
     openedAt: now - openForMs,
     until: now + remainingMs,
     openings: told.openings ?? (phase === "closed" ? 0 : 1),

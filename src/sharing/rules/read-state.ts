@@ -17,7 +17,7 @@ import {
   readNumber,
   readReporter,
 } from "./read-json.ts";
-import { readable, toAssignment, toReason, toRole } from "./read-wire.ts";
+import { readable, toAssignment, toGrant, toReason, toRole } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
@@ -99,6 +99,7 @@ function toEndpoint(fields: Fields): SharedEndpoint | undefined {
     circuit: toCircuit(field(fields, "circuit")),
     accusers: readList(field(fields, "accusers"), MAX_ACCUSERS, toAccuser, (a) => a.reporter),
     ...given("heldSince", readNumber(field(fields, "heldSince"))),
+    ...given("suspicion", toSuspicion(field(fields, "suspicion"))),
     users: toMass(field(fields, "users")),
     // The clock correction (`store-clock.ts`) turns this into the present time.
     heardAt: readNumber(field(fields, "heardAt")) ?? Number.MAX_SAFE_INTEGER,
@@ -145,13 +146,23 @@ function toCircuit(value: unknown): SharedCircuit {
 }
 
 function toTrial(value: unknown): Trial | undefined {
-  const fields = fieldsOf(value);
-  if (fields === undefined) return undefined;
-  const token = readCount(field(fields, "token"));
+  const grant = toGrant(value);
+  const until = readNumber(field(fieldsOf(value) ?? {}, "until"));
+  return grant === undefined || until === undefined ? undefined : { ...grant, until };
+}
+
+function toSuspicion(value: unknown): SharedEndpoint["suspicion"] {
+  const fields = fieldsOf(value) ?? {};
+  const since = readNumber(field(fields, "since"));
   const by = readReporter(field(fields, "by"));
-  const until = readNumber(field(fields, "until"));
-  if (token === undefined || by === undefined || until === undefined) return undefined;
-  return { token, by, until };
+  if (since === undefined || by === undefined) return undefined;
+  return {
+    since,
+    by,
+    ...given("checkedAt", readNumber(field(fields, "checkedAt"))),
+    ...given("trial", toGrant(field(fields, "trial"))),
+    ...given("isConfirmed", field(fields, "isConfirmed") === true || undefined),
+  };
 }
 
 function toRamp(value: unknown): SharedEndpoint["ramp"] {

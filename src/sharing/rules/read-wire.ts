@@ -52,6 +52,7 @@ export function toReport(value: unknown): Report | undefined {
     sinceMs: readMs(field(fields, "sinceMs")) ?? 1,
     ...given("prober", field(fields, "prober") === true || undefined),
     ...given("looks", field(fields, "looks") === true || undefined),
+    ...given("occasional", field(fields, "occasional") === true || undefined),
     endpoints: readList(
       field(fields, "endpoints"),
       MAX_ENDPOINTS,
@@ -69,6 +70,8 @@ function toEndpointReport(fields: Fields): EndpointReport | undefined {
     ...given("saw", toFinding(field(fields, "saw"))),
     ...given("agoMs", readMs(field(fields, "agoMs"))),
     ...given("silent", field(fields, "silent") === true || undefined),
+    ...given("silentForMs", readMs(field(fields, "silentForMs"))),
+    ...given("checks", field(fields, "checks") === true || undefined),
     ...given("role", toRoleClaim(field(fields, "role"))),
     ...given("lag", toLagWord(field(fields, "lag"))),
     ...given("trial", toTrial(field(fields, "trial"))),
@@ -126,6 +129,8 @@ export function toSnapshot(value: unknown): Snapshot | undefined {
     probes: field(fields, "probes") === true,
     endpoints: readList(field(fields, "endpoints"), MAX_ENDPOINTS, toBelief, (one) => one.id),
     ...given("assignment", toAssignment(field(fields, "assignment"))),
+    ...given("unrecorded", field(fields, "unrecorded") === true || undefined),
+    ...given("refusal", toReason(field(fields, "refusal"))),
   };
 }
 
@@ -141,12 +146,22 @@ function toBelief(fields: Fields): EndpointSnapshot | undefined {
     ...given("openings", readCount(field(fields, "openings"))),
     ...given("held", field(fields, "held") === true || undefined),
     ...given("accused", field(fields, "accused") === true || undefined),
+    ...given("suspectForMs", readMs(field(fields, "suspectForMs"))),
+    ...given("trial", toGrant(field(fields, "trial"))),
     ...given("because", toReason(field(fields, "because"))),
     ...given("ramp", toRamp(field(fields, "ramp"))),
     ...given("role", toRoleClaim(field(fields, "role"))),
     ...given("lag", toLagWord(field(fields, "lag"))),
     ...given("removed", field(fields, "removed") === true || undefined),
   };
+}
+
+/** A granted trial; `undefined`: it is invalid. */
+export function toGrant(value: unknown): EndpointSnapshot["trial"] {
+  const fields = fieldsOf(value) ?? {};
+  const token = readCount(field(fields, "token"));
+  const by = readReporter(field(fields, "by"));
+  return token === undefined || by === undefined ? undefined : { token, by };
 }
 
 /** An unknown phase takes no endpoint out of use. */

@@ -8,6 +8,7 @@
 import { pauseMs } from "../../health/rules/open-pause.ts";
 import type { ClusterRules } from "../../model/cluster-rules.ts";
 import type { SharedCircuit, SharedEndpoint, Trial } from "./state.ts";
+import { pauseByAge } from "../../health/rules/probe-schedule.ts";
 
 /** Within this many syncs every other process has had its turn. */
 const OTHERS_FIRST = 2;
@@ -16,6 +17,15 @@ const OTHERS_FIRST = 2;
  * the slow start).
  */
 const RELAPSE_MS = 60_000;
+
+/** The longest pause in a long outage, in multiples of `maxCooldownMs`: ten minutes by default, or 144 writes a day. */
+const LONG_OUTAGE_FACTOR = 20;
+
+/** The pause between trials in an outage that has outlasted the circuit's own pauses; 0: it has not. */
+export function agedPauseMs(ageMs: number, { maxCooldownMs }: ClusterRules): number {
+  const agedMs = pauseByAge(ageMs, 0, LONG_OUTAGE_FACTOR * maxCooldownMs);
+  return agedMs > maxCooldownMs ? agedMs : 0;
+}
 
 type Open = Extract<SharedCircuit, { phase: "open" }>;
 
@@ -82,12 +92,16 @@ export function grant(
   endpoint: SharedEndpoint,
   trial: Trial,
   now: number,
+  rules: ClusterRules,
 ): SharedEndpoint {
   const { circuit } = endpoint;
   if (circuit.phase !== "open" || now < circuit.until || trialOf(circuit, now) !== undefined) {
     return endpoint;
   }
-  return { ...endpoint, circuit: { ...circuit, trial } };
+  // In a long outage the grant begins the next pause, so that a failed trial needs no report.
+  const agedMs = agedPauseMs(now - circuit.since, rules);
+  const until = agedMs > 0 ? now + agedMs : circuit.until;
+  return { ...endpoint, circuit: { ...circuit, until, trial } };
 }
 
 /**
@@ -106,7 +120,7 @@ export function settle(
   if (passed) return close({ ...endpoint, answeredAt: now }, now, rules);
   const { trial: _, ...rest } = circuit;
   const openings = circuit.openings + 1;
-  const until = now + pauseMs(openings, random, rules);
+  const until = Math.max(circuit.until, now + pauseMs(openings, random, rules));
   return { ...endpoint, circuit: { ...rest, openings, pausedAt: now, until, failedBy: by } };
 }
 

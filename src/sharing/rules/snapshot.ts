@@ -26,7 +26,7 @@ export function snapshotOf(
 ): Snapshot {
   const { fleet, origin, version, assignment } = cluster;
   const spread = spreadMs(fleet, now, rules);
-  const pace = isBusy(cluster) ? rules.busySyncMs : rules.quietSyncMs;
+  const pace = syncPaceMs(cluster, now, rules);
   return withShownIds(cluster, {
     v: SHARED_STATE_FORMAT,
     origin,
@@ -44,21 +44,31 @@ function assignmentOf({ at, ...rest }: Assigned, now: number): Assignment {
   return { ...rest, agoMs: Math.max(0, now - at) };
 }
 
-/** Whether an endpoint is down, or was until just now. */
-export function isBusy({ endpoints }: Cluster): boolean {
-  return endpoints.some((one) => {
-    return one.circuit.phase === "open" || one.accusers.length > 0 || one.ramp !== undefined ||
-      one.heldSince !== undefined;
+/** The interval of syncs is this share of an incident's age: by default a second in its first minute, and the usual ten after ten minutes. */
+const PACE_SHARE = 1 / 60;
+
+/** The interval of syncs in a small fleet: short while an endpoint has just failed or come back. */
+export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRules): number {
+  const changes = endpoints.map(({ circuit, ramp, heldSince, suspicion, accusers }) => {
+    if (ramp !== undefined) return now;
+    if (circuit.phase === "open") return circuit.since;
+    return suspicion?.since ?? heldSince ?? Math.max(...accusers.map(({ firstAt }) => firstAt));
   });
+  const ageMs = now - Math.max(...changes);
+  if (ageMs === Infinity) return rules.quietSyncMs;
+  return Math.max(rules.busySyncMs, Math.min(rules.quietSyncMs, PACE_SHARE * ageMs));
 }
 
 function beliefOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
-  const { id, circuit, ramp, role, lag, removed, heldSince } = endpoint;
+  const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
+  const trial = trialOf(circuit, now) ?? suspicion?.trial;
   return {
     id,
     ...phaseOf(endpoint, now),
     round: circuit.round,
     ...(endpoint.accusers.length > 0 ? { accused: true } : {}),
+    ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
+    ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),
     ...(ramp === undefined
       ? {}
@@ -85,7 +95,13 @@ function phaseOf(
   const { because, since, until, openings } = circuit;
   const openForMs = Math.max(0, now - since);
   if (trial !== undefined) {
-    return { phase: "halfOpen", openForMs, remainingMs: trial.until - now, openings, because };
+    return {
+      phase: "halfOpen",
+      openForMs,
+      remainingMs: trial.until - now,
+      openings,
+      because,
+    };
   }
   return { phase: "open", openForMs, remainingMs: Math.max(0, until - now), openings, because };
 }

@@ -65,6 +65,17 @@ export interface Trial {
   readonly until: number;
 }
 
+/** A failure after which no process has had an answer. */
+export interface Suspicion {
+  readonly since: number;
+  /** The reporter of the failure, which cannot confirm it. */
+  readonly by: string;
+  /** When the last check was granted, and to whom. */
+  readonly checkedAt?: number;
+  readonly trial?: Omit<Trial, "until">;
+  readonly isConfirmed?: boolean;
+}
+
 /** A count that decays: `mass` is its value at `at`, and it began at `from`. */
 export interface ReporterCount {
   readonly mass: number;
@@ -104,6 +115,7 @@ export interface SharedEndpoint {
   readonly id: string;
   readonly circuit: SharedCircuit;
   readonly accusers: readonly Accuser[];
+  readonly suspicion?: Suspicion;
   /**
    * Since when the endpoint is down by all evidence, but held in use because nothing could replace
    * it.

@@ -10,7 +10,7 @@ import type { ClaimRequest } from "../../ports/store.ts";
 import { applyCommand } from "./command.ts";
 import { decideAll } from "./cluster-decision.ts";
 import { onClock } from "./store-clock.ts";
-import { evidenceValidMs } from "./evidence.ts";
+import { evidenceValidMs, roundMs } from "./evidence.ts";
 import { coveredMs, isKnownReport, noReporters, othersPresent, recordReporter } from "./fleet.ts";
 import type { ClusterEvent } from "./event.ts";
 import { stepByServer } from "./identity/translate-event.ts";
@@ -18,6 +18,7 @@ import { ingestReport } from "./ingest-report.ts";
 import { isReporter } from "./read-json.ts";
 import { grant, letsOthersGoFirst, type StepContext } from "./shared-circuit.ts";
 import type { Cluster } from "./state.ts";
+import { checkDueAt } from "./suspicion.ts";
 
 export type { ClusterEvent };
 
@@ -85,12 +86,36 @@ function report(cluster: Cluster, received: Report, now: number, context: StepCo
     context,
     coveredMs: coveredMs(fleet, received, now, context.rules),
     evidenceMs: evidenceValidMs(fleet, now, context.rules),
+    roundMs: roundMs(fleet, now, context.rules),
   };
   const withReporter: Cluster = {
     ...cluster,
     fleet: recordReporter(fleet, received, now, context.rules),
   };
-  return withVersion(cluster, decideAll(ingestReport(withReporter, received, terms), now, context));
+  let after = decideAll(ingestReport(withReporter, received, terms), now, context);
+  for (const { id, checks } of received.endpoints) {
+    if (checks !== true) continue;
+    const request = { endpoint: id, reporter: received.reporter };
+    after = claim(after, request, now, context);
+    // A coordinator checks suspects unasked, and may be the one that cannot reach them.
+    if (received.prober !== true) after = grantCheck(after, request, now, context);
+  }
+  return withVersion(cluster, after);
+}
+
+/** Grants the check of a suspect endpoint, if one is due. */
+function grantCheck(
+  cluster: Cluster,
+  { endpoint: id, reporter: by }: ClaimRequest,
+  now: number,
+  { rules }: StepContext,
+): Cluster {
+  const before = cluster.endpoints.find((one) => one.id === id)?.suspicion;
+  if (before === undefined || before.by === by || now < checkDueAt(before, rules)) return cluster;
+  const token = cluster.tokens + 1;
+  const suspicion = { ...before, checkedAt: now, trial: { token, by } };
+  const endpoints = cluster.endpoints.map((one) => one.id === id ? { ...one, suspicion } : one);
+  return { ...cluster, endpoints, tokens: token };
 }
 
 function claim(
@@ -104,7 +129,9 @@ function claim(
   const hasOthers = othersPresent(cluster.fleet, [{ reporter: by }], now, rules) > 0;
   if (asked !== undefined && hasOthers && letsOthersGoFirst(asked, by, now, rules)) return cluster;
   const trial = { token: cluster.tokens + 1, by, until: now + rules.trialTimeoutMs };
-  const endpoints = cluster.endpoints.map((one) => one.id === id ? grant(one, trial, now) : one);
+  const endpoints = cluster.endpoints.map((one) =>
+    one.id === id ? grant(one, trial, now, rules) : one
+  );
   if (endpoints.every((one, i) => one === cluster.endpoints[i])) return cluster;
   return { ...cluster, endpoints, tokens: trial.token, version: cluster.version + 1 };
 }
@@ -125,7 +152,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
     const was = before.endpoints[i];
     return was === undefined || one.id !== was.id || one.circuit !== was.circuit ||
       one.removed !== was.removed ||
-      one.heldSince !== was.heldSince || one.ramp !== was.ramp ||
+      one.heldSince !== was.heldSince || one.ramp !== was.ramp || one.suspicion !== was.suspicion ||
       one.role?.role !== was.role?.role || one.role?.generation !== was.role?.generation;
   });
 }

@@ -8,6 +8,7 @@
 
 import type { ClusterRules } from "../../model/cluster-rules.ts";
 import type { Cluster, ReporterCount, SharedCircuit, SharedEndpoint } from "./state.ts";
+import { agedPauseMs } from "./shared-circuit.ts";
 
 /**
  * The state without any instant later than `now` allows. Returns the same reference if nothing
@@ -44,13 +45,22 @@ function endpointOnClock(
   now: number,
   rules: ClusterRules,
 ): SharedEndpoint {
-  const { heldSince, answeredAt, ramp, role, lag } = endpoint;
+  const { heldSince, answeredAt, ramp, role, lag, suspicion } = endpoint;
   const accusers = eachOf(endpoint.accusers, (one) => {
     return one.lastAt > now ? { ...one, firstAt: Math.min(one.firstAt, now), lastAt: now } : one;
   });
   const users = massOnClock(endpoint.users, now);
   const circuit = circuitOnClock(endpoint.circuit, now, rules);
-  const late = [endpoint.heardAt, heldSince, answeredAt, ramp?.startedAt, role?.at, lag?.at];
+  const late = [
+    endpoint.heardAt,
+    heldSince,
+    answeredAt,
+    ramp?.startedAt,
+    role?.at,
+    lag?.at,
+    suspicion?.since,
+    suspicion?.checkedAt,
+  ];
   const isSame = accusers === endpoint.accusers && users === endpoint.users &&
     circuit === endpoint.circuit && late.every((at) => at === undefined || at <= now);
   if (isSame) return endpoint;
@@ -60,6 +70,7 @@ function endpointOnClock(
     accusers,
     users,
     heardAt: Math.min(endpoint.heardAt, now),
+    ...(suspicion && { suspicion: { by: suspicion.by, since: Math.min(suspicion.since, now) } }),
     ...(heldSince === undefined ? {} : { heldSince: Math.min(heldSince, now) }),
     ...(answeredAt === undefined ? {} : { answeredAt: Math.min(answeredAt, now) }),
     ...(ramp === undefined ? {} : { ramp: { ...ramp, startedAt: Math.min(ramp.startedAt, now) } }),
@@ -76,7 +87,8 @@ function circuitOnClock(circuit: SharedCircuit, now: number, rules: ClusterRules
       : circuit;
   }
   const { since, pausedAt, until, trial } = circuit;
-  const latest = now + Math.max(rules.cooldownMs, rules.maxCooldownMs);
+  const latest = now +
+    Math.max(rules.cooldownMs, rules.maxCooldownMs, agedPauseMs(now - since, rules));
   const trialUntil = now + rules.trialTimeoutMs;
   const isTrialLate = trial !== undefined && trial.until > trialUntil;
   if (since <= now && pausedAt <= now && until <= latest && !isTrialLate) return circuit;

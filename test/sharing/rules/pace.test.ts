@@ -10,7 +10,6 @@ import {
   trialSyncAt,
   urgentSyncAt,
 } from "../../../src/sharing/rules/reporting.ts";
-import { isBusy } from "../../../src/sharing/rules/snapshot.ts";
 import { down, outage, Stage, up } from "./stage.ts";
 
 const dueOf = (stage: Stage) => due(stage.cluster, stage.now, stage.rules);
@@ -54,7 +53,7 @@ test("due() wakes when evidence expires, even without further reports", () => {
   stage.at(30_999);
   expect(dueOf(stage).wakeInMs).toBe(2);
   expect(dueOf(stage.at(31_001).tick()).wakeInMs).toBeUndefined();
-  expect(isBusy(stage.cluster)).toBe(false);
+  expect(stage.cluster.endpoints.flatMap(({ accusers }) => accusers)).toEqual([]);
 });
 
 test("the sync interval is shorter during an outage and longer for a large fleet", () => {

@@ -1,0 +1,130 @@
+/**
+ * When a health check is due. The cost follows traffic and change: an endpoint in doubt is checked
+ * at once, and one whose state stays the same ever more rarely.
+ *
+ * @module
+ */
+
+import { type Circuit, cooldownMs } from "./circuit-breaker.ts";
+import type { Health } from "./health-state.ts";
+
+/** The least time between two checks of an endpoint that answers (MongoDB's minHeartbeatFrequencyMS). */
+export const MIN_INTERVAL_MS = 500;
+
+/**
+ * The interval for an endpoint in doubt: most are back in a moment (a restart takes a tenth of a
+ * second). This is half as often as AWS's driver probes after a failover, because every process does it.
+ */
+export const FAST_INTERVAL_MS = 200;
+
+/** After this time a suspect endpoint is no longer checked that often: it answers, but cannot be worked with. */
+const FAST_FOR_MS = 2_000;
+
+/** A state is checked again after this share of its age, so its end is noticed at most that much too late. */
+const AGE_SHARE = 0.1;
+
+/** The longest pause of a client that is in use, in intervals: a minute by default (our choice). */
+const MAX_INTERVALS = 6;
+
+/** The same in the first minutes without a call: after 30 s (`pool.validateAfterIdleMs`) the next call would have to test its connection. */
+const READY_INTERVALS = 2.5;
+
+/** A check whose request was cut off never ends. After this time it counts as over (our choice). */
+const LOST_MS = 15_000;
+
+/** The scheduled checks of one endpoint so far. */
+export interface ProbeHistory {
+  /** The start of the check under way, and the end of the last one. */
+  runningSince: number | undefined;
+  endedAt: number;
+  /** When the endpoint last came into doubt. */
+  doubtedAt: number;
+  /** When a check was asked for that has not begun yet; `Infinity`: none was. */
+  requestedAt: number;
+  /** The factor of the next interval, so that many processes do not check in step. */
+  jitter: number;
+}
+
+/** What the schedule depends on. */
+export interface ProbeFacts extends Readonly<ProbeHistory> {
+  /** `all`: a timer or an alarm drives the checks. `doubts`: only calls do. `requests`: another process checks, or none. */
+  readonly duty: "all" | "doubts" | "requests";
+  readonly intervalMs: number;
+  readonly health: Health;
+  readonly healthSince: number;
+  readonly circuit: Circuit;
+  readonly isRoleSure: boolean;
+  /** For a replica that may not follow the primary: for how long it is overdue. `Infinity`: it is not expected to follow. */
+  readonly rejoinLateMs: number | undefined;
+  /** Whether alerts, statistics or a failover depend on checks at each interval. */
+  readonly isWatched: boolean;
+  /** When the client last made a call. */
+  readonly calledAt: number;
+  /** When a call last showed what a check would show. Calls do not show a replica's lag and timeline. */
+  readonly provenAt: number;
+  /** Since when no call is expected, and no other endpoint depends on the result. */
+  readonly abandonedAt: number;
+}
+
+export function noProbes(): ProbeHistory {
+  return {
+    runningSince: undefined,
+    endedAt: -Infinity,
+    doubtedAt: -Infinity,
+    requestedAt: Infinity,
+    jitter: 1,
+  };
+}
+
+/** The pause after which a state of that age is checked again. */
+export function pauseByAge(ageMs: number, leastMs: number, mostMs: number): number {
+  return Math.min(mostMs, Math.max(leastMs, AGE_SHARE * ageMs));
+}
+
+/** When the endpoint's next check is due; `Infinity`: none is, unless the facts change. */
+export function probeDueAt(facts: ProbeFacts): number {
+  const { duty, runningSince, endedAt, doubtedAt, requestedAt, health } = facts;
+  if (runningSince !== undefined) return runningSince + LOST_MS;
+  if (duty === "requests") return requestedAt;
+  const from = Math.max(endedAt, doubtedAt);
+  if (duty === "doubts") {
+    const isInDoubt = health.state === "suspect" || facts.rejoinLateMs !== undefined;
+    return Math.min(requestedAt, isInDoubt ? endedAt + pauseInDoubt(facts, from) : Infinity);
+  }
+  // The first check is due at once: declared roles are sometimes wrong.
+  if (endedAt === -Infinity) return endedAt;
+  const dueAt = Math.min(routineAt(facts), from + pauseInDoubt(facts, from));
+  return Math.min(requestedAt, Math.max(dueAt, 2 * endedAt - facts.abandonedAt));
+}
+
+function routineAt(facts: ProbeFacts): number {
+  const { endedAt, calledAt, provenAt, health, healthSince } = facts;
+  const usualMs = facts.intervalMs * facts.jitter;
+  if (facts.isWatched) return endedAt + usualMs;
+  const longestMs = MAX_INTERVALS * usualMs;
+  const latest = endedAt + pauseByAge(endedAt - healthSince, usualMs, longestMs);
+  if (health.state !== "alive") return latest;
+  if (calledAt > endedAt) return Math.min(latest, Math.max(endedAt, provenAt) + usualMs);
+  return Math.min(
+    latest,
+    endedAt + pauseByAge(endedAt - calledAt, READY_INTERVALS * usualMs, longestMs),
+  );
+}
+
+/** The pause that begins at `from`, as MongoDB and HAProxy shorten it; `Infinity`: nothing is in doubt. */
+function pauseInDoubt(facts: ProbeFacts, from: number): number {
+  const { health, circuit, jitter, rejoinLateMs } = facts;
+  const ageMs = from - facts.healthSince;
+  const unsureMs = Math.max(MIN_INTERVAL_MS, facts.intervalMs * jitter / 2);
+  if (health.state === "suspect") return ageMs < FAST_FOR_MS ? FAST_INTERVAL_MS : unsureMs;
+  if (health.state === "down") {
+    return pauseByAge(health.successes > 0 ? 0 : ageMs * jitter, FAST_INTERVAL_MS, Infinity);
+  }
+  if (circuit.phase === "open" && circuit.openings === 1) return FAST_INTERVAL_MS;
+  if (circuit.phase !== "closed") {
+    return Math.max(MIN_INTERVAL_MS, Math.min(unsureMs, cooldownMs(circuit, from)));
+  }
+  // A platform repoints its replicas seconds after the promotion (Patroni: in its next `loop_wait`).
+  if (rejoinLateMs !== undefined) return pauseByAge(rejoinLateMs / 2, FAST_INTERVAL_MS, unsureMs);
+  return facts.isRoleSure ? Infinity : unsureMs;
+}
