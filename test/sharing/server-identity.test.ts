@@ -1,7 +1,7 @@
 /** Deploys that change the list of URLs, and several databases under one key. */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { durableObject, onCloudflare } from "../../adapters/cloudflare/mod.ts";
+import { durableObject, onCloudflare, workersKv } from "../../adapters/cloudflare/mod.ts";
 import { scripted } from "../../adapters/connectors/scripted/mod.ts";
 import { postgres } from "../../adapters/postgres/postgres.ts";
 import { type Cell, cellStore } from "../../adapters/stores/cell/mod.ts";
@@ -197,6 +197,28 @@ describe("two databases with equal ids under one key", () => {
     }]);
     const other = await report(store, "x y");
     expect([beliefOf(other, "db1").held, other.nextSyncMs]).toEqual([undefined, nextSyncMs]);
+  });
+
+  it("each get their own ids from Workers KV, and are written rarely but never forgotten", async () => {
+    const written: string[] = [];
+    const store = workersKv({
+      get: async () => written.at(-1) ?? null,
+      put: async (_, text) => void written.push(text),
+    });
+    await report(store, "a", PRIMARY);
+    vi.advanceTimersByTime(1_000); // KV takes one write a second
+    await report(store, "x", PRIMARY);
+    for (let minutes = 0; minutes < 120; minutes += 5) {
+      vi.advanceTimersByTime(298_000);
+      for (const host of ["a", "x"]) {
+        vi.advanceTimersByTime(1_000);
+        expect((await report(store, host)).endpoints).toMatchObject([{
+          id: "db1",
+          role: { role: "primary" },
+        }]);
+      }
+    }
+    expect(written.length).toBeLessThanOrEqual(12);
   });
 
   it("keep a failover each", async () => {

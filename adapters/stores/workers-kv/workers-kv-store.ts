@@ -6,6 +6,7 @@
  */
 
 import { encodeCluster, readReport } from "../../../src/sharing/rules/codec.ts";
+import { stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
 import { OptionError, type OptionProblem, StoreError } from "../../../src/errors.ts";
@@ -106,7 +107,8 @@ export function workersKv(
       local = { cluster: after, at: now };
       isUnwritten = true;
     }
-    const snapshot = withTrials(snapshotOf(after, now, rules), report, context);
+    const own = stateFor(after, { type: "report", report });
+    const snapshot = withTrials(snapshotOf(own, now, rules), report, context);
     if (!isUnwritten) return snapshot;
     // A change within a second of the last write waits for a later sync, and `nextSyncMs` asks for that. `Math.abs`
     // keeps a clock that was set back from blocking writes.

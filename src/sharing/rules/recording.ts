@@ -24,7 +24,9 @@ export function isWorthRecording(
   if (after === before) return false;
   const sinceMs = now - (before.fleet.reporters[0]?.at ?? -Infinity);
   if (after.version !== before.version || sinceMs >= REFRESH_MS) return true;
-  return after.endpoints.some(({ accusers, heldSince }, i) => {
+  return after.endpoints.some(({ accusers, heldSince, heardAt }, i) => {
+    // The latest report may have been about another database.
+    if (heardAt - (before.endpoints[i]?.heardAt ?? heardAt) >= REFRESH_MS) return true;
     if (accusers.length !== before.endpoints[i]?.accusers.length) return true;
     return heldSince === undefined && sinceMs >= HEARING_GAP_MS &&
       accusers.some(({ firstAt }) => now - firstAt < evidenceMs);
