@@ -62,7 +62,11 @@ describe.skipIf(missing)(`a hedged read on real replicas ${missing ?? ""}`, () =
     pg: async (db: Holdfast) => (await new Pool(db).query(PORT)).rows,
     transaction: async (db: Holdfast) =>
       (await db.transaction((tx) => tx.query(PORT), { readOnly: true })).rows,
-    stream: (db: Holdfast) => Array.fromAsync(db.stream(PORT)),
+    stream: async (db: Holdfast) => {
+      const rows = [];
+      for await (const row of db.stream(PORT)) rows.push(row);
+      return rows;
+    },
   };
 
   test.each(

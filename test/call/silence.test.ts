@@ -112,7 +112,7 @@ test("a warm process's reads leave a frozen replica, also those in its queue", a
   const burst = () => Promise.all(Array.from({ length: 30 }, () => s.db.query(READ)));
   await s.clock.runUntil(burst());
   s.b.condition = "silent";
-  await s.clock.runUntil(burst(), 400);
+  for (const { servedBy } of await s.clock.runUntil(burst(), 400)) expect(servedBy).toBe("c");
   expectIdle(s);
 });
 
