@@ -8,6 +8,7 @@
 import type { Answer, Result, Row } from "../model/result.ts";
 import { attempt } from "./attempt.ts";
 import { attemptHedged, mayHedge } from "./hedge.ts";
+import { awaitMeasurements } from "./await-measurements.ts";
 import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
@@ -56,6 +57,8 @@ async function run<R>(client: CallClient, operation: Operation): Promise<Result<
     if (ready !== undefined) await ready;
     for (;;) {
       ready = client.hooks.beforeSelection?.(client, operation);
+      if (ready !== undefined) await ready;
+      ready = awaitMeasurements(client, operation);
       if (ready !== undefined) await ready;
       const chosen = selectEndpoint(client, operation); // route → balance → admit
       if ("because" in chosen) {

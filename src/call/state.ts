@@ -167,6 +167,8 @@ export interface Operation {
   readonly bookmark: Bookmark | undefined;
   /** Replicas that were asked and have not replayed the bookmark yet. */
   laggingReplicas: readonly string[];
+  /** With `maxLagMs`: the time at which a lag has to be valid for the present attempt. */
+  lagsAsOf?: number;
   /** Whether the present endpoint was asked for its replication position. */
   isPositionChecked: boolean;
   readonly startedAt: number;

@@ -35,7 +35,8 @@ export async function runDeepHealthCheck(
   const failedMeasurement = await readVitals(endpoint, connection, bound, known);
   const { lagMs, position } = endpoint.vitals;
   const { load } = endpoint.member;
-  const isKept = isMonitored(client, endpoint);
+  endpoint.measuredAt = client.runtime.clock.now();
+  const isKept = isMonitored(client, endpoint) || endpoint.measurementAskedAt !== undefined;
   if (known.role !== "replica" || !isKept) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
   else if (failedMeasurement === undefined) {

@@ -232,8 +232,9 @@ async function openAndAsk(
   const keep = scope.connectionBudget && ((work: Promise<unknown>) => scope.keep(work));
   const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
   const { counts } = endpoint.pool;
-  // The login's own time would count as the endpoint's latency: later only where a write may wait for the answer.
-  const isUrgent = endpoint.member.said === undefined || endpoint.roleCheck.isWanted === true;
+  // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
+  const isUrgent = endpoint.member.said === undefined || endpoint.roleCheck.isWanted === true ||
+    (context.depth === "full" && endpoint.measurementAskedAt !== undefined);
   const asksRole = isUrgent && (context.depth === "full" ? "full" : true);
   const onProgress = followLogin(scope.client, endpoint);
   const connectBound = { ...bound, limitMs, counts, asksRole, onProgress } as const;

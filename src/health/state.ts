@@ -212,6 +212,10 @@ export interface HealthEndpoint extends TopologyEndpoint {
   ladder: Ladder;
   /** The measurements of the last full probe. */
   vitals: Vitals;
+  /** When it last answered a full probe. */
+  measuredAt?: number;
+  /** When a read last had it measured (`call/await-measurements.ts`). */
+  measurementAskedAt?: number;
   /**
    * Since when it reports that it is the primary but takes no writes; `undefined`: it takes them.
    */

@@ -27,6 +27,10 @@ export interface Load {
   lagMs: number | undefined;
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
+  /** @internal Whether round robin has had it as a candidate. */
+  isInRotation?: boolean;
+  /** @internal How long its last health check took; `Infinity`: it was asked, and has never answered. */
+  roundTripMs?: number;
   /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
   wroteAt?: number;
   acknowledgedAt?: number;

@@ -77,7 +77,7 @@ export interface ReadPreferenceOptions {
    */
   readonly latencyWindowMs?: number;
   /**
-   * The highest replication lag of a replica that may serve reads. Each full probe measures the lag, so data may be
+   * The highest replication lag of a replica that may serve reads. A read measures the lag if need be, and data may be
    * older by another `probe.intervalMs`. If absent, the session's or the client's value applies.
    * @default {undefined}: any lag is accepted
    * @range {1 to 2_147_483_647} ms

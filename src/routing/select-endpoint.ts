@@ -23,7 +23,7 @@ import {
   UNTRIED_AND_EVEN,
 } from "./eligible.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
-import { tiersFor } from "./selection-cache.ts";
+import { lacksLag, tiersFor } from "./selection-cache.ts";
 import { takeTrial } from "../health/record-attempt.ts";
 import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
@@ -169,6 +169,7 @@ function mayStillRead(
   { member }: HealthEndpoint,
   operation: RoutingOperation,
 ): boolean {
+  if (lacksLag(client, operation, member)) return false;
   return tiersFor(client, operation).some((tier) => tier.includes(member));
 }
 

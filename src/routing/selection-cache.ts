@@ -5,7 +5,9 @@
  */
 
 import type { Bookmark } from "../model/replication-position.ts";
+import type { Member } from "../model/topology.ts";
 import { bookmarked } from "./rules/bookmarked-routes.ts";
+import { isLagChecked, lagValidUntil } from "./rules/measurements.ts";
 import { type Need, route, type Tier } from "./rules/route.ts";
 import {
   hasNoPosition,
@@ -23,12 +25,14 @@ export function createRoutes(): Routes {
 export interface RoutingRequest extends Need {
   readonly bookmark: Bookmark | undefined;
   readonly laggingReplicas: readonly string[];
+  readonly now: number;
+  readonly lagsAsOf?: number;
 }
 
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
   const { bookmark, laggingReplicas, work } = need;
-  const tiers = usualTiers(client, need);
+  const tiers = byLagAge(client, need, usualTiers(client, need));
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, ({ endpoint: { id } }) => {
@@ -39,6 +43,43 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
     if (mayHaveReplayed(client, endpoint, bookmark)) return "has";
     return missedRecently(endpoint, bookmark, now) ? "late" : "may";
   });
+}
+
+/** Whether the read has a `maxLagMs`, and the member has yet to be asked for its lag. */
+export function lacksLag(
+  { endpoints, settings }: RoutingClient,
+  { preference: { maxLagMs }, now, lagsAsOf = now }: RoutingRequest,
+  member: Member,
+): boolean {
+  if (maxLagMs === undefined) return false;
+  const endpoint = endpoints.get(member.endpoint.id);
+  return endpoint !== undefined &&
+    !isLagChecked(endpoint, maxLagMs, settings.probe.intervalMs, lagsAsOf);
+}
+
+/**
+ * With `maxLagMs`, a replica that cannot tell its lag comes last, and one that has not answered is left out. If that
+ * leaves none, the call may connect, and so fails or waits as any other: `whyNoLonger` keeps it from reading there.
+ */
+function byLagAge(
+  client: RoutingClient,
+  need: RoutingRequest,
+  tiers: readonly Tier[],
+): readonly Tier[] {
+  const { maxLagMs } = need.preference;
+  if (maxLagMs === undefined || need.work === "write") return tiers;
+  const isValid = ({ endpoint: { id } }: Member): boolean => {
+    const endpoint = client.endpoints.get(id);
+    return endpoint !== undefined &&
+      (need.lagsAsOf ?? need.now) <=
+        lagValidUntil(endpoint, maxLagMs, client.settings.probe.intervalMs);
+  };
+  if (tiers.every((tier) => tier.every(isValid))) return tiers;
+  const checked = [
+    ...tiers.map((tier) => tier.filter(isValid)),
+    ...tiers.map((tier) => tier.filter((m) => !isValid(m) && !lacksLag(client, need, m))),
+  ].filter((tier) => tier.length > 0);
+  return checked.length > 0 ? checked : tiers;
 }
 
 function usualTiers(client: RoutingClient, need: Need): readonly Tier[] {

@@ -11,7 +11,7 @@ import { declaredId } from "../model/endpoint.ts";
 import { adopt, type Adoption, validMs } from "./rules/adopt.ts";
 import type { Belief, Beliefs } from "./rules/merge.ts";
 import { isOver, type Ramp } from "../health/rules/slow-start.ts";
-import { moveCircuit } from "../health/circuit-breaker.ts";
+import { moveCircuit, rescore } from "../health/circuit-breaker.ts";
 import { findingsValidMs, isProber } from "./monitor-lease.ts";
 import { forget } from "../health/rules/load.ts";
 import { applyRoles } from "./follow-roles.ts";
@@ -191,6 +191,7 @@ function applyLag(
     member.load.lagMs = lag.lagMs;
     shared.lagAt = lag.at;
     shared.ownLag = false;
+    rescore(endpoint, client.runtime.clock.now());
   }
   if (isOld(client, sharedState, endpoint)) member.load.lagMs = undefined;
 }

@@ -96,6 +96,7 @@ export function forget(load: Load): void {
  * get any, this is news: MongoDB's drivers take their round-trip times from such probes alone.
  */
 export function probed(load: Load, elapsedMs: number, now: number): void {
+  load.roundTripMs = elapsedMs;
   if (now - load.peakAt < SILENT_MS || elapsedMs >= peakMs(load, now)) return;
   load.peakMs = elapsedMs;
   load.peakAt = now;

@@ -7,20 +7,25 @@
  * away for a while (its circuit open) comes back with the few turns that it was owed, never with a backlog, and a new one
  * starts at 0, in the middle.
  *
+ * A client enters the cycle at a random turn, so that clients of one call each are balanced too.
+ *
  * @module
  */
 
 import type { Member } from "../../model/topology.ts";
-import type { Strategy } from "./strategy.ts";
+import type { BalanceContext, Strategy } from "./strategy.ts";
 import { usableWeight, weightOf } from "./weight.ts";
-import { candidateAt } from "./candidates.ts";
+import { candidateAt, drawIndex } from "./candidates.ts";
+
+/** A cycle that is longer, or has fractional weights, is entered within this many turns. */
+const MAX_SKIPPED_TURNS = 1_000;
 
 /**
  * Picks the candidates in turn, whatever their weights. Each candidate keeps its own credit: a shared counter modulo their
  * number would fall into step with the workload (a read, a write, a read …: always the same replica).
  */
-export function roundRobin(candidates: readonly Member[]): Member {
-  return nextTurn(candidates, equally);
+export function roundRobin(candidates: readonly Member[], draw: BalanceContext): Member {
+  return inTurn(candidates, draw, equally);
 }
 
 function equally(): number {
@@ -33,13 +38,32 @@ function equally(): number {
  * @param weights weights by endpoint id that stand in for the endpoints' own; ids not in it keep theirs
  */
 export function weightedRoundRobin(weights?: Readonly<Record<string, number>>): Strategy {
-  if (weights === undefined) return (candidates) => nextTurn(candidates, weightOf);
+  if (weights === undefined) return (candidates, draw) => inTurn(candidates, draw, weightOf);
   const own: ReadonlyMap<string, number> = new Map(Object.entries(weights));
   const weigh = (member: Member): number => {
     const weight = own.get(member.endpoint.id);
     return weight === undefined ? weightOf(member) : usableWeight(weight);
   };
-  return (candidates) => nextTurn(candidates, weigh);
+  return (candidates, draw) => inTurn(candidates, draw, weigh);
+}
+
+function inTurn(
+  candidates: readonly Member[],
+  draw: BalanceContext,
+  weigh: (member: Member) => number,
+): Member {
+  if (candidates.length > 1 && !candidates.some(isInRotation)) {
+    const weights = candidates.map(weigh);
+    const cycle = weights.every(Number.isInteger) ? weights.reduce((a, b) => a + b) : Infinity;
+    const skipped = drawIndex(draw.random, Math.min(cycle, MAX_SKIPPED_TURNS));
+    for (let turn = 0; turn < skipped; turn++) nextTurn(candidates, weigh);
+    for (const { load } of candidates) load.isInRotation = true;
+  }
+  return nextTurn(candidates, weigh);
+}
+
+function isInRotation({ load }: Member): boolean {
+  return load.isInRotation === true;
 }
 
 /** The next candidate in turn. A single candidate uses up no turn, so that writes do not change the order of reads. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { READ_PREFERENCE_NUMBERS } from "../../model/generated/defaults.ts";
 import type { Member } from "../../model/topology.ts";
 import { candidateAt, drawByShare, drawIndex, lowest } from "./candidates.ts";
 import { cost } from "./cost.ts";
@@ -24,15 +25,31 @@ export function powerOfTwoChoices(candidates: readonly Member[], draw: BalanceCo
   const first = candidateAt(candidates, i);
   // The second draw is over the others; stepping past the first keeps them equally likely.
   const second = candidateAt(candidates, other >= i ? other + 1 : other);
-  return cost(second, draw.now) < cost(first, draw.now) ? second : first;
+  const firstCost = cost(first, draw.now);
+  const secondCost = cost(second, draw.now);
+  // Nothing is known of either, as in a new client: only the weights can decide.
+  if (firstCost + secondCost === 0 && hasWeights(candidates)) return lowest(candidates, draw, cost);
+  return secondCost < firstCost ? second : first;
+}
+
+function hasWeights(candidates: readonly Member[]): boolean {
+  const weight = weightOf(candidateAt(candidates, 0));
+  return candidates.some((member) => weightOf(member) !== weight);
 }
 
 /**
  * Picks the lowest cost of all: the endpoint that is likely to answer first. With many processes all of them pick the same
- * one: `p2c` is better there.
+ * one: `p2c` is better there. An endpoint without recent calls costs the time of its health check, or nothing if that is
+ * within the latency window.
  */
 export function responseTime(candidates: readonly Member[], draw: BalanceContext): Member {
-  return lowest(candidates, draw, cost);
+  let nearestMs = Infinity;
+  for (const { load } of candidates) nearestMs = Math.min(nearestMs, load.roundTripMs ?? Infinity);
+  const nearMs = nearestMs + READ_PREFERENCE_NUMBERS.latencyWindowMs;
+  return lowest(candidates, draw, (member, now) => {
+    const { roundTripMs = 0 } = member.load;
+    return cost(member, now) || (roundTripMs > nearMs ? roundTripMs / weightOf(member) : 0);
+  });
 }
 
 /** Picks the fewest calls in flight, divided by weight. Among equal ones a random one, by weight. */
@@ -53,7 +70,9 @@ export function healthBased(candidates: readonly Member[], draw: BalanceContext)
 }
 
 function weightTimesScore(member: Member): number {
-  return weightOf(member) * Math.max(member.load.score, LEAST_SCORE);
+  const { score, roundTripMs, latencyMs, lagMs } = member.load;
+  const isUnheard = roundTripMs === Infinity && latencyMs === 0 && lagMs === undefined;
+  return weightOf(member) * Math.max(isUnheard ? 0 : score, LEAST_SCORE);
 }
 
 /** Picks a random one, with a probability in proportion to its weight. */

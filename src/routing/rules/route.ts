@@ -45,6 +45,17 @@ export function route(members: readonly Member[], need: Need): readonly Tier[] {
   return standbysLast(tiers.filter((tier) => tier.length > 0));
 }
 
+/** The tiers of a read before anything is measured: a member of any lag and latency, or of unknown role, may turn out to suit. */
+export function possibleTiers(
+  members: readonly Member[],
+  preference: ReadPreference,
+): readonly Tier[] {
+  return route(members.map((m) => m.role === "unknown" ? { ...m, role: "replica" } : m), {
+    work: "read",
+    preference: { ...preference, maxLagMs: undefined, latencyWindowMs: Infinity },
+  });
+}
+
 function writeTiers(members: readonly Member[]): readonly Tier[] {
   const primaries = members.filter((m) => m.role === "primary" && mayWrite(m));
   if (primaries.length > 0) return [primaries];
@@ -104,7 +115,8 @@ function ofUnknownRole(members: readonly Member[]): readonly Member[] {
   return members.filter((m) => m.role === "unknown" && mayRead(m));
 }
 
-function isFresh({ role, load }: Member, { maxLagMs }: ReadPreference): boolean {
+/** Whether its last measured lag is within `maxLagMs`. */
+export function isFresh({ role, load }: Member, { maxLagMs }: ReadPreference): boolean {
   if (maxLagMs === undefined || role === "primary") return true;
   return load.lagMs !== undefined && load.lagMs <= maxLagMs;
 }

@@ -38,8 +38,8 @@ export function byLatency(
   let rest = members;
   while (rest.length > 0) {
     const limit = fastestMs(rest) + Math.max(0, windowMs);
-    tiers.push(rest.filter((m) => m.load.latencyMs <= limit));
-    rest = rest.filter((m) => m.load.latencyMs > limit);
+    tiers.push(rest.filter((m) => (latencyOf(m) ?? 0) <= limit));
+    rest = rest.filter((m) => (latencyOf(m) ?? 0) > limit);
   }
   return tiers;
 }
@@ -63,11 +63,14 @@ function matches(member: Member, tags: Tags): boolean {
   return true;
 }
 
+/** By its calls, or before the first one by a health check. */
+function latencyOf({ load }: Member): number | undefined {
+  return load.latencyMs || load.roundTripMs;
+}
+
 /** The lowest measured latency; `Infinity` if none was measured. */
 function fastestMs(members: readonly Member[]): number {
   let fastest = Infinity;
-  for (const { load } of members) {
-    if (load.latencyMs > 0 && load.latencyMs < fastest) fastest = load.latencyMs;
-  }
+  for (const member of members) fastest = Math.min(fastest, latencyOf(member) ?? Infinity);
   return fastest;
 }

@@ -1,0 +1,177 @@
+/**
+ * `nearest`, `responseTime`, `healthBased` and `maxLagMs` choose by measurements, which a new client does not have. Its
+ * read checks the candidates at once, with their logins, and then runs on one of those connections. Reads with other
+ * options measure nothing.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
+import { probe } from "../health/probe.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { isSuspect } from "../health/suspicion.ts";
+import { healthBased, responseTime } from "../routing/balance/strategies.ts";
+import { isEligible } from "../routing/eligible.ts";
+import { type Criteria, isDue, isMeasured, renewalMs } from "../routing/rules/measurements.ts";
+import { isFresh, possibleTiers } from "../routing/rules/route.ts";
+import { LOOK_MS, patienceMs } from "./rules/silence.ts";
+import type { CallClient, CallScope, Operation } from "./state.ts";
+
+/** Once one candidate can serve, its equals are waited for until this time after the start (RFC 8305). */
+const PEERS_MS = 250;
+
+/** Begins the measurements that are due. `undefined`: the read need not wait for them. */
+export function awaitMeasurements(
+  { settings, endpoints }: CallClient,
+  operation: Operation,
+): Promise<void> | undefined {
+  const { mode, maxLagMs } = operation.preference;
+  if (mode === "primary" || operation.work !== "read") return undefined;
+  const distance = mode === "nearest" || settings.balance === responseTime;
+  const score = settings.balance === healthBased;
+  if (maxLagMs === undefined && !distance && !score) return undefined;
+  if (operation.pinnedConnection?.lease !== undefined) return undefined;
+  const criteria = { maxLagMs, distance, score, intervalMs: settings.probe.intervalMs };
+  operation.lagsAsOf = operation.now;
+  for (const endpoint of endpoints.values()) {
+    if (isDue(endpoint, criteria, operation.now)) {
+      return new Measurements(operation, criteria).begin();
+    }
+  }
+  return undefined;
+}
+
+/** The measurements for one selection. */
+class Measurements {
+  readonly #operation: Operation;
+  readonly #criteria: Criteria;
+  readonly #since: number;
+  readonly #asked = new Set<HealthEndpoint>();
+  readonly #awaited = new Map<HealthEndpoint, Promise<unknown>>();
+  /** When the read first had an endpoint, while that one's equals were still being measured. */
+  #servableAt: number | undefined;
+
+  constructor(operation: Operation, criteria: Criteria) {
+    this.#operation = operation;
+    this.#criteria = criteria;
+    this.#since = operation.now;
+  }
+
+  begin(): Promise<void> | undefined {
+    const waitMs = this.#step();
+    return waitMs >= 1 ? this.#wait(waitMs) : undefined;
+  }
+
+  async #wait(firstMs: number): Promise<void> {
+    const operation = this.#operation;
+    const { scope, signal, deadlineAt } = operation;
+    for (let waitMs = firstMs; waitMs >= 1; waitMs = this.#step()) {
+      const limitMs = Math.min(waitMs, deadlineAt - operation.now);
+      const end = await wait(scope, signal, limitMs, Promise.race(this.#awaited.values()));
+      operation.now = scope.runtime.clock.now();
+      if (end === "aborted" || end === "closed" || operation.now >= deadlineAt) return;
+    }
+    // The read will not go there, and the client may end before the check does: the next one is to know.
+    for (const endpoint of this.#awaited.keys()) {
+      const isSilent = this.#silentAt(endpoint, true) - operation.now < 1;
+      if (isSilent && endpoint.health.state === "alive") {
+        updateHealth(scope.client, endpoint, FAILED_QUERY);
+      }
+    }
+  }
+
+  /** Measures tier after tier, until one can serve the read. Returns how long to wait for answers. */
+  #step(): number {
+    const { scope: { client }, preference, now, deadlineAt } = this.#operation;
+    const tiers = candidates(client, this.#operation);
+    // A silent endpoint must not use up a short timeout.
+    const latest = (this.#since + deadlineAt) / 2;
+    for (const tier of tiers) {
+      const criteria = tier.length > 1
+        ? this.#criteria
+        : { ...this.#criteria, distance: false, score: false };
+      const canServe = tier.some((one) =>
+        !this.#awaited.has(one) && isMeasured(one, criteria, this.#since) &&
+        isFresh(one.member, preference)
+      );
+      for (const one of tier) this.#measureIfDue(one, criteria, canServe);
+      const awaited = tier.filter((one) => this.#awaited.has(one));
+      const ends = awaited.map((one) =>
+        canServe ? this.#peerLateAt(one) : this.#silentAt(one, false)
+      );
+      const waitMs = Math.min(latest, Math.max(...ends)) - now;
+      if (canServe || waitMs >= 1) return waitMs;
+    }
+    return this.#awaited.size > 0 && preference.maxLagMs !== undefined ? Infinity : 0;
+  }
+
+  #measureIfDue(endpoint: HealthEndpoint, criteria: Criteria, hasPeer: boolean): void {
+    const { scope, now } = this.#operation;
+    if (this.#asked.has(endpoint) || !isDue(endpoint, criteria, this.#since)) return;
+    const { measurementAskedAt: last = -Infinity } = endpoint;
+    // If a first read took whichever is known first, new clients would all take the same one.
+    const isAwaited = !isMeasured(endpoint, criteria, this.#since) &&
+      (!hasPeer || last === -Infinity);
+    if (!isAwaited && now - last < renewalMs(criteria.intervalMs)) return;
+    this.#asked.add(endpoint);
+    endpoint.measurementAskedAt = now;
+    endpoint.member.load.roundTripMs ??= Infinity;
+    const measuring = measure(scope, endpoint, criteria).then(() => this.#awaited.delete(endpoint));
+    scope.keep(measuring);
+    if (isAwaited) this.#awaited.set(endpoint, measuring);
+  }
+
+  /** Until when an endpoint is waited for although an equal one can serve. */
+  #peerLateAt({ roleCheck }: HealthEndpoint): number {
+    const { preference, now } = this.#operation;
+    const servableAt = this.#servableAt ??= now;
+    // The system of a frozen server still accepts the socket: its silence begins after that.
+    const start = Math.max(this.#since, Math.min(roleCheck.stageAt, this.#since + LOOK_MS));
+    const lateAt = Math.max(start + PEERS_MS, servableAt + LOOK_MS);
+    return this.#criteria.distance
+      ? Math.min(lateAt, servableAt + preference.latencyWindowMs)
+      : lateAt;
+  }
+
+  /** When the endpoint counts as silent, by the rule for a read's own connect. */
+  #silentAt(
+    { roleCheck, connector, connectMs, answeredAt }: HealthEndpoint,
+    hasPeer: boolean,
+  ): number {
+    return Math.max(this.#since, roleCheck.stageAt) + patienceMs({
+      on: "connect",
+      hasPeer,
+      isReported: false,
+      isWholeConnect: roleCheck.stage === "loggingIn" || connector.transport === "http",
+      usualMs: connectMs ?? (this.#servableAt ?? this.#since) - this.#since,
+      unusedMs: connector.scalesToZero === true ? this.#since - answeredAt : 0,
+    });
+  }
+}
+
+/** The endpoints that may serve the read once they are measured, best first. Those in trouble come last. */
+function candidates(client: CallClient, { preference, tried, now }: Operation): HealthEndpoint[][] {
+  const tiers = possibleTiers(client.topology.members, preference).map((tier) =>
+    tier.flatMap(({ endpoint }) => client.endpoints.get(endpoint.id) ?? [])
+      .filter(({ circuit, member }) =>
+        circuit.phase === "closed" || isEligible(client, member, now)
+      )
+  );
+  const isWell = (one: HealthEndpoint): boolean =>
+    isEligible(client, one.member, now) && !tried.includes(one.id) && !isSuspect(client, one);
+  return [...tiers.map((tier) => tier.filter(isWell)), tiers.flat().filter((one) => !isWell(one))];
+}
+
+async function measure(
+  scope: CallScope,
+  endpoint: HealthEndpoint,
+  { maxLagMs, score }: Criteria,
+): Promise<void> {
+  const isFull = score || maxLagMs !== undefined;
+  const before = endpoint.measuredAt;
+  const found = await probe(scope, endpoint, isFull ? "full" : "quick");
+  // It may have joined a quick probe.
+  const isWanted = found.alive && (found.report?.role === "replica" || (score && found.report));
+  if (isFull && isWanted && endpoint.measuredAt === before) await probe(scope, endpoint, "full");
+}

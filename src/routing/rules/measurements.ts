@@ -1,0 +1,87 @@
+/**
+ * What has to be measured before a read's endpoint is chosen, and how long a measurement is valid. Pure;
+ * `call/await-measurements.ts` measures.
+ *
+ * @module
+ */
+
+import { peakMs } from "../../health/rules/load.ts";
+import type { Member } from "../../model/topology.ts";
+
+/** A read renews a measurement in the background once this share of the interval is left. */
+const RENEW_RATIO = 0.2;
+/** Stands in for `probe.intervalMs` where that is 0 (our choice). */
+const WITHOUT_CHECKS_MS = 1_000;
+/** The distance of an endpoint that gets no calls is measured again after this time (our choice). */
+const DISTANCE_VALID_MS = 60_000;
+/** A slower answer of a database that scales to zero may have included its start. */
+const WAKING_MS = 300;
+
+/** An endpoint, as far as these rules need it. */
+export interface Measured {
+  readonly member: Member;
+  readonly measuredAt?: number;
+  readonly shared: { readonly lagAt: number; readonly probedAt: number };
+  readonly connector: { readonly scalesToZero?: boolean };
+}
+
+/** What a read's selection depends on. */
+export interface Criteria {
+  readonly maxLagMs: number | undefined;
+  readonly distance: boolean;
+  readonly score: boolean;
+  /** `probe.intervalMs`. */
+  readonly intervalMs: number;
+}
+
+/**
+ * Until when the last lag figure counts. Lag grows by at most a second a second, so until then the data is at most
+ * `maxLagMs` and one interval old.
+ */
+export function lagValidUntil(
+  { member, shared }: Measured,
+  maxLagMs: number,
+  intervalMs: number,
+): number {
+  if (member.role === "primary") return Infinity;
+  const { lagMs } = member.load;
+  if (lagMs === undefined) return -Infinity;
+  return shared.lagAt + (intervalMs || WITHOUT_CHECKS_MS) + Math.max(0, maxLagMs - lagMs);
+}
+
+/** Whether the lag is known at that time, or the endpoint has just answered that it cannot tell. */
+export function isLagChecked(
+  endpoint: Measured,
+  maxLagMs: number,
+  intervalMs: number,
+  at: number,
+): boolean {
+  return at <= lagValidUntil(endpoint, maxLagMs, intervalMs) ||
+    at <= (endpoint.measuredAt ?? -Infinity) + (intervalMs || WITHOUT_CHECKS_MS);
+}
+
+/** Whether a selection can rest on what is known. */
+export function isMeasured(endpoint: Measured, criteria: Criteria, at: number): boolean {
+  const { maxLagMs, distance, score, intervalMs } = criteria;
+  const { latencyMs, roundTripMs = Infinity, lagMs } = endpoint.member.load;
+  if (distance && latencyMs === 0 && roundTripMs === Infinity) return false;
+  if (score && endpoint.measuredAt === undefined && lagMs === undefined) return false;
+  return maxLagMs === undefined || isLagChecked(endpoint, maxLagMs, intervalMs, at);
+}
+
+/** Whether a measurement is missing, or soon will be. */
+export function isDue(endpoint: Measured, criteria: Criteria, now: number): boolean {
+  const { member: { load }, measuredAt = -Infinity, shared, connector } = endpoint;
+  const { distance, score, intervalMs } = criteria;
+  if (!isMeasured(endpoint, criteria, now + renewalMs(intervalMs))) return true;
+  if (score && now - Math.max(measuredAt, shared.lagAt) > (intervalMs || DISTANCE_VALID_MS)) {
+    return true;
+  }
+  if (connector.scalesToZero === true && (load.roundTripMs ?? 0) < WAKING_MS) return false;
+  return distance && now - shared.probedAt > DISTANCE_VALID_MS && peakMs(load, now) === 0;
+}
+
+/** How early a measurement is renewed, and the least time between two attempts at it. */
+export function renewalMs(intervalMs: number): number {
+  return RENEW_RATIO * (intervalMs || WITHOUT_CHECKS_MS);
+}

@@ -1,0 +1,157 @@
+/** Balancing over clients that make one call and end. */
+
+import { describe, expect, test } from "vitest";
+import type { HoldfastOptions } from "../../src/options/types.ts";
+import { STRATEGY_NAMES, strategyFor } from "../../src/routing/balance/mod.ts";
+import { member, seeded } from "../model/member.ts";
+import { RequestPlatform } from "../request-platform.ts";
+import { errorOf, stage } from "../stage/mod.ts";
+import { all, requests, requestStage } from "../stage/request.ts";
+import { read, type SharedStage, sharedStage } from "../stage/shared.ts";
+
+type Options = Partial<HoldfastOptions>;
+
+const FRESH = { readPreference: { mode: "secondaryPreferred", maxLagMs: 1_000 } } as const;
+const ONLY_FRESH = { readPreference: { mode: "secondary", maxLagMs: 1_000 } } as const;
+const BY_DISTANCE: readonly Options[] = [{ readPreference: "nearest" }, {
+  balance: "responseTime",
+}];
+
+test.each(STRATEGY_NAMES)("%s shares the first picks of new clients by weight", (name) => {
+  const draw = { random: seeded(1), now: 0, turn: 0 };
+  for (const weights of [[6, 3, 1], [0.6, 0.3, 0.1]]) {
+    const picked = Array.from(
+      { length: 1_000 },
+      () =>
+        strategyFor(name)(weights.map((weight, i) => member(`${i}`, { weight })), draw).endpoint.id,
+    );
+    for (const [i, share] of [0.6, 0.3, 0.1].entries()) {
+      expect(picked.filter((id) => id === `${i}`).length / 1_000).toBeCloseTo(
+        name === "roundRobin" ? 1 / 3 : share,
+        1,
+      );
+    }
+  }
+});
+
+describe.each(
+  [true, false].flatMap((background) =>
+    [true, false].map((hasStore) => ({ background, hasStore }))
+  ),
+)("a first read, %j", ({ background, hasStore }) => {
+  async function firstReads(s: SharedStage, options: Options, count = 16) {
+    const servers: string[] = [];
+    let slowestMs = 0;
+    for (let n = 0; n < count; n++) {
+      const db = s.isolate({ ...options, ...(hasStore ? {} : { store: undefined }) } as Options);
+      const startedAt = s.clock.now();
+      servers.push(await read(s, db));
+      slowestMs = Math.max(slowestMs, s.clock.now() - startedAt);
+      await s.clock.runUntil(db.close());
+    }
+    return { servers, by: [...new Set(servers)].toSorted().join(""), slowestMs };
+  }
+
+  test.each([...STRATEGY_NAMES.map((balance) => ({ balance })), FRESH])(
+    "reaches both replicas with %j",
+    async (options) => {
+      const s = sharedStage({ background });
+      s.c.latencyMs = 3;
+      expect((await firstReads(s, options)).by).toBe("bc");
+    },
+  );
+
+  test.each(BY_DISTANCE)(
+    "takes the near endpoint without waiting for the others with %j",
+    async (options) => {
+      const s = sharedStage({ background });
+      s.a.latencyMs = s.b.latencyMs = 80;
+      const { by, slowestMs } = await firstReads(s, options);
+      expect(by).toBe("c");
+      expect(slowestMs).toBeLessThan(40);
+    },
+  );
+
+  test.each([FRESH, ONLY_FRESH])(
+    "avoids the lagging replica, though the other is far, with %j",
+    async (options) => {
+      const s = sharedStage({ background });
+      s.b.lagMs = 60_000;
+      s.c.latencyMs = 150;
+      expect((await firstReads(s, options)).by).toBe("c");
+    },
+  );
+
+  test("prefers the better score with healthBased", async () => {
+    const s = sharedStage({ background });
+    s.b.lagMs = 600_000;
+    const db = s.isolate(
+      { balance: "healthBased", ...(hasStore ? {} : { store: undefined }) } as Options,
+    );
+    await read(s, db);
+    expect(db.stats().endpoints.map(({ score }) => score)).toEqual([100, 80, 100]);
+  });
+
+  test.each<Options>([...BY_DISTANCE, FRESH, ONLY_FRESH, { balance: "healthBased" }])(
+    "waits only briefly for a frozen replica with %j",
+    async (options) => {
+      const s = sharedStage({ background });
+      s.b.deafen();
+      const { by, slowestMs } = await firstReads(s, options, 4);
+      expect(by).not.toContain("b");
+      expect(slowestMs).toBeLessThan(300);
+    },
+  );
+});
+
+describe("maxLagMs without health checks", () => {
+  test("measures again when the figure is too old, and not before", async () => {
+    const s = stage(FRESH);
+    const by = async (): Promise<string> =>
+      (await s.clock.runUntil(s.db.query("select 1"))).servedBy;
+    for (let n = 0; n < 5; n++) expect(await by()).not.toBe("a");
+    expect(s.events.filter(({ type }) => type === "probe")).toHaveLength(2);
+    s.b.lagMs = s.c.lagMs = 3_000;
+    await s.clock.advance(3_000);
+    expect(await by()).toBe("a");
+    s.c.lagMs = 0;
+    await s.clock.advance(3_000);
+    expect(await by()).toBe("c");
+  });
+
+  test.each([300, 3_000, 6_000])(
+    "never reads from a lagging replica that answers after %i ms",
+    async (ms) => {
+      const s = stage(ONLY_FRESH);
+      for (const replica of [s.b, s.c]) {
+        replica.lagMs = 60_000;
+        replica.deafen();
+        s.clock.after(ms, () => replica.revive());
+      }
+      expect(await errorOf(s, s.db.query("select 1"))).toMatchObject({ executed: "no" });
+    },
+  );
+
+  test("ends its wait at the caller's signal, and at the deadline", async () => {
+    const s = stage(ONLY_FRESH);
+    s.b.latencyMs = s.c.latencyMs = 400;
+    const controller = new AbortController();
+    s.clock.after(10, () => controller.abort());
+    const startedAt = s.clock.now();
+    await errorOf(s, s.db.query("select 1", [], { signal: controller.signal }));
+    await errorOf(s, s.db.query("select 1", [], { timeoutMs: 20 }));
+    expect(s.clock.now() - startedAt).toBeLessThan(50);
+  });
+
+  test("shares the measurements between the requests of a Worker", async () => {
+    using place = new RequestPlatform();
+    const s = requestStage(place, FRESH);
+    s.b.lagMs = 60_000;
+    const results = await all(
+      place,
+      requests(place, s.db, 10, (session) => session.query("select 1")),
+    );
+    expect(new Set(results.map(({ servedBy }) => servedBy))).toEqual(new Set(["c"]));
+    expect(s.looks()).toBe(2);
+  });
+});
