@@ -135,6 +135,7 @@ export class RequestPlatform implements Disposable {
       promote: () => use(() => inner.promote?.() ?? Promise.reject(new Error("It cannot"))),
       run: (text, params, options) => use(() => inner.run(text, params, options)),
       inspect: () => use(() => inner.inspect()),
+      measure: () => use(() => inner.measure?.() ?? Promise.resolve({})),
       close: () => use(() => inner.close()),
       destroy: () => {
         if (!this.#mayTouch(owner)) throw new Error(FOREIGN);

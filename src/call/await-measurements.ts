@@ -159,7 +159,8 @@ function candidates(client: CallClient, { preference, tried, now }: Operation): 
       )
   );
   const isWell = (one: HealthEndpoint): boolean =>
-    isEligible(client, one.member, now) && !tried.includes(one.id) && !isSuspect(client, one);
+    isEligible(client, one.member, now) && !tried.includes(one.id) && !isSuspect(client, one) &&
+    now - (one.measurementFailedAt ?? -Infinity) >= renewalMs(client.settings.probe.intervalMs);
   return [...tiers.map((tier) => tier.filter(isWell)), tiers.flat().filter((one) => !isWell(one))];
 }
 
@@ -171,7 +172,11 @@ async function measure(
   const isFull = score || maxLagMs !== undefined;
   const before = endpoint.measuredAt;
   const found = await probe(scope, endpoint, isFull ? "full" : "quick");
+  if (!found.alive || found.report === undefined) {
+    endpoint.measurementFailedAt = scope.runtime.clock.now();
+    return;
+  }
   // It may have joined a quick probe.
-  const isWanted = found.alive && (found.report?.role === "replica" || (score && found.report));
+  const isWanted = score || found.report.role === "replica";
   if (isFull && isWanted && endpoint.measuredAt === before) await probe(scope, endpoint, "full");
 }

@@ -216,6 +216,8 @@ export interface HealthEndpoint extends TopologyEndpoint {
   measuredAt?: number;
   /** When a read last had it measured (`call/await-measurements.ts`). */
   measurementAskedAt?: number;
+  /** When that last brought no report. */
+  measurementFailedAt?: number;
   /**
    * Since when it reports that it is the primary but takes no writes; `undefined`: it takes them.
    */

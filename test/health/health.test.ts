@@ -184,6 +184,7 @@ describe("databases that scale to zero", () => {
     // Nobody will measure it again, so it would be out for ever.
     await s.clock.advance(15_000);
     expect(statsOf(s, "b")).toMatchObject({ lagMs: undefined, score: 100, because: [] });
+    s.b.lagMs = 0;
     const fresh = { readPreference: { mode: "secondary", maxLagMs: 1_000 } } as const;
     expect((await s.clock.runUntil(s.db.query("select 1", [], fresh))).servedBy).toBe("b");
   });

@@ -65,6 +65,21 @@ describe.skipIf(missing)(`postgres({ hyperdrive, fresh }) ${missing ?? ""}`, () 
     expect(rows).toEqual([{ n: 1 }]);
   });
 
+  test("a full health check is one statement", async () => {
+    await cluster.primary.query("alter database postgres set log_statement = 'all'");
+    const connection = await postgres({ hyperdrive: cached.binding(), fresh: fresh.binding() })
+      .connect({ timeoutMs: 10_000 });
+    await connection.inspect();
+    const logged = (): number =>
+      cluster.primary.tail(100_000).split(/LOG: +(?:statement|execute)/).length;
+    const before = logged();
+    const known = await connection.inspect(true);
+    expect(await connection.rehearse?.(known)).toEqual({ writable: true });
+    expect(await connection.measure?.(known)).toHaveProperty("position");
+    expect(logged() - before).toBe(1);
+    await connection.close();
+  });
+
   test("conflicting options are reported", () => {
     const paths = (options: object): unknown => postgres(options).problems.map(({ path }) => path);
     expect(paths({ hyperdrive: nowhere, fresh: nowhere })).toEqual([]);

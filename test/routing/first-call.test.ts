@@ -39,17 +39,19 @@ describe.each(
     [true, false].map((hasStore) => ({ background, hasStore }))
   ),
 )("a first read, %j", ({ background, hasStore }) => {
+  const sharing: object = hasStore ? {} : { store: undefined };
+
   async function firstReads(s: SharedStage, options: Options, count = 16) {
     const servers: string[] = [];
     let slowestMs = 0;
     for (let n = 0; n < count; n++) {
-      const db = s.isolate({ ...options, ...(hasStore ? {} : { store: undefined }) } as Options);
+      const db = s.isolate({ ...options, ...sharing });
       const startedAt = s.clock.now();
       servers.push(await read(s, db));
       slowestMs = Math.max(slowestMs, s.clock.now() - startedAt);
       await s.clock.runUntil(db.close());
     }
-    return { servers, by: [...new Set(servers)].toSorted().join(""), slowestMs };
+    return { by: [...new Set(servers)].toSorted().join(""), slowestMs };
   }
 
   test.each([...STRATEGY_NAMES.map((balance) => ({ balance })), FRESH])(
@@ -86,7 +88,7 @@ describe.each(
     const s = sharedStage({ background });
     s.b.lagMs = 600_000;
     const db = s.isolate(
-      { balance: "healthBased", ...(hasStore ? {} : { store: undefined }) } as Options,
+      { balance: "healthBased", ...sharing },
     );
     await read(s, db);
     expect(db.stats().endpoints.map(({ score }) => score)).toEqual([100, 80, 100]);
@@ -96,13 +98,31 @@ describe.each(
     "waits only briefly for a frozen replica with %j",
     async (options) => {
       const s = sharedStage({ background });
-      s.b.deafen();
+      s.b.condition = "silent";
       const { by, slowestMs } = await firstReads(s, options, 4);
       expect(by).not.toContain("b");
       expect(slowestMs).toBeLessThan(300);
     },
   );
 });
+
+test.each<Options>([FRESH, { balance: "healthBased" }])(
+  "a stored lag spares the measurement with %j",
+  async (options) => {
+    const s = sharedStage();
+    s.b.lagMs = 600_000;
+    const first = s.isolate(options);
+    await read(s, first);
+    await s.clock.advance(4_000);
+    await read(s, first);
+    await s.clock.runUntil(first.close());
+    const before = s.b.connects + s.c.connects;
+    const db = s.isolate(options);
+    await read(s, db);
+    expect(s.b.connects + s.c.connects - before).toBe(1);
+    expect(db.stats().endpoints[1]).toMatchObject({ lagMs: 600_000, score: 80 });
+  },
+);
 
 describe("maxLagMs without health checks", () => {
   test("measures again when the figure is too old, and not before", async () => {
@@ -125,12 +145,19 @@ describe("maxLagMs without health checks", () => {
       const s = stage(ONLY_FRESH);
       for (const replica of [s.b, s.c]) {
         replica.lagMs = 60_000;
-        replica.deafen();
+        replica.condition = "silent";
         s.clock.after(ms, () => replica.revive());
       }
       expect(await errorOf(s, s.db.query("select 1"))).toMatchObject({ executed: "no" });
     },
   );
+
+  test("does not try a login at a full replica for every read", async () => {
+    const s = stage(FRESH);
+    s.b.maxConnections = s.c.maxConnections = 0;
+    for (let n = 0; n < 10; n++) await s.clock.runUntil(s.db.query("select 1"));
+    expect(s.events.filter(({ type }) => type === "probe")).toHaveLength(2);
+  });
 
   test("ends its wait at the caller's signal, and at the deadline", async () => {
     const s = stage(ONLY_FRESH);

@@ -64,6 +64,24 @@ describe.skipIf(missing)(`Hyperdrive bindings in workerd ${missing ?? ""}`, () =
     return value?.at(-1)?.rows;
   }
 
+  test.each([["copy", false], ["main", true]])(
+    "the first read of an isolate with maxLagMs runs on %s",
+    async (id, lags) => {
+      const [replica] = cluster.replicas;
+      if (lags) await replica?.query("select pg_wal_replay_pause()");
+      try {
+        await cluster.primary.query(ADD);
+        if (!lags) await cluster.waitCaughtUp();
+        const readPreference = { mode: "secondaryPreferred", maxLagMs: lags ? 1 : 60_000 };
+        expect(await ask(COUNT, { options: { readPreference } })).toEqual({
+          value: [{ rows: [{ n: 1 }], servedBy: id }],
+        });
+      } finally {
+        await replica?.query("select pg_wal_replay_resume()");
+      }
+    },
+  );
+
   const KNOWN = [["main", "primary"], ["copy", "replica"]];
 
   async function roles(): Promise<unknown> {

@@ -18,7 +18,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "readPreference.latencyWindowMs":
     "`nearest`: endpoints up to this much slower than the fastest one count as near.",
   "readPreference.maxLagMs":
-    "The highest replication lag of a replica that may serve reads. Each full probe measures the lag, so data may be older by another `probe.intervalMs`. If absent, the session's or the client's value applies.",
+    "The highest replication lag of a replica that may serve reads. A read measures the lag if need be, and data may be older by another `probe.intervalMs`. If absent, the session's or the client's value applies.",
   "execution.timeout.connectionMs":
     "How long one connect may take, with name lookup, TLS and login.",
   "execution.timeout.queryMs": "How long a query may take, with all its attempts and waits.",
