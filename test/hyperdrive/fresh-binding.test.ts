@@ -71,7 +71,7 @@ describe.skipIf(missing)(`postgres({ hyperdrive, fresh }) ${missing ?? ""}`, () 
       .connect({ timeoutMs: 10_000 });
     await connection.inspect();
     const logged = (): number =>
-      cluster.primary.tail(100_000).split(/LOG: +(?:statement|execute)/).length;
+      cluster.primary.tail(100_000).split(/LOG: +(?:statement(?!: reset all)|execute)/).length;
     const before = logged();
     const known = await connection.inspect(true);
     expect(await connection.rehearse?.(known)).toEqual({ writable: true });

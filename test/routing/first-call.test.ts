@@ -111,15 +111,13 @@ test.each<Options>([FRESH, { balance: "healthBased" }])(
   async (options) => {
     const s = sharedStage();
     s.b.lagMs = 600_000;
-    const first = s.isolate(options);
-    await read(s, first);
-    await s.clock.advance(4_000);
-    await read(s, first);
-    await s.clock.runUntil(first.close());
-    const before = s.b.connects + s.c.connects;
+    s.store.hear("other", { id: "b", lag: { lagMs: 600_000, agoMs: 0 } }, {
+      id: "c",
+      lag: { lagMs: 0, agoMs: 0 },
+    });
     const db = s.isolate(options);
     await read(s, db);
-    expect(s.b.connects + s.c.connects - before).toBe(1);
+    expect(s.b.connects + s.c.connects).toBe(1);
     expect(db.stats().endpoints[1]).toMatchObject({ lagMs: 600_000, score: 80 });
   },
 );
