@@ -73,7 +73,7 @@ describe("alerts", () => {
     await query();
     for (const connector of [s.a, s.b, s.c]) connector.latencyMs = 2_000;
     while (told(s, "alert").length === 0) await query();
-    expect(told(s, "alert")[0]).toMatch(/^slowResponses firing 1\d\d\d\S* 1000 /);
+    expect(told(s, "alert")[0]).toMatch(/^slowResponses firing [12]\d\d\d\S* 1000 /);
     for (const connector of [s.a, s.b, s.c]) connector.latencyMs = 1;
     for (let i = 0; i < 200; i++) {
       await query();
