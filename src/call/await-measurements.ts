@@ -67,7 +67,8 @@ class Measurements {
     const operation = this.#operation;
     const { scope, signal, deadlineAt } = operation;
     for (let waitMs = firstMs; waitMs >= 1; waitMs = this.#step()) {
-      const limitMs = Math.min(waitMs, deadlineAt - operation.now);
+      // The first step of a login shortens the patience.
+      const limitMs = Math.min(waitMs, PEERS_MS, deadlineAt - operation.now);
       const end = await wait(scope, signal, limitMs, Promise.race(this.#awaited.values()));
       operation.now = scope.runtime.clock.now();
       if (end === "aborted" || end === "closed" || operation.now >= deadlineAt) return;

@@ -157,6 +157,21 @@ describe("maxLagMs without health checks", () => {
     expect(s.events.filter(({ type }) => type === "probe")).toHaveLength(2);
   });
 
+  test("leaves frozen replicas for the primary within a second", async () => {
+    const s = stage({ ...FRESH, probe: { intervalMs: 0, timeoutMs: 5_000 } });
+    for (const replica of [s.b, s.c]) {
+      const connect = replica.connect.bind(replica);
+      replica.condition = "silent";
+      replica.connect = (options) => {
+        s.clock.after(1, () => options?.onProgress?.());
+        return connect(options);
+      };
+    }
+    const startedAt = s.clock.now();
+    expect((await s.clock.runUntil(s.db.query("select 1"))).servedBy).toBe("a");
+    expect(s.clock.now() - startedAt).toBeLessThan(1_000);
+  });
+
   test("ends its wait at the caller's signal, and at the deadline", async () => {
     const s = stage(ONLY_FRESH);
     s.b.latencyMs = s.c.latencyMs = 400;
