@@ -1,5 +1,5 @@
 /**
- * When a process syncs with the store, and when it claims a trial.
+ * When a process syncs with the store.
  *
  * @module
  */
@@ -13,8 +13,6 @@ import type { Belief, Beliefs } from "./merge.ts";
 const JITTER_RATIO = 0.1;
 /** The least time between two syncs of one process. */
 const LEAST_GAP_MS = 100;
-/** About so many processes of a large fleet claim a trial, instead of all. */
-const CLAIMANTS = 20;
 
 /** When the next sync is due after one that was answered. */
 export function nextSyncAt(now: number, nextSyncMs: number, random: number): number {
@@ -40,33 +38,6 @@ export function urgentSyncAt(
   const leftMs = Math.max(0, lastAt + nextSyncMs - now);
   const turnMs = nextSyncMs > 0 ? leftMs * Math.min(1, spreadMs / nextSyncMs) : 0;
   return Math.min(dueAt, Math.max(now + turnMs, lastAt + LEAST_GAP_MS));
-}
-
-/** When the result of a trial is due: only this process has it, and all others wait for it. */
-export function trialSyncAt(
-  dueAt: number,
-  { now, lastAt }: { readonly now: number; readonly lastAt: number },
-): number {
-  return Math.min(dueAt, Math.max(now, lastAt + LEAST_GAP_MS));
-}
-
-/**
- * Whether this process claims the trial that is due. It draws once for each snapshot: `drawnFor` is
- * the `until` of the last draw. One draw for the whole pause would not do, because the process that
- * got the trial may be gone.
- */
-export function asksForTrial(
-  belief: Belief,
-  { fleet, probes }: Beliefs,
-  { now, random, drawnFor }: {
-    readonly now: number;
-    readonly random: number;
-    readonly drawnFor: number;
-  },
-): boolean {
-  if (belief.phase !== "open" || now < belief.until) return false;
-  if (probes && !isLeftToOthers(belief)) return false;
-  return drawnFor !== belief.until && random < CLAIMANTS / Math.max(1, fleet);
 }
 
 /** Whether a store that probes by itself leaves this trial to the processes: every second one. */

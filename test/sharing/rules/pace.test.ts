@@ -2,14 +2,9 @@
 
 import { expect, test } from "vitest";
 import { due } from "../../../src/sharing/rules/due.ts";
-import type { Belief, Beliefs } from "../../../src/sharing/rules/merge.ts";
+import type { Beliefs } from "../../../src/sharing/rules/merge.ts";
 import { merge } from "../../../src/sharing/rules/merge.ts";
-import {
-  asksForTrial,
-  nextSyncAt,
-  trialSyncAt,
-  urgentSyncAt,
-} from "../../../src/sharing/rules/reporting.ts";
+import { nextSyncAt, urgentSyncAt } from "../../../src/sharing/rules/reporting.ts";
 import { down, outage, Stage, up } from "./stage.ts";
 
 const dueOf = (stage: Stage) => due(stage.cluster, stage.now, stage.rules);
@@ -102,38 +97,4 @@ test("calling urgentSyncAt() again does not bring the sync forward", () => {
   expect(at(2_000)).toBe(6_000);
   expect(at(4_000)).toBeGreaterThanOrEqual(6_000);
   expect(at(9_999)).toBeLessThanOrEqual(10_000);
-});
-
-test("a trial's result is synced at once, however large the fleet", () => {
-  expect(trialSyncAt(50_000, { now: 7_000, lastAt: 0 })).toBe(7_000);
-  expect(trialSyncAt(50_000, { now: 7_000, lastAt: 6_950 })).toBe(7_050);
-});
-
-function openBelief(): Belief {
-  const [, belief] = merge(undefined, outage().snapshot(), 0).endpoints;
-  if (belief === undefined) throw new Error("Nothing is believed.");
-  return belief;
-}
-
-test("about twenty processes request a trial, or all processes of a smaller fleet", () => {
-  const open = openBelief();
-  const asks = (fleet: number) => {
-    let count = 0;
-    for (let i = 0; i < fleet; i++) {
-      const draw = { now: open.until, random: i / fleet, drawnFor: -1 };
-      if (asksForTrial(open, beliefs({ fleet }), draw)) count++;
-    }
-    return count;
-  };
-  expect([1, 5, 20, 200, 10_000].map(asks)).toEqual([1, 5, 20, 20, 20]);
-});
-
-test("no trial is requested early, twice per cooldown, or if the store runs trials itself", () => {
-  const open = openBelief();
-  const draw = { now: open.until, random: 0, drawnFor: -1 };
-  expect(asksForTrial(open, beliefs({}), draw)).toBe(true);
-  expect(asksForTrial(open, beliefs({}), { ...draw, now: open.until - 1 })).toBe(false);
-  expect(asksForTrial(open, beliefs({}), { ...draw, drawnFor: open.until })).toBe(false);
-  expect(asksForTrial(open, beliefs({ probes: true }), draw)).toBe(false);
-  expect(asksForTrial({ ...open, phase: "halfOpen" }, beliefs({}), draw)).toBe(false);
 });

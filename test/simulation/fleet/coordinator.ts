@@ -29,6 +29,7 @@ export class Coordinator {
     return plan.machine.snapshotOf(this.#cluster, agenda.now, plan.rules, plan.prober);
   }
 
+  /** How earlier releases ask for a trial. */
   claim(request: ClaimRequest): ClaimAnswer {
     this.#world.ledger.storeCall("claim", this.#world.agenda.now);
     return this.grant(request);
@@ -36,12 +37,11 @@ export class Coordinator {
 
   /** A claim from inside, which is no call. */
   grant(request: ClaimRequest): ClaimAnswer {
-    const { plan: { rules }, watch, agenda: { now } } = this.#world;
+    const { rules } = this.#world.plan;
     const { tokens } = this.#cluster;
     this.fold({ type: "claim", request });
     const token = this.#cluster.tokens;
     if (token === tokens) return { granted: false, retryAfterMs: rules.busySyncMs };
-    watch.granted(request.endpoint, token, now + rules.trialTimeoutMs);
     return { granted: true, token, forMs: rules.trialTimeoutMs };
   }
 
@@ -55,6 +55,10 @@ export class Coordinator {
       }
     }
     if (this.#cluster === before) return;
+    for (const { id, circuit } of this.#cluster.endpoints) {
+      const trial = circuit.phase === "open" ? circuit.trial : undefined;
+      if (trial && trial.token > before.tokens) watch.granted(id, trial.token, trial.until);
+    }
     watch.stepped(before, this.#cluster);
     const { wakeInMs } = due(this.#cluster, agenda.now, rules);
     if (wakeInMs !== undefined) this.#wake(agenda.now + Math.max(1, wakeInMs));

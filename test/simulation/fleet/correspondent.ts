@@ -17,7 +17,8 @@ import {
   SHARED_STATE_FORMAT,
   type Snapshot,
 } from "../../../src/model/shared-state.ts";
-import type { ClaimAnswer } from "../../../src/ports/store.ts";
+import { isLeftToOthers } from "../../../src/sharing/rules/reporting.ts";
+import { agedPauseMs } from "../../../src/sharing/rules/shared-circuit.ts";
 import type { Isolate } from "./isolate.ts";
 import { lookMs } from "./look.ts";
 import type { Post } from "./post.ts";
@@ -45,7 +46,8 @@ export class Correspondent {
   #isSending = false;
   #dueAt = 0;
   #isReturning = true;
-  readonly #drawnFor: number[] = [];
+  /** By endpoint: the token of the last trial that it began. */
+  readonly #tried: number[] = [];
   #result: TrialResult | undefined;
 
   constructor(world: World, isolate: Isolate, post: Post) {
@@ -70,12 +72,12 @@ export class Correspondent {
       this.#isolate.clock.now() - takenAt <= validMs(nextSyncMs);
   }
 
-  /** Its own circuit opened. What it was told of that endpoint holds for this opening too. */
+  /** An endpoint began to fail, or its own circuit opened. What it was told of that endpoint holds for this opening too. */
   hasNews(index: number): void {
     const { id } = this.#world.truth.targets[index] ?? {};
     const belief = this.#beliefs?.endpoints.find((one) => one.id === id);
     if (belief !== undefined && this.#beliefs !== undefined && this.isTold(belief.id)) {
-      this.#adopt(belief, this.#beliefs, this.#isolate.clock.now(), false);
+      this.#adopt(belief, this.#beliefs, this.#isolate.clock.now());
     }
     if (this.#isSending) return;
     const { machine } = this.#world.plan;
@@ -164,64 +166,50 @@ export class Correspondent {
     const { random, plan: { machine } } = this.#world;
     const now = this.#isolate.clock.now();
     this.#beliefs = machine.merge(this.#beliefs, snapshot, now);
-    for (const belief of this.#beliefs.endpoints) this.#adopt(belief, this.#beliefs, now, true);
+    for (const belief of this.#beliefs.endpoints) {
+      this.#adopt(belief, this.#beliefs, now);
+      this.#tryIfGranted(belief);
+    }
     if (this.#isSending) return;
     // A result is waited for by all; there is only one of it.
-    if (this.#result === undefined) {
-      this.#plan(machine.nextSyncAt(now, snapshot.nextSyncMs, random()));
-    } else this.#tellResult();
+    if (this.#result !== undefined) return this.#plan(now);
+    const { endpoints, probes, spreadMs } = this.#beliefs;
+    const pauses = endpoints.filter((one) =>
+      one.phase === "open" && one.until > now && (!probes || isLeftToOthers(one))
+    );
+    const trialAt = Math.min(...pauses.map(({ until }) => until)) + random() * spreadMs;
+    this.#plan(Math.min(trialAt, machine.nextSyncAt(now, snapshot.nextSyncMs, random())));
   }
 
-  #adopt(belief: Belief, beliefs: Beliefs, now: number, isNew: boolean): void {
+  #adopt(belief: Belief, beliefs: Beliefs, now: number): void {
     const { random, plan: { machine }, truth } = this.#world;
     const index = truth.indexOf(belief.id);
     const own = this.#isolate.own[index];
     if (own === undefined) return;
     const { fleet, nextSyncMs } = beliefs;
-    const around = { now, fleet, nextSyncMs, trialsAreShared: true, random: random() };
+    const around = { now, fleet, nextSyncMs, random: random() };
     const { event, ramp, adopted } = machine.adopt(belief, own, around);
     own.adopted = adopted;
     own.fleetRamp = ramp;
     if (event !== undefined) this.#isolate.move(index, event);
     this.#isolate.count(index);
-    if (!isNew || belief.phase !== "open" || beliefs.probes) return;
-    const dueAt = Math.max(now, belief.until);
-    if (dueAt - now < nextSyncMs) this.#isolate.clock.at(dueAt, () => this.#perhapsClaim(index));
   }
 
-  /** With what it believes by then. */
-  #perhapsClaim(index: number): void {
-    const { random, plan: { machine }, truth } = this.#world;
-    const { id } = truth.targets[index] ?? {};
-    const beliefs = this.#beliefs;
-    const belief = beliefs?.endpoints.find((one) => one.id === id);
-    if (belief === undefined || beliefs === undefined || !this.#isolate.isAlive) return;
-    const now = this.#isolate.clock.now();
-    const drawnFor = this.#drawnFor[index] ?? -Infinity;
-    const asks = machine.asksForTrial(belief, beliefs, { now, random: random(), drawnFor });
-    // Before it is due nothing is drawn: a clock's reading may fall a hair short of what it was set to.
-    if (now >= belief.until) this.#drawnFor[index] = belief.until;
-    if (!asks || this.#result !== undefined || !admits(this.#store, now, BREAKER)) return;
-    this.#post.claim(this.#isolate.place, belief.id, this.#isolate.name, (answer) => {
-      if (this.#isolate.isAlive) this.#try(index, answer);
-    });
-  }
-
-  #try(index: number, answer: ClaimAnswer): void {
-    if (!answer.granted) return;
-    const { truth, agenda, ledger, random } = this.#world;
+  #tryIfGranted({ id, trial, suspectSince, openedAt }: Belief): void {
+    const { truth, agenda, ledger, random, plan } = this.#world;
+    const { name, place, clock } = this.#isolate;
+    const index = truth.indexOf(id);
+    if (trial?.by !== name || trial.token === this.#tried[index]) return;
+    this.#tried[index] = trial.token;
     ledger.looked(index, agenda.now);
-    const passed = truth.reaches(this.#isolate.place, index);
+    const passed = truth.reaches(place, index);
     agenda.after(lookMs(passed, random), () => {
-      if (!this.#isolate.isAlive) return;
-      this.#result = { index, token: answer.token, passed };
-      if (!this.#isSending) this.#tellResult();
+      const own = this.#isolate.own[index];
+      if (!this.#isolate.isAlive || own === undefined) return;
+      if (passed) own.answeredAt = clock.now();
+      else if (agedPauseMs(clock.now() - (suspectSince ?? openedAt), plan.rules) > 0) return;
+      this.#result = { index, token: trial.token, passed };
+      if (!this.#isSending) this.#plan(clock.now());
     });
-  }
-
-  #tellResult(): void {
-    const now = this.#isolate.clock.now();
-    const moment = { now, lastAt: this.#sentAt };
-    this.#plan(this.#world.plan.machine.trialSyncAt(this.#dueAt, moment));
   }
 }

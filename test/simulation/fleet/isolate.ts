@@ -4,7 +4,8 @@
  * Its calls are events of their own only while something may come of them. An isolate that reaches every endpoint
  * whose circuit is closed, with the others' pauses not yet over, would only count successes: then it sleeps, and
  * the time of its last answers is drawn when it is asked for. Two simplifications: a call is over at once (a dead endpoint refuses), and circuits open by
- * failures in a row alone, which is the slow way: no probe of its own, no ratio.
+ * failures in a row alone, which is the slow way: no probe of its own, no ratio. It reports and checks suspects,
+ * but does not try them last: `../invocations/` shows that with the real client.
  */
 
 import {
@@ -33,6 +34,8 @@ export interface Own {
   circuit: Circuit;
   answeredAt: number;
   failedAt: number;
+  /** The first failure after the last answer. */
+  failingSince: number;
   adopted: AdoptedState | undefined;
   fleetRamp: Ramp | undefined;
   ownRamp: Ramp | undefined;
@@ -62,6 +65,7 @@ export class Isolate {
       circuit: closedCircuit,
       answeredAt: -Infinity,
       failedAt: -Infinity,
+      failingSince: -Infinity,
       adopted: undefined,
       fleetRamp: undefined,
       ownRamp: undefined,
@@ -213,8 +217,11 @@ export class Isolate {
       own.answeredAt = now;
       this.move(index, { type: "success", round });
     } else {
+      const isFirst = own.failedAt <= own.answeredAt;
+      if (isFirst) own.failingSince = now;
       own.failedAt = now;
       this.move(index, { type: "failure", round, totals: NO_TOTALS, random: random() });
+      if (isFirst) this.correspondent?.hasNews(index);
     }
   }
 

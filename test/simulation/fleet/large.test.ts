@@ -27,7 +27,7 @@ test(
   "10,000 isolates violate no invariant while a replica, a regional link and the primary fail",
   () => {
     expect(HOUR.isolates).toBe(10_000);
-    brokenIn([HOUR]);
+    expect(brokenIn([HOUR])).toBeUndefined();
   },
   600_000,
 );

@@ -4,12 +4,7 @@
 
 import { adopt } from "../../../src/sharing/rules/adopt.ts";
 import { merge } from "../../../src/sharing/rules/merge.ts";
-import {
-  asksForTrial,
-  nextSyncAt,
-  trialSyncAt,
-  urgentSyncAt,
-} from "../../../src/sharing/rules/reporting.ts";
+import { nextSyncAt, urgentSyncAt } from "../../../src/sharing/rules/reporting.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
 import { stepSharedState } from "../../../src/sharing/rules/step.ts";
 import { CLUSTER_DEFAULTS, type ClusterRules } from "../../../src/model/cluster-rules.ts";
@@ -56,8 +51,6 @@ export interface Machine {
   readonly adopt: typeof adopt;
   readonly nextSyncAt: typeof nextSyncAt;
   readonly urgentSyncAt: typeof urgentSyncAt;
-  readonly trialSyncAt: typeof trialSyncAt;
-  readonly asksForTrial: typeof asksForTrial;
 }
 
 export const MACHINE: Machine = {
@@ -67,8 +60,6 @@ export const MACHINE: Machine = {
   adopt,
   nextSyncAt,
   urgentSyncAt,
-  trialSyncAt,
-  asksForTrial,
 };
 
 export interface Plan {

@@ -96,17 +96,23 @@ test("play() detects that the only primary's shared circuit was opened", () => {
 });
 
 test("play() detects an outage that is never shared", () => {
-  const deaf = stepping((one) => one.accusers.length > 0 ? { ...one, accusers: [] } : one);
+  const deaf = stepping((one) => {
+    const { suspicion, ...rest } = one;
+    return one.accusers.length > 0 || suspicion ? { ...rest, accusers: [] } : one;
+  });
   expect(breachOf(deaf)).toMatch(/the store let everybody go there/);
 });
 
 test("play() detects two concurrent trials of one endpoint", () => {
-  const forgetful = stepping((one) => {
-    if (one.circuit.phase !== "open" || one.circuit.trial === undefined) return one;
-    const { trial: _, ...circuit } = one.circuit;
-    return { ...one, circuit };
-  });
-  expect(breachOf(forgetful)).toMatch(/two live trials/);
+  const step: Machine["step"] = (cluster, ...rest) => {
+    const endpoints = cluster.endpoints.map((one) => {
+      if (one.circuit.phase !== "open") return one;
+      const { trial: _, ...circuit } = one.circuit;
+      return { ...one, circuit };
+    });
+    return MACHINE.step({ ...cluster, endpoints }, ...rest);
+  };
+  expect(breachOf({ step })).toMatch(/two live trials/);
 });
 
 test("play() detects health checks that do not back off", () => {
@@ -116,13 +122,9 @@ test("play() detects health checks that do not back off", () => {
       ? one
       : { ...one, circuit: { ...one.circuit, until: 0 } };
   });
-  const eager: Partial<Machine> = {
-    ...hasty,
-    asksForTrial: ({ phase }) => phase === "open",
-  };
   // Trials end soon enough for one after the other: nothing else holds them back.
   const rules = { ...CALM.rules, trialTimeoutMs: 100 };
-  expect(breachOf(eager, { rules })).toMatch(/looks\/s at replica1/);
+  expect(breachOf(hasty, { rules })).toMatch(/looks\/s at replica1/);
 });
 
 test("play() detects trials of a held endpoint that scale with the fleet", () => {
@@ -158,9 +160,12 @@ test("play() detects a recovered endpoint that never gets its traffic back", () 
   expect(breachOf({ adopt })).toMatch(/replica1 does not get its share/);
 });
 
-test("play() detects a circuit kept open by late trial results", () => {
-  const trialSyncAt: Machine["trialSyncAt"] = (_, { now }) => now + 15_000;
-  expect(breachOf({ trialSyncAt })).toMatch(/replica1 (had its full share back|does not get)/);
+test("play() detects a circuit kept open by lost trial results", () => {
+  const step: Machine["step"] = (cluster, event, ...rest) => {
+    const hasResult = event.type === "report" && event.report.endpoints.some(({ trial }) => trial);
+    return hasResult ? cluster : MACHINE.step(cluster, event, ...rest);
+  };
+  expect(breachOf({ step })).toMatch(/replica1 (had its full share back|does not get)/);
 });
 
 test("play() detects a cold isolate that ignores an open shared circuit", () => {

@@ -2,7 +2,6 @@
  * The way between the isolates and their store: slow, lossy, and at times cut.
  */
 
-import type { ClaimAnswer } from "../../../src/ports/store.ts";
 import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { Region } from "./plan.ts";
@@ -24,24 +23,11 @@ export class Post {
 
   /** The answer may come late, never, or twice. */
   sync(place: Region, report: Report, answered: (snapshot: Snapshot) => void): void {
-    this.#exchange(place, () => this.#coordinator.sync(report), answered);
-  }
-
-  claim(
-    place: Region,
-    endpoint: string,
-    reporter: string,
-    answered: (answer: ClaimAnswer) => void,
-  ): void {
-    this.#exchange(place, () => this.#coordinator.claim({ endpoint, reporter }), answered);
-  }
-
-  #exchange<T>(place: Region, ask: () => T, answered: (answer: T) => void): void {
     const { plan: { weather }, random } = this.#world;
     const copies = random() < weather.doubleRatio ? 2 : 1;
     for (let n = 0; n < copies; n++) {
       this.#carry(place, () => {
-        const answer = ask();
+        const answer = this.#coordinator.sync(report);
         this.#carry(place, () => answered(answer));
       });
     }

@@ -1,6 +1,5 @@
 /**
- * The store's own looks at the endpoints: seldom while all is well, often while something is the matter. When it
- * looks, nobody else makes trials.
+ * The store's own looks at the endpoints: seldom while all is well, often while something is the matter.
  */
 
 import { due } from "../../../src/sharing/rules/due.ts";

@@ -32,12 +32,15 @@ export function wordsOf(
       ? { trial: { token: result.token, passed: result.passed } }
       : {};
     if (own === undefined) return { id, ...trial };
-    const { circuit, answeredAt, failedAt } = own;
+    const { circuit, answeredAt, failedAt, failingSince } = own;
+    const silentForMs = now - failingSince;
+    const isSilent = failingSince > answeredAt && silentForMs < USED_MS;
+    const always = { id, checks: true, ...trial, ...(isSilent && { silent: true, silentForMs }) };
     if (circuit.phase === "open" && circuit.because !== "told") {
-      return { id, saw: "down", agoMs: now - failedAt, ...trial };
+      return { ...always, saw: "down", agoMs: now - failedAt };
     }
-    if (now - answeredAt > USED_MS) return { id, ...trial };
+    if (now - answeredAt > USED_MS) return always;
     const agoMs = now - answeredAt;
-    return { id, saw: "up", agoMs, role: { role, agoMs }, ...trial };
+    return { ...always, saw: "up", agoMs, role: { role, agoMs } };
   });
 }

@@ -85,7 +85,8 @@ export class Deployment {
     const { name, dialect, transport, transactions, hasCatalog, places } = server;
     const connect: Connector["connect"] = (options) =>
       this.#world.current.during(this.#open(server, options));
-    return { name, dialect, transport, transactions, hasCatalog, places, followAt: at, connect };
+    const address = { followAt: at, serverAddress: { hosts: [at] } };
+    return { name, dialect, transport, transactions, hasCatalog, places, ...address, connect };
   }
 
   async #open(server: ScriptedConnector, options: ConnectOptions): Promise<ScriptedConnection> {
