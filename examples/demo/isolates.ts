@@ -9,6 +9,10 @@ import { type Cluster, startCluster } from "../../test/cluster/mod.ts";
 import { bundle } from "../../test/workerd/bundle.ts";
 import { startWorkerd, type Workerd } from "../../test/workerd/workerd.ts";
 
+const HEALTHY_ROUNDS = 2;
+const ROUNDS = 14;
+const ROUND_MS = 400;
+
 /** The only read of an isolate. It has either a server or an error. */
 export interface IsolateRead {
   readonly ms: number;
@@ -22,12 +26,6 @@ export interface IsolateRound {
   readonly withoutStore: IsolateRead;
   readonly withObject: IsolateRead;
 }
-
-const HEALTHY_ROUNDS = 2;
-const ROUNDS = 14;
-const ROUND_MS = 400;
-const MS_PER_BLOCK = 30;
-const MAX_BLOCKS = 14;
 
 const INTRODUCTION = `
 Second act: two Cloudflare Workers, on a new cluster. Every read runs in a fresh
@@ -76,6 +74,9 @@ async function read(workerd: Workerd, isolate: number, cluster: Cluster): Promis
 function row(label: string, left: string, right: string): string {
   return `${label.padStart(7)}  ${left.padEnd(33)} ${right}`.trimEnd();
 }
+
+const MS_PER_BLOCK = 30;
+const MAX_BLOCKS = 14;
 
 function cell({ ms, server = "", error }: IsolateRead): string {
   if (error !== undefined) return `FAILED: ${error}`;

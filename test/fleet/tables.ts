@@ -69,7 +69,15 @@ export function detailedTable(calls: readonly CheckedCall[]): string {
   );
   const times = ["Read ms, mean / max", "Write ms, mean / max"];
   return textOf({
-    head: ["Phase", "Distance", "Set-up", ...COUNTS, ...times, "Reads on that server"],
+    head: [
+      "Phase",
+      "Distance",
+      "Set-up",
+      ...COUNTS,
+      ...times,
+      "Store answered",
+      "Reads on that server",
+    ],
     rows: groups.map((group) => {
       const [{ phase, distance, setup }] = group;
       const there = group.filter(isReadThere).map(({ atMs }) => atMs);
@@ -81,6 +89,7 @@ export function detailedTable(calls: readonly CheckedCall[]): string {
         ...countsOf(group),
         meanAndMax(group.filter(isRead)),
         meanAndMax(group.filter((call) => !isRead(call))),
+        setup.store === "none" ? "" : `${group.filter((call) => call.hasSharedState).length}`,
         phase.port === undefined ? "" : `${there.length}${first}`,
       ];
     }),

@@ -23,6 +23,8 @@ export interface Outcome {
   /** The port of the server that ran the statement, by its own account. */
   readonly port?: number;
   readonly error?: string;
+  /** Whether the store had answered when the call ended. */
+  readonly hasSharedState?: boolean;
 }
 
 /** Without a unique key, so that a write that ran twice shows. */

@@ -3,9 +3,9 @@
 import { env } from "cloudflare:workers";
 import { durableObject, type KvNamespace, workersKv } from "../../../adapters/cloudflare/mod.ts";
 import type { Store } from "../../../mod.ts";
-import { createClient } from "./client.ts";
+import { callThrough, createClient } from "./client.ts";
 import type { Stores } from "./host-worker.ts";
-import { callOnce, type Invocation, overNetwork } from "./invocation.ts";
+import { type Invocation, overNetwork } from "./invocation.ts";
 
 const { invocation, stores } = env as { invocation: Invocation; stores: Stores };
 
@@ -27,6 +27,6 @@ const db = createClient(invocation, openStore());
 
 export default {
   async fetch(): Promise<Response> {
-    return Response.json(await callOnce(invocation, (text, params) => db.query(text, params)));
+    return Response.json(await callThrough(db, invocation));
   },
 };

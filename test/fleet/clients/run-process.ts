@@ -2,14 +2,14 @@
 
 import process from "node:process";
 import type { Store } from "../../../mod.ts";
-import { createClient } from "./client.ts";
-import { callOnce, type Invocation } from "./invocation.ts";
+import { callThrough, createClient } from "./client.ts";
+import type { Invocation } from "./invocation.ts";
 
 export async function runProcess(openStore: (invocation: Invocation) => Store): Promise<never> {
   const invocation: Invocation = JSON.parse(process.argv[2] ?? "");
   const store = invocation.store === "none" ? undefined : openStore(invocation);
   const db = createClient(invocation, store);
-  console.log(JSON.stringify(await callOnce(invocation, (text, params) => db.query(text, params))));
+  console.log(JSON.stringify(await callThrough(db, invocation)));
   await db.close();
   process.exit(0);
 }
