@@ -74,9 +74,9 @@ function mergedReporters(
   part: Cluster,
   databases: readonly number[],
 ): readonly Presence[] {
-  const database = given("database", Math.max(0, ...databases) || undefined);
-  const own = part.fleet.reporters.map((one) =>
-    fleet.reporters.includes(one) ? one : { ...one, ...database }
+  const database = Math.max(0, ...databases);
+  const own = part.fleet.reporters.map((one): Presence =>
+    database === 0 || fleet.reporters.includes(one) ? one : { ...one, database }
   );
   return [...own, ...fleet.reporters.filter((one) => !isReporterOf(one, databases))].slice(
     0,
