@@ -24,7 +24,7 @@ const PATIENCE_MS = {
   loggingIn: 2_000,
   answering: 1_500,
   /** Its claim waits for the other servers (`first-round.ts`). */
-  answered: BRIEF_MS,
+  answered: 10_000,
 } as const;
 
 export type ProbeStage = keyof typeof PATIENCE_MS;
@@ -117,7 +117,11 @@ function missingTimeline(rivals: readonly Contender[]): number {
  * Until when a probe's answer is waited for, by one who has needed it `since` then. `latest` applies to a server that has
  * given no sign of life.
  */
-export function answerBy({ stage, stageAt }: RoleCheck, since: number, latest = Infinity): number {
+export function answerBy(
+  { stage, stageAt }: RoleCheck,
+  since: number,
+  latest: number = Infinity,
+): number {
   // An older probe was cut off with its request, or frozen with its process.
   const until = (stageAt > since - CONFIRMED_MS ? stageAt : since) + PATIENCE_MS[stage];
   return stage === "answering" || stage === "answered" ? until : Math.min(until, latest);
