@@ -3,9 +3,9 @@
  * shared state). The coordinator also runs the health checks from its alarm, unless `probe.intervalMs` is 0, which
  * leaves them to the isolates.
  *
- * Each change is stored before it is reported, so restarts and deploys lose nothing. The coordinator keeps its database
- * connections open, and therefore detects a database crash at once. The connections close a minute after the last
- * report from an isolate, and a failover then takes longer.
+ * Each change is stored before it is reported, so restarts and deploys lose nothing. With automatic failover the
+ * coordinator keeps its database connections open until a minute after the last report from an isolate, and therefore
+ * detects a crash at once. Otherwise it closes them after each check, so that it can hibernate.
  *
  * @module
  */

@@ -127,7 +127,7 @@ export async function runDueProbes(
 }
 
 function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
-  const { usage, endpoints, settings, topology, monitor } = client;
+  const { usage, endpoints, settings, monitor } = client;
   const { member, health, healthSince, circuit, probes } = endpoint;
   if (member.draining) return Infinity;
   const duty = dutyFor(client, endpoint, now);
@@ -142,16 +142,27 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
       healthSince,
       circuit,
       isRoleSure: member.role === "primary" || member.role === "replica",
-      rejoinLateMs: duty === "all" || member.said?.report.receivedPosition !== undefined
-        ? rejoinLateMs(endpoint, now) ??
-          (duty !== "all" && isInDoubt(topology, member) ? Infinity : undefined)
-        : undefined,
+      rejoinLateMs: duty === "all"
+        ? rejoinLateMs(endpoint, now)
+        : standbyLateMs(client, endpoint, now),
       isWatched: settings.probe.isIntervalGiven || usage?.isWatched() === true,
       calledAt: Math.max(...[...endpoints.values()].map(({ wantedAt }) => wantedAt)),
       provenAt: member.role === "primary" ? endpoint.answeredAt : -Infinity,
       abandonedAt: (isDispensable ? usage?.unusedSince() : undefined) ?? Infinity,
     }),
   );
+}
+
+/** Without checks at intervals, nothing else would show whether a standby follows the primary. A former primary is left alone. */
+function standbyLateMs(
+  { topology }: HealthClient,
+  endpoint: HealthEndpoint,
+  now: number,
+): number | undefined {
+  if (isInDoubt(topology, endpoint.member)) return Infinity;
+  return endpoint.member.said?.report.receivedPosition === undefined
+    ? undefined
+    : rejoinLateMs(endpoint, now);
 }
 
 function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): ProbeFacts["duty"] {

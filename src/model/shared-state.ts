@@ -154,8 +154,8 @@ export interface Snapshot {
   /** The approximate number of processes. */
   readonly fleet: number;
   /**
-   * The store probes the endpoints and runs the half-open trials itself. It leaves every second trial to the
-   * processes first: an endpoint that only the store cannot reach would otherwise stay out for ever.
+   * The store probes the endpoints and runs half-open trials itself. After one of its trials has failed, the
+   * processes come first: an endpoint that only the store cannot reach would otherwise stay out for ever.
    */
   readonly probes: boolean;
   readonly endpoints: readonly EndpointSnapshot[];

@@ -28,7 +28,6 @@ export async function runTrials(scope: SharingScope, sharedState: SharedState): 
     grantedTrials(client, sharedState).map(async ({ id, trial }) => {
       const endpoint = client.endpoints.get(id);
       if (endpoint === undefined || trial === undefined) return;
-      sharedState.counts.claims++;
       sharedState.counts.granted++;
       endpoint.shared.granted = { token: trial.token, isRunning: true };
       endTrial(client, sharedState, endpoint, await passesTrial(scope, endpoint));

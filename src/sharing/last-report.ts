@@ -9,32 +9,52 @@ import { wait } from "../async/abortable-wait.ts";
 import { POLL_MS } from "../health/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isSyncing } from "./shared-state.ts";
-import type { SharingClient } from "./state.ts";
+import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { sync } from "./sync.ts";
+import { FAILED_PROBE, updateHealth } from "../health/health-state.ts";
+import { answerBy } from "../topology/rules/confirmation.ts";
 
-/** Finishes the sync and the trials under way, and reports what is new. `undefined`: there is nothing to do. */
+/** Finishes the sync and the checks under way, and reports what is new. `undefined`: there is nothing to do. */
 export function lastReport(client: SharingClient): Promise<void> | undefined {
-  const { sharedState, runtime: { clock }, settings } = client;
+  const { sharedState, runtime: { clock }, endpoints, running } = client;
   if (sharedState === undefined) return undefined;
-  const endpoints = [...client.endpoints.values()];
-  const isAsking = (): boolean => isSyncing(client, sharedState, clock.now());
-  const isTrying = (): boolean =>
-    endpoints.some(({ shared }) => shared.granted?.isRunning === true);
-  const waitWhile = async (isBusy: () => boolean): Promise<void> => {
-    while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
-  };
-  const finish = async (): Promise<void> => {
-    await waitWhile(() => client.running > 0 || isAsking());
-    const limitAt = clock.now() + settings.probe.timeoutMs;
-    await waitWhile(() => isTrying() && clock.now() < limitAt);
-    for (const endpoint of endpoints) endTrial(client, sharedState, endpoint, false);
-    await waitWhile(isAsking);
-    const { circuit, hasNews } = sharedState;
-    if (hasNews && circuit.phase === "closed" && circuit.failures === 0) {
-      await sync(client, sharedState);
-    }
-  };
-  return sharedState.hasNews || client.running > 0 || isAsking() || isTrying()
-    ? finish()
-    : undefined;
+  const hasWork = sharedState.hasNews || running > 0 ||
+    isSyncing(client, sharedState, clock.now()) ||
+    [...endpoints.values()].some((one) => isBeingJudged(client, one));
+  return hasWork ? finish(client, sharedState) : undefined;
+}
+
+async function finish(client: SharingClient, sharedState: SharedState): Promise<void> {
+  const { clock } = client.runtime;
+  const judged = (): SharingEndpoint[] =>
+    [...client.endpoints.values()].filter((one) => isBeingJudged(client, one));
+  const isBusy = (): boolean =>
+    client.running > 0 || isSyncing(client, sharedState, clock.now()) ||
+    judged().some((one) => !isOverdue(client, one));
+  while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
+  for (const endpoint of judged()) {
+    endTrial(client, sharedState, endpoint, false);
+    updateHealth(client, endpoint, FAILED_PROBE);
+  }
+  const { circuit, hasNews } = sharedState;
+  // A store that has just failed would only delay the end.
+  if (hasNews && circuit.phase === "closed" && circuit.failures === 0) {
+    await sync(client, sharedState);
+  }
+}
+
+/** Whether a check is under way whose result others need: a trial, one that follows a failure, or one that is overdue. */
+function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolean {
+  const { shared, health, failed, suspicion } = endpoint;
+  if (shared.granted?.isRunning === true) return true;
+  const isUnsuspected = health.state === "alive" && suspicion === undefined &&
+    shared.adopted === undefined;
+  return isUnsuspected && client.scope.pending.probes.has(endpoint) &&
+    (failed > 0 || isOverdue(client, endpoint));
+}
+
+/** A distant server is waited for while it answers step by step, and one that wakes up until the close timeout. */
+function isOverdue({ runtime }: SharingClient, { roleCheck, connector }: SharingEndpoint): boolean {
+  return connector.scalesToZero !== true &&
+    runtime.clock.now() >= answerBy(roleCheck, roleCheck.stageAt);
 }

@@ -56,7 +56,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     refusal: undefined,
     startedAt: Infinity,
 
-    counts: { syncs: 0, failures: 0, claims: 0, granted: 0 },
+    counts: { syncs: 0, failures: 0, granted: 0 },
   };
 }
 

@@ -32,11 +32,11 @@ export interface SharingStats {
   readonly held: readonly string[];
   /** Syncs with the store since the start. */
   readonly syncs: number;
-  /** Failed syncs since the start. */
+  /** Failed syncs since the start, including those whose write the store refused. */
   readonly failures: number;
-  /** Requests to the store for permission to run the trial of a half-open circuit. */
+  /** The same as `granted`: each sync asks for the trials that are due. */
   readonly claims: number;
-  /** Requests for a half-open trial that the store granted. */
+  /** Trials of a suspect or excluded endpoint that the store granted to this process. */
   readonly granted: number;
   /** Where health checks run: in `this` process, in `another` process, in the `store`, or in `each` process. */
   readonly prober: "this" | "another" | "store" | "each";
@@ -53,6 +53,7 @@ export function sharingStats(sharedState: SharedState, now: number): SharingStat
     out: idsOf(sharedState, ({ phase, removed }) => phase !== "closed" || removed),
     held: idsOf(sharedState, ({ held }) => held),
     ...counts,
+    claims: counts.granted,
     prober: proberOf(sharedState),
   };
 }

@@ -127,7 +127,6 @@ export interface SharedState {
 export interface ShareCounts {
   syncs: number;
   failures: number;
-  claims: number;
   granted: number;
 }
 

@@ -26,9 +26,7 @@ import {
 } from "./primary-availability.ts";
 import { admitToPrimary } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait } from "../state.ts";
-
-/** Searches of one client are at least this far apart (MongoDB: minHeartbeatFrequencyMS). */
-const MIN_BETWEEN_SEARCHES_MS = 500;
+import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
 
 const FOR_SEARCH: Wait = { policy: DISCOVERY, needsPrimary: false };
 const FOR_RECOVERY: Wait = { policy: RECOVERY, needsPrimary: false };
@@ -155,7 +153,7 @@ function maySearch(client: FailoverClient, operation: FailoverOperation): boolea
   if (takesReplica && !hasUnknownHost(client)) return false;
   if (client.runningFailover !== undefined) return true;
   return !operation.searched && (scope.pending.primarySearch !== undefined ||
-    client.runtime.clock.now() - client.searchedAt >= MIN_BETWEEN_SEARCHES_MS);
+    client.runtime.clock.now() - client.searchedAt >= MIN_INTERVAL_MS);
 }
 
 /** Whether one of the endpoints could serve the call if it had that role. */

@@ -14,17 +14,14 @@ import { applyRoleReport, askRivals } from "../../topology/split-brain.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { isRemoved } from "../../health/is-monitored.ts";
 import { type Bound, withTimeout } from "../../async/with-timeout.ts";
-import type { FailoverClient, FailoverScope, NewSessionProbes, WriteRefusals } from "../state.ts";
+import type { FailoverClient, FailoverScope, WriteRefusals } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
+import {
+  FAST_INTERVAL_MS,
+  loginDueInMs,
+  MIN_INTERVAL_MS,
+} from "../../health/rules/probe-schedule.ts";
 
-/** Between two such probes at first, as between two probes of an endpoint in doubt. */
-export const EAGER_MS = 200;
-/** Later the pause is this share of the time since the first refusal: a fleet must not log in for hours for the same answer (our choice). */
-const SHARE = 0.1;
-/** The longest pause: writes go on within this time after the endpoint takes them again (our choice). */
-const MOST_MS = 1_000;
-/** The longest pause for an address that led to the primary, and may do so again any moment. */
-const MOST_LOST_MS = 500;
 /** After so long without a refusal the next one has another cause (our choice). */
 const FORGOTTEN_MS = 60_000;
 
@@ -42,16 +39,6 @@ export function noteWriteRefusal(
   const met = { since: now, metAt: now, askedAt: -Infinity, takesWrites: false, isOpen: false };
   waitQueue.refusals.set(endpoint, met);
   return met;
-}
-
-/** In how many milliseconds the next new session may be opened. */
-export function dueInMs(
-  { askedAt, since }: NewSessionProbes,
-  now: number,
-  mostMs: number = MOST_MS,
-): number {
-  const paceMs = Math.min(mostMs, Math.max(EAGER_MS, SHARE * (now - since)));
-  return Math.max(0, askedAt + paceMs - now);
 }
 
 /** As `probe`, but on a new session first, if there is a reason and the last one is long enough ago. Never rejects. */
@@ -102,7 +89,7 @@ function needsNewSession(
 ): boolean {
   const now = runtime.clock.now();
   const { lostPrimary } = waitQueue;
-  if (lostPrimary?.endpoint === endpoint && dueInMs(lostPrimary, now, MOST_LOST_MS) === 0) {
+  if (lostPrimary?.endpoint === endpoint && loginDueInMs(lostPrimary, now, MIN_INTERVAL_MS) === 0) {
     lostPrimary.askedAt = now;
     return true;
   }
@@ -110,7 +97,7 @@ function needsNewSession(
   if (refusals === undefined) return false;
   // The address may move on while the read-only server stays up (blue/green).
   const mayMove = endpoint.refusesWritesSince !== undefined &&
-    dueInMs(refusals, now, MOST_LOST_MS) === 0;
+    loginDueInMs(refusals, now, MIN_INTERVAL_MS) === 0;
   if (!refusals.isOpen && !mayMove) return false;
   refusals.isOpen = false;
   refusals.askedAt = now;
@@ -133,7 +120,7 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
   // Short, as callers wait: an endpoint without a free connection may still answer on open ones.
   const bound = {
     clock,
-    limitMs: connectPatienceMs(client, endpoint, EAGER_MS),
+    limitMs: connectPatienceMs(client, endpoint, FAST_INTERVAL_MS),
     cancels: scope.cancels,
   };
   let connection: Connection | undefined;

@@ -25,14 +25,7 @@ import {
 import { admitWaiting, applyBufferingEvent, releaseSlowTickets } from "./wait-queue.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope, WaitingCall } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
-
-/** Between two rounds while calls wait, and in the first 30 s of a search: AWS's pace after a failover (failover2). */
-const ROUND_MS = 100;
-const FAST_FOR_MS = 30_000;
-/** A search that no call waits for then goes on at MongoDB's pace for unknown servers. */
-const SLOW_ROUND_MS = 1_000;
-/** After so long only the regular health checks go on (our choice). */
-const MAX_SEARCH_MS = 600_000;
+import { outagePauseMs, ROUND_MS } from "../../health/rules/probe-schedule.ts";
 
 /** Begins the search for the primary at once. Without background timers the waiting calls search instead. */
 export function startSearch(client: FailoverClient): void {
@@ -117,18 +110,16 @@ function nextRound(client: FailoverClient): void {
 /** The pause before the next round; `undefined`: there is none. */
 function nextInMs(client: FailoverClient, now: number): number | undefined {
   const { waitQueue, runtime } = client;
-  const { buffer, forPrimary, others, searchingSince, lostPrimary } = waitQueue;
+  const { buffer, forPrimary, others, lostPrimary } = waitQueue;
   if (buffer.phase !== "buffering" && availablePrimary(client) !== undefined) {
     waitQueue.searchingSince = undefined;
   }
-  if (forPrimary.size + others.size > 0) return ROUND_MS;
-  const soughtMs = now - (searchingSince ?? -Infinity);
-  const isExpected = lostPrimary !== undefined || primaryPolicy(client) === FAILOVER;
-  if (!isExpected || client.closed || !runtime.background || soughtMs >= MAX_SEARCH_MS) {
-    waitQueue.searchingSince = undefined;
-  }
-  if (waitQueue.searchingSince === undefined) return undefined;
-  return soughtMs < FAST_FOR_MS ? ROUND_MS : SLOW_ROUND_MS;
+  const isExpected = (lostPrimary !== undefined || primaryPolicy(client) === FAILOVER) &&
+    !client.closed && runtime.background;
+  const soughtMs = isExpected ? now - (waitQueue.searchingSince ?? -Infinity) : Infinity;
+  const pauseMs = outagePauseMs(forPrimary.size + others.size > 0, soughtMs);
+  if (pauseMs === undefined) waitQueue.searchingSince = undefined;
+  return pauseMs;
 }
 
 function round(scope: FailoverScope, now: number): void {

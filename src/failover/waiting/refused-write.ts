@@ -9,11 +9,12 @@
  */
 
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
-import { dueInMs, EAGER_MS, noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
+import { noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
 import { probe } from "../../health/probe.ts";
 import { wait } from "../../async/abortable-wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";
+import { FAST_INTERVAL_MS, loginDueInMs } from "../../health/rules/probe-schedule.ts";
 
 /**
  * Searches for the primary, and probes the refusing endpoint on a new session. Resolves to whether new sessions take writes
@@ -28,7 +29,7 @@ export async function investigateRefusal(
   const { clock } = client.runtime;
   const refusals = noteWriteRefusal(client, endpoint);
   const metAt = clock.now();
-  const dueMs = dueInMs(refusals, metAt);
+  const dueMs = loginDueInMs(refusals, metAt);
   if (scope.connectionBudget !== undefined) {
     // A request's sessions are as new as the request, and it shares no promise with other requests.
     if (dueMs === 0) refusals.askedAt = metAt;
@@ -37,7 +38,7 @@ export async function investigateRefusal(
   }
   if (dueMs > 0) {
     // A new session has taken writes since, or the next one would come too late for this call.
-    if (refusals.takesWrites || dueMs > EAGER_MS) return refusals.takesWrites;
+    if (refusals.takesWrites || dueMs > FAST_INTERVAL_MS) return refusals.takesWrites;
     if ((await wait(scope, undefined, dueMs)) === "closed") return false;
   }
   // A search under way began before this refusal, unless another refused call began it.
@@ -64,7 +65,7 @@ export async function takesWritesOnNewSession(
   const { client } = scope;
   if (scope.connectionBudget !== undefined) return false;
   const refusals = noteWriteRefusal(client, endpoint);
-  if (dueInMs(refusals, client.runtime.clock.now(), Infinity) > 0) return refusals.takesWrites;
+  if (loginDueInMs(refusals, client.runtime.clock.now(), Infinity) > 0) return refusals.takesWrites;
   refusals.isOpen = true;
   await probeOnNewSession(scope, endpoint);
   return refusals.takesWrites;

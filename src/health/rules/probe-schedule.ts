@@ -128,3 +128,26 @@ function pauseInDoubt(facts: ProbeFacts, from: number): number {
   if (rejoinLateMs !== undefined) return pauseByAge(rejoinLateMs / 2, FAST_INTERVAL_MS, unsureMs);
   return facts.isRoleSure ? Infinity : unsureMs;
 }
+
+/** The interval while calls wait for an endpoint, and in the first 30 s of a search for the primary: AWS's (failover2). */
+export const ROUND_MS = 100;
+const FAST_SEARCH_MS = 30_000;
+
+/** A search that no call waits for then goes on at MongoDB's pace for unknown servers, for ten minutes (our choice). */
+const SLOW_ROUND_MS = 1_000;
+const MAX_SEARCH_MS = 600_000;
+
+/** The pause between two checks of the endpoints that are missed; `undefined`: the usual checks are enough. */
+export function outagePauseMs(isWaitedFor: boolean, soughtMs: number): number | undefined {
+  if (isWaitedFor || soughtMs < FAST_SEARCH_MS) return ROUND_MS;
+  return soughtMs < MAX_SEARCH_MS ? SLOW_ROUND_MS : undefined;
+}
+
+/** The time until a check may log in again, because open sessions are out of date `since` then. */
+export function loginDueInMs(
+  { askedAt, since }: { readonly askedAt: number; readonly since: number },
+  now: number,
+  mostMs: number = SLOW_ROUND_MS,
+): number {
+  return Math.max(0, askedAt + pauseByAge(now - since, FAST_INTERVAL_MS, mostMs) - now);
+}

@@ -1,0 +1,123 @@
+/** Clients that make one call and close: what one saw, the next one knows. */
+
+import { describe, expect, it } from "vitest";
+import { workersKv } from "../../adapters/stores/workers-kv/mod.ts";
+import type { HoldfastOptions } from "../../src/options/types.ts";
+import { read, type SharedStage, sharedStage } from "../stage/shared.ts";
+
+/** Chooses `b` whenever it is offered. */
+const FIRST: Partial<HoldfastOptions> = { balance: (candidates) => candidates[0]! };
+
+function stateOf({ store }: SharedStage) {
+  const b = store.cluster.endpoints.find(({ id }) => id === "b");
+  return b?.suspicion === undefined ? b?.circuit.phase : "suspect";
+}
+
+describe.each([
+  { place: "a process that closes", allows: { background: true } },
+  { place: "a request that closes its session", allows: { persistentIO: false } },
+])("$place", ({ allows }) => {
+  /** One invocation, until nothing keeps it running. */
+  async function invoke(stage: SharedStage) {
+    const { clock } = stage;
+    const db = stage.isolate(FIRST);
+    const kept: Promise<unknown>[] = [];
+    const caller = "background" in allows
+      ? db
+      : db.session({ ctx: { waitUntil: (work) => void kept.push(work) } });
+    const from = clock.now();
+    const { servedBy } = await clock.runUntil(caller.query("select 1"));
+    const ms = clock.now() - from;
+    await clock.runUntil(caller.close());
+    const closeMs = clock.now() - from - ms;
+    while (kept.length > 0) await clock.runUntil(Promise.all(kept.splice(0)));
+    return { servedBy, ms, closeMs };
+  }
+
+  it("costs one request to the store while all is well", async () => {
+    const stage = sharedStage(allows);
+    for (let i = 0; i < 5; i++) await invoke(stage);
+    expect(stage.store.reports).toHaveLength(5);
+    expect([stage.a.connects, stage.b.connects, stage.c.connects]).toEqual([0, 5, 0]);
+  });
+
+  it.each([1, 150])(
+    "tells the next one of a frozen replica, with a store %i ms away",
+    async (slowMs) => {
+      const stage = sharedStage(allows);
+      stage.store.mood = { slowMs };
+      await invoke(stage);
+      stage.b.condition = "frozen";
+      expect((await invoke(stage)).ms).toBeGreaterThanOrEqual(250);
+      expect(stateOf(stage)).toBe("suspect");
+      const next = await invoke(stage);
+      expect(next.servedBy).toBe("c");
+      expect(next.ms).toBeLessThan(slowMs + 60);
+      expect(next.closeMs).toBeLessThan(2_500);
+    },
+  );
+
+  it("reports a refused connect although its call ends before the first sync", async () => {
+    const stage = sharedStage(allows);
+    stage.store.mood = { slowMs: 300 };
+    await invoke(stage);
+    stage.b.condition = "refusing";
+    await invoke(stage);
+    expect(stateOf(stage)).toBe("suspect");
+  });
+
+  it("confirms a suspicion, and gives a recovered replica its traffic back", async () => {
+    const stage = sharedStage(allows);
+    const untilState = async (state: string): Promise<void> => {
+      for (let i = 0; i < 60 && stateOf(stage) !== state; i++) {
+        await invoke(stage);
+        await stage.clock.advance(1_000);
+      }
+      expect(stateOf(stage)).toBe(state);
+    };
+    stage.b.condition = "frozen";
+    await untilState("open");
+    stage.b.condition = "up";
+    await untilState("closed");
+    await stage.clock.advance(10_000);
+    expect((await invoke(stage)).servedBy).toBe("b");
+  });
+
+  it("refutes for good an observer that alone cannot reach a replica", async () => {
+    const stage = sharedStage(allows);
+    stage.store.hear("cut-off", { id: "b", silent: true });
+    expect((await invoke(stage)).servedBy).toBe("c");
+    for (let i = 0; i < 30; i++) {
+      await stage.clock.advance(1_000);
+      stage.store.hear("cut-off", { id: "b", silent: true, silentForMs: stage.clock.now() });
+      expect((await invoke(stage)).servedBy).toBe("b");
+    }
+  });
+});
+
+it("a suspect replica still serves a read that nothing else can", async () => {
+  const stage = sharedStage();
+  stage.store.hear("other", { id: "b", silent: true }, { id: "c", silent: true });
+  expect(await read(stage, stage.isolate(FIRST))).toBe("b");
+});
+
+it("a client that was idle for hours obeys an isolation with its next call", async () => {
+  const stage = sharedStage({ background: true });
+  const db = stage.isolate(FIRST);
+  await read(stage, db);
+  await stage.clock.advance(7_300_000);
+  expect(stage.store.reports.length).toBeLessThan(70);
+  await stage.store.command({ type: "isolate", endpoint: "b" });
+  expect(await read(stage, db)).toBe("c");
+});
+
+it("a write that KV refuses counts as a failure, and names the quota", async () => {
+  const stage = sharedStage();
+  const put = () => Promise.reject(new Error("KV put() limit exceeded for the day."));
+  const db = stage.isolate({ store: workersKv({ get: () => Promise.resolve(null), put }) });
+  await read(stage, db);
+  expect(db.stats().sharing).toMatchObject({ failures: 1, state: "fresh" });
+  expect(stage.events.filter(({ type }) => type === "store")).toMatchObject([
+    { because: expect.stringContaining("daily quota is used up") },
+  ]);
+});
