@@ -34,7 +34,6 @@ import { OwnDatabase } from "./own-database.ts";
 import { runCommand } from "./run-command.ts";
 import { SnapshotCopier } from "./snapshot-copy.ts";
 import { copyOf } from "./options.ts";
-import { changesPrimary } from "../../src/client/idle-duties.ts";
 
 /**
  * After this long without a report from an isolate, the health checks stop, unless an endpoint is down or recovering.
@@ -90,7 +89,9 @@ export class Coordinator {
     this.#rules = settings.sharing.rules;
     this.#probes = settings.probe.intervalMs > 0;
     this.#own = new OwnDatabase(stations);
-    this.#keepsInterval = changesPrimary({ settings }) || settings.probe.isIntervalGiven;
+    this.#keepsInterval =
+      [settings.recovery.failover, settings.recovery.failback].includes("automatic") ||
+      settings.probe.isIntervalGiven;
     this.#waitUntil = waitUntil;
     this.#alarm = new Alarm(storage, now);
     this.#state = new PersistentState({
@@ -202,14 +203,14 @@ export class Coordinator {
   }
 
   #apply<T>(operation: StoreOperation<T>): T {
-    this.#copier?.begin(this.#state.cluster.version);
+    this.#copier?.begin(this.#state.cluster);
     return this.#state.apply(operation, { random: Math.random(), rules: this.#rules });
   }
 
   /** Copies the shared state to Workers KV if a copy is configured and due, and sets the alarm for the next task. */
   #scheduleWork(firedAt?: number): void {
-    if (this.#copier?.dueInMs(this.#state.cluster.version) === 0) {
-      this.#waitUntil(this.#copier.write(this.snapshot()));
+    if (this.#copier?.dueInMs(this.#state.cluster) === 0) {
+      this.#waitUntil(this.#copier.write(this.#state.cluster, this.snapshot()));
     }
     const delayMs = this.#wakeInMs();
     if (delayMs !== undefined) this.#alarm.scheduleIn(delayMs, firedAt);
@@ -233,7 +234,7 @@ export class Coordinator {
         );
       }
     }
-    const copyInMs = this.#copier?.dueInMs(cluster.version);
+    const copyInMs = this.#copier?.dueInMs(this.#state.cluster);
     if (copyInMs !== undefined) soonest.push(copyInMs);
     const delayMs = Math.min(...soonest);
     return Number.isFinite(delayMs) ? delayMs : undefined;

@@ -7,17 +7,18 @@
 
 import type { Snapshot } from "../../src/model/shared-state.ts";
 import type { SnapshotCopy } from "../stores/durable-object/mod.ts";
+import type { Cluster } from "../../src/sharing/rules/state.ts";
 
 /** The minimum interval between two writes. KV allows one write per second to a key. */
 const WRITE_INTERVAL_MS = 1_000;
 /** The delay after a failed write. It is long because KV's daily write limit may have been reached. */
 const AFTER_FAILURE_MS = 60_000;
 
-/** Tracks which version was copied last, and when the next write is allowed. */
+/** Tracks what was copied last, and when the next write is allowed. */
 export class SnapshotCopier {
   readonly #copy: SnapshotCopy;
   readonly #now: () => number;
-  #version: number | undefined;
+  #copied: string | undefined;
   #nextAt = -Infinity;
   #isWriting = false;
 
@@ -26,29 +27,37 @@ export class SnapshotCopier {
     this.#now = now;
   }
 
-  /** Records the version found at start-up, which is assumed to have been copied already. Later calls do nothing. */
-  begin(version: number): void {
-    this.#version ??= version;
+  /** Records the state found at start-up, which is assumed to have been copied already. Later calls do nothing. */
+  begin(cluster: Cluster): void {
+    this.#copied ??= routingOf(cluster);
   }
 
   /** The time until the next write, or `undefined` if the copy is current or a write is in progress. */
-  dueInMs(version: number): number | undefined {
-    if (this.#version === version || this.#isWriting) return undefined;
+  dueInMs(cluster: Cluster): number | undefined {
+    if (this.#copied === routingOf(cluster) || this.#isWriting) return undefined;
     return Math.max(0, this.#nextAt - this.#now());
   }
 
   /** Writes the snapshot if a write is due. Never rejects. */
-  async write(snapshot: Snapshot): Promise<void> {
-    if (this.dueInMs(snapshot.version) !== 0) return;
+  async write(cluster: Cluster, snapshot: Snapshot): Promise<void> {
+    if (this.dueInMs(cluster) !== 0) return;
     this.#isWriting = true;
     this.#nextAt = this.#now() + WRITE_INTERVAL_MS;
     try {
       await this.#copy.write(snapshot);
-      this.#version = snapshot.version;
+      this.#copied = routingOf(cluster);
     } catch {
       this.#nextAt = this.#now() + AFTER_FAILURE_MS;
     } finally {
       this.#isWriting = false;
     }
   }
+}
+
+/** What a new isolate's routing depends on. A trial that fails changes none of it. */
+function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string {
+  const states = endpoints.map((
+    { id, circuit, heldSince, suspicion, role, removed },
+  ) => [id, circuit.phase, heldSince, suspicion?.since, role?.role, role?.generation, removed]);
+  return JSON.stringify([states, assignment, otherAssignments]);
 }

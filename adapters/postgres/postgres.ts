@@ -5,7 +5,7 @@
  */
 
 import type { Connector, ConnectorProblem, ServerAddress } from "../../src/ports/connector.ts";
-import { type HyperdriveBinding, isBinding } from "./config/hyperdrive.ts";
+import { addressOfBinding, type HyperdriveBinding, isBinding } from "./config/hyperdrive.ts";
 import { directOptions, type PostgresOptions, readOptions, type Target } from "./config/options.ts";
 import { formatHostPort } from "./config/primary-conninfo.ts";
 import { refuseToConnect } from "./config/raw-options.ts";
@@ -104,9 +104,8 @@ function connectorTo(
   };
 }
 
-/** Hyperdrive has none: its host name differs in each isolate. */
 function serverAddressOf(target: Target): ServerAddress | undefined {
-  if (target.hyperdrive !== undefined) return undefined;
+  if (target.hyperdrive !== undefined) return addressOfBinding(target.hyperdrive.binding);
   const { address, others, database, user, startup, sessionType } = target;
   return {
     hosts: [address, ...others].map(({ host, port }) => `${host}:${port}`),

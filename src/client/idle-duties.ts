@@ -16,7 +16,7 @@ export function worksWithoutCalls(client: ClientState): boolean {
 }
 
 /** Whether the client fails over or back by itself. */
-export function changesPrimary({ settings: { recovery } }: Pick<ClientState, "settings">): boolean {
+export function changesPrimary({ settings: { recovery } }: ClientState): boolean {
   return recovery.failover === "automatic" || recovery.failback === "automatic";
 }
 

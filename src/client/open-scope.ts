@@ -10,7 +10,7 @@ import type { WaitUntil } from "../pool/state.ts";
 import type { ClientState, IoScope, ScopeSource } from "./client-state.ts";
 import { KnownRequests } from "./known-requests.ts";
 import { ProcessScope } from "./process-scope.ts";
-import { inOwnScope, RequestScope } from "./request-scope.ts";
+import { inOwnScope, type RequestScope } from "./request-scope.ts";
 import { closeWhenUnreachable } from "./usage.ts";
 
 /** What a session is told of its request. */

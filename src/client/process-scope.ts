@@ -57,7 +57,9 @@ export class ProcessScope implements IoScope, ScopeSource {
   }
 
   detach(work: (scope: this) => Promise<void>): void {
-    this.keep(work(this));
+    const done = work(this);
+    this.keep(done);
+    if (this.#waitUntil === undefined) keepAlive(this.runtime.invocation?.()?.waitUntil, done);
   }
 
   /** Every call begins here, in its request. */

@@ -65,7 +65,7 @@ import { runBatch } from "../transactions/batch.ts";
 import { queryReadOnly } from "../transactions/read-only-query.ts";
 import { runTransaction } from "../transactions/retry-transaction.ts";
 import { ReservedConnection } from "../reserved.ts";
-import { lastReport } from "../sharing/last-report.ts";
+import { lastReport, outlastReport } from "../sharing/last-report.ts";
 
 export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
@@ -166,7 +166,10 @@ export const sharing: Sharing = {
         syncWithCall(scope, operation.now);
         return undefined;
       },
-      ended: (scope: SharingScope, { now, endpoint }) => syncWithCall(scope, now, endpoint),
+      ended(scope: SharingScope, { now, endpoint }) {
+        syncWithCall(scope, now, endpoint);
+        outlastReport(scope, sharedState);
+      },
     },
   start: (client) => client.sharedState && startSharing(client, client.sharedState),
   startForEndpoint: applyToNewEndpoint,

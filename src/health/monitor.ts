@@ -169,7 +169,11 @@ function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): P
   const { health, circuit, connector, wantedAt } = endpoint;
   if (client.sharedMonitoring?.isMonitoredElsewhere(endpoint) === true) return "requests";
   if (health.state === "suspect" && !checksSuspects(client)) return "requests";
-  if (!client.isMonitoring || !probesByClock(client)) return "doubts";
+  if (!client.isMonitoring || !probesByClock(client)) {
+    // Without a store the result is of use only to later requests, and the first of them has it checked.
+    const isNew = health.state === "suspect" && now - endpoint.healthSince < FAST_INTERVAL_MS;
+    return isNew && client.sharedMonitoring === undefined ? "requests" : "doubts";
+  }
   if (connector.scalesToZero !== true) return "all";
   // A database that scales to zero is left asleep, unless it is in doubt while calls want it.
   const { intervalMs } = client.settings.probe;

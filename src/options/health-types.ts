@@ -51,7 +51,7 @@ export interface CircuitSettings {
    */
   readonly cooldownMs?: number;
   /**
-   * The longest time that the circuit stays open before a trial.
+   * The longest time that the circuit stays open before a trial. A store's pause grows to 20 times this in a long outage.
    * @default {30_000}
    * @range {1 to 3_600_000} ms
    */

@@ -33,7 +33,7 @@ export interface SharingOptions {
    */
   readonly quietSyncMs?: number;
   /**
-   * Time between two syncs while an endpoint is not healthy.
+   * Time between two syncs after an endpoint has failed or come back. It grows to `quietSyncMs` as an outage lasts.
    * @default {1_000}
    * @range {10 to 20_000} ms
    */

@@ -12,7 +12,7 @@
  */
 
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
-import { drawReporter, isRegular } from "./shared-state.ts";
+import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import { isProber } from "./monitor-lease.ts";
@@ -34,7 +34,7 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
     reporter: sharedState.reporter,
     seq: sharedState.seq,
     sinceMs: sharedState.isCounted ? Math.max(1, now - sharedState.answeredAt) : 0,
-    ...(!isRegular(sharedState, now) && { occasional: true }),
+    ...(!isSteady(sharedState) && { occasional: true }),
     ...(client.runtime.coordinates === true
       ? { prober: true }
       : isProber(client, sharedState)

@@ -1,5 +1,5 @@
 /**
- * The last report of a client that closes. Most clients end after one call, so what they saw would
+ * The last report of a client that closes, or whose platform may suspend it. Most clients end after one call, so what they saw would
  * otherwise be lost, and no trial would ever finish.
  *
  * @module
@@ -9,10 +9,31 @@ import { wait } from "../async/abortable-wait.ts";
 import { POLL_MS } from "../health/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isSyncing } from "./shared-state.ts";
-import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
+import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { sync } from "./sync.ts";
 import { FAILED_PROBE, updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
+
+/** A report that is due later than this is left to the timer (our choice). */
+const SOON_MS = 250;
+
+/** A call has ended in a process: its request lasts while a report is under way or due. In Workers it does so anyway. */
+export function outlastReport(scope: SharingScope, sharedState: SharedState): void {
+  const { client, runtime: { clock, persistentIO } } = scope;
+  if (sharedState.syncingSince === undefined && !sharedState.hasNews) return;
+  const isPending = (): boolean =>
+    isSyncing(client, sharedState, clock.now()) ||
+    (sharedState.hasNews && sharedState.dueAt < clock.now() + SOON_MS);
+  if (!persistentIO || sharedState.isAwaited || !isPending()) return;
+  sharedState.isAwaited = true;
+  scope.detach(async () => {
+    const limitAt = clock.now() + client.settings.closeTimeoutMs;
+    while (!client.closed && isPending() && clock.now() < limitAt) {
+      await wait(client, undefined, POLL_MS);
+    }
+    sharedState.isAwaited = false;
+  });
+}
 
 /** Finishes the sync and the checks under way, and reports what is new. `undefined`: there is nothing to do. */
 export function lastReport(client: SharingClient): Promise<void> | undefined {

@@ -53,6 +53,8 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     timer: undefined,
     calledAt: -Infinity,
     isCounted: false,
+    isAwaited: false,
+    regularSyncs: 0,
     refusal: undefined,
     startedAt: Infinity,
 
@@ -129,7 +131,18 @@ export function isSyncing(
     now - syncingSince < GIVEN_UP_AFTER * settings.sharing.timeoutMs;
 }
 
-/** Whether a sync that begins now keeps the interval that the store has set, give or take half of it. */
-export function isRegular({ beliefs, answeredAt }: SharedState, now: number): boolean {
-  return beliefs !== undefined && Math.abs((now - answeredAt) / beliefs.nextSyncMs - 1) <= 0.5;
+/** A process is steady after so many syncs in a row at the store's interval: occasional calls keep it once by chance (our choice). */
+const STEADY_SYNCS = 4;
+
+/** Notes whether the sync that begins now keeps the interval, give or take half of it. An urgent one says nothing. */
+export function noteInterval(sharedState: SharedState, now: number): void {
+  const { beliefs, answeredAt } = sharedState;
+  const ratio = (now - answeredAt) / (beliefs?.nextSyncMs ?? 0);
+  if (ratio > 1.5) sharedState.regularSyncs = 0;
+  else if (ratio >= 0.5) sharedState.regularSyncs++;
+}
+
+/** Whether the process stays, and syncs at each interval. */
+export function isSteady({ regularSyncs }: SharedState): boolean {
+  return regularSyncs >= STEADY_SYNCS;
 }

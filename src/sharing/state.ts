@@ -116,6 +116,10 @@ export interface SharedState {
   calledAt: number;
   /** Whether the store has recorded a report of this process. */
   isCounted: boolean;
+  /** Whether a request already lasts until the report is sent. */
+  isAwaited: boolean;
+  /** How many syncs in a row have kept the interval. */
+  regularSyncs: number;
   /** The last refusal of a write that an event has reported. */
   refusal: string | undefined;
   /** When the first sync began. */

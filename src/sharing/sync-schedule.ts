@@ -9,7 +9,7 @@ import { applyToOpenCircuit } from "./apply-shared-state.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
 import { isFoundDown } from "./build-report.ts";
-import { coldStartWaitMs, isFresh, isRegular, isSyncDue, isSyncing } from "./shared-state.ts";
+import { coldStartWaitMs, isFresh, isSteady, isSyncDue, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/abortable-wait.ts";
@@ -133,8 +133,6 @@ async function syncFully(
 ): Promise<void> {
   const { client } = scope;
   const now = client.runtime.clock.now();
-  // Only a process that stays, and syncs at each interval, can check the endpoints for the others.
-  const isSteady = isRegular(sharedState, now);
   if (sharedState.prober === "mine" && !isFresh(sharedState, now)) sharedState.prober = "none";
   await sync(client, sharedState);
   if (client.over || client.suspension?.stopsProbes === true) return;
@@ -147,7 +145,10 @@ async function syncFully(
     if (awaitsTrials) await tryAndReport(scope);
     else scope.detach(tryAndReport);
   }
-  if (isSteady || sharedState.prober === "mine") await renewMonitorLease(client, sharedState);
+  // Only a steady process can check the endpoints for the others.
+  if (isSteady(sharedState) || sharedState.prober === "mine") {
+    await renewMonitorLease(client, sharedState);
+  }
 }
 
 /**
@@ -190,6 +191,8 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
       if (sharedState.prober === "mine") sharedState.prober = "none";
       return schedule(client, sharedState, sharedState.beliefs?.nextSyncMs);
     }
+    // A process whose timer fires has outlived its first call.
+    if (sharedState.counts.syncs === 1) sharedState.regularSyncs = Infinity;
     void syncFully(client.scope, sharedState).then(() => schedule(client, sharedState));
   });
 }

@@ -19,7 +19,7 @@ import type { StoreTerms } from "../ports/store.ts";
 import { buildReport } from "./build-report.ts";
 import { applySnapshot, forgetOldLag } from "./apply-shared-state.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
-import { STORE_CIRCUIT } from "./shared-state.ts";
+import { noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
 import { withTimeout } from "../async/with-timeout.ts";
 
@@ -37,6 +37,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   sharedState.syncedAt = startedAt;
   sharedState.startedAt = Math.min(sharedState.startedAt, startedAt);
   sharedState.counts.syncs++;
+  noteInterval(sharedState, startedAt);
   const report = buildReport(client, sharedState, startedAt);
   try {
     const isFirst = sharedState.beliefs === undefined;
@@ -51,7 +52,9 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     const { nextSyncMs } = sharedState.beliefs ?? snapshot;
     sharedState.dueAt = Math.min(
       // Processes that were deployed together would otherwise sync at the same moment ever after.
-      isFirst ? clock.now() + nextSyncMs * random() : nextSyncAt(clock.now(), nextSyncMs, random()),
+      isFirst
+        ? clock.now() + nextSyncMs * (0.1 + 0.9 * random())
+        : nextSyncAt(clock.now(), nextSyncMs, random()),
       trialsDueAt(sharedState, clock.now(), random()),
     );
     if (sharedState.hasNews) {

@@ -51,7 +51,7 @@ it("an elected prober that cannot reach the primary delays no other process's wr
   const cutOff = server(stage.clock, "primary");
   const elected = stage.isolate({ store, endpoints: reached(stage, { a: cutOff }) });
   await write(stage, elected);
-  await stage.clock.advance(2_000);
+  await stage.clock.advance(11_000);
   const readers = Array.from({ length: 12 }, () => stage.isolate({ store }));
   await live(stage, readers, { turns: 20, everyMs: 1_000 });
   cutOff.die();

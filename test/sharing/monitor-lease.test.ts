@@ -80,6 +80,7 @@ describe("several processes on one store", () => {
     const [one, other] = [start(), start()];
     await clock.runUntil(one.db.query("select 1"));
     await clock.advance(1_000);
+    await clock.advance(10_000);
     await clock.runUntil(other.db.query("select 1"));
     await clock.advance(30_000);
     expect(one.db.stats().sharing?.prober).toBe("this");
@@ -134,9 +135,9 @@ describe("tick()", () => {
   it("runs no health checks while another process is the prober", async () => {
     const { clock, start } = processes({ background: false });
     const [one, other] = [start(), start()];
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < 90; i++) {
       await clock.runUntil(one.db.tick());
-      await clock.runUntil(other.db.tick());
+      if (i >= 20) await clock.runUntil(other.db.tick());
       await clock.advance(1_000);
     }
     one.probes.length = 0;

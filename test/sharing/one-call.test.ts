@@ -47,7 +47,7 @@ describe.each([
       const stage = sharedStage(allows);
       stage.store.mood = { slowMs };
       await invoke(stage);
-      stage.b.condition = "frozen";
+      stage.b.condition = "silent";
       expect((await invoke(stage)).ms).toBeGreaterThanOrEqual(250);
       expect(stateOf(stage)).toBe("suspect");
       const next = await invoke(stage);
@@ -57,14 +57,17 @@ describe.each([
     },
   );
 
-  it("reports a refused connect although its call ends before the first sync", async () => {
-    const stage = sharedStage(allows);
-    stage.store.mood = { slowMs: 300 };
-    await invoke(stage);
-    stage.b.condition = "refusing";
-    await invoke(stage);
-    expect(stateOf(stage)).toBe("suspect");
-  });
+  it.each(["refusing", "hangingUp"] as const)(
+    "reports a replica that is %s, although its call ends before the first sync",
+    async (condition) => {
+      const stage = sharedStage(allows);
+      stage.store.mood = { slowMs: 300 };
+      await invoke(stage);
+      stage.b.condition = condition;
+      await invoke(stage);
+      expect(stateOf(stage)).toBe("suspect");
+    },
+  );
 
   it("confirms a suspicion, and gives a recovered replica its traffic back", async () => {
     const stage = sharedStage(allows);
@@ -75,7 +78,7 @@ describe.each([
       }
       expect(stateOf(stage)).toBe(state);
     };
-    stage.b.condition = "frozen";
+    stage.b.condition = "silent";
     await untilState("open");
     stage.b.condition = "up";
     await untilState("closed");
@@ -120,4 +123,18 @@ it("a write that KV refuses counts as a failure, and names the quota", async () 
   expect(stage.events.filter(({ type }) => type === "store")).toMatchObject([
     { because: expect.stringContaining("daily quota is used up") },
   ]);
+});
+
+it("a request of Vercel lasts until its failure is reported, without a session or close()", async () => {
+  const kept: Promise<unknown>[] = [];
+  const invocation = () => ({
+    waitUntil: (work: Promise<unknown>) => void kept.push(work),
+    leftMs: undefined,
+  });
+  const stage = sharedStage({ background: true, invocation });
+  stage.store.mood = { slowMs: 50 };
+  stage.b.condition = "refusing";
+  await read(stage, stage.isolate(FIRST));
+  await stage.clock.runUntil(Promise.all(kept));
+  expect(stateOf(stage)).toBe("suspect");
 });

@@ -4,6 +4,7 @@ import { env } from "cloudflare:workers";
 import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
 import { connect, type HyperdriveBinding, postgres } from "../../adapters/postgres/mod.ts";
 import type { Holdfast } from "../../mod.ts";
+import { memoryStore } from "../../adapters/stores/memory/mod.ts";
 
 type Binding =
   & HyperdriveBinding
@@ -33,10 +34,24 @@ const later: Record<string, () => Holdfast> = {
     connect({ host: MAIN.host, user: MAIN.user, password: MAIN.password, database: MAIN.database }),
 };
 
+/** Isolates a binding, and returns the circuits of a client that lists it in another place. */
+async function reordered(given: Record<string, Binding>): Promise<readonly string[]> {
+  const options = { store: memoryStore(), cached: false };
+  await connect([MAIN, UNCACHED], options).command({ type: "isolate", endpoint: "db1" });
+  const after = connect([given["UNCACHED"], given["MAIN"]], options);
+  await after.query("select 1");
+  return after.stats().endpoints.map(({ circuit }) => circuit);
+}
+
 export default {
-  async fetch(request: Request, _: unknown, ctx: ExecutionContext): Promise<Response> {
+  async fetch(
+    request: Request,
+    given: Record<string, Binding>,
+    ctx: ExecutionContext,
+  ): Promise<Response> {
     const form = new URL(request.url).pathname.slice(1);
     try {
+      if (form === "reordered") return Response.json(await reordered(given));
       const db = (clients[form] ??= later[form]?.() as Holdfast).session({ ctx });
       const count = async (): Promise<number> =>
         Number((await db.query("select count(*) as n from note")).rows[0]?.["n"]);

@@ -54,6 +54,10 @@ describe.skipIf(missing)(`ways to pass a Hyperdrive binding in workerd ${missing
     expect(await (await place.fetch(`/${form}`)).json()).toEqual({ added: 1 });
   });
 
+  test("an isolation stays with its binding when the list is reordered", async () => {
+    expect(await (await place.fetch("/reordered")).json()).toEqual(["closed", "isolated"]);
+  });
+
   test("the only log message is one warning about the cache", () => {
     expect(place.takeLogs()).toEqual([expect.stringContaining("cached: false")]);
   });

@@ -5,7 +5,7 @@
  */
 
 import type { ServerAddress } from "../../../src/ports/connector.ts";
-import { isHyperdriveHost } from "../../postgres/config/hyperdrive.ts";
+import { addressOfBinding, isHyperdriveHost } from "../../postgres/config/hyperdrive.ts";
 import type { SessionType } from "../../postgres/config/url.ts";
 import { newInstance, type PostgresJsTarget } from "./instance.ts";
 
@@ -43,9 +43,10 @@ export function hostsOf(target: PostgresJsTarget): Hosts | undefined {
   return { targets, type: type || undefined };
 }
 
-/** Where the target leads; `undefined`: Hyperdrive or the user's own socket decides. */
+/** Where the target leads; `undefined`: that cannot be told, as with the user's own socket. */
 export function serverAddressOf(target: PostgresJsTarget): ServerAddress | undefined {
-  if (isBehindHyperdrive(target) || "socket" in target.options) return undefined;
+  if (isBehindHyperdrive(target)) return addressOfBinding(target.binding);
+  if ("socket" in target.options) return undefined;
   const { host, port, path, database, user, connection, target_session_attrs: type } =
     newInstance(target).options;
   return {

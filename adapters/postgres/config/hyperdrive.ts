@@ -9,9 +9,10 @@
  * @module
  */
 
-import type { ConnectorProblem } from "../../../src/ports/connector.ts";
+import type { ConnectorProblem, ServerAddress } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
+import { builtinModule } from "../../runtimes/async-local.ts";
 
 /** The part of a Hyperdrive binding that holdfast uses. */
 export interface HyperdriveBinding {
@@ -163,4 +164,11 @@ const UNSENT =
  */
 export function hasUnknownOutcome({ code, message = "" }: ServerFields): boolean {
   return code === "58000" && !UNSENT.test(message);
+}
+
+/** What a store knows a binding by: its name in `env`, because its host name differs in each isolate. */
+export function addressOfBinding(binding: object | undefined): ServerAddress | undefined {
+  const env = binding && builtinModule<{ env?: object }>("cloudflare:workers")?.env;
+  const [name] = Object.entries(env ?? {}).find(([, value]) => value === binding) ?? [];
+  return name === undefined ? undefined : { hosts: [`env.${name}`] };
 }

@@ -40,7 +40,8 @@ export function mergeReport(before: Cluster, report: Report, context: MergeConte
 function withPassedTrials(before: Cluster, report: Report, { now, step }: MergeContext): Cluster {
   let cluster = before;
   const endpoints = report.endpoints.map(
-    ({ checks: _, trial: __, ...endpointReport }): EndpointReport => {
+    (given): EndpointReport => {
+      const { checks: _checks, trial: _trial, ...endpointReport } = given;
       if (!isPassedTrial(cluster, endpointReport, now)) return endpointReport;
       const request = { endpoint: endpointReport.id, reporter: report.reporter };
       const claimed = stepSharedState(cluster, { type: "claim", request }, now, step);
