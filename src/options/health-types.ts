@@ -85,7 +85,8 @@ export interface CircuitSettings {
 /** Health checks: how endpoints are probed. */
 export interface ProbeOptions {
   /**
-   * Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes.
+   * Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes. If absent, it grows up to a
+   * minute while nothing changes.
    * @default {10_000}
    * @range {0 to 2_147_483_647} ms
    */

@@ -6,10 +6,10 @@
 
 import { readSnapshot } from "../../../src/sharing/rules/codec.ts";
 import { OptionError, type OptionProblem } from "../../../src/errors.ts";
-import type { Snapshot } from "../../../src/model/shared-state.ts";
+import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import type { ClaimAnswer, StoreTerms, StrongStore } from "../../../src/ports/store.ts";
 import { unknownOptions } from "../cell/unknown-options.ts";
-import { throwIfAborted, unlessAborted } from "../cell/abortable.ts";
+import { pause, throwIfAborted, unlessAborted } from "../cell/abortable.ts";
 import { readClaimAnswer } from "./claim-answer.ts";
 import { storeErrorOf } from "./failure.ts";
 import type { CoordinatorNamespace, CoordinatorStub, LocationHint } from "./namespace.ts";
@@ -36,7 +36,7 @@ export interface DurableObjectOptions {
   readonly locationHint?: LocationHint;
   /**
    * Pass `workersKv(env.KV)` to keep a copy of the shared state in KV. A new isolate queries both KV and the object,
-   * and uses the first response.
+   * and uses the copy if the object takes over 50 ms.
    */
   readonly bootstrap?: { readonly copy: SnapshotCopy };
 }
@@ -58,6 +58,9 @@ const MAX_NAME_LENGTH = 100;
 const COMMAND_TIMEOUT_MS = 60_000;
 /** The copy may be stale, so an isolate that starts from it syncs with the object again within this time. */
 const COPY_TTL_MS = 1_000;
+
+/** How long the object has before the copy, which may be a minute old, is used: half of `sharing.coldWaitMs`. */
+const HEAD_START_MS = 50;
 
 /**
  * Creates a store backed by a Durable Object. The store holds only plain data, so it may be created at module scope.
@@ -112,11 +115,14 @@ export function durableObject(
     consistency: "strong",
     copy,
     sync(report, terms) {
-      const rpc = fetchSnapshot((stub) => stub.sync(report), terms?.signal);
-      if (!isCold || copy === undefined) return rpc;
+      const send = (sent: Report): Promise<Snapshot> =>
+        fetchSnapshot((stub) => stub.sync(sent), terms?.signal);
+      if (!isCold || copy === undefined) return send(report);
       // Only the first sync reads the copy, which is never newer than a response from the object.
       isCold = false;
-      return raceWithCopy(rpc, copy);
+      // A trial would be lost with the object's response, so it is left to the coordinator.
+      const endpoints = report.endpoints.map((one) => ({ ...one, checks: false }));
+      return raceWithCopy(send({ ...report, endpoints }), copy);
     },
     async claim(request, terms): Promise<ClaimAnswer> {
       return readClaimAnswer(await call((stub) => stub.claim(request), terms?.signal));
@@ -131,10 +137,10 @@ export function durableObject(
   };
 }
 
-/** Returns the object's response or the copy, whichever arrives first. A missing or unreadable copy is ignored. */
+/** Returns the object's response, or the copy if that response is late. A missing or unreadable copy is ignored. */
 function raceWithCopy(rpc: Promise<Snapshot>, copy: SnapshotCopy): Promise<Snapshot> {
   return new Promise((resolve, reject) => {
-    const copied = copy.read().then((found) => {
+    const copied = Promise.all([copy.read(), pause(HEAD_START_MS, undefined)]).then(([found]) => {
       if (found === undefined) return false;
       resolve({ ...found, nextSyncMs: Math.min(found.nextSyncMs, COPY_TTL_MS) });
       return true;

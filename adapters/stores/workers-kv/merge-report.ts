@@ -67,12 +67,16 @@ function isPassedTrial(
   return saw === "up" && circuit?.phase === "open" && now - agoMs > circuit.pausedAt;
 }
 
+/** The share of new isolates that check: fewer than would have sent their call there (our choice). */
+const NEW_ISOLATES_RATIO = 1 / 3;
+
 /**
  * Asks the reporter to check the endpoints that are suspect or out. A stored grant would cost a write, and other
  * isolates would see it a minute late. So chance decides, and chooses ever more rarely as the outage lasts.
  */
 export function withTrials(snapshot: Snapshot, report: Report, { step }: MergeContext): Snapshot {
   const { random, rules } = step;
+  if (report.seq <= 1 && random >= NEW_ISOLATES_RATIO) return snapshot;
   const endpoints = snapshot.endpoints.map((one) => {
     const ageMs = one.phase === "open" && one.remainingMs === 0 ? one.openForMs : one.suspectForMs;
     const isChosen = ageMs !== undefined &&
