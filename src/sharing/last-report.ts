@@ -27,7 +27,7 @@ export function outlastReport(scope: SharingScope, sharedState: SharedState): vo
   if (!persistentIO || sharedState.isAwaited || !isPending()) return;
   sharedState.isAwaited = true;
   scope.detach(async () => {
-    const limitAt = clock.now() + client.settings.closeTimeoutMs;
+    const limitAt = clock.now() + SOON_MS + 2 * client.settings.sharing.timeoutMs;
     while (!client.closed && isPending() && clock.now() < limitAt) {
       await wait(client, undefined, POLL_MS);
     }

@@ -200,8 +200,8 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
 /** Whether the timer leaves a sync to the next call. While nothing changes, a client without calls syncs ever more rarely. */
 function isLeftToCalls(client: SharingClient, sharedState: SharedState, now: number): boolean {
   const { beliefs, hasNews, syncedAt, startedAt, isStoreLost } = sharedState;
-  const { quietSyncMs } = client.settings.sharing.rules;
-  if (beliefs === undefined || hasNews || isStoreLost || beliefs.nextSyncMs < quietSyncMs) {
+  const { quietSyncMs, busySyncMs } = client.settings.sharing.rules;
+  if (beliefs === undefined || hasNews || isStoreLost || beliefs.nextSyncMs <= busySyncMs) {
     return false;
   }
   return client.usage?.followsStore() !== true &&
