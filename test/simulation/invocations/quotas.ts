@@ -135,7 +135,7 @@ class Visitor {
 
   async visit(db: Holdfast, ctx?: Invocation): Promise<void> {
     const writes = ++this.#requests % 10 === 0;
-    const fetch = sessionPerRequest(db, async (..._: unknown[]) => {
+    const fetch = sessionPerRequest<unknown[], Promise<Response>>(db, async () => {
       await db.query(writes ? "insert into notes (text) values ('a')" : "select * from notes");
       return new Response();
     }, { bookmark: "cookie" });
