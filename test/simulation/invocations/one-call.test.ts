@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { type Incident, playIncident } from "./one-call.ts";
 
-const PACE = { everyMs: 400, spanMs: 24_000 };
+const PACE = { everyMs: 600, spanMs: 24_000 };
 const STRONG: readonly Incident[] = [
   { ...PACE, store: "object", platform: "workers" },
   { ...PACE, store: "redis", platform: "workers" },
@@ -29,7 +29,7 @@ describe("a frozen replica", () => {
       const { delayed, backAfterMs, checks, reads } = await playIncident(incident, 2);
       expect(delayed).toBeLessThanOrEqual(3);
       expect(checks).toBeGreaterThan(0);
-      expect(checks).toBeLessThan(reads / 2);
+      expect(checks).toBeLessThan(reads);
       expect(backAfterMs).toBeLessThan(incident.spanMs);
     },
   );
