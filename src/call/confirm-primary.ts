@@ -5,10 +5,9 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
 import { probe } from "../health/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { isUnasked, RECHECK_MS } from "../topology/first-round.ts";
+import { awaitAnswers, isUnasked, RECHECK_MS } from "../topology/first-round.ts";
 import {
   answerBy,
   awaitedReports,
@@ -25,6 +24,7 @@ import { aborted } from "./attempt-failures.ts";
 import { unsent } from "./local-failure.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
+import { isCold } from "../pool/rules/permits.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
@@ -143,7 +143,7 @@ async function runRound(
     const answers = [...asked.values()].flatMap(({ underWay }) => underWay ?? []);
     const leftMs = round.silentBy - clock.now();
     const limitMs = leftMs > 0 ? Math.min(leftMs, RECHECK_MS) : RECHECK_MS;
-    await wait(scope, undefined, limitMs, Promise.race(answers));
+    await awaitAnswers(scope, limitMs, Promise.race(answers));
     // A later write takes a doubt up again.
     if (round.waiting.size === 0 && answers.length === 0) break;
   }
@@ -186,9 +186,12 @@ function askWhatIsOpen(
   // An operator's choice holds against a rival of its own timeline, once that is known.
   if (primary.member.appointed === true && isUnasked(primary) && isAsking(primary)) return true;
   let isOpen = false;
+  // Until the write has a connection, waiting costs nothing, and the delay may be this client's own.
+  const isLoggingIn = now < silentBy && isCold(scope.poolOf(primary).permits);
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
-    if (isAsking(rival) && now < answerBy(rival.roleCheck, since, silentBy)) isOpen = true;
-    else rival.roleCheck.checkedAt = since;
+    if (isAsking(rival) && (isLoggingIn || now < answerBy(rival.roleCheck, since, silentBy))) {
+      isOpen = true;
+    } else rival.roleCheck.checkedAt = since;
   }
   for (const id of awaitedReports(topology, primary, rivals)) {
     const endpoint = endpoints.get(id);

@@ -26,6 +26,22 @@ export function noteStage(
   roleCheck.stageAt = runtime.clock.now();
 }
 
+/** Waits for answers to probes. The time in which this thread was busy counts as no server's silence. */
+export async function awaitAnswers(
+  scope: TopologyScope,
+  limitMs: number,
+  answers: Promise<unknown>,
+): Promise<void> {
+  const { clock } = scope.runtime;
+  const dueAt = clock.now() + limitMs;
+  await wait(scope, undefined, limitMs, answers);
+  const now = clock.now();
+  if (now - dueAt < RECHECK_MS) return;
+  for (const { roleCheck } of scope.client.endpoints.values()) {
+    roleCheck.stageAt = Math.min(now, roleCheck.stageAt + now - dueAt);
+  }
+}
+
 /** The steps of a connect that a frozen server takes too: the socket is asked for, and its kernel accepts it. */
 const SOCKET_STEPS = 2;
 
@@ -72,7 +88,7 @@ export async function holdClaim(
     round.claims.set(endpoint, () => resolve(apply()))
   );
   while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
-    await wait(scope, undefined, RECHECK_MS, applied);
+    await awaitAnswers(scope, RECHECK_MS, applied);
   }
   applyClaims(scope.client, round);
   return await applied;

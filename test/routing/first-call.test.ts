@@ -195,3 +195,13 @@ describe("maxLagMs without health checks", () => {
     expect(s.looks()).toBe(2);
   });
 });
+
+test("a first read measures a lag that may have outgrown maxLagMs since it was stored", async () => {
+  const s = sharedStage();
+  s.store.hear("other", ...["b", "c"].map((id) => ({ id, lag: { lagMs: 0, agoMs: 5_000 } })));
+  s.b.lagMs = 5_000;
+  for (let n = 0; n < 8; n++) {
+    expect(await read(s, s.isolate({ readPreference: { mode: "secondary", maxLagMs: 1_000 } })))
+      .toBe("c");
+  }
+});

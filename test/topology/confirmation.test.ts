@@ -162,3 +162,24 @@ describe("with a store", () => {
     },
   );
 });
+
+test("a rival is not silent for the time in which this thread was busy", async () => {
+  const { p, b, create, failOver } = pair();
+  failOver();
+  const connect: Connector["connect"] = async ({ onProgress, timeoutMs }) => {
+    onProgress?.();
+    await b.wait(20);
+    p.clock.block(800);
+    await b.wait(200);
+    return await b.connect({ timeoutMs });
+  };
+  expect((await p.write(create({}, { ...p.address(b), connect }))).by).toBe("b");
+});
+
+test("a rival is not silent while the primary is just as slow", async () => {
+  const { p, a, b, create, failOver } = pair();
+  failOver();
+  a.latencyMs = 900;
+  b.latencyMs = 600;
+  expect((await p.write(create())).by).toBe("b");
+});

@@ -10,6 +10,9 @@ import type { Member } from "../../model/topology.ts";
 
 /** Stands in for `probe.intervalMs` where that is 0 (our choice). */
 const WITHOUT_CHECKS_MS = 1_000;
+
+/** Stands in for it where another process has measured (our choice). */
+const STORED_MS = 2_000;
 /** The distance of an endpoint that gets no calls is measured again after this time (our choice). */
 const DISTANCE_VALID_MS = 60_000;
 
@@ -35,14 +38,19 @@ export interface Criteria {
  * `maxLagMs` and one interval old.
  */
 export function lagValidUntil(
-  { member, shared }: Measured,
+  { member, shared, measuredAt }: Measured,
   maxLagMs: number,
   intervalMs: number,
 ): number {
   if (member.role === "primary") return Infinity;
   const { lagMs } = member.load;
   if (lagMs === undefined) return -Infinity;
-  return shared.lagAt + (intervalMs || WITHOUT_CHECKS_MS) + Math.max(0, maxLagMs - lagMs);
+  // A client that has only the store's figure can measure with its login.
+  const graceMs = Math.min(
+    intervalMs || WITHOUT_CHECKS_MS,
+    measuredAt === undefined ? STORED_MS : Infinity,
+  );
+  return shared.lagAt + graceMs + Math.max(0, maxLagMs - lagMs);
 }
 
 /** Whether the lag is known at that time, or the endpoint has just answered that it cannot tell. */
