@@ -48,7 +48,7 @@ export function lagValidUntil(
   // A client that has only the store's figure can measure with its login.
   const graceMs = Math.min(
     intervalMs || WITHOUT_CHECKS_MS,
-    measuredAt === undefined ? STORED_MS : Infinity,
+    measuredAt === undefined && lagMs <= maxLagMs ? STORED_MS : Infinity,
   );
   return shared.lagAt + graceMs + Math.max(0, maxLagMs - lagMs);
 }
