@@ -65,7 +65,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "buffer.drain":
     "Waiting calls sent at once to a new primary (Vitess); each response releases two more.",
   "probe.intervalMs":
-    "Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes.",
+    "Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes. If absent, it grows up to a minute while nothing changes.",
   "probe.timeoutMs": "How long an endpoint may take to answer a probe (ProxySQL).",
   "probe.doubtAfterMs":
     "How long a statement runs before its endpoint is probed; less if the endpoint is usually fast.",
@@ -82,7 +82,8 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "circuit.slowCallRatio": "Share of slow calls that opens the circuit (resilience4j).",
   "circuit.cooldownMs":
     "How long the circuit stays open the first time; doubles with each reopening, with jitter.",
-  "circuit.maxCooldownMs": "The longest time that the circuit stays open before a trial.",
+  "circuit.maxCooldownMs":
+    "The longest time that the circuit stays open before a trial. A store's pause grows to 20 times this in a long outage.",
   "circuit.halfOpenTrials": "Most trial calls at once while the circuit is half-open.",
   "circuit.successesToClose": "Successful trials in a row that close the circuit (HAProxy rise 2).",
   "circuit.trialTimeoutMs": "A trial without a result counts as lost after this time.",
@@ -113,7 +114,8 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
     "How long the first calls of a new isolate wait for the shared state; 0: not at all.",
   "sharing.quietSyncMs":
     "Time between two syncs with the store while all endpoints are healthy (MongoDB heartbeat). The store counts the processes of the last minute, so each has to sync several times in it.",
-  "sharing.busySyncMs": "Time between two syncs while an endpoint is not healthy.",
+  "sharing.busySyncMs":
+    "Time between two syncs after an endpoint has failed or come back. It grows to `quietSyncMs` as an outage lasts.",
   "sharing.syncsPerSecond":
     "Target rate of syncs per second for all processes together (a fifth of a Durable Object's soft limit).",
   "sharing.quorumRatio":
