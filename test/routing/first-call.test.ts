@@ -164,7 +164,7 @@ describe("maxLagMs without health checks", () => {
       replica.condition = "silent";
       replica.connect = (options) => {
         s.clock.after(1, () => options?.onProgress?.());
-        return connect(options);
+        return connect({ timeoutMs: 5_000 });
       };
     }
     const startedAt = s.clock.now();
