@@ -17,7 +17,9 @@ export const RATES: Readonly<Record<string, Pace>> = {
   "1/min": { everyMs: 60_000, spanMs: 3_600_000 },
   "1/s": { everyMs: 1_000, spanMs: 120_000 },
   "100/s": { everyMs: 10, spanMs: 20_000 },
-  "10000/s": { everyMs: 0.1, spanMs: 4_000 },
+  "1000/s": { everyMs: 1, spanMs: 3_000 },
+  // Every client that has not ended takes memory: four seconds would need over 4 GB.
+  "10000/s": { everyMs: 0.1, spanMs: 500 },
 };
 
 export interface Incident extends Pace {
