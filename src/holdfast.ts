@@ -11,7 +11,7 @@ import { startBackgroundTasks, startForEndpoint } from "./client/background-task
 import { inScope, scopeOfRequest, sourceOfClient, sourceOfSession } from "./client/open-scope.ts";
 import { CurrentSession } from "./dispatch/current-session.ts";
 import { isolate } from "./health/record-attempt.ts";
-import { searchPrimary } from "./failover/waiting/find-primary.ts";
+import { awaitContest, searchPrimary } from "./failover/waiting/find-primary.ts";
 import { addEndpoint, removeEndpoint } from "./client/endpoints.ts";
 import type { FailoverReport } from "./failover/failover-report.ts";
 import { tick, type TickResult } from "./client/tick.ts";
@@ -276,7 +276,7 @@ export class Holdfast implements AsyncDisposable {
     this.#refuseIfClosed();
     // The caller needs current values from now on: a process that only watches `stats()` makes no other call.
     startBackgroundTasks(this.#client);
-    await inScope(this.#client, searchPrimary);
+    await inScope(this.#client, (scope) => searchPrimary(scope).then(() => awaitContest(scope)));
   }
 
   /**

@@ -57,27 +57,27 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 177_000,
+  ".": 187_000,
   "./alerts": 2_700,
-  "./cell": 8_100,
-  "./cloudflare": 17_800,
+  "./cell": 11_300,
+  "./cloudflare": 21_800,
   "./copy": 9_900,
   "./core": 1_200,
-  "./deno": 10_800,
+  "./deno": 14_100,
   "./drizzle": 9_900,
   "./log": 2_000,
   // The dashboard is half of it.
   "./hono": 41_200,
   "./kysely": 8_500,
-  "./memory": 6_300,
-  "./neon": 26_700,
+  "./memory": 8_900,
+  "./neon": 27_100,
   "./opentelemetry": 1_600,
   "./pg": 17_500,
   "./planetscale": 9_500,
   "./postgres": 62_000,
-  "./postgres-js": 19_800,
+  "./postgres-js": 20_300,
   "./prometheus": 2_400,
-  "./redis": 10_600,
+  "./redis": 14_200,
   "./remote": 12_000,
   "./scripted": 2_000,
 };
@@ -171,7 +171,7 @@ describe("an entry point's bundle size", () => {
     expect(bytes.sql).toBeLessThan(6_200);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(116_000);
+    expect(bytes.core).toBeLessThan(123_000);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",

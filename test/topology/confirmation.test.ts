@@ -183,3 +183,13 @@ test("a rival is not silent while the primary is just as slow", async () => {
   b.latencyMs = 600;
   expect((await p.write(create())).by).toBe("b");
 });
+
+test("discover() ends when the contest with a later claim is decided", async () => {
+  const { p, a, b, create, failOver } = pair();
+  failOver();
+  a.latencyMs = 10;
+  b.latencyMs = 30;
+  const db = create();
+  await p.clock.runUntil(db.discover());
+  expect(db.stats().primary).toBe("b");
+});

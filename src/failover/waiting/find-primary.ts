@@ -8,6 +8,7 @@ import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/abortable-wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
+import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 
 /** How long a search goes on once the known primary has answered (our choice). */
 const GRACE_MS = 200;
@@ -38,6 +39,13 @@ export function connectDuringSearch(scope: FailoverScope): void {
   if (role !== "unknown" || said !== undefined || absence !== undefined) return;
   const pool = scope.poolOf(endpoint);
   void pool.growTowards(pool.permits.most - 1, "first need");
+}
+
+/** Waits for the probes without which the topology cannot decide between two primaries. Never rejects. */
+export function awaitContest({ client, pending }: FailoverScope): Promise<unknown> {
+  const undecided = [...client.endpoints.keys()].flatMap((id) => undecidedBy(client.topology, id));
+  const asked = [...pending.probes].filter(([{ id }]) => undecided.includes(id));
+  return Promise.all(asked.map(([, answer]) => answer));
 }
 
 function allOrFirst(scope: FailoverScope): Promise<void> {

@@ -8,13 +8,13 @@
  * @module
  */
 
-import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 import { noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
 import { probe } from "../../health/probe.ts";
 import { wait } from "../../async/abortable-wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";
 import { FAST_INTERVAL_MS, loginDueInMs } from "../../health/rules/probe-schedule.ts";
+import { awaitContest } from "./find-primary.ts";
 
 /**
  * Searches for the primary, and probes the refusing endpoint on a new session. Resolves to whether new sessions take writes
@@ -47,10 +47,7 @@ export async function investigateRefusal(
     await pending.primarySearch;
   }
   await search(scope);
-  // The topology cannot decide between two primaries before these endpoints have answered.
-  const undecided = [...client.endpoints.keys()].flatMap((id) => undecidedBy(client.topology, id));
-  const asked = [...pending.probes].filter(([{ id }]) => undecided.includes(id));
-  await Promise.all(asked.map(([, answer]) => answer));
+  await awaitContest(scope);
   return refusals.takesWrites;
 }
 
