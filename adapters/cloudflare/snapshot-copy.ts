@@ -57,7 +57,16 @@ export class SnapshotCopier {
 /** What a new isolate's routing depends on. A trial that fails changes none of it. */
 function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string {
   const states = endpoints.map((
-    { id, circuit, heldSince, suspicion, role, removed },
-  ) => [id, circuit.phase, heldSince, suspicion?.since, role?.role, role?.generation, removed]);
+    { id, circuit, heldSince, suspicion, role, removed, outdatedAt },
+  ) => [
+    id,
+    circuit.phase,
+    heldSince,
+    suspicion?.since,
+    role?.role,
+    role?.generation,
+    removed,
+    outdatedAt === undefined,
+  ]);
   return JSON.stringify([states, assignment, otherAssignments]);
 }

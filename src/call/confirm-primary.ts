@@ -25,6 +25,8 @@ import { unsent } from "./local-failure.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
 import { isCold } from "../pool/rules/permits.ts";
+import { isUnverified } from "../health/suspicion.ts";
+import { wait } from "../async/abortable-wait.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
@@ -39,6 +41,9 @@ export function awaitConfirmation(
 ): Promise<void> | undefined {
   const { scope, now, pinnedConnection } = operation;
   const { confirmation } = scope.pending;
+  if (isUnverified(endpoint) && operation.work === "read" && !pinnedConnection?.lease) {
+    return verify(endpoint, operation);
+  }
   if (now < confirmation.renewAt && confirmation.topology === scope.client.topology) {
     return undefined;
   }
@@ -51,6 +56,18 @@ export function awaitConfirmation(
   // A transaction may begin with the login: it waits before it uses an answer (`transactions/steps.ts`).
   if (!mustWait || pinnedConnection?.onLogin !== undefined) return undefined;
   return confirmation.round && join(confirmation.round, endpoint, operation);
+}
+
+/** A read has no other endpoint than one that may be an old primary. If that fails the check, the attempt brings the error. */
+async function verify(endpoint: HealthEndpoint, operation: Operation): Promise<void> {
+  const { scope, signal, now, deadlineAt } = operation;
+  const end = await wait(scope, signal, deadlineAt - now, probe(scope, endpoint));
+  operation.now = scope.runtime.clock.now();
+  if (end === "done") return void (endpoint.mayBeOutdated = false);
+  operation.attempts ||= 1;
+  operation.endpoint = endpoint;
+  if (end === "closed") throw closedUnderway(operation);
+  throw end === "aborted" ? aborted(false) : unsent("timeout", "it may be an old primary");
 }
 
 /** Whether the primary is confirmed. Begins a round if it is not, or not for long. */

@@ -17,6 +17,7 @@ import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
 import type { BookmarkStats, EndpointStats, Stats, TotalStats } from "./stats-types.ts";
+import { isSuspect } from "../health/suspicion.ts";
 
 /** Reads all statistics. */
 export function readStats(client: ClientState): Stats {
@@ -84,7 +85,9 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     circuit: signs.phase,
     score: score(signs),
     because: because(signs),
-    health: endpoint.health.state,
+    health: endpoint.health.state === "alive" && isSuspect(client, endpoint)
+      ? "suspect"
+      : endpoint.health.state,
     ejected: now < endpoint.ejectedUntil,
     share: shareOf(endpoint, now),
     recovery: endpoint.lastRecoveryStep?.rung,

@@ -133,7 +133,7 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
   const duty = dutyFor(client, endpoint, now);
   const isDispensable = usage?.isReplaced() === true || endpoints.size === 1;
   return Math.max(
-    monitor.notBefore,
+    Math.min(monitor.notBefore, probes.requestedAt),
     probeDueAt({
       ...probes,
       duty,

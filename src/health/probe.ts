@@ -46,6 +46,7 @@ import { ANSWERED_PROBE, updateHealth } from "./health-state.ts";
 import { isRemoved } from "./is-monitored.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
+import { isUnverified } from "./suspicion.ts";
 
 /**
  * A primary that has not answered a probe for this long is in doubt: most answer within a
@@ -120,7 +121,11 @@ export function handleHandshake(
   if (!wasConfirmedSince(endpoint, askedAt)) {
     updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
   }
-  if (toldRole !== endpoint.member.role) scope.keep(probe(scope, endpoint));
+  if (toldRole === endpoint.member.role) return;
+  // A read does not wait for the result, and the clients of a store need it even if the session ends first.
+  if (endpoint.member.role === "replica" && scope.client.sharedMonitoring !== undefined) {
+    scope.detach(async (own) => void await probe(own, endpoint));
+  } else scope.keep(probe(scope, endpoint));
 }
 
 /**
@@ -200,7 +205,7 @@ async function probeAndApply(
   if (report === undefined) return found;
   const { probes } = scope.pending;
   const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
-  const isApplied = isEarlyClaim(client, endpoint, report)
+  const isApplied = isEarlyClaim(client, endpoint, report, isUnverified(endpoint))
     ? await applyAfterRivals(scope, endpoint, apply)
     : apply();
   noteChecked(endpoint, startedAt);

@@ -206,6 +206,8 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Whether it is believed to be alive, and since when. */
   health: Health;
   healthSince: number;
+  /** By the shared state it may not follow the primary. That counts until it has answered a check. */
+  mayBeOutdated?: boolean;
   /** Since when other processes suspect it, and until when that holds without news from the store. */
   suspicion: { readonly since: number; readonly until: number } | undefined;
   /** The recovery under way. */

@@ -8,10 +8,11 @@
 import { answeredAt } from "../topology/split-brain.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
-/** Whether the endpoint's last attempt has failed, as far as this process knows. */
+/** Whether the endpoint's last attempt has failed, or its rows may be old, as far as this process knows. */
 export function isSuspect(client: HealthClient, endpoint: HealthEndpoint): boolean {
   const { health, suspicion } = endpoint;
   if (health.state === "suspect" && health.successes === 0 && checksSuspects(client)) return true;
+  if (isUnverified(endpoint)) return true;
   return suspicion !== undefined && answeredAt(endpoint) <= suspicion.since &&
     client.runtime.clock.now() < suspicion.until;
 }
@@ -19,4 +20,14 @@ export function isSuspect(client: HealthClient, endpoint: HealthEndpoint): boole
 /** Whether a health check follows a failure. If none does, only calls can end a suspicion. */
 export function checksSuspects({ settings, sharedMonitoring }: HealthClient): boolean {
   return settings.probe.intervalMs > 0 || sharedMonitoring !== undefined;
+}
+
+/** Whether it has to tell its role before it may serve a read. */
+export function isUnverified({ mayBeOutdated, member }: HealthEndpoint): boolean {
+  return mayBeOutdated === true && member.said === undefined;
+}
+
+/** Whether the shared state has put the rows of any endpoint in doubt. */
+export function hasDoubtedRole({ endpoints }: HealthClient): boolean {
+  return [...endpoints.values()].some(({ mayBeOutdated }) => mayBeOutdated === true);
 }

@@ -62,6 +62,8 @@ export interface EndpointReport {
   readonly silentForMs?: number;
   /** The process is ready to check the endpoint for all: the store grants it a trial that is due. */
   readonly checks?: boolean;
+  /** The time since the endpoint was found not to follow the primary. */
+  readonly outdatedAgoMs?: number;
   readonly role?: RoleClaim;
   readonly lag?: LagReport;
   /** The result of a half-open trial that this process had claimed. */
@@ -117,6 +119,8 @@ export interface EndpointSnapshot {
   readonly accused?: boolean;
   /** For how long no process has had an answer after a failure. Calls try the endpoint last. */
   readonly suspectForMs?: number;
+  /** A process found that it does not follow the primary. A new client checks that before it reads there. */
+  readonly outdated?: boolean;
   /** The trial under way, and the reporter that was granted it. */
   readonly trial?: { readonly token: number; readonly by: string };
   /** The reason, in a few words. */

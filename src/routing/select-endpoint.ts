@@ -28,7 +28,7 @@ import { takeTrial } from "../health/record-attempt.ts";
 import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { isSuspect } from "../health/suspicion.ts";
+import { isSuspect, isUnverified } from "../health/suspicion.ts";
 
 /** Why no endpoint can take the call now. */
 export type NoEndpoint =
@@ -73,7 +73,8 @@ export function selectHedgeEndpoint(
   const tried = operation.plan.classification.callsUnknown === true
     ? [...operation.tried, ...idsOfNonReplicas(client)]
     : operation.tried;
-  const others = { ...operation, tried };
+  const unverified = [...client.endpoints.values()].filter(isUnverified).map(({ id }) => id);
+  const others = { ...operation, tried: [...tried, ...unverified] };
   const chosen = pick(
     client,
     tiersFor(client, operation),

@@ -115,7 +115,12 @@ function applyCircuitEvent(
 ): void {
   if (event === undefined) return;
   if (event.type === "told") {
-    return moveCircuit(client, endpoint, event, `other processes found it down: ${belief.because}`);
+    return moveCircuit(
+      client,
+      endpoint,
+      event,
+      `other processes found it down${belief.because && ": "}${belief.because}`,
+    );
   }
   // An operator may have isolated the endpoint in this process as well.
   if (event.type === "release" && endpoint.shared.isIsolatedHere) return;

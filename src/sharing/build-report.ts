@@ -41,16 +41,23 @@ export function buildReport(client: SharingClient, sharedState: SharedState, now
       ? { looks: true }
       : {}),
     endpoints: [...client.endpoints.values()].map((endpoint) => ({
-      ...endpointReportOf(endpoint, now),
+      ...endpointReportOf(client, endpoint, now),
       ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
     })),
   };
 }
 
-function endpointReportOf(endpoint: SharingEndpoint, now: number): EndpointReport {
+function endpointReportOf(
+  { topology }: SharingClient,
+  endpoint: SharingEndpoint,
+  now: number,
+): EndpointReport {
   const { member, shared } = endpoint;
   const { role, generation, confirmedAt } = member;
-  const knowsRole = confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
+  // Only the primary's report shows whether a replica follows it.
+  const isJudged = endpoint.mayBeOutdated !== true ||
+    topology.members.some((one) => one.role === "primary" && one.said !== undefined);
+  const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
   const { lagMs } = member.load;
   const knowsLag = lagMs !== undefined && shared.ownLag;
@@ -58,6 +65,7 @@ function endpointReportOf(endpoint: SharingEndpoint, now: number): EndpointRepor
     id: endpoint.id,
     ...findingOf(endpoint, now),
     ...silenceOf(endpoint, now),
+    ...(role === "outdated" && member.said && { outdatedAgoMs: now - member.said.at }),
     ...(knowsRole
       ? {
         role: {

@@ -13,6 +13,7 @@ import { AT_ONCE_MS } from "./rules/state.ts";
 import { requestProbe } from "../health/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
+import { isUnasked } from "../topology/first-round.ts";
 
 /**
  * A claim that was checked and refuted is not checked again for this time. Otherwise one process
@@ -47,6 +48,29 @@ export function applyRoles(
     const isDisputed = role.role === "primary" && primaries.length > 1;
     updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
     if (contradicts(endpoint, role)) checkClaim(client, endpoint, role);
+  }
+  for (const belief of beliefs.endpoints) noteOutdated(client, belief);
+}
+
+/** An endpoint that was outdated, or is no longer named as the primary, may have old rows until a check says otherwise. */
+function noteOutdated(
+  client: SharingClient,
+  { id, role, outdated, phase, suspectSince }: Belief,
+): void {
+  const endpoint = client.endpoints.get(id);
+  if (endpoint === undefined || !isUnasked(endpoint) || endpoint.member.role === "outdated") return;
+  const { role: believed, endpoint: declared } = endpoint.member;
+  const isReplaced = (role?.role ?? declared.role) === "primary" && believed !== "primary" &&
+    declared.access !== "readOnly" && (role !== undefined || declared.host === undefined);
+  const isNew = endpoint.mayBeOutdated !== true;
+  endpoint.mayBeOutdated = outdated === true || isReplaced;
+  // One that does not answer is left to the store's trials.
+  if (isNew && endpoint.mayBeOutdated && phase === "closed" && suspectSince === undefined) {
+    for (const one of client.endpoints.values()) {
+      if (one === endpoint || (one.member.role === "primary" && isUnasked(one))) {
+        requestProbe(client, one);
+      }
+    }
   }
 }
 

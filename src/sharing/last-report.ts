@@ -13,6 +13,7 @@ import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "
 import { sync } from "./sync.ts";
 import { FAILED_PROBE, updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
+import { hasDoubtedRole } from "../health/suspicion.ts";
 
 /** A report that is due later than this is left to the timer (our choice). */
 const SOON_MS = 250;
@@ -64,14 +65,15 @@ async function finish(client: SharingClient, sharedState: SharedState): Promise<
   }
 }
 
-/** Whether a check is under way whose result others need: a trial, one that follows a failure, or one that is overdue. */
+/** Whether a check is under way whose result others need: a trial, one after a failure or a doubt about the role, or one that is overdue. */
 function isBeingJudged(client: SharingClient, endpoint: SharingEndpoint): boolean {
-  const { shared, health, failed, suspicion } = endpoint;
+  const { shared, health, failed, suspicion, member, lastToldRole = member.role } = endpoint;
   if (shared.granted?.isRunning === true) return true;
   const isUnsuspected = health.state === "alive" && suspicion === undefined &&
     shared.adopted === undefined;
   return isUnsuspected && client.scope.pending.probes.has(endpoint) &&
-    (failed > 0 || isOverdue(client, endpoint));
+    (failed > 0 || hasDoubtedRole(client) || lastToldRole !== member.role ||
+      isOverdue(client, endpoint));
 }
 
 /** A distant server is waited for while it answers step by step, and one that wakes up until the close timeout. */

@@ -15,6 +15,7 @@ import { newsDueAt, sync } from "./sync.ts";
 import { wait } from "../async/abortable-wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { hasDoubtedRole } from "../health/suspicion.ts";
 
 /** The pause before the next check if a sync is due while another one is under way. */
 const LEAST_PAUSE_MS = 1;
@@ -57,6 +58,7 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   });
   client.bus.on("probe", ({ endpoint: id, ok }) => {
     const endpoint = client.endpoints.get(id);
+    if (ok && endpoint?.member.said === undefined && hasDoubtedRole(client)) hurry();
     if (ok && endpoint?.suspicion !== undefined && endpoint.shared.granted?.isRunning !== true) {
       hurry();
     }
@@ -192,7 +194,10 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
       return schedule(client, sharedState, sharedState.beliefs?.nextSyncMs);
     }
     // A process whose timer fires has outlived its first call.
-    if (sharedState.counts.syncs === 1) sharedState.regularSyncs = Infinity;
+    if (
+      !sharedState.hasNews &&
+      now - sharedState.startedAt < 2 * client.settings.sharing.rules.quietSyncMs
+    ) sharedState.regularSyncs = Infinity;
     void syncFully(client.scope, sharedState).then(() => schedule(client, sharedState));
   });
 }
@@ -202,6 +207,9 @@ function isLeftToCalls(client: SharingClient, sharedState: SharedState, now: num
   const { beliefs, hasNews, syncedAt, startedAt, isStoreLost } = sharedState;
   const { quietSyncMs, busySyncMs } = client.settings.sharing.rules;
   if (beliefs === undefined || hasNews || isStoreLost || beliefs.nextSyncMs <= busySyncMs) {
+    return false;
+  }
+  if (isSteady(sharedState) && sharedState.calledAt > syncedAt + beliefs.nextSyncMs / 2) {
     return false;
   }
   return client.usage?.followsStore() !== true &&

@@ -57,6 +57,7 @@ export function isEarlyClaim(
   { topology: { epoch, members } }: TopologyClient,
   { member }: TopologyEndpoint,
   { role, generation, system }: RoleReport,
+  mayBeOutdated: boolean,
 ): boolean {
   if (role !== "primary" || epoch > 0 || member.role === "primary" || members.length === 1) {
     return false;
@@ -66,7 +67,7 @@ export function isEarlyClaim(
     m.role === "primary" && (of === undefined || m.endpoint.host?.of === of)
   );
   // A declared primary says which database is meant. Without generations, hosts still have an order.
-  return system !== undefined || (!isTaken && (generation ?? of) !== undefined);
+  return mayBeOutdated || system !== undefined || (!isTaken && (generation ?? of) !== undefined);
 }
 
 /** Whether the endpoint has neither answered a probe nor failed one. */

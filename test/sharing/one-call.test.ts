@@ -18,15 +18,15 @@ describe.each([
   { place: "a request that closes its session", allows: { persistentIO: false } },
 ])("$place", ({ allows }) => {
   /** One invocation, until nothing keeps it running. */
-  async function invoke(stage: SharedStage) {
+  async function invoke(stage: SharedStage, options = FIRST, text = "select 1") {
     const { clock } = stage;
-    const db = stage.isolate(FIRST);
+    const db = stage.isolate(options);
     const kept: Promise<unknown>[] = [];
     const caller = "background" in allows
       ? db
       : db.session({ ctx: { waitUntil: (work) => void kept.push(work) } });
     const from = clock.now();
-    const { servedBy } = await clock.runUntil(caller.query("select 1"));
+    const { servedBy } = await clock.runUntil(caller.query(text));
     const ms = clock.now() - from;
     await clock.runUntil(caller.close());
     const closeMs = clock.now() - from - ms;
@@ -86,6 +86,38 @@ describe.each([
     expect((await invoke(stage)).servedBy).toBe("b");
   });
 
+  it.each(["primary", "replica"] as const)(
+    "reads nothing from an old primary that is declared as a %s, until it follows",
+    async (role) => {
+      const stage = sharedStage(allows);
+      const endpoints = [
+        { id: "a", role, connector: stage.a },
+        { id: "b", role: role === "primary" ? "replica" : "primary", connector: stage.b },
+      ] as const;
+      const options = { endpoints, readPreference: "secondaryPreferred" } as const;
+      Object.assign(stage.b, { role: "primary", generation: 2 });
+      expect((await invoke(stage, options, "delete from t")).servedBy).toBe("b");
+      for (let i = 0; i < 3; i++) expect((await invoke(stage, options)).servedBy).toBe("b");
+      await expect(invoke(stage, { endpoints })).rejects.toMatchObject({ executed: "no" });
+      expect(stage.a.statements).toEqual([]);
+      Object.assign(stage.a, { role: "replica", generation: 2 });
+      await invoke(stage, options);
+      expect((await invoke(stage, options)).servedBy).toBe("a");
+    },
+  );
+
+  it("corrects for the next reader a list that begins with the replica", async () => {
+    const stage = sharedStage(allows);
+    const endpoints = [{ id: "b", role: "primary", connector: stage.b }, {
+      id: "a",
+      role: "replica",
+      connector: stage.a,
+    }] as const;
+    stage.b.latencyMs = 30;
+    await invoke(stage, { endpoints });
+    expect((await invoke(stage, { endpoints })).servedBy).toBe("b");
+  });
+
   it("refutes for good an observer that alone cannot reach a replica", async () => {
     const stage = sharedStage(allows);
     stage.store.hear("cut-off", { id: "b", silent: true });
@@ -101,7 +133,10 @@ describe.each([
 it("a suspect replica still serves a read that nothing else can", async () => {
   const stage = sharedStage();
   stage.store.hear("other", { id: "b", silent: true }, { id: "c", silent: true });
-  expect(await read(stage, stage.isolate(FIRST))).toBe("b");
+  const db = stage.isolate(FIRST);
+  stage.c.condition = "silent";
+  expect(await read(stage, db)).toBe("b");
+  expect(db.stats().endpoints.map(({ health }) => health)).toEqual(["alive", "alive", "suspect"]);
 });
 
 it("a client that was idle for hours obeys an isolation with its next call", async () => {

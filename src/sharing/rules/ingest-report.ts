@@ -83,7 +83,7 @@ function ingestFinding(
       users: addReport(endpoint.users, coveredInUse(endpoint, terms), now),
     };
   }
-  return withLag(withRole(endpoint, word.role, now), word.lag, now);
+  return withLag(withOutdated(withRole(endpoint, word.role, now), word, now), word.lag, now);
 }
 
 /**
@@ -158,6 +158,16 @@ function withRole(
     ...endpoint,
     role: { role: "primary", ...(told === undefined ? {} : { generation: told }), at },
   };
+}
+
+function withOutdated(
+  endpoint: SharedEndpoint,
+  { outdatedAgoMs = Infinity }: EndpointReport,
+  now: number,
+): SharedEndpoint {
+  const { outdatedAt: known = -Infinity, ...rest } = endpoint;
+  const outdatedAt = Math.max(Math.min(known, now), now - outdatedAgoMs);
+  return outdatedAt > (rest.role?.at ?? -Infinity) ? { ...rest, outdatedAt } : rest;
 }
 
 function withLag(

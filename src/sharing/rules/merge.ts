@@ -20,6 +20,7 @@ export interface Belief {
   readonly held: boolean;
   /** At least one reporter finds the endpoint down. */
   readonly accused: boolean;
+  readonly outdated?: boolean | undefined;
   /** Since when no process has had an answer after a failure. */
   readonly suspectSince?: number | undefined;
   /** The check under way, and who makes it. */
@@ -93,6 +94,7 @@ function onOwnClock(told: EndpointSnapshot, now: number): Belief {
     accused,
     suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,
     trial: told.trial,
+    outdated: told.outdated,
     openedAt: now - openForMs,
     until: now + remainingMs,
     openings: told.openings ?? (phase === "closed" ? 0 : 1),

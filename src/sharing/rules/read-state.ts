@@ -100,6 +100,7 @@ function toEndpoint(fields: Fields): SharedEndpoint | undefined {
     accusers: readList(field(fields, "accusers"), MAX_ACCUSERS, toAccuser, (a) => a.reporter),
     ...given("heldSince", readNumber(field(fields, "heldSince"))),
     ...given("suspicion", toSuspicion(field(fields, "suspicion"))),
+    ...given("outdatedAt", readNumber(field(fields, "outdatedAt"))),
     users: toMass(field(fields, "users")),
     // The clock correction (`store-clock.ts`) turns this into the present time.
     heardAt: readNumber(field(fields, "heardAt")) ?? Number.MAX_SAFE_INTEGER,

@@ -68,6 +68,7 @@ function beliefOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
     round: circuit.round,
     ...(endpoint.accusers.length > 0 ? { accused: true } : {}),
     ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
+    ...(endpoint.outdatedAt !== undefined && { outdated: true }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),
     ...(ramp === undefined

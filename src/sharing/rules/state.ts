@@ -116,6 +116,8 @@ export interface SharedEndpoint {
   readonly circuit: SharedCircuit;
   readonly accusers: readonly Accuser[];
   readonly suspicion?: Suspicion;
+  /** When it was found not to follow the primary, unless it has had a role since. */
+  readonly outdatedAt?: number;
   /**
    * Since when the endpoint is down by all evidence, but held in use because nothing could replace
    * it.

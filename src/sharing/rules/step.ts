@@ -153,6 +153,7 @@ function isNews(before: Cluster, after: Cluster): boolean {
     return was === undefined || one.id !== was.id || one.circuit !== was.circuit ||
       one.removed !== was.removed ||
       one.heldSince !== was.heldSince || one.ramp !== was.ramp || one.suspicion !== was.suspicion ||
+      (one.outdatedAt === undefined) !== (was.outdatedAt === undefined) ||
       one.role?.role !== was.role?.role || one.role?.generation !== was.role?.generation;
   });
 }
