@@ -208,6 +208,8 @@ async function probeAndApply(
   const isApplied = isEarlyClaim(client, endpoint, report, isUnverified(endpoint))
     ? await applyAfterRivals(scope, endpoint, apply)
     : apply();
+  // A claim that ended with its request was not decided, and confirms no other primary.
+  if (scope.over) return found;
   noteChecked(endpoint, startedAt);
   endpoint.roleCheck.storedTimeline = undefined;
   if (isApplied) {

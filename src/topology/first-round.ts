@@ -9,6 +9,7 @@ import { wait } from "../async/abortable-wait.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { answerBy, type ProbeStage } from "./rules/confirmation.ts";
 import type { FirstRound, TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";
+import { CONFIRMED_MS } from "./rules/primary-contest.ts";
 
 /** How often a wait for probes looks at their stages, which may change in another request (our choice). */
 export const RECHECK_MS = 50;
@@ -82,17 +83,23 @@ export async function holdClaim(
   probes: Probes,
   apply: () => boolean,
 ): Promise<boolean> {
-  const round = scope.firstRound?.claims.size
-    ? scope.firstRound
-    : scope.firstRound = { claims: new Map(), since: scope.runtime.clock.now() };
-  const applied = new Promise<boolean>((resolve) =>
-    round.claims.set(endpoint, () => resolve(apply()))
+  const { client } = scope;
+  const now = scope.runtime.clock.now();
+  // The claims of an older round were cut off with their request.
+  const round = client.firstRound?.claims.size && now - client.firstRound.since < CONFIRMED_MS
+    ? client.firstRound
+    : client.firstRound = { claims: new Map(), since: now };
+  let isApplied = false;
+  const woken = new Promise<void>((wake) =>
+    round.claims.set(endpoint, { probes, wake, apply: () => void (isApplied = apply()) })
   );
   while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
-    await awaitAnswers(scope, RECHECK_MS, applied);
+    await awaitAnswers(scope, RECHECK_MS, woken);
   }
-  applyClaims(scope.client, round);
-  return await applied;
+  // A request that was closed ends no other one's wait.
+  if (scope.over) round.claims.delete(endpoint);
+  else applyClaims(client, round, probes);
+  return isApplied;
 }
 
 /** The endpoint's probe has a result: ends the round if that was the last one. */
@@ -101,10 +108,12 @@ export function endRoundIfHeard(
   endpoint: TopologyEndpoint,
   probes: Probes,
 ): void {
-  const round = scope.firstRound;
-  if (round?.claims.size && !isAnyAwaited(scope, round, endpoint, probes)) {
-    applyClaims(scope.client, round);
-  }
+  const round = scope.client.firstRound;
+  if (
+    round === undefined || scope.over ||
+    ![...round.claims.values()].some((one) => one.probes === probes)
+  ) return;
+  if (!isAnyAwaited(scope, round, endpoint, probes)) applyClaims(scope.client, round, probes);
 }
 
 function isAnyAwaited(
@@ -120,12 +129,15 @@ function isAnyAwaited(
 }
 
 /** In the order of the endpoints, which decides between equals. */
-function applyClaims(client: TopologyClient, { claims }: FirstRound): void {
+function applyClaims(client: TopologyClient, { claims }: FirstRound, probes: Probes): void {
   if (claims.size === 0) return;
   const order = [...client.endpoints.values()];
   const held = [...claims].toSorted(([one], [other]) => order.indexOf(one) - order.indexOf(other));
   claims.clear();
   client.topology = { ...client.topology, firstRoundUntil: Infinity };
-  for (const [, apply] of held) apply();
+  for (const [, claim] of held) {
+    claim.apply();
+    if (claim.probes === probes) claim.wake();
+  }
   client.topology = { ...client.topology, firstRoundUntil: client.runtime.clock.now() };
 }

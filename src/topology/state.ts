@@ -36,6 +36,8 @@ export interface TopologyClient extends PoolClient {
   readonly settings: TopologySettings;
   readonly endpoints: ReadonlyMap<string, TopologyEndpoint>;
   readonly replicationPositions: ReplicationPositions;
+  /** One for all requests, whose probes would otherwise wait for each other. Absent: no claim was held. */
+  firstRound?: FirstRound;
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -71,8 +73,6 @@ export interface TopologyEndpoint extends PoolEndpoint {
 /** The I/O that calls may use, as far as this folder and those below know it. */
 export interface TopologyScope extends PoolScope {
   readonly client: TopologyClient;
-  /** Absent: no claim was held here. */
-  firstRound?: FirstRound;
 }
 
 /** A call under way, as far as this folder and those below know it. */
@@ -86,9 +86,16 @@ export interface TopologyOperation extends ObservabilityOperation {
   isPositionChecked: boolean;
 }
 
-/** The claims that are held, each with the function that applies it. */
+/** A claim, and the probes of the process or request that holds it. Only that one may call `wake`. */
+export interface HeldClaim {
+  readonly probes: object;
+  readonly apply: () => void;
+  readonly wake: () => void;
+}
+
+/** The claims that are held. */
 export interface FirstRound {
-  readonly claims: Map<TopologyEndpoint, () => void>;
+  readonly claims: Map<TopologyEndpoint, HeldClaim>;
   readonly since: number;
 }
 

@@ -106,6 +106,20 @@ describe.each([
     },
   );
 
+  it("decides at once between two stored primaries, of which one is suspect", async () => {
+    const stage = sharedStage(allows);
+    Object.assign(stage.b, { role: "primary", generation: 2, latencyMs: 10 });
+    stage.a.latencyMs = 10;
+    stage.store.hear("other", { id: "a", role: { role: "primary", generation: 1, agoMs: 0 } }, {
+      id: "b",
+      role: { role: "primary", generation: 2, agoMs: 6_000 },
+      silent: true,
+    });
+    const { servedBy, ms } = await invoke(stage, {}, "delete from t");
+    expect(servedBy).toBe("b");
+    expect(ms).toBeLessThan(200);
+  });
+
   it("corrects for the next reader a list that begins with the replica", async () => {
     const stage = sharedStage(allows);
     const endpoints = [{ id: "b", role: "primary", connector: stage.b }, {

@@ -60,7 +60,7 @@ function allOrFirst(scope: FailoverScope): Promise<void> {
       void looking.then(async ({ alive, endpoint }) => {
         if (!alive || endpoint.member.role !== "primary") return;
         // A claim of the first round has waited for the other endpoints already.
-        const wasHeld = (scope.firstRound?.since ?? -Infinity) >= startedAt;
+        const wasHeld = (scope.client.firstRound?.since ?? -Infinity) >= startedAt;
         await wait(scope, undefined, wasHeld ? 0 : GRACE_MS);
         resolve();
       });
