@@ -61,6 +61,7 @@ function routingOf({ endpoints, assignment, otherAssignments }: Cluster): string
   ) => [
     id,
     circuit.phase,
+    circuit.round,
     heldSince,
     suspicion?.since,
     role?.role,
