@@ -71,8 +71,8 @@ export function claim(folder: string): void {
 
 /** Stops what still runs in a folder and removes it. Synchronous: the exit hook cannot await. */
 export function removeFolder(folder: string): void {
-  signalAll(poolers(folder), "SIGKILL");
-  const running = dataFolders(folder).map(postmaster).filter((pid) => pid !== undefined);
+  const servers = dataFolders(folder).map(postmaster).filter((pid) => pid !== undefined);
+  const running = [...poolers(folder), ...servers];
   // A frozen server cannot even be told to stop.
   running.forEach(thawTree);
   signalAll(running, "SIGQUIT");
@@ -124,7 +124,8 @@ function poolers(folder: string): number[] {
   if (!existsSync(all)) return [];
   return readdirSync(all).flatMap((name) => {
     const file = join(all, name, POOLER_PID);
-    const pid = existsSync(file) ? Number(readFileSync(file, "utf8")) : 0;
+    // pgpool-II ends the number with a NUL byte.
+    const pid = existsSync(file) ? Number.parseInt(readFileSync(file, "utf8")) : 0;
     return pid > 0 && alive(pid) && commandOf(pid).includes(folder) ? [pid] : [];
   });
 }

@@ -18,6 +18,8 @@ export { whyNoCluster } from "./binaries.ts";
 export { copyRunning, writeOwned } from "./data.ts";
 export { Cluster, type ClusterOptions, startCluster } from "./cluster.ts";
 export { ClusterNode, type StartOptions } from "./node.ts";
+export { type Pglite, type PgliteServer, startPglite } from "./pglite.ts";
+export { type PgpoolOptions, startPgpool, whyNoPgpool } from "./pgpool.ts";
 export { type ProxyBehaviour, type ProxyScope, startProxy, type TcpProxy } from "./proxy.ts";
 export {
   type Pooler,

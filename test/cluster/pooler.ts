@@ -35,7 +35,7 @@ export interface PoolerOptions {
   readonly node?: ClusterNode;
 }
 
-/** A running PgBouncer. */
+/** A running PgBouncer or pgpool-II. */
 export class Pooler implements AsyncDisposable {
   readonly port: number;
   readonly #node: ClusterNode;
@@ -50,8 +50,8 @@ export class Pooler implements AsyncDisposable {
   }
 
   /** The server's own URL, by way of the pooler. */
-  url(): string {
-    const url = new URL(this.#node.url());
+  url(database?: string): string {
+    const url = new URL(this.#node.url(database));
     url.port = String(this.port);
     return url.href;
   }
@@ -65,9 +65,9 @@ export class Pooler implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // SIGTERM waits for clients since 1.23; SIGQUIT never did.
+    // On SIGTERM, both programs wait for their clients.
     signalAll([this.#child.pid ?? 0].filter((pid) => pid > 0), "SIGQUIT");
-    await until(() => !this.running, { what: "PgBouncer's end" });
+    await until(() => !this.running, { what: "the pooler's end" });
   }
 }
 
@@ -75,7 +75,7 @@ export class Pooler implements AsyncDisposable {
 export function poolerVersion(): string | undefined {
   const { stdout } = spawnSync("pgbouncer", ["--version"], {
     encoding: "utf8",
-    env: environment(),
+    env: poolerEnvironment(),
   });
   return /PgBouncer (\S+)/.exec(stdout ?? "")?.[1];
 }
@@ -93,12 +93,18 @@ export function poolerFollows(): boolean {
 
 let count = 0;
 
-/** Starts one. */
-export async function startPooler(cluster: Cluster, options: PoolerOptions): Promise<Pooler> {
-  const { mode, size = 4, prepared = 0, node = cluster.primary } = options;
+/** Makes a folder for one pooler, where the cluster's cleanup finds it. */
+export function poolerFolder(cluster: Cluster): string {
   const folder = join(cluster.folder, POOLER_FOLDER, String(++count));
   makeOwned(join(cluster.folder, POOLER_FOLDER));
   makeOwned(folder);
+  return folder;
+}
+
+/** Starts a PgBouncer. */
+export async function startPooler(cluster: Cluster, options: PoolerOptions): Promise<Pooler> {
+  const { mode, size = 4, prepared = 0, node = cluster.primary } = options;
+  const folder = poolerFolder(cluster);
   const port = await freePort();
   const { username, password } = new URL(node.url());
   const users = [...new Set([username, cluster.user, SUPERUSER])].map((user) =>
@@ -120,11 +126,20 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
   const databases = `[databases]\n* = host=127.0.0.1 port=${node.port}\n`;
   writeOwned(join(folder, "ini"), `${databases}[pgbouncer]\n${lines.join("\n")}\n`);
+  return await runPooler("pgbouncer", [join(folder, "ini")], { folder, port, node });
+}
+
+/** Runs a pooler that is configured in `folder`, and waits until it listens. */
+export async function runPooler(
+  program: string,
+  args: readonly string[],
+  { folder, port, node }: { folder: string; port: number; node: ClusterNode },
+): Promise<Pooler> {
   const log = join(folder, "log");
   const file = openSync(log, "a");
-  const child = spawn("pgbouncer", [join(folder, "ini")], {
+  const child = spawn(program, args, {
     ...identity(),
-    env: environment(),
+    env: poolerEnvironment(),
     // Ctrl-C goes to the whole foreground group.
     detached: true,
     stdio: ["ignore", file, file],
@@ -133,9 +148,9 @@ export async function startPooler(cluster: Cluster, options: PoolerOptions): Pro
   child.unref();
   const pooler = new Pooler(port, node, child, log);
   await until(async () => {
-    if (!pooler.running) throw new GaveUp(`PgBouncer ended while starting\n${pooler.log()}`);
+    if (!pooler.running) throw new GaveUp(`${program} ended while starting\n${pooler.log()}`);
     return await listens(port);
-  }, { what: "PgBouncer to listen", detail: () => pooler.log() });
+  }, { what: `${program} to listen`, detail: () => pooler.log() });
   return pooler;
 }
 
@@ -148,8 +163,8 @@ function listens(port: number): Promise<boolean> {
   });
 }
 
-/** Debian keeps it where only administrators look. */
-function environment(): Record<string, string> {
+/** Debian keeps the poolers where only administrators look. */
+export function poolerEnvironment(): Record<string, string> {
   const { PATH = "", ...rest } = serverEnvironment();
   return { ...rest, PATH: `${PATH}:/usr/sbin` };
 }
