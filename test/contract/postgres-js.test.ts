@@ -1,5 +1,6 @@
 import { describe } from "vitest";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { freePort } from "../cluster/place.ts";
 import { VERSIONS } from "../postgres-js/versions.ts";
 import { contractInVitest } from "./connector/in-vitest.ts";
 
@@ -16,7 +17,9 @@ describe.skipIf(missing).each(VERSIONS)("postgres.js $version", ({ postgresJs })
         const url = cluster.primary.url();
         return {
           connector: postgresJs(url, { prepare }),
-          refused: postgresJs(url.replace(String(cluster.primary.port), "9"), { prepare }),
+          refused: postgresJs(url.replace(String(cluster.primary.port), String(await freePort())), {
+            prepare,
+          }),
           hangUp: async ({ processId }) => {
             await cluster.primary.query("select pg_terminate_backend($1)", [processId]);
           },

@@ -1,6 +1,7 @@
 import { describe } from "vitest";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
+import { freePort } from "../cluster/place.ts";
 import { contractInVitest } from "./connector/in-vitest.ts";
 
 const missing = whyNoCluster();
@@ -21,7 +22,10 @@ describe.skipIf(missing)(`a real PostgreSQL ${missing ?? ""}`, () => {
         const url = cluster.primary.url();
         return {
           connector: postgres({ url, ...options }),
-          refused: postgres({ url: url.replace(String(port), "9"), ...options }),
+          refused: postgres({
+            url: url.replace(String(port), String(await freePort())),
+            ...options,
+          }),
           hangUp: async (connection) => {
             const text = "select pg_backend_pid() as pid";
             const { rows } = await connection.run<{ pid: number }>(text, [], { prepare: false });

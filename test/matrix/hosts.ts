@@ -24,11 +24,14 @@ function untested(subject: string, detail = ""): HostRow {
 /** The rows of the first table of `docs/matrix.md`. */
 export const HOSTS: readonly HostRow[] = [
   real("PostgreSQL 18", "a primary and streaming replicas"),
-  real("PostgreSQL 15", "only under Patroni"),
-  untested(
-    "PostgreSQL 13, 14, 16, 17, 19",
-    "only their lists of functions and keywords are checked",
-  ),
+  real("PostgreSQL 15", "under Patroni"),
+  [
+    "PostgreSQL 13 to 18",
+    "real",
+    "`npm run test:versions`",
+    "the connector contract, on the builds of conda-forge",
+  ],
+  untested("PostgreSQL 19", "only its lists of functions and keywords are checked"),
   untested("PostgreSQL 12 and older"),
   real("Patroni 3.0, etcd, HAProxy", "a switchover and a killed primary"),
   [
@@ -47,7 +50,8 @@ export const HOSTS: readonly HostRow[] = [
   standIn("RDS Proxy", "a proxy that pins sessions and ignores cancel requests"),
   standIn("Hyperdrive", "a proxy with its pooling, cache and errors"),
   untested("Odyssey"),
-  untested("pgpool-II", "the benchmark runs it with postgres.js only"),
+  real("pgpool-II 4.3", "load balancing, with every read on a replica"),
+  real("PGlite 0.4", "its socket server, and the database of `prisma dev`"),
   standIn("Neon", "its HTTP and WebSocket protocols in front of PostgreSQL"),
   untested("Neon's `-pooler` addresses"),
   standIn("PlanetScale", "its HTTP API in front of MariaDB, without Vitess or MySQL"),

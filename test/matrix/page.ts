@@ -96,11 +96,12 @@ export function matrixPage(entries: readonly Entry[]): string {
 
 **No test runs against a hosted service.** "Real" means that the software itself runs in the test. A stand-in is a local
 imitation, and can differ from the service. "CI" means every CI run, which runs \`npm run test:all\` with the PgBouncer,
-Patroni, MariaDB and Redis of Debian 12.
+pgpool-II, Patroni, MariaDB and Redis of Debian 12.
 
 ${table(["", "Tested", "When", "With what"], HOSTS)}
 
-To test another PostgreSQL version, set \`HOLDFAST_PGBIN\` to the folder of its programs.
+\`npm run test:versions\` needs micromamba; \`npm run test:versions -- 13\` tests one version. To run any test on another
+build of PostgreSQL, set \`HOLDFAST_PGBIN\` to the folder of its programs.
 
 ## Every driver on every runtime
 

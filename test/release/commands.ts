@@ -35,6 +35,7 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run chaos -- --minutes 0.3 --seed 7",
   "npm run test:properties -- --rounds 1 --seed 1 test/pool/rules",
   "npm run test:latest",
+  "npm run test:versions",
   "npm ci --prefix test/matrix/node-22 && npm run test:matrix -- --write",
   "npm run test:platforms -- --event kill --way haproxy",
   "npm run test:platforms -- --update",
