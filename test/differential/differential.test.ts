@@ -1,16 +1,23 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { whyNoCluster, whyNoPooler } from "../cluster/mod.ts";
+import { whyNoCluster, whyNoPgpool, whyNoPooler } from "../cluster/mod.ts";
 import { SEED } from "../seed.ts";
 import { SURFACES, TOPOLOGIES, type Topology } from "./program.ts";
 import { type Servers, startServers } from "./run/servers.ts";
 import { report, tryProgram } from "./search.ts";
 
 /** For each surface. All together take about a minute. */
-const PROGRAMS: Readonly<Record<Topology, number>> = { direct: 40, pooler: 15, replica: 15 };
+const PROGRAMS: Readonly<Record<Topology, number>> = {
+  direct: 30,
+  pooler: 10,
+  replica: 10,
+  hedged: 8,
+  pgpool: 8,
+};
 const SHRINK_MS = 20_000;
 
 describe.for(TOPOLOGIES)("%s", (topology) => {
-  const obstacle = whyNoCluster() ?? (topology === "pooler" ? whyNoPooler() : undefined);
+  const obstacle = whyNoCluster() ?? (topology === "pooler" ? whyNoPooler() : undefined) ??
+    (topology === "pgpool" ? whyNoPgpool() : undefined);
   if (obstacle !== undefined) console.warn(obstacle);
 
   describe.skipIf(obstacle !== undefined)("random programs behave as with pg", () => {
@@ -22,11 +29,14 @@ describe.for(TOPOLOGIES)("%s", (topology) => {
 
     test.for(SURFACES)("%s", { timeout: 300_000 }, async (surface) => {
       const first = SEED + 1_000 * TOPOLOGIES.indexOf(topology);
+      let hedged = 0;
       for (let seed = first; seed < first + PROGRAMS[topology]; seed++) {
         const trial = { servers, surface, seed };
-        const { differences: [difference] } = await tryProgram(trial);
+        const { differences: [difference], hedges } = await tryProgram(trial);
         expect(difference && await report(trial, difference, SHRINK_MS)).toBeUndefined();
+        hedged += hedges;
       }
+      expect(hedged).toBeGreaterThanOrEqual(Number(topology === "hedged"));
     });
   });
 });

@@ -27,7 +27,7 @@ describe.skipIf(whyNoCluster())("the comparison with pg", () => {
     await using servers = await startServers("replica");
     const statements = [statement("notify news", ["writes"])];
     const batch = program({ kind: "batch", statements, options: { readOnly: true }, ...ONCE });
-    expect(await runBoth(servers, "methods", batch, PATIENCE_MS)).toEqual({
+    expect(await runBoth(servers, "methods", batch, PATIENCE_MS)).toMatchObject({
       differences: [],
       allowed: new Set(["Reads on replicas"]),
     });

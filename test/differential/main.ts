@@ -1,5 +1,5 @@
 /**
- * `npm run differential -- [--minutes n] [--seed s] [--surface pool|methods] [--topology direct|pooler|replica]
+ * `npm run differential -- [--minutes n] [--seed s] [--surface pool|methods] [--topology name]
  * [--keep-going] [--shrink-seconds n]`: runs generated programs over `pg` and over holdfast. Exits 1 after a difference
  * that docs/differences.md does not allow, and prints the shrunk program.
  *
@@ -57,12 +57,16 @@ function* trials(): Generator<Trial> {
 const kinds = new Map<string, string[]>();
 const allowances = new Map<string, number>();
 let count = 0;
+let hedged = 0;
 console.log(`Seeds from ${first} on`);
 for (const trial of trials()) {
   const name = `${trial.seed} ${trial.servers.topology}`;
-  const { differences, allowed, unfinished } = await tryProgram(trial).catch((cause: unknown) => {
-    throw new Error(`Seed ${name} ${trial.surface} could not be run`, { cause });
-  });
+  const { differences, allowed, hedges, unfinished } = await tryProgram(trial).catch(
+    (cause: unknown) => {
+      throw new Error(`Seed ${name} ${trial.surface} could not be run`, { cause });
+    },
+  );
+  hedged += hedges;
   if (unfinished === undefined) count++;
   else {console.log(
       `Seed ${name} ${trial.surface} is left out: step ${unfinished} does not end over pg`,
@@ -75,7 +79,7 @@ for (const trial of trials()) {
   if (kinds.size > 0 && !values["keep-going"]) break;
 }
 
-console.log(`\n${count} programs, ${kinds.size} kinds of difference`);
+console.log(`\n${count} programs, ${hedged} hedged reads, ${kinds.size} kinds of difference`);
 for (const [kind, seeds] of kinds) {
   console.log(`${String(seeds.length).padStart(6)} × ${kind}: ${seeds.slice(0, 3).join(", ")}`);
 }

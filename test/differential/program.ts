@@ -8,8 +8,21 @@
 export const SURFACES = ["pool", "methods"] as const;
 export type Surface = typeof SURFACES[number];
 
-export const TOPOLOGIES = ["direct", "pooler", "replica"] as const;
+/**
+ * `pooler`: PgBouncer in transaction mode. `replica`: holdfast reads from a replica that lags. `hedged`: it sends reads to
+ * both the primary and a replica that does not lag. `pgpool`: pgpool-II sends reads to such a replica.
+ */
+export const TOPOLOGIES = ["direct", "pooler", "replica", "hedged", "pgpool"] as const;
 export type Topology = typeof TOPOLOGIES[number];
+
+/** Whether the application connects to a proxy, which has its own connections to the servers. */
+export function hasProxy(topology: Topology): boolean {
+  return topology === "pooler" || topology === "pgpool";
+}
+
+export function hasReplica(topology: Topology): boolean {
+  return topology !== "direct" && topology !== "pooler";
+}
 
 /** What is compared with `pg`, and how the database is reached. */
 export interface Setting {
@@ -32,10 +45,8 @@ export type Trait =
   /** It holds several statements, or none. */
   | "script"
   | "ddl"
-  /** Its meaning is fixed when it is parsed. */
+  /** Its meaning is fixed when it is parsed or planned. */
   | "parsed"
-  /** It changes the style in which the server writes timestamps. */
-  | "format"
   | "copy"
   | "currval"
   | "nextval"

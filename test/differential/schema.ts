@@ -17,7 +17,10 @@ create extension citext;
 create table public.numbers as select generate_series(1, ${MAX_MARK}) as n;
 alter table public.numbers add primary key (n);
 grant select on public.numbers to public;
-analyze public.numbers`;
+create table public.descending as select generate_series(5000, 1, -1) as n, 'row' as filler;
+alter table public.descending add primary key (n);
+grant select on public.descending to public;
+analyze public.numbers, public.descending`;
 
 const plpgsql = (head: string, body: string): string =>
   `create ${head} language plpgsql as $$ begin ${body}; end $$;`;
@@ -41,6 +44,10 @@ set search_path = shop, public;
 create table entry (mark int, note text) with (autovacuum_enabled = off);
 create table ticket (id serial, item int references item deferrable initially deferred)
   with (autovacuum_enabled = off);
+create table member (email text, deleted bool default false, team int, logins int default 1)
+  with (autovacuum_enabled = off);
+create unique index on member (email) where deleted = false;
+create unique index on member (team) where team > 0;
 create table doc (tenant text, body text);
 create table guarded (id int);
 create table login (tenant text);
@@ -132,6 +139,7 @@ export const TABLES: readonly string[] = [
   ...ITEMS,
   "shop.entry",
   "shop.ticket",
+  "shop.member",
   "shop.login",
   "shop.stamped",
   "shop.parted",

@@ -9,6 +9,8 @@ import {
   type Characteristics,
   fragment,
   has,
+  hasProxy,
+  hasReplica,
   type Obstacle,
   type Program,
   type Query,
@@ -20,6 +22,7 @@ import {
   type Work,
 } from "../program.ts";
 import { DATA_TOPICS } from "./data-topics.ts";
+import { PLAN_TOPICS } from "./plan-topics.ts";
 import { SESSION_TOPICS } from "./session-topics.ts";
 import { type Statements, statementsOf } from "./statements.ts";
 
@@ -30,6 +33,7 @@ const TENANTS: readonly Tenant[] = [
   { settings: { "app.tenant": "north" } },
   { settings: { "app.tenant": "'\\ $1 ?", timezone: "Asia/Tokyo" } },
   { settings: { search_path: "north, shop, public" } },
+  { settings: { enable_indexscan: "off" } },
   { role: "south", settings: {} },
   { role: "north", settings: { "app.tenant": "south", search_path: "south, shop, public" } },
 ];
@@ -51,22 +55,24 @@ function orWho(statement: Statement): Statement {
 
 /** Programs about one to three topics. Every third has faults: locks of others, timeouts and lost connections. */
 export function programs(setting: Setting): fc.Arbitrary<Program> {
-  const hasSessions = setting.surface === "pool" && setting.topology !== "pooler";
+  const hasSessions = setting.surface === "pool" && !hasProxy(setting.topology);
   return fc.tuple(
-    fc.subarray([...SESSION_TOPICS, ...DATA_TOPICS], { minLength: 1, maxLength: 3 }),
+    fc.subarray([...SESSION_TOPICS, ...DATA_TOPICS, ...PLAN_TOPICS], {
+      minLength: 1,
+      maxLength: 3,
+    }),
     fc.constantFrom(true, false, false),
   ).chain(([topics, hasFaults]) => {
     const statements = statementsOf(topics, setting);
     return fc.array(statements.any, { minLength: RECURRING, maxLength: RECURRING }).chain((own) => {
       const any = fc.oneof(statements.any, fc.constantFrom(...own));
+      const step = stepsOf({ ...statements, any }, setting, hasFaults).map((one) => [one]);
+      const some = fc.oneof({ weight: 4, arbitrary: step }, ...statements.series.map(inSeries));
       return fc.record({
         limit: rarely(hasFaults, 4, "lock_timeout", "statement_timeout", "query_timeout"),
         onConnect: rarely(hasSessions, 8, "set search_path = north", "select shop.enter('south')"),
         hearsNotices: fc.constantFrom(false, false, false, true),
-        steps: fc.array(stepsOf({ ...statements, any }, setting, hasFaults), {
-          minLength: 12,
-          maxLength: 20,
-        }),
+        steps: fc.array(some, { minLength: 12, maxLength: 20 }).map((steps) => steps.flat()),
       });
     });
   });
@@ -92,11 +98,18 @@ function kind<const K>(name: K): fc.Arbitrary<K> {
   return fc.constant(name);
 }
 
-function obstacles({ topology }: Setting): Obstacle[] {
+/** After a server has ended a session, pgpool-II fails or delays other calls at random, with `pg` too. */
+function endsSessions({ topology }: Setting): boolean {
+  return topology !== "pgpool";
+}
+
+function obstacles(setting: Setting): Obstacle[] {
   // A read on a replica does not wait for a lock on the primary.
-  const mode = topology === "replica" ? "exclusive" : "access exclusive";
+  const mode = hasReplica(setting.topology) ? "exclusive" : "access exclusive";
   const table = `lock table shop.entry, shop.item in ${mode} mode`;
-  const actions = ["cancel", "terminate", "unlock", "destroy"] as const;
+  const actions = (["cancel", "terminate", "unlock", "destroy"] as const).filter((action) =>
+    action !== "terminate" || endsSessions(setting)
+  );
   return [table, table, "select from shop.item for update"].flatMap((lock) =>
     actions.map((action) => ({ lock, action }))
   );
@@ -151,8 +164,17 @@ function stepsOf(statements: Statements, setting: Setting, hasFaults: boolean): 
     [5, fc.record({ kind: kind("outside"), statement: statements.outside })],
     [2, burst],
     // A pooler makes up the process id that it tells a client.
-    [setting.topology === "pooler" ? 0 : 1, fc.record({ kind: kind("process"), client })],
-    [hasFaults ? 2 : 0, fc.record({ kind: kind("disconnect") })],
+    [hasProxy(setting.topology) ? 0 : 1, fc.record({ kind: kind("process"), client })],
+    [hasFaults && endsSessions(setting) ? 2 : 0, fc.record({ kind: kind("disconnect") })],
+  );
+}
+
+/** The queries of a series, in a transaction or on a client. */
+function inSeries(series: fc.Arbitrary<Query[]>): fc.Arbitrary<Step[]> {
+  return fc.tuple(series, fc.boolean()).map(([steps, isTransaction]) =>
+    isTransaction
+      ? [{ kind: "transaction", work: { steps, catches: false, throws: false }, options: {} }]
+      : steps.map((step) => ({ ...step, client: 0 }))
   );
 }
 

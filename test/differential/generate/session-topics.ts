@@ -7,17 +7,16 @@
 import { type Fragment, fragment, MARK, type Trait } from "../program.ts";
 import { all, type Topic, withEach } from "./topic.ts";
 
-const LEAVES_NOTHING: readonly Trait[] = ["session", "leavesNothing"];
+export const LEAVES_NOTHING: readonly Trait[] = ["session", "leavesNothing"];
 
 /** Every way to change a setting. */
-function setters(name: string, ...values: readonly string[]): Fragment[] {
-  const also: Trait[] = name === "datestyle" ? ["format"] : [];
+export function setters(name: string, ...values: readonly string[]): Fragment[] {
   return values.flatMap((value) => [
-    fragment(`set ${name} = '${value}'`, ["session", ...also]),
-    fragment(`set local ${name} = '${value}'`, ["local", ...also]),
-    fragment(`select set_config('${name}', ¤, false)`, ["session", ...also], value),
-    fragment(`select set_config('${name}', ¤, true)`, ["local", ...also], value),
-    fragment("select shop.run(¤)", ["hidden", ...also], `set ${name} = '${value}'`),
+    fragment(`set ${name} = '${value}'`, ["session"]),
+    fragment(`set local ${name} = '${value}'`, ["local"]),
+    fragment(`select set_config('${name}', ¤, false)`, ["session"], value),
+    fragment(`select set_config('${name}', ¤, true)`, ["local"], value),
+    fragment("select shop.run(¤)", ["hidden"], `set ${name} = '${value}'`),
   ]).concat(fragment(`reset ${name}`, LEAVES_NOTHING));
 }
 

@@ -12,21 +12,36 @@ import {
   has,
   MARK,
   PAUSE,
+  type Query,
   type Setting,
   type Statement,
+  type Topology,
   type Trait,
 } from "../program.ts";
 import { canBeLiteral } from "../run/bind.ts";
 import { TABLES_TOPIC } from "./data-topics.ts";
-import type { Topic } from "./topic.ts";
+import type { Series, Topic } from "./topic.ts";
 
 /** The statements of one program. */
 export interface Statements {
   readonly any: fc.Arbitrary<Statement>;
   /** Those whose runs give the same results in any order, with a `PAUSE`. */
   readonly concurrent: fc.Arbitrary<Statement>;
+  readonly series: readonly fc.Arbitrary<Query[]>[];
   readonly outside: fc.Arbitrary<Fragment>;
 }
+
+/** What has no steady result in a topology, with `pg` either. */
+const LEFT_OUT: Readonly<Record<Topology, readonly Trait[]>> = {
+  direct: [],
+  // In transaction mode the state of a session goes to whoever gets the server connection next.
+  pooler: ["session", "hidden"],
+  replica: [],
+  // The lock of an open transaction reaches the replica whenever the WAL is flushed.
+  hedged: ["ddl", "blocksReads"],
+  // A client has a session on each server, and state may be in either. A text of several statements reaches only one.
+  pgpool: ["ddl", "blocksReads", "session", "hidden", "server", "script"],
+};
 
 const NOT_CONCURRENT: readonly Trait[] = ["session", "hidden", "ordered"];
 const mark = fragment("¤", [], MARK);
@@ -63,7 +78,7 @@ const SCRIPTS: readonly ((first: Fragment, second: Fragment) => Fragment)[] = [
 ];
 
 export function statementsOf(topics: readonly Topic[], setting: Setting): Statements {
-  const left = leftOut(setting);
+  const left = LEFT_OUT[setting.topology];
   /** Each topic is as likely as each other, however many blocks it has. */
   const blocks = (part: "expressions" | "sources" | "statements", not: readonly Trait[] = []) =>
     fc.oneof(...[TABLES_TOPIC, ...topics, ...topics].flatMap((topic) => {
@@ -93,7 +108,7 @@ export function statementsOf(topics: readonly Topic[], setting: Setting): Statem
     expression.filter(({ values }) => values.every(canBeLiteral)).map((e) =>
       madeOf(compose`do $do$ begin perform ${e}; end $do$`, alone(e))
     ),
-  ).map((text): Statement => ({ ...text, form: "literals" }));
+  ).filter((text) => !has(text, ...left)).map((text): Statement => ({ ...text, form: "literals" }));
   const spelled = fc.tuple(single, fc.constantFrom(...SPELLINGS)).map(([s, spell]) =>
     madeOf(spell(s), s)
   );
@@ -114,17 +129,36 @@ export function statementsOf(topics: readonly Topic[], setting: Setting): Statem
       fc.tuple(blocks("expressions", NOT_CONCURRENT), blocks("sources", NOT_CONCURRENT))
         .map(([e, from]) => compose`select ${e} as v, ${pause}, * from ${from}`),
     ),
+    series: topics.flatMap(({ series = [] }) =>
+      series.flatMap((one) => queriesOf(one, left, inForm))
+    ),
     outside: fc.constantFrom(...outside.length > 0 ? outside : [fragment("select")]),
   };
 }
 
-function madeOf(whole: Fragment, ...simpler: readonly Fragment[]): Fragment {
-  return { ...whole, simpler };
+/** None if a part of the series is left out. Nine runs are enough for the server to keep a plan. */
+function queriesOf(
+  series: Series,
+  left: readonly Trait[],
+  inForm: (texts: fc.Arbitrary<Fragment>) => fc.Arbitrary<Statement>,
+): fc.Arbitrary<Query[]>[] {
+  const lists = [series.open, series.use, series.close].map((list) =>
+    list.filter((one) => !has(one, ...left))
+  );
+  if (lists.some((list) => list.length === 0)) return [];
+  const drawn = fc.tuple(...lists.map((list) => inForm(fc.constantFrom(...list))));
+  return [
+    fc.tuple(drawn, fc.constantFrom(1, 3, 9)).map(([statements, uses]) => {
+      const queries = statements.map((statement, i): Query => (
+        { kind: "query", statement, times: i === 1 ? uses : 1, obstacle: undefined }
+      ));
+      return series.warmsUp ? [...queries.slice(1, 2), ...queries] : queries;
+    }),
+  ];
 }
 
-function leftOut({ topology }: Setting): readonly Trait[] {
-  // In transaction mode the state of a session goes to whoever gets the server connection next, with `pg` too.
-  return topology === "pooler" ? ["session", "hidden"] : [];
+function madeOf(whole: Fragment, ...simpler: readonly Fragment[]): Fragment {
+  return { ...whole, simpler };
 }
 
 function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<Statement["form"]> {
@@ -134,7 +168,10 @@ function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<State
   // long as its connection lives.
   const migrates = topics.some(({ statements = [] }) => statements.some((s) => has(s, "ddl")));
   if (setting.topology !== "pooler" && !migrates) forms.push("named");
-  return fc.constantFrom(...forms, "extended", "arrays", "cursor");
+  forms.push("extended", "arrays");
+  // Behind pgpool-II 4.3, pg-cursor gets no answer over `pg`.
+  if (setting.topology !== "pgpool") forms.push("cursor");
+  return fc.constantFrom(...forms);
 }
 
 function possibleForm(text: Fragment, form: Statement["form"]): Statement["form"] {

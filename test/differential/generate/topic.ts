@@ -7,6 +7,15 @@
 import type fc from "fast-check";
 import { type Fragment, fragment, type Trait } from "../program.ts";
 
+/** One statement is drawn from each list. Only that of `use` is repeated. */
+export interface Series {
+  /** That statement also runs before `open`. */
+  readonly warmsUp?: true;
+  readonly open: readonly Fragment[];
+  readonly use: readonly Fragment[];
+  readonly close: readonly Fragment[];
+}
+
 export interface Topic {
   /** Scalar expressions, which can stand in any kind of statement. */
   readonly expressions?: readonly Fragment[];
@@ -15,6 +24,8 @@ export interface Topic {
   /** What follows `from`. Each gives one row. */
   readonly sources?: readonly Fragment[];
   readonly statements?: readonly Fragment[];
+  /** Statements that have an effect only if they follow each other on one connection. */
+  readonly series?: readonly Series[];
   /** What another session runs. */
   readonly outside?: readonly Fragment[];
 }

@@ -5,7 +5,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { Program, Setting, Statement, Trait } from "../program.ts";
+import type { Fragment, Program, Setting, Statement, Trait } from "../program.ts";
 import type { Answer } from "../run/subject.ts";
 import type { Outcome } from "./outcome.ts";
 
@@ -14,17 +14,23 @@ export type Event =
   | Trait
   | "disconnect"
   | "lost transaction"
-  | "hidden outside a client"
   /** DDL has made a function, view or default leave state, so statements without `hidden` may leave some too. */
   | "redefined to leave state"
-  | "retried"
-  | "migrated outside"
   | "checked out earlier"
   | "advanced a sequence";
 
 /** Whether a client with this history needs its session. */
 export function needsSession(history: readonly Event[]): boolean {
   return history.some((event) => ["session", "hidden", "lost transaction"].includes(event));
+}
+
+/** A call that has ended, or a statement of another session. */
+export interface PastCall {
+  readonly statements: readonly Fragment[];
+  readonly place: Point["place"] | "outside";
+  /** It ran on a client in a transaction of the program's own. */
+  readonly wasInTransaction?: boolean;
+  readonly outcome?: Outcome;
 }
 
 /** A point of a program. */
@@ -35,7 +41,9 @@ export interface Point {
   readonly path: string;
   readonly place: "call" | "client" | "transaction" | "batch" | "burst" | "between steps";
   readonly statements: readonly Statement[];
-  readonly history: readonly Event[];
+  readonly earlier: readonly PastCall[];
+  /** Before this step, an open transaction had a lock that makes reads wait. */
+  readonly blocksReads: boolean;
   /** What has happened on this client since it was checked out, or in this transaction. */
   readonly ownHistory: readonly Event[];
   /** It is in a transaction that has had savepoints side by side. */

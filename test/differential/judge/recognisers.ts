@@ -5,8 +5,16 @@
  */
 
 import { isHoldfastError } from "../../../mod.ts";
-import { has, type Statement, type Trait } from "../program.ts";
+import { has, hasReplica, type Statement, type Trait } from "../program.ts";
 import { type Difference, needsSession } from "./compare.ts";
+import {
+  mentions,
+  showsFormerType,
+  showsHiddenState,
+  showsSkippedNumbers,
+  sourcesOf,
+  statementsOf,
+} from "./consequences.ts";
 import { ownError, RETRIED } from "./outcome.ts";
 
 interface Recogniser {
@@ -36,14 +44,6 @@ function isNotReached({ aspect, expected }: Difference): boolean {
 /** Whether the call may be outside a transaction: the program's own `commit` ends one too. */
 function isSingle({ point: { place, ownHistory } }: Difference): boolean {
   return place !== "transaction" || ownHistory.includes("control");
-}
-
-/** Whether what differs may be a number from the schema's sequence, which was used. */
-function showsSequence(difference: Difference): boolean {
-  const { aspect, point: { history } } = difference;
-  return history.includes("nextval") &&
-    (aspect === "shop.ticket" || aspect === "shop.entry" ||
-      isAbout(difference, "nextval", "currval"));
 }
 
 /** Whether holdfast refused the call, and sent nothing of it. */
@@ -81,11 +81,6 @@ function withoutViews(heard: unknown): string {
   return [heard].flat().filter((one) => one !== "notice 00000: heard view").join();
 }
 
-/** Not one of the numbers that the test fills in. */
-function isGiven(value: unknown): boolean {
-  return typeof value !== "symbol";
-}
-
 const always = (): boolean => true;
 /** The OIDs of `point`, `circle`, `date`, `interval` and their arrays, and of `numeric[]`. */
 const OTHER_TYPES: readonly unknown[] = [600, 1017, 718, 719, 1082, 1182, 1186, 1187, 1231];
@@ -115,19 +110,28 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     goesOn: changesNothing,
   },
   "Types of results": {
-    matches: ({ aspect, type, expected, actual, point }) =>
+    matches: ({ aspect, type, expected, actual, point, outcomes }) =>
+      // The server reports the style only after the script (docs/types.md).
+      aspect === "end" && String(outcomes?.[1].error).includes("A date cannot be read") &&
+        mentions(
+          point.statements.filter((one) => has(one, "script", "hidden")),
+          /datestyle|timezone/,
+        ) ||
       aspect === "value" && (OTHER_TYPES.includes(type) ||
-        TIMESTAMP_TYPES.includes(type) && isUnread(expected, point.history.includes("format")) ||
-        type === "user-defined" && Array.isArray(actual) && `{${actual.join()}}` === expected ||
-        JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
-    goesOn: always,
+          TIMESTAMP_TYPES.includes(type) &&
+            isUnread(
+              expected,
+              mentions([...statementsOf(point.earlier), ...point.statements], /German/),
+            ) ||
+          type === "user-defined" && Array.isArray(actual) && `{${actual.join()}}` === expected ||
+          JSON_TYPES.includes(type) && typeof actual === "string" && Number(actual) === expected),
+    goesOn: ({ aspect }) => aspect === "value",
   },
   "Types of parameters": {
     matches: (difference) =>
       isAbout(difference, "converted") ||
-      // A transaction or savepoint ends with the error of its statement.
-      difference.aspect.startsWith("error.") && difference.point.statements.length === 0 &&
-        difference.point.ownHistory.includes("converted") ||
+      difference.aspect.startsWith("error.") &&
+        sourcesOf(difference).some((one) => has(one, "converted")) ||
       // A boolean, a bigint, a date and bytes declare their type.
       difference.point.setting.surface === "methods" && ends(difference, /^/, /^42846$/),
   },
@@ -203,32 +207,31 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
     matches: (difference) =>
       isSingle(difference) && ends(difference, /^(?:55P03|57P01)$/) ||
       isSingle(difference) && timesOutInRetry(difference) ||
-      difference.point.history.includes("retried") && showsSequence(difference),
+      showsSkippedNumbers(difference),
   },
   "Idle clients": {
     matches: (difference) =>
       (ends(difference, LOST) || isNotReached(difference)) && difference.point.place === "client" &&
-      difference.point.history.includes("disconnect") &&
+      difference.point.ownHistory.includes("disconnect") &&
       !needsSession(difference.point.ownHistory),
   },
   "Reads on replicas": {
     matches: (difference) => {
-      const { setting, history, place } = difference.point;
-      const isLocked = history.includes("blocksReads") || history.includes("ddl");
-      return setting.topology === "replica" &&
-        (isAbout(difference, "server") ||
+      const { setting: { topology }, blocksReads, place } = difference.point;
+      return (topology === "replica" || topology === "hedged") &&
+        (difference.aspect === "value" && isAbout(difference, "server") ||
           ends(difference, /^(?:57014|55P03|57P01|timeout)$/, /^25006$/) ||
           (place === "transaction" || place === "batch") &&
             String(difference.outcomes?.[1].error).includes("during recovery") ||
-          isLocked && ends(difference, /^(?:57014|55P03|timeout)$/));
+          blocksReads && !isAbout(difference, "writes", "ddl") &&
+            ends(difference, /^(?:57014|55P03|timeout)$/));
     },
   },
   "Process id": {
-    matches: ({ aspect, actual, point: { setting, history, ownHistory } }) =>
-      aspect === "processID" && (setting.topology === "replica" || history.includes("disconnect") ||
-        // The connection that is left for it may be in use for a health check, or being cleared.
-        ownHistory.includes("checked out earlier") &&
-          Reflect.get(Object(actual), "after") === true),
+    matches: ({ aspect, actual, point: { setting, ownHistory } }) =>
+      aspect === "processID" && String(actual) === "none,right" &&
+      // The connection that is left for it may be in use for a health check, or being cleared.
+      (hasReplica(setting.topology) || ownHistory.includes("checked out earlier")),
   },
   "Notices of reads": {
     matches: ({ aspect, expected, actual }) =>
@@ -239,27 +242,12 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       ends(difference, /^(?:26000|0A000)$/) &&
       hasForm(difference, "named"),
   },
-  "Prepared statements": {
-    matches: (difference) => {
-      const { history, statements } = difference.point;
-      return /^(?:rows|value|end)$/.test(difference.aspect) &&
-        statements.some(({ values, form }) => form !== "literals" && values.some(isGiven)) &&
-        (history.includes("migrated outside") ||
-          history.includes("hidden") && isAbout(difference, "parsed"));
-    },
-  },
+  "Prepared statements": { matches: showsFormerType },
   "Cursors": {
     matches: (difference) => ends(difference, /^55006$/) && isAbout(difference, "ddl"),
   },
   "COPY": {
     matches: (difference) => ends(difference, /^/) && isAbout(difference, "copy"),
   },
-  "State set in a function": {
-    matches: ({ point }) =>
-      point.history.includes("hidden outside a client") ||
-      // A reserved connection that ran nothing but transactions is not cleared.
-      point.setting.surface === "methods" && point.history.includes("hidden") &&
-        // DDL has made a function or view leave state.
-        (point.history.includes("control") || point.history.includes("ddl")),
-  },
+  "State set in a function": { matches: showsHiddenState },
 };

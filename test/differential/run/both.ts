@@ -12,7 +12,7 @@ import { Pool } from "../../../adapters/pg/mod.ts";
 import { createHoldfast, type Holdfast } from "../../../mod.ts";
 import type { Difference } from "../judge/compare.ts";
 import { Ledger } from "../judge/ledger.ts";
-import type { Program, Surface } from "../program.ts";
+import type { Program, Setting, Surface } from "../program.ts";
 import { MAX_STEP_MS } from "./lock-waits.ts";
 import { methodsSubject } from "./methods-subject.ts";
 import { PoolSubject } from "./pool-subject.ts";
@@ -25,6 +25,8 @@ export interface Verdict {
   /** Those that docs/differences.md does not allow. */
   readonly differences: readonly Difference[];
   readonly allowed: ReadonlySet<string>;
+  /** How many reads holdfast sent to a second server. */
+  readonly hedges: number;
   /** The step that did not end over `pg` itself, so that there was nothing to compare with. */
   readonly unfinished?: string;
 }
@@ -34,6 +36,13 @@ const MAX_TRIES = 3;
 
 /** How a call ends that reaches each limit. */
 const TIMED_OUT = { lock_timeout: "55P03", statement_timeout: "57014", query_timeout: "timeout" };
+
+/** Either server gets the first copy of a read, and the other one gets a second as early as possible. */
+const HEDGING = {
+  readPreference: "nearest",
+  hedge: { afterMs: 1 },
+  retryBudget: { minRetriesPerSecond: 10_000 },
+} as const;
 
 export async function runBoth(
   servers: Servers,
@@ -78,16 +87,21 @@ async function runEachOnce(
   const ledger = new Ledger();
   const [ownFault] = await play({ ...scene, subject: reference, witness: record, ledger });
   const { unfinished } = record;
-  if (unfinished !== undefined) return { differences: [], allowed: new Set(), unfinished };
+  if (unfinished !== undefined) {
+    return { differences: [], allowed: new Set(), hedges: 0, unfinished };
+  }
   if (ownFault !== undefined) {
     throw new Error(`The test is wrong. Over pg, ${ownFault.point.path}: ${ownFault.actual}`);
   }
 
   await operator.reset(program.limit);
-  const subject = subjectOf(servers, surface, program);
+  const db = holdfastOn(servers);
+  let hedges = 0;
+  db.on("hedge", ({ phase }) => void (hedges += Number(phase === "sent")));
+  const subject = subjectOf(db, scene.setting, program);
   const witness = new Comparer(record, servers, subject, patienceMs);
   const faults = await play({ ...scene, subject, witness, ledger: new Ledger(ledger) });
-  return { differences: [...faults, ...witness.differences], allowed: witness.allowed };
+  return { differences: [...faults, ...witness.differences], allowed: witness.allowed, hedges };
 }
 
 /** Resolves to the writes that are not stored as the subject said. */
@@ -112,11 +126,10 @@ async function play(scene: Scene): Promise<(Difference & { readonly actual: stri
   }));
 }
 
-function subjectOf(servers: Servers, surface: Surface, program: Program): Subject {
+function subjectOf(db: Holdfast, { surface, topology }: Setting, program: Program): Subject {
   // The process remembers statements of earlier programs, whose schema was made anew since.
   schemaChanged();
-  const db = holdfastOn(servers);
-  if (surface === "methods") return methodsSubject(db, program, servers.topology === "replica");
+  if (surface === "methods") return methodsSubject(db, program, topology === "replica");
   return new PoolSubject({
     program,
     makePool: (options) => new Pool(db, options),
@@ -127,7 +140,7 @@ function subjectOf(servers: Servers, surface: Surface, program: Program): Subjec
   });
 }
 
-function holdfastOn({ url, replicaUrl }: Servers): Holdfast {
+function holdfastOn({ topology, url, replicaUrl }: Servers): Holdfast {
   if (replicaUrl === undefined) {
     return createHoldfast({ endpoints: [{ id: "main", connector: postgres(url) }] });
   }
@@ -136,6 +149,6 @@ function holdfastOn({ url, replicaUrl }: Servers): Holdfast {
       { id: "main", role: "primary", connector: postgres(url) },
       { id: "replica", role: "replica", connector: postgres(replicaUrl) },
     ],
-    readPreference: "secondaryPreferred",
+    ...topology === "hedged" ? HEDGING : { readPreference: "secondaryPreferred" },
   });
 }

@@ -18,6 +18,8 @@ export interface Held {
   readonly transactions: number;
   readonly waiters: number;
   readonly locks: readonly string[];
+  /** An open transaction has a lock on a table or view that makes reads wait. */
+  readonly blocksReads: boolean;
 }
 
 /** One wait of one server process for a lock. */
@@ -32,7 +34,8 @@ const OF_APP = "from pg_stat_get_activity(null) where usesysid = 'app'::regrole"
 const HELD = `select count(*)::int as sessions,
     count(*) filter (where state <> 'idle')::int as transactions,
     count(*) filter (where wait_event_type = 'Lock')::int as waiters,
-    array(select objid || ' ' || mode from pg_locks where locktype = 'advisory' order by 1) as locks
+    array(select objid || ' ' || mode from pg_locks where locktype = 'advisory' order by 1) as locks,
+    exists (select from pg_locks where locktype = 'relation' and mode = 'AccessExclusiveLock') as "blocksReads"
   ${OF_APP}`;
 /** Waits for sessions that run nothing. They would never end, because the program waits too. */
 const WAITS = `select pid, waitstart::text as since,
@@ -49,17 +52,28 @@ export class Operator implements AsyncDisposable {
   readonly #primary: pg.Client;
   readonly #locker: pg.Client;
   readonly #replica: pg.Client | undefined;
+  readonly #lags: boolean;
   #limit: Program["limit"];
   /** The next reset makes the schema anew. */
   isSchemaChanged = true;
 
-  private constructor(primary: pg.Client, locker: pg.Client, replica: pg.Client | undefined) {
+  private constructor(
+    primary: pg.Client,
+    locker: pg.Client,
+    replica: pg.Client | undefined,
+    lags: boolean,
+  ) {
+    this.#lags = lags;
     this.#primary = primary;
     this.#locker = locker;
     this.#replica = replica;
   }
 
-  static async connect(primary: string, replica: string | undefined): Promise<Operator> {
+  static async connect(
+    primary: string,
+    replica: string | undefined,
+    lags: boolean,
+  ): Promise<Operator> {
     const open = async (url: string): Promise<pg.Client> => {
       const client = new pg.Client(url);
       await client.connect();
@@ -69,6 +83,7 @@ export class Operator implements AsyncDisposable {
       await open(primary),
       await open(primary),
       replica === undefined ? undefined : await open(replica),
+      lags,
     );
   }
 
@@ -135,10 +150,10 @@ export class Operator implements AsyncDisposable {
     return (await this.#primary.query<Record<string, string[]>>(CONTENTS)).rows[0] ?? {};
   }
 
-  /** The replica replays what has been written so far, and nothing more until the next call. */
+  /** A replica that lags replays what has been written so far, and nothing more until the next call. */
   async #catchUp(): Promise<void> {
     const replica = this.#replica;
-    if (replica === undefined) return;
+    if (replica === undefined || !this.#lags) return;
     const { rows } = await this.#primary.query("select pg_current_wal_flush_lsn() as lsn");
     const waitFor = (condition: string, ...values: unknown[]): Promise<boolean> =>
       until(async () => await countRows(replica, `select where ${condition}`, values) === 1, {

@@ -31,8 +31,8 @@ export class PoolSubject implements Subject {
   readonly #pool: pg.Pool;
   readonly #pools: readonly pg.Pool[];
   readonly #checkedOut = new Set<pg.PoolClient>();
-  /** What follows each `begin`. */
-  #setLocal = "";
+  /** What follows each `begin`. Each is sent alone, because pgpool-II sends a text of several to the primary only. */
+  #setLocal: readonly string[] = [];
 
   constructor(options: PoolSubjectOptions) {
     const { program: { limit, onConnect }, makePool } = options;
@@ -53,7 +53,7 @@ export class PoolSubject implements Subject {
 
   async query(bound: Bound): Promise<Answer[]> {
     if (!this.#options.resets) return await this.#queryOn(this.#pool, bound);
-    if (this.#setLocal !== "") return await this.batch([bound], {});
+    if (this.#setLocal.length > 0) return await this.batch([bound], {});
     const client = await this.#checkOut(false);
     try {
       return await client.query(bound);
@@ -66,17 +66,17 @@ export class PoolSubject implements Subject {
     if (this.#options.as !== undefined) return await this.#options.as(tenant, work);
     const { role, settings } = tenant;
     this.#setLocal = Object.entries({ ...settings, ...(role && { role }) }).map(([name, value]) =>
-      `; set local ${name} = ${name === "search_path" ? value : pg.escapeLiteral(value)}`
-    ).join("");
-    await work().finally(() => this.#setLocal = "");
+      `set local ${name} = ${name === "search_path" ? value : pg.escapeLiteral(value)}`
+    );
+    await work().finally(() => this.#setLocal = []);
   }
 
   /** As `pool.query`, which closes the client after an error. */
   async #queryOn(pool: pg.Pool, bound: Bound): Promise<Answer[]> {
-    if (this.#setLocal === "") return answersOf(await pool.query({ ...bound }));
+    if (this.#setLocal.length === 0) return answersOf(await pool.query({ ...bound }));
     const client = await pool.connect();
     try {
-      await client.query(`begin${this.#setLocal}`);
+      for (const text of ["begin", ...this.#setLocal]) await client.query(text);
       const answers = answersOf(await client.query({ ...bound }));
       await client.query("commit");
       client.release();
@@ -109,7 +109,7 @@ export class PoolSubject implements Subject {
               await inside(tx);
               await send("release s");
             } catch (error) {
-              await send("rollback to s; release s").catch(noop);
+              await send("rollback to s").then(() => send("release s")).catch(noop);
               throw error;
             }
           });
@@ -118,7 +118,8 @@ export class PoolSubject implements Subject {
     };
     try {
       const level = isolation === undefined ? "" : ` isolation level ${isolation}`;
-      await send(`begin${level}${readOnly ? " read only" : ""}${this.#setLocal}`);
+      await send(`begin${level}${readOnly ? " read only" : ""}`);
+      for (const text of this.#setLocal) await send(text);
       await work(tx);
       const [end] = await send("commit");
       if (end?.command !== "COMMIT") throw new Error(ROLLED_BACK);

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { type Event, needsSession, type Point } from "../judge/compare.ts";
+import { type Event, needsSession, type PastCall, type Point } from "../judge/compare.ts";
 import type { Ledger } from "../judge/ledger.ts";
-import { failed, type Outcome, RETRIED, succeeded, THROWN } from "../judge/outcome.ts";
+import { failed, type Outcome, succeeded, THROWN } from "../judge/outcome.ts";
 import {
   has,
   MARK,
@@ -64,7 +64,8 @@ export class Run {
   readonly #waits: LockWaits;
   readonly #history: Event[] = [];
   readonly #clients = new Map<Slot, Target & { readonly client: Client }>();
-  #openTransactions = 0;
+  #earlier: readonly PastCall[] = [];
+  #held = { transactions: 0, blocksReads: false };
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -83,7 +84,7 @@ export class Run {
       const next = steps[i + 1];
       const isFollowed = isRelease && next?.kind === "query" && next.obstacle === undefined;
       if (!isFollowed || this.#history.includes("disconnect")) {
-        this.#openTransactions = (await witness.settle(this.point(`${i} after`))).transactions;
+        this.#held = await witness.settle(this.point(`${i} after`));
       }
       if (witness.isOver) return;
     }
@@ -97,7 +98,8 @@ export class Run {
       path,
       statements,
       place: target?.place ?? "between steps",
-      history: [...this.#history],
+      earlier: this.#earlier,
+      blocksReads: this.#held.blocksReads,
       ownHistory: [...target?.history ?? []],
       overlaps: target?.overlaps === true,
     };
@@ -138,7 +140,7 @@ export class Run {
         return await this.#burst(step, path);
       case "session":
         // The pool may hand out a client in a transaction of the program's own, which has other settings.
-        if (this.#openTransactions > 0) return;
+        if (this.#held.transactions > 0) return;
         return await subject.as(step.tenant, async () => {
           for (const [i, one] of step.steps.entries()) await this.#step(one, `${path}.${i}`);
         });
@@ -151,16 +153,17 @@ export class Run {
           const before = client.processId;
           const [answer] = await client.query({ text, values: [] });
           const [pid] = Object.values(answer?.rows[0] ?? {});
-          const processID = { before: before === pid, after: client.processId === pid };
+          const processID = [before, client.processId].map((id) =>
+            id === pid ? "right" : typeof id === "number" ? "wrong" : "none"
+          );
           witness.facts(this.point(path, own), { processID });
         });
         return witness.outcome(this.point(path, own), outcome);
       }
       case "outside":
         // A migration would wait for an open transaction.
-        if (this.#openTransactions > 0) return;
-        this.#history.push(...step.statement.traits);
-        if (has(step.statement, "ddl")) this.#history.push("migrated outside");
+        if (this.#held.transactions > 0) return;
+        this.#earlier = [...this.#earlier, { statements: [step.statement], place: "outside" }];
         return witness.facts(this.point(path), { code: await operator.runOutside(step.statement) });
       case "disconnect":
         for (const own of this.#clients.values()) this.#noteLoss(own, own.client.isInTransaction);
@@ -244,7 +247,6 @@ export class Run {
   /** A transaction or a savepoint has ended. */
   #ended(path: string, target: Target, outcome: Outcome, marks: number[], isOuter: boolean): void {
     this.#scene.witness.outcome(this.point(path, target), outcome);
-    this.#noteRetry(outcome);
     if (!this.#mayBeInOtherTransaction(target)) this.#scene.ledger.note(marks, outcome, isOuter);
   }
 
@@ -282,9 +284,6 @@ export class Run {
     const traits: Event[] = statements.flatMap((one) =>
       one.traits.filter((trait) => trait !== "session" || !has(one, "leavesNothing"))
     );
-    if (traits.includes("hidden") && target.place !== "client") {
-      traits.push("hidden outside a client");
-    }
     if (statements.some((one) => has(one, "ddl") && has(one, "hidden"))) {
       traits.push("redefined to leave state");
     }
@@ -308,7 +307,12 @@ export class Run {
       return target.destroy?.() ?? Promise.resolve();
     });
     const outcome = await (obstacle ? this.#waits.behind(obstacle, send, destroy) : send());
-    this.#noteRetry(outcome);
+    this.#earlier = [...this.#earlier, {
+      statements,
+      place: target.place,
+      wasInTransaction,
+      outcome,
+    }];
     if (outcome.report?.severity === "FATAL") this.#noteLoss(target, wasInTransaction);
     const isFinal = target.place !== "transaction" && !this.#mayBeInOtherTransaction(target);
     ledger.note(marks, outcome, isFinal);
@@ -317,10 +321,6 @@ export class Run {
       target.history.push("advanced a sequence");
     }
     return outcome;
-  }
-
-  #noteRetry(outcome: Outcome): void {
-    if (RETRIED.test(outcome.end)) this.#history.push("retried");
   }
 
   #noteLoss({ history }: Target, wasInTransaction: boolean): void {

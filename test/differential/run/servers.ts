@@ -9,10 +9,11 @@ import {
   type Cluster,
   type Pooler,
   startCluster,
+  startPgpool,
   startPooler,
   writeOwned,
 } from "../../cluster/mod.ts";
-import type { Topology } from "../program.ts";
+import { hasReplica, type Topology } from "../program.ts";
 import { ROLES } from "../schema.ts";
 import { Operator } from "./operator.ts";
 
@@ -29,23 +30,38 @@ export interface Servers extends AsyncDisposable {
 /** PgBouncer 1.18 ends if a server process is terminated while a cancel request for it is under way. */
 const POOLER_CRASH = "server in bad state: 11";
 
+/** A commit returns when the replica shows it. */
+const NO_LAG = {
+  synchronous: true,
+  settings: { synchronous_commit: "remote_apply", hot_standby_feedback: "on" },
+};
+
+/** The operator ends all sessions between two runs, so cached connections would be dead. */
+const PGPOOL = { size: 32, settings: { connection_cache: "off" } };
+
 export async function startServers(topology: Topology): Promise<Servers> {
   await using stack = new AsyncDisposableStack();
-  const cluster = stack.use(await startCluster({ replicas: topology === "replica" ? 1 : 0 }));
+  const lags = topology === "replica";
+  const cluster = stack.use(
+    await startCluster(
+      hasReplica(topology) ? { replicas: 1, ...lags ? {} : NO_LAG } : { replicas: 0 },
+    ),
+  );
   const { primary, replicas: [replica] } = cluster;
   await primary.query(ROLES);
   let pooler = topology === "pooler" ? await startPoolerForApp(cluster) : undefined;
+  const pgpool = topology === "pgpool" ? stack.use(await startPgpool(cluster, PGPOOL)) : undefined;
   stack.defer(() => pooler?.[Symbol.asyncDispose]());
   const operator = stack.use(
-    await Operator.connect(primary.superuserUrl(), replica?.superuserUrl()),
+    await Operator.connect(primary.superuserUrl(), replica?.superuserUrl(), lags),
   );
   const started = stack.move();
   return {
     topology,
     get url() {
-      return asApp((pooler ?? primary).url());
+      return asApp((pooler ?? pgpool ?? primary).url());
     },
-    replicaUrl: replica && asApp(replica.url()),
+    replicaUrl: pgpool ? undefined : replica && asApp(replica.url()),
     operator,
     async revivePooler() {
       if (pooler?.running !== false) return false;
