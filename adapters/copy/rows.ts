@@ -6,16 +6,18 @@
 
 import { Buffer } from "node:buffer";
 import { UsageError } from "../../src/errors.ts";
+import { flawOf } from "../../src/model/parameter-rule.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import { sql, type SqlFragment } from "../../src/statement/sql-tag.ts";
 import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
 import { render } from "../../src/statement/tag/render.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
-import { parameterProblem } from "../postgres/protocol/unsendable.ts";
 import { isDate } from "../postgres/types/is-date.ts";
+import { writeIn } from "../postgres/types/timestamp-zone.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
 import { TIMESTAMPTZ } from "../postgres/types/type-oids.ts";
 import { isAssignable, typeHint } from "../postgres/types/typed-value.ts";
+import { typeQuery, UserDefinedTypes } from "../postgres/types/user-defined-types.ts";
 import type { DataBuffer } from "./data-buffer.ts";
 import { LocalTime } from "./local-time.ts";
 
@@ -54,6 +56,10 @@ export class RowEncoder {
   readonly #columns: readonly string[];
   #types: readonly number[] = [];
   #localTime = new LocalTime("");
+  #zone = "";
+  /** The user-defined types of the columns, and the connection's codecs with them. */
+  #ownTypes = new UserDefinedTypes();
+  #map: TypeMap | undefined;
   #count = 0;
 
   /** Throws a `UsageError` if the table or the column list is invalid. */
@@ -79,14 +85,21 @@ export class RowEncoder {
     const { rows } = await run({ text: COLUMN_TYPES, params: [this.#table], raw: true });
     const columnRows = rows as unknown[] as RawRow[];
     const types = new Map(columnRows.map(([name, type]) => [name, Number(type)]));
-    this.#localTime = new LocalTime(columnRows[0]?.[2] ?? "");
+    this.#localTime = new LocalTime(this.#zone = columnRows[0]?.[2] ?? "");
     this.#types = this.#columns.map((column) => types.get(column) ?? 0);
+    const ownTypes = this.#ownTypes = new UserDefinedTypes();
+    const missing = (): number[] => this.#types.flatMap((type) => ownTypes.missingFor(type) ?? []);
+    for (let next = missing(); next.length > 0; next = missing()) {
+      const found = await run({ text: typeQuery(next), params: [], raw: true, prepare: false });
+      ownTypes.learn(next, found.rows as unknown[] as RawRow[]);
+    }
   }
 
   /**
    * Appends a row to `data`. An invalid value throws a `UsageError` that names its row and column, but not the value.
    */
-  write(row: unknown, map: TypeMap, data: DataBuffer): void {
+  write(row: unknown, types: TypeMap, data: DataBuffer): void {
+    const map = this.#map ??= types.with(this.#ownTypes);
     const columns = this.#columns;
     const isList = Array.isArray(row);
     this.#count++;
@@ -121,11 +134,12 @@ export class RowEncoder {
     }
     const isScalar = typeof value === "string" || typeof value === "number";
     if (!isScalar) {
-      if (!isAssignable(typeHint(value), type) || parameterProblem([value]) !== undefined) {
+      if (!isAssignable(typeHint(value), type) || flawOf(value) !== undefined) {
         return false;
       }
       if (isDate(value) && type !== TIMESTAMPTZ) {
-        return writeText(this.#localTime.text(value), data);
+        map.noteParameter(value, type, this.#zone);
+        return writeText(map.zone ? writeIn(map.zone, value) : this.#localTime.text(value), data);
       }
     }
     const encoded = map.encode(value, type);
@@ -142,7 +156,7 @@ export class RowEncoder {
 
 function writeText(text: string, data: DataBuffer): boolean {
   const isPlain = !NOT_PLAIN.test(text);
-  if (!isPlain && parameterProblem([text]) !== undefined) return false;
+  if (!isPlain && flawOf(text) !== undefined) return false;
   data.addText(isPlain ? text : text.replace(SPECIAL, (char) => ESCAPES[char] ?? char));
   return true;
 }

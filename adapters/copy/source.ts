@@ -6,8 +6,8 @@
 
 import type { Readable } from "node:stream";
 import { AbortedError, UsageError } from "../../src/errors.ts";
+import { flawOf } from "../../src/model/parameter-rule.ts";
 import type { Activity } from "../../src/streaming/activity.ts";
-import { parameterProblem } from "../postgres/protocol/unsendable.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
 import { type CopyIn, MAX_DATA_BYTES } from "./copy-in.ts";
 import { DataBuffer } from "./data-buffer.ts";
@@ -54,10 +54,7 @@ export class SourceReader {
       throw new UsageError("copyFrom() needs its data: a stream, an iterable, a text or bytes");
     }
     if (IS_READ in source || hasLostData(source as Partial<Readable>)) {
-      throw new UsageError(
-        "The source of this COPY was read before, so data would be missing. Create it just before " +
-          "copyFrom(), and inside the function of a transaction, which may run again",
-      );
+      throw new UsageError(READ_BEFORE);
     }
     // Without a listener, an error of a Node stream would end the process. The first read reports the error.
     (source as { on?(event: string, listener: () => void): void }).on?.("error", () => {});
@@ -77,6 +74,8 @@ export class SourceReader {
     let isReading = true;
     const isOver = (): boolean => this.#isClosed || to?.copy.isOver === true;
     try {
+      // The rest of a source may be copied, as after a header. If there is no rest, its data went elsewhere.
+      let mayBeConsumed = wasRead(this.#source);
       const reader = this.#reader = readerOf(this.#source);
       if (["next", "getReader", "on"].some((method) => method in this.#source)) {
         Reflect.defineProperty(this.#source, IS_READ, {});
@@ -88,6 +87,8 @@ export class SourceReader {
         isReading = false;
         this.#activity.idleChecks = 0;
         if (next.done === true) this.#reader = undefined;
+        if (next.done === true && mayBeConsumed) throw new UsageError(READ_BEFORE);
+        mayBeConsumed = false;
         if (next.done === true || isOver()) break;
         const item = next.value;
         if (rows !== undefined) rows.write(item, (to ??= await ready).types, data);
@@ -124,7 +125,7 @@ export class SourceReader {
   #addText(given: string): void {
     const endsInSurrogate = (given.charCodeAt(given.length - 1) & 0xfc00) === 0xd800;
     const text = endsInSurrogate ? given.slice(0, -1) : given;
-    if (parameterProblem([text]) !== undefined) throw new UsageError(NOT_UNICODE);
+    if (flawOf(text) !== undefined) throw new UsageError(NOT_UNICODE);
     this.#pendingSurrogate = given.slice(text.length);
     this.#data.addText(text);
   }
@@ -135,6 +136,9 @@ export class SourceReader {
   }
 }
 
+const READ_BEFORE =
+  "The source of this COPY was read before, so data would be missing. Create it just before " +
+  "copyFrom(), and inside the function of a transaction, which may run again";
 const NOT_UNICODE =
   "The data of the COPY has invalid Unicode (a lone surrogate); nothing of it is kept";
 const NO_DATA =
@@ -148,6 +152,19 @@ const NO_DATA =
 function hasLostData(source: Partial<Readable>): boolean {
   return source.readableDidRead === true &&
     (source.readableFlowing === true || source.readableEnded === true);
+}
+
+/** Whether a Web stream or a `db.stream()` was read from. A generator does not tell. */
+function wasRead(source: CopySource<unknown>): boolean {
+  if (!(source instanceof ReadableStream)) {
+    return "next" in source && (source as Partial<Readable>).readableDidRead === true;
+  }
+  try {
+    // The only test that all runtimes have: a body must not be disturbed (Fetch standard, "extract a body").
+    return new Response(source).bodyUsed;
+  } catch {
+    return true;
+  }
 }
 
 function readerOf(source: CopySource<unknown>): SourceIterator {

@@ -94,6 +94,7 @@ const MISPLACED: Readonly<Record<string, string>> = {
   password: "connect({ url, password })",
   prepare: "connect({ url, prepare })",
   types: "connect({ url, types })",
+  timestamp: "connect({ url, timestamp })",
   transform: "connect({ url, transform })",
 };
 

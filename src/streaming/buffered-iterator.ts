@@ -37,6 +37,11 @@ export class BufferedIterator<T> implements AsyncIterableIterator<T>, Sink<T> {
     return this;
   }
 
+  /** Whether it was read or ended. Named as in Node's streams, so that `copyFrom()` asks both alike. */
+  get readableDidRead(): boolean {
+    return this.#producing !== undefined || this.#isDone;
+  }
+
   next(): Promise<IteratorResult<T>> {
     if (this.#at < this.#items.length) {
       const value = this.#items[this.#at] as T;

@@ -86,6 +86,27 @@ describe.skipIf(whyNoCluster() !== undefined)("COPY FROM", () => {
     expect(await copyFrom(db, IN, paused)).toMatchObject({ rowsAffected: 1 });
   });
 
+  test("rejects a consumed, cancelled or locked source, but accepts an empty one and a rest", async () => {
+    await using db = servers.open();
+    const web = () => WebStream.from([[1, "a"], [2, "b"]]);
+    const rows = () => db.stream<object>("select generate_series(3, 4) as id, 'a' as note");
+    for (const open of [web, rows, () => Readable.from(web())]) {
+      const [consumed, cancelled] = [open(), open()];
+      await collect<object>(consumed);
+      await expect(copyFrom(db, T, consumed)).rejects.toThrow("was read before");
+      for await (const _ of cancelled) break;
+      await expect(copyFrom(db, T, cancelled)).rejects.toMatchObject({ executed: "no" });
+    }
+    const [locked, begun] = [web(), rows()];
+    const reader = locked.getReader();
+    await expect(copyFrom(db, T, locked)).rejects.toMatchObject({ executed: "no" });
+    await Promise.all([reader.read(), begun.next()]);
+    reader.releaseLock();
+    expect(await copyFrom(db, T, locked)).toMatchObject({ rowsAffected: 1 });
+    expect(await copyFrom(db, T, begun)).toMatchObject({ rowsAffected: 1 });
+    expect(await copyFrom(db, T, WebStream.from([]))).toMatchObject({ rowsAffected: 0 });
+  });
+
   test("leaves its source untouched if the signal has fired before", async () => {
     await using db = servers.open();
     const source = lines(2);

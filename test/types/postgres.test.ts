@@ -11,16 +11,18 @@ import { OWN_TYPES, SAMPLES } from "./samples.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-/** postgres.js makes an invalid date of a year BC. Here it is rewritten as JavaScript has it: 1 BC is the year 0. */
+/** postgres.js makes an invalid date of infinity and of a year BC. In JavaScript, 1 BC is the year 0. */
 const WITH_ERAS = {
   to: 1184,
   from: [1082, 1114, 1184],
   serialize: String,
   parse: (text: string) =>
-    new Date(text.replace(/^(\d+)(\S+) ?(\S*?)(\+00)? BC$/, (_, year, day, time, zone) => {
-      const start = `-${String(year - 1).padStart(6, "0")}${day}`;
-      return time === "" ? start : `${start}T${time}${zone === undefined ? "" : "Z"}`;
-    })),
+    text.endsWith("infinity")
+      ? Number(text.replace("i", "I"))
+      : new Date(text.replace(/^(\d+)(\S+) ?(\S*?)(\+00)? BC$/, (_, year, day, time, zone) => {
+        const start = `-${String(year - 1).padStart(6, "0")}${day}`;
+        return time === "" ? start : `${start}T${time}${zone === undefined ? "" : "Z"}`;
+      })),
 };
 
 describe.skipIf(missing)(`values returned by PostgreSQL ${missing ?? ""}`, () => {

@@ -6,14 +6,15 @@
  * @module
  */
 
+import { nonValueOf } from "../../../src/model/parameter-rule.ts";
 import { ExactNumber } from "../../wire/exact-json.ts";
 
 /** Values nested deeper than this are refused, which also stops the recursion on circular values. */
 const MAX_DEPTH = 100;
 
 /**
- * Returns false if the value contains a function or symbol, or is nested too deeply. Other uncloneable values need no
- * check here, because the runtime rejects them before sending.
+ * Returns false if the value contains something that is no data, or is nested too deeply. A fragment would lose its mark
+ * on the way. The runtime rejects other uncloneable values, and the object's connector checks the rest.
  */
 export function isCloneable(value: unknown): boolean {
   return hasNoFunction(value, 0, new Set());
@@ -21,7 +22,7 @@ export function isCloneable(value: unknown): boolean {
 
 /** The recursion of `isCloneable`. `checked` holds the objects already accepted, so that each is visited only once. */
 function hasNoFunction(value: unknown, depth: number, checked: Set<object>): boolean {
-  if (typeof value === "function" || typeof value === "symbol") return false;
+  if (nonValueOf(value) !== undefined) return false;
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return true;
   if (checked.has(value)) return true;
   if (depth > MAX_DEPTH) return false;

@@ -58,7 +58,7 @@ export function unsendable(): Failure {
     code: "UNSENDABLE",
     message:
       "A parameter cannot be sent to the pool object: give plain values, dates and bytes of " +
-      "32 MiB in all at most, no function or instance of a class, and nothing nested deeper than 100",
+      "32 MiB in all at most, no function, promise, SQL fragment or instance of a class, and nothing nested deeper than 100",
     connection: "usable",
   });
 }

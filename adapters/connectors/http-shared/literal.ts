@@ -8,6 +8,7 @@
  * @module
  */
 
+import { flawOf, jsonOf } from "../../../src/model/parameter-rule.ts";
 import { ExactNumber } from "../../wire/exact-json.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
@@ -15,12 +16,6 @@ import { isDate } from "../../postgres/types/is-date.ts";
 /** Characters that need a hexadecimal literal: backslash, and NUL and Ctrl-Z, which may be read as end of input. */
 // oxlint-disable-next-line no-control-regex -- the pattern has to match control characters
 const NEEDS_HEX = /[\\\0\x1a]/;
-
-/**
- * Matches a lone surrogate, which UTF-8 cannot encode. A string that contains one is rejected, because the server would
- * store a different character.
- */
-const LONE_SURROGATE = /[\ud800-\udfff]/u;
 
 const FIRST_YEAR = 0;
 const LAST_YEAR = 9999;
@@ -31,11 +26,13 @@ const LAST_YEAR = 9999;
  * `Failure` for an unsupported value; the message names the kind of value, never its content.
  */
 export function literalOf(value: unknown, parameterNumber: number): string {
+  const flaw = flawOf(value);
+  if (flaw !== undefined) throw invalidParameter(parameterNumber, `or contains ${flaw}`);
   if (!Array.isArray(value)) return scalarLiteral(value, parameterNumber);
   if (value.length === 0) {
     throw invalidParameter(parameterNumber, "an empty array: SQL has no empty list");
   }
-  return value.map((item: unknown) => {
+  return Array.from(value, (item: unknown) => {
     if (Array.isArray(item)) {
       throw invalidParameter(parameterNumber, "an array in an array: pass JSON.stringify() of it");
     }
@@ -46,7 +43,7 @@ export function literalOf(value: unknown, parameterNumber: number): string {
 function scalarLiteral(value: unknown, parameterNumber: number): string {
   switch (typeof value) {
     case "string":
-      return stringLiteral(value, parameterNumber);
+      return stringLiteral(value);
     case "number":
       if (!Number.isFinite(value)) {
         throw invalidParameter(parameterNumber, `${value}, which SQL does not know`);
@@ -74,22 +71,18 @@ function objectLiteral(value: object, parameterNumber: number): string {
   if (ArrayBuffer.isView(value)) {
     return hexLiteral(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
   }
-  let json: string | undefined;
   try {
-    json = JSON.stringify(value);
+    return stringLiteral(jsonOf(value));
   } catch {
-    // The object contains a circular reference or a bigint.
+    // The error is dropped, because that of a circular reference or of a `toJSON` may quote the value.
+    throw invalidParameter(
+      parameterNumber,
+      "an object that JSON cannot hold: convert each Map, Set, Blob, promise, bigint or NaN in it",
+    );
   }
-  if (json === undefined) {
-    throw invalidParameter(parameterNumber, "an object that JSON cannot hold");
-  }
-  return stringLiteral(json, parameterNumber);
 }
 
-function stringLiteral(text: string, parameterNumber: number): string {
-  if (LONE_SURROGATE.test(text)) {
-    throw invalidParameter(parameterNumber, "a string with invalid Unicode (a lone surrogate)");
-  }
+function stringLiteral(text: string): string {
   if (NEEDS_HEX.test(text)) return `_utf8mb4 ${hexLiteral(new TextEncoder().encode(text))}`;
   return `'${text.replaceAll("'", "''")}'`;
 }

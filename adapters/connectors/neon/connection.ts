@@ -37,7 +37,9 @@ import {
   connectionFailure,
 } from "../../postgres/protocol/failure.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { encode } from "../../postgres/types/pg-values.ts";
+import { encode, encodeInUtc } from "../../postgres/types/pg-values.ts";
+import { withListChecks } from "../../postgres/connection/sql/in-lists.ts";
+import { untypedParameters } from "../../postgres/types/untyped-parameters.ts";
 import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
 import { sendCancel } from "./cancel.ts";
 import { runCheckedBatch } from "./checked-batch.ts";
@@ -313,8 +315,12 @@ export class NeonConnection implements Connection {
     if (problem !== undefined) throw problem;
     try {
       return {
-        text,
-        params: params.map(encode),
+        text: withListChecks(text, params),
+        params: untypedParameters(
+          text,
+          params,
+          this.#parts.target.timestamp === "utc" ? encodeInUtc : encode,
+        ),
         isInternal,
         needsSession: needsSession(text, params, runOptions),
         readOnly,

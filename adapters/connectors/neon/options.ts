@@ -8,7 +8,8 @@ import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
 import { isLoopback } from "../../wire/loopback.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
-import type { PgTypes } from "../../postgres/types/pg-values.ts";
+import { type PgTypes, typesInUtc } from "../../postgres/types/pg-values.ts";
+import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
 import { readUrl, type UrlParts } from "./url.ts";
 
 /**
@@ -69,6 +70,12 @@ export interface NeonOptions {
   /** Sends the HTTP requests. @default the global `fetch` */
   readonly fetch?: Fetch;
   /**
+   * The time zone in which a `Date` is both stored in and read from a `timestamp` or `date` column: UTC, or that of the
+   * process.
+   * @default {"local"}
+   */
+  readonly timestamp?: "utc" | "local";
+  /**
    * Parsers for column values, as in `@neondatabase/serverless`. Pass that package's `types`, or an object such as
    * `{ getTypeParser: (type) => type === 1186 ? String : types.getTypeParser(type) }`.
    * @default the same values as `@neondatabase/serverless` returns
@@ -97,6 +104,7 @@ export interface NeonTarget {
   readonly scalesToZero: boolean;
   readonly fetch: Fetch | undefined;
   readonly webSocket: WebSocketClass | undefined;
+  readonly timestamp: NeonOptions["timestamp"];
   readonly types: PgTypes | undefined;
 }
 
@@ -111,6 +119,7 @@ const OPTION_TYPES: OptionTypes<NeonOptions> = {
   fetch: "function",
   webSocket: "function",
   types: "object",
+  timestamp: "string",
 };
 
 /** Validates and resolves the options. Never throws: invalid options are returned in `problems`. */
@@ -122,6 +131,7 @@ export function readOptions(
   if (options.url === undefined && problems.length === 0) {
     problems.push({ path: "url", value: "missing", allowed: "the endpoint's connection string" });
   }
+  problems.push(...timestampProblems(options.timestamp));
   if (options.types !== undefined && typeof options.types.getTypeParser !== "function") {
     const allowed = "`types` of @neondatabase/serverless, or an object with getTypeParser(type)";
     problems.push({ path: "types", value: "an object without getTypeParser", allowed });
@@ -169,7 +179,8 @@ function targetOf(
     scalesToZero: options.scalesToZero ?? true,
     fetch: options.fetch,
     webSocket: options.webSocket,
-    types: options.types,
+    timestamp: options.timestamp,
+    types: options.timestamp === "utc" ? typesInUtc(options.types) : options.types,
   };
   checkUrl("sqlUrl", options.sqlUrl, ["https:", "http:"], problems);
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);

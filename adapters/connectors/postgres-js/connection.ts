@@ -42,6 +42,7 @@ import {
 } from "../../postgres/protocol/failure.ts";
 import { syncWaitWarning } from "../../postgres/protocol/error-fields.ts";
 import { textProblem } from "../../postgres/protocol/unsendable.ts";
+import { typeQuery } from "../../postgres/types/user-defined-types.ts";
 import { endAtOnce, failureOf, fieldsOf, newInstance, type PostgresJsTarget } from "./instance.ts";
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
 import { type PostgresJsResult, ValueConverter } from "./values.ts";
@@ -87,6 +88,7 @@ export class PostgresJsConnection implements Connection {
   /** The session's backend process. `undefined` behind a pooler, or if the server does not reveal it. */
   #process: BackendProcess | undefined;
   #isBusy = false;
+  #hasLookedUp = false;
   /** Rejects the query that postgres.js is running. */
   #interrupt: ((failure: Failure) => void) | undefined;
   #warning: ServerWarning | undefined;
@@ -118,6 +120,7 @@ export class PostgresJsConnection implements Connection {
         ignoreErrors(() => this.onNotification?.({ channel, payload, processId }));
       },
     });
+    this.#values.addSerializers(this.#instance);
     const internal: CheckedConnection = {
       runQuery: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
       isInTransaction: () => this.inTransaction,
@@ -276,7 +279,11 @@ export class PostgresJsConnection implements Connection {
 
   async #run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
     const { prepare, raw = false } = options;
-    const parameters = this.#values.parameters(this.#instance, params, raw);
+    const parameters = this.#values.parameters(this.#instance, text, params, raw);
+    if (this.#values.hasListItems && !this.#hasLookedUp) {
+      await this.#lookUp(0);
+      return await this.#run(text, params, options);
+    }
     const mustBeFresh = this.#isCached && options.mayBeOld !== true;
     const queryOptions = {
       prepare: !mustBeFresh && this.#shouldPrepare(text, options),
@@ -297,10 +304,20 @@ export class PostgresJsConnection implements Connection {
       // server is ready for the next query, and postgres.js 4 aborts an open transaction.
       else if (failure.origin === "client") await this.#queryState();
       else await this.#updateState(text, undefined);
-      throw failure;
+      const { missingType } = this.#values;
+      if (missingType === undefined) throw failure;
+      await this.#lookUp(missingType);
+      return await this.#run(text, params, options);
     }
     await this.#updateState(text, answer);
     return answer;
+  }
+
+  /** Looks up the user-defined types, `type` among them. */
+  async #lookUp(type: number): Promise<void> {
+    const { rows } = await this.#run(typeQuery([type]), [], { prepare: false, raw: true });
+    this.#values.learn(this.#instance, type, rows as unknown[] as string[][]); // raw rows are arrays
+    this.#hasLookedUp = true;
   }
 
   get #isCached(): boolean {

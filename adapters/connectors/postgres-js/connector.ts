@@ -25,6 +25,7 @@ import {
   POOL_OPTIONS,
   type PostgresJsTarget,
 } from "./instance.ts";
+import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
 import { MAX_PARAMS } from "./values.ts";
 
 /** Creates a connector that uses the postgres.js module in `target.driver`. */
@@ -71,6 +72,8 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
       allowed: "postgres.js's own, such as postgres.camel",
     }];
   }
+  const invalid = timestampProblems(target.options.timestamp);
+  if (invalid.length > 0) return invalid;
   try {
     newInstance(target);
   } catch {

@@ -22,6 +22,10 @@ export interface HyperdriveOptions {
 /** The options of postgres.js, without those of its pool. `prepare` is `false` by default, as for `sql.unsafe()`. */
 export type PostgresJsOptions =
   & HyperdriveOptions
+  & {
+    /** The time zone of a `Date` in a `timestamp` or `date` column. The same option as in `holdfast/postgres`. */
+    timestamp?: "utc" | "local";
+  }
   & Omit<
     postgres.Options<Record<string, postgres.PostgresType>>,
     "max" | "min" | "idle_timeout" | "max_lifetime" | "onclose"

@@ -1,24 +1,28 @@
 /**
  * Encodes parameters and decodes rows. holdfast's codecs for built-in types are installed through the `types` option,
- * so that postgres.js 3, postgres.js 4 and `holdfast/postgres` return the same values. postgres.js handles all other
- * types.
+ * so that postgres.js 3, postgres.js 4 and `holdfast/postgres` return the same values. Of the other types, postgres.js 4
+ * resolves domains and arrays. For all the rest, both versions would send `String(value)`.
  *
  * @module
  */
 
 import type postgres from "postgres";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { Answer, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
+import { isPackedColumn } from "../../../src/model/packed-column.ts";
+import { hasMethod } from "../../../src/model/parameter-rule.ts";
+import type { Answer, RawRow, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
+import { ARRAY_IN_LIST, listItems } from "../../postgres/connection/sql/in-lists.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
 import { BUILT_IN } from "../../postgres/types/codecs.ts";
 import type { OutputSettings } from "../../postgres/types/date-styles.ts";
+import { riskOfUnknownType } from "../../postgres/types/domains.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import { type CustomType, TypeMap } from "../../postgres/types/type-map.ts";
-import { ELEMENT_TYPES } from "../../postgres/types/type-oids.ts";
+import { ELEMENT_TYPES, isUserDefinedType } from "../../postgres/types/type-oids.ts";
 import { typeHint, unwrapped } from "../../postgres/types/typed-value.ts";
-import { valueText } from "../../postgres/types/value-text.ts";
+import { parameterText, valueText } from "../../postgres/types/value-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */
@@ -32,22 +36,62 @@ export interface PostgresJsResult extends ReadonlyArray<readonly unknown[]> {
   readonly state?: { readonly pid?: number } | null;
 }
 
+const ORIGINAL: unique symbol = Symbol("holdfast.original");
+
+/** Stands for an object on its way through postgres.js, which calls `toString` if it has no serializer for the type. */
+class WrappedObject {
+  readonly [ORIGINAL]: unknown;
+  readonly toString: () => string;
+
+  constructor(value: unknown, toString: () => string) {
+    this[ORIGINAL] = value;
+    this.toString = toString;
+  }
+}
+
+function inner(value: unknown): unknown {
+  return typeof value === "object" && value !== null && ORIGINAL in value ? value[ORIGINAL] : value;
+}
+
+function isUntypedObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null && typeHint(value) === 0;
+}
+
 /** Converts the parameters and rows of one connection. Holds state for the one statement that is running. */
 export class ValueConverter {
   /** The `types` and `transform` options to pass to the connection's postgres.js instance. */
   readonly options: object;
   /** Set if a parameter of the last statement could not be encoded. That statement did not run. */
   encodeFailure: Failure | undefined;
+  /** Set if that failure only means that this type has to be looked up first. */
+  missingType: number | undefined;
+  /** Whether the last statement has an array that stands for one item of `in (…)`. */
+  hasListItems = false;
+  readonly codecs: TypeMap;
+  /** The arrays of the running statement that stand for one item of `in (…)`. */
+  readonly #listItems = new WeakSet<object>();
   #isRaw = false;
   readonly #transformRow: ((row: Row) => Row) | undefined;
 
-  constructor({ types = {}, transform = {} }: PostgresJsOptions, settings: OutputSettings) {
+  constructor(
+    { types = {}, transform = {}, timestamp }: PostgresJsOptions,
+    settings: OutputSettings,
+  ) {
     // The cast is safe: `TypeMap` accepts type definitions with missing members.
-    const codecs = new TypeMap(types as Record<string, CustomType>, settings);
+    const codecs = this.codecs = new TypeMap(
+      types as Record<string, CustomType>,
+      settings,
+      timestamp,
+    );
     const all = { ...types };
+    for (const [name, type] of Object.entries(types)) {
+      const { serialize } = type;
+      if (typeof serialize !== "function") continue;
+      all[name] = { ...type, serialize: (value: unknown) => serialize(inner(value)) };
+    }
     for (const oid of new Set([...BUILT_IN.keys(), ...[...ELEMENT_TYPES].flat()])) {
       const parse = codecs.codecOf(oid)?.decodeText ?? String;
-      const serialize = (value: unknown): string => this.#encode(codecs, value, oid);
+      const serialize = (value: unknown): string => this.#encode(inner(value), oid);
       all[`oid ${oid}`] = { to: oid, from: [oid], parse, serialize };
     }
     // The row transform is withheld from postgres.js, which would call it with rows as arrays. `answer()` applies the
@@ -57,8 +101,24 @@ export class ValueConverter {
     this.options = { types: all, transform: others };
   }
 
+  /** Gives postgres.js 3, which resolves no domain, a serializer for every user-defined type. */
+  addSerializers(sql: postgres.Sql): void {
+    if ("batch" in sql) return;
+    const has = (_: object, oid: string | symbol): boolean =>
+      isUserDefinedType(Number(String(oid)));
+    const get = (_: object, oid: string | symbol): unknown =>
+      has(_, oid) ? (value: unknown) => this.#encodeUserDefined(value, Number(oid)) : undefined;
+    Object.setPrototypeOf(sql.options.serializers, new Proxy({}, { has, get }));
+  }
+
   /** Prepares the parameters of the next statement. Throws a `Failure` if they cannot be sent. */
-  parameters(sql: postgres.Sql, params: readonly unknown[], isRaw: boolean): postgres.Parameter[] {
+  parameters(
+    sql: postgres.Sql,
+    text: string,
+    given: readonly unknown[],
+    isRaw: boolean,
+  ): postgres.Parameter[] {
+    const params = given.map((value) => this.codecs.inZone(value));
     const values = params.map(unwrapped);
     if (values.length > MAX_PARAMS) {
       throw parameterFailure(`There are more than ${MAX_PARAMS} parameters`);
@@ -66,15 +126,50 @@ export class ValueConverter {
     if (values.includes(undefined)) throw parameterFailure("Undefined values are not allowed");
     const problem = parameterProblem(values);
     if (problem !== undefined) throw problem;
-    this.encodeFailure = undefined;
+    this.encodeFailure = this.missingType = undefined;
     this.#isRaw = isRaw;
-    // `sql.typed` accepts any value at run time; the cast only satisfies its declaration.
-    return values.map((value, i) => sql.typed(value as string, typeHint(params[i])));
+    this.hasListItems = false;
+    const listed = values.some(Array.isArray) ? listItems(text) : undefined;
+    return values.map((value, i) => {
+      const hint = typeHint(params[i]);
+      if (Array.isArray(value) && listed?.has(i) === true) {
+        // A copy, because the same array may also be a parameter elsewhere.
+        this.#listItems.add(value = value.slice());
+        this.hasListItems = true;
+      }
+      const sent = hint === 0 && isUntypedObject(value)
+        ? this.#attempt(() => this.#wrap(value))
+        : value;
+      // `sql.typed` accepts any value at run time; the cast only satisfies its declaration.
+      return sql.typed(sent as string, hint);
+    });
+  }
+
+  #wrap(value: unknown): unknown {
+    if (!isUntypedObject(value) || isPackedColumn(value)) return value;
+    if (Array.isArray(value)) {
+      if (!value.some(isUntypedObject)) return value;
+      return Object.assign(value.map((one) => this.#wrap(one)), { [ORIGINAL]: value });
+    }
+    // A serializer of postgres.js 3 cannot return NULL.
+    if (hasMethod(value, "toPostgres") && parameterText(value) === null) return null;
+    return new WrappedObject(value, () => this.#attempt(() => String(parameterText(value))));
+  }
+
+  /** Takes the rows of a `typeQuery`. String types such as `citext` get the serializer that checks `in (…)`. */
+  learn(sql: postgres.Sql, type: number, rows: readonly RawRow[]): void {
+    const { ownTypes } = this.codecs, { serializers } = sql.options;
+    ownTypes.learn([type], rows);
+    for (const oid of rows.map((row) => Number(row[0]))) {
+      if (oid in serializers || ownTypes.resolve(oid).isText !== true) continue;
+      serializers[oid] = (value: unknown) => this.#encode(inner(value), oid);
+    }
   }
 
   /** Converts the driver's result for the last statement to an `Answer`. */
   answer(result: PostgresJsResult, warning: ServerWarning | undefined, rowMode?: RowMode): Answer {
     const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
+    if (!this.#isRaw) { for (const { type } of fields) this.codecs.noteColumn(type); }
     // `filter` drops holes: after a statement fails partway through its rows, postgres.js 3 returns the next result as
     // a sparse array.
     const rows = result.filter(Array.isArray).map((values: readonly unknown[]): Row => {
@@ -94,14 +189,44 @@ export class ValueConverter {
     });
   }
 
-  #encode(codecs: TypeMap, value: unknown, oid: number): string {
+  #encode(value: unknown, oid: number): string {
     if (this.#isRaw && typeof value === "string") return value;
-    try {
-      return valueText(codecs.encode(value, oid));
-    } catch (error) {
-      this.encodeFailure = parameterFailure(error instanceof Error ? error.message : String(error));
-      throw error;
+    const { codecs } = this;
+    if (typeof value === "object" && value !== null) {
+      if (this.#listItems.has(value) && codecs.joinsArray(value, oid)) this.#fail(ARRAY_IN_LIST);
+      codecs.noteParameter(value, oid);
     }
+    return this.#attempt(() => valueText(codecs.encode(value, oid)));
+  }
+
+  #encodeUserDefined(given: unknown, oid: number): string {
+    const value = inner(given);
+    // A lookup takes three round trips here, which the label of an enum should not cost.
+    if (riskOfUnknownType(value) !== "change" || (this.#isRaw && typeof value === "string")) {
+      return String(given);
+    }
+    this.missingType = this.codecs.missingFor(oid);
+    if (this.missingType !== undefined) this.#fail("The type of a parameter is not known");
+    const { base, element, isText } = this.codecs.ownTypes.resolve(oid);
+    // A type such as `cube` reads an array that is joined with commas.
+    const isJoined = Array.isArray(value) && element === undefined &&
+      (isText ? value.length === 1 : base === oid);
+    return isJoined ? String(given) : this.#encode(value, oid);
+  }
+
+  #attempt<T>(encode: () => T): T {
+    try {
+      return encode();
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): never {
+    const message = error instanceof Error ? error.message : String(error);
+    this.encodeFailure = parameterFailure(message);
+    // postgres.js adds the statement and its parameters to the error that it catches, so it gets another one.
+    throw parameterFailure(message);
   }
 }
 

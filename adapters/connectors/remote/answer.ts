@@ -5,13 +5,13 @@
  */
 
 import type { Answer, Field } from "../../../src/model/result.ts";
-import type { Dialect } from "../../../src/model/statement.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { decode, textsOf } from "../../postgres/types/text-values.ts";
 import { invalidResponse } from "../http-shared/no-response.ts";
 import { decodeMysql } from "./mysql-values.ts";
+import type { RemoteTarget } from "./options.ts";
 
 /** The fields of a `ResultBody` that the connector needs. */
 interface RemoteResultJson {
@@ -27,7 +27,7 @@ interface RemoteResultJson {
  */
 export function answerFrom(
   json: unknown,
-  dialect: Dialect,
+  { dialect, timestamp }: RemoteTarget,
   { raw = false, rowMode }: Partial<RunOptions>,
 ): Answer {
   if (!isResultJson(json)) throw invalidResponse("The response is not in holdfast's format");
@@ -38,7 +38,7 @@ export function answerFrom(
   const command = typeof json.command === "string" ? json.command : "";
   try {
     if (dialect === "postgres") {
-      const read = raw ? textsOf(fields, rows) : decode(fields, rows, rowMode);
+      const read = raw ? textsOf(fields, rows) : decode(fields, rows, rowMode, timestamp);
       const tag = command === "" ? "" : `${command} ${rowsAffected}`;
       return answerOf({ rows: read, fields, tag, warning: undefined });
     }

@@ -69,7 +69,6 @@ export class RemoteConnection implements Connection {
       const answers = this.runBatch([{ text, params }], READ_ONLY, { raw, rowMode, mayBeOld });
       return answers.then(([answer]) => answer as Answer<R>);
     }
-    const { dialect } = this.#target;
     const answer = this.#start(() => {
       if (BEGINS.test(text)) throw noTransactions();
       const body: QueryBody = {
@@ -80,7 +79,7 @@ export class RemoteConnection implements Connection {
         ...(safety === "idempotent" ? { idempotent: true } : {}),
       };
       return { path: safety === "read" ? "/query" : "/execute", body };
-    }, (json) => answerFrom(json, dialect, { raw, rowMode }));
+    }, (json) => answerFrom(json, this.#target, { raw, rowMode }));
     // The row type is the caller's assertion and cannot be checked.
     return answer as Promise<Answer<R>>;
   }
@@ -90,7 +89,6 @@ export class RemoteConnection implements Connection {
     { readOnly, isolation, deferrable }: TransactionTerms,
     { raw = false, rowMode, mayBeOld = false }: Partial<RunOptions> = {},
   ): Promise<readonly Answer[]> {
-    const { dialect } = this.#target;
     return this.#start(() => {
       const body: TransactionBody = {
         statements: statements.map((one) => this.#bodyOf(one)),
@@ -107,7 +105,7 @@ export class RemoteConnection implements Connection {
       if (!Array.isArray(results) || results.length !== statements.length) {
         throw invalidResponse("The response lacks a result for a statement of the batch");
       }
-      return results.map((one) => answerFrom(one, dialect, { raw, rowMode }));
+      return results.map((one) => answerFrom(one, this.#target, { raw, rowMode }));
     });
   }
 
@@ -135,7 +133,7 @@ export class RemoteConnection implements Connection {
   #bodyOf(statement: BoundText): StatementBody {
     const problem = textProblem(statement.text);
     if (problem !== undefined) throw problem;
-    return statementBody(this.#target.dialect, statement);
+    return statementBody(this.#target, statement);
   }
 
   /** Sends the request that `prepare` builds, and decodes the response with `read`. Rejects if either one throws. */

@@ -7,6 +7,7 @@
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
+import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
 import { isLoopback } from "../../wire/loopback.ts";
 
 /** A function that sends an HTTP request: the global `fetch`, or a replacement such as a service binding's. */
@@ -27,6 +28,12 @@ export interface RemoteOptions {
    * @default {"postgres"}
    */
   readonly dialect?: Dialect;
+  /**
+   * The time zone in which a `Date` is both stored in and read from a `timestamp` or `date` column: UTC, or that of the
+   * process.
+   * @default a `timestamp` is stored in UTC, and read in the zone of the process
+   */
+  readonly timestamp?: "utc" | "local";
   /** Sends the HTTP requests. @default the global `fetch` */
   readonly fetch?: RemoteFetch;
 }
@@ -37,6 +44,7 @@ export interface RemoteTarget {
   readonly base: string;
   readonly token: string;
   readonly dialect: Dialect;
+  readonly timestamp: RemoteOptions["timestamp"];
   readonly fetch: RemoteFetch | undefined;
 }
 
@@ -44,6 +52,7 @@ const OPTION_TYPES: OptionTypes<RemoteOptions> = {
   url: "string",
   token: "string",
   dialect: "string",
+  timestamp: "string",
   fetch: "function",
 };
 
@@ -53,7 +62,7 @@ export function readOptions(
 ): { readonly target: RemoteTarget; readonly problems: readonly ConnectorProblem[] } {
   const problems: ConnectorProblem[] = [];
   const options = readRawOptions<RemoteOptions>(given, OPTION_TYPES, problems);
-  const { url, token = "", dialect = "postgres" } = options;
+  const { url, token = "", dialect = "postgres", timestamp } = options;
   const add = (path: string, value: string, allowed: string): void =>
     void problems.push({ path, value, allowed });
   if (url === undefined) {
@@ -70,8 +79,9 @@ export function readOptions(
   if (dialect !== "postgres" && dialect !== "mysql") {
     add("dialect", "an unknown value", "postgres, mysql");
   }
+  problems.push(...timestampProblems(timestamp));
   const base = (url ?? "").replace(/\/+$/, "");
-  return { target: { base, token, dialect, fetch: options.fetch }, problems };
+  return { target: { base, token, dialect, timestamp, fetch: options.fetch }, problems };
 }
 
 function urlProblem(text: string): string | undefined {

@@ -4,21 +4,26 @@
  * @module
  */
 
-import type { Dialect } from "../../../src/model/statement.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
-import { encode } from "../../postgres/types/text-values.ts";
+import { encoderIn } from "../../postgres/types/text-values.ts";
+import { withListChecks } from "../../postgres/connection/sql/in-lists.ts";
+import { untypedParameters } from "../../postgres/types/untyped-parameters.ts";
 import { interpolate } from "../http-shared/interpolate.ts";
+import type { RemoteTarget } from "./options.ts";
 
 /** Builds a statement's JSON body. Throws a `TypeError`, `RangeError` or `Failure` if a parameter cannot be sent. */
-export function statementBody(dialect: Dialect, { text, params }: BoundText): StatementBody {
+export function statementBody(
+  { dialect, timestamp }: RemoteTarget,
+  { text, params }: BoundText,
+): StatementBody {
   if (dialect === "mysql") return mysqlBody(text, params);
   const problem = parameterProblem(params);
   if (problem !== undefined) throw problem;
-  return params.length === 0
-    ? { statement: text }
-    : { statement: text, params: params.map(encode) };
+  if (params.length === 0) return { statement: text };
+  const sent = untypedParameters(text, params, encoderIn(timestamp));
+  return { statement: withListChecks(text, params), params: sent };
 }
 
 /**

@@ -7,6 +7,7 @@
 import type { ConnectionOptions } from "node:tls";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
+import { timestampProblems } from "../types/timestamp-zone.ts";
 import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
 import type { CustomType } from "../types/type-map.ts";
 import { type OptionTypes, readRawOptions, UNSET } from "./raw-options.ts";
@@ -142,6 +143,12 @@ export interface PostgresOptions {
   readonly keepAliveMs?: number;
   /** Custom parsers and serializers, in the format of postgres.js, for example `{ bigint: postgres.BigInt }`. */
   readonly types?: Readonly<Record<string, CustomType>>;
+  /**
+   * The time zone in which a `Date` is both stored in and read from a `timestamp` or `date` column: UTC, or that of the
+   * process.
+   * @default a `timestamp` is stored in the session's zone, and read in that of the process
+   */
+  readonly timestamp?: "utc" | "local";
   /** Transforms column names, values or rows: `"camel"`, or functions in the format of postgres.js. */
   readonly transform?: TransformOption;
   /** Run-time settings sent at login, for example `{ search_path: "app" }`. */
@@ -173,6 +180,7 @@ export interface Target {
   /** The startup parameters, except user and database. */
   readonly startup: Readonly<Record<string, string | number | boolean>>;
   readonly types: NonNullable<PostgresOptions["types"]>;
+  readonly timestamp: PostgresOptions["timestamp"];
   readonly transform: Transform | undefined;
   readonly onNotice: PostgresOptions["onNotice"];
 }
@@ -200,6 +208,7 @@ const KINDS: OptionTypes<PostgresOptions> = {
   applicationName: "string",
   keepAliveMs: "number",
   types: "object",
+  timestamp: "string",
   transform: ["string", "object"],
   connection: "object",
   onNotice: "function",
@@ -231,6 +240,7 @@ export function readOptions(
   );
   const target = targetOf(options, url, problems);
   checkValues(options, (path, value, allowed) => problems.push({ path, value, allowed }));
+  problems.push(...timestampProblems(options.timestamp));
   if (target.hyperdrive !== undefined) warnOfCache(options);
   const isMissing = problems.some(({ path }) => path === "hyperdrive");
   problems.push(...bindingProblems(options, isMissing || target.hyperdrive !== undefined));
@@ -347,6 +357,7 @@ function targetOf(
       ...options.connection,
     },
     types: options.types ?? {},
+    timestamp: options.timestamp,
     transform: readTransform(options.transform, problems),
     onNotice: options.onNotice,
   };

@@ -60,7 +60,7 @@ export interface ResultSizeLimit {
  */
 export class Step implements RowSource {
   readonly text: string;
-  readonly params: readonly unknown[];
+  params: readonly unknown[];
   readonly options: RunOptions;
   readonly rowMode: RowMode | undefined;
   readonly limit: ResultSizeLimit | undefined;

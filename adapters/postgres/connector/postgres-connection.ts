@@ -81,7 +81,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const { target, ownTypes } = this.#parts = parts;
     const isHyperdrive = target.hyperdrive !== undefined;
     const status = new SessionStatus(isHyperdrive);
-    const types = new TypeMap(target.types, status);
+    const types = new TypeMap(target.types, status, target.timestamp, ownTypes);
     this.#pipeline = new Pipeline({
       ...parts,
       status,

@@ -66,16 +66,21 @@ export function readArray(
 /** Writes an array literal; every element is quoted, so that no text can be mistaken for syntax. */
 export function writeArray(
   items: readonly unknown[],
-  serialize: (value: unknown) => unknown,
+  serialize: (value: unknown) => string | null,
   delimiter = ",",
 ): string {
   let text = "{";
   for (let i = 0; i < items.length; i++) {
     const item = items[i];
     if (i > 0) text += delimiter;
-    if (item === null || item === undefined) text += i in items ? "NULL" : "";
-    else if (Array.isArray(item)) text += writeArray(item, serialize, delimiter);
-    else text += `"${escaped(String(serialize(item)))}"`;
+    if (item === undefined && !(i in items)) {
+      throw new TypeError("The array has a hole: fill it with null");
+    }
+    if (Array.isArray(item)) text += writeArray(item, serialize, delimiter);
+    else {
+      const written = item === null || item === undefined ? null : serialize(item);
+      text += written === null ? "NULL" : `"${escaped(written)}"`;
+    }
   }
   return `${text}}`;
 }

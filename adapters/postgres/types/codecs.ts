@@ -4,10 +4,13 @@
  * @module
  */
 
+import { hasMethod, jsonOf, kindOf } from "../../../src/model/parameter-rule.ts";
 import { parseDocument } from "../../wire/exact-json.ts";
 import { readArray, writeArray } from "./arrays.ts";
 import { isoText, type OutputSettings } from "./date-styles.ts";
-import { readInstant, writeInstant } from "./dates.ts";
+import { dateText } from "./date-texts.ts";
+import { readDate, readInstant, readUtc } from "./dates.ts";
+import { type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import {
   BOOL,
   BYTEA,
@@ -16,22 +19,32 @@ import {
   ELEMENT_TYPES,
   JSON_TYPE,
   JSONB,
+  TIMESTAMP,
+  TIMESTAMPTZ,
 } from "./type-oids.ts";
-import { knownText, parameterText } from "./value-text.ts";
+import { coerced, type Encoder, knownText, parameterText, withToPostgres } from "./value-text.ts";
 
 /** Decodes and encodes the values of one type. It is never called for NULL. */
 export interface Codec {
   /** If absent, the server's text is returned unchanged. */
   readonly decodeText?: ((text: string) => unknown) | undefined;
   /** If absent, the value is encoded by its JavaScript type (`value-text.ts`). */
-  readonly encode?: ((value: unknown) => unknown) | undefined;
+  readonly encode?: Encoder | undefined;
 }
 
 /** Text decoders by type OID. */
 export type Decoders = Readonly<Record<number, Codec["decodeText"]>>;
 
-const NUMBER: Codec = { decodeText: Number, encode: (value) => "" + (value as string) };
-const DOCUMENT: Codec = { decodeText: parseDocument, encode: (value) => JSON.stringify(value) };
+const numberText = withToPostgres((value) => coerced("" + (value as string)));
+const documentText = withToPostgres(jsonOf);
+const NUMBER: Codec = {
+  decodeText: Number,
+  encode: (value) => typeof value === "object" ? numberText(value) : "" + (value as string),
+};
+const DOCUMENT: Codec = {
+  decodeText: parseDocument,
+  encode: (value) => hasMethod(value, "toJSON") ? jsonOf(value) : documentText(value),
+};
 
 /**
  * The codecs by type OID (`pg_type.dat`). These date codecs do not know the session's `DateStyle` and `TimeZone`, and
@@ -50,13 +63,42 @@ export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
   ...dateCodecs(undefined),
 ]);
 
-/** The codecs of date, timestamp and timestamptz. A string is sent unchanged; a number is milliseconds since 1970. */
-export function dateCodecs(settings: OutputSettings | undefined): (readonly [number, Codec])[] {
-  const codec: Codec = {
-    decodeText: (text) => readInstant(isoText(text, settings)),
-    encode: (value) => typeof value === "string" ? value : writeInstant(new Date(value as Date)),
-  };
-  return DATE_TYPES.map((type) => [type, codec]);
+/** The codecs of date, timestamp and timestamptz. A number is milliseconds since 1970. */
+export function dateCodecs(
+  settings: OutputSettings | undefined,
+  zone?: TimestampZone,
+): (readonly [number, Codec])[] {
+  return DATE_TYPES.map((type) => {
+    const read = zone === "local" ? readDate : zone && type === TIMESTAMP ? readUtc : readInstant;
+    const encode: Encoder = withToPostgres((given) => {
+      if (given instanceof Date) return writeIn(zone, given);
+      const value = typeof given === "object" ? timeOf(given) : given;
+      if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
+      if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
+      return Math.abs(value) === Infinity ? String(value) : writeIn(zone, new Date(value));
+    });
+    return [type, { decodeText: (text) => read(isoText(text, settings)), encode }];
+  });
+}
+
+/** The milliseconds or the text of an object of a date library. */
+function timeOf(value: unknown): unknown {
+  if (Array.isArray(value)) return value.length === 1 ? timeOf(value[0]) : undefined;
+  // PostgreSQL does not read annotations such as `[Europe/Berlin]`. The offset before them gives the instant.
+  if (kindOf(value).startsWith("Temporal.")) return String(value).replace(/\[.*/, "");
+  if (!hasMethod(value, "valueOf")) return value;
+  const convert = Reflect.get(value, Symbol.toPrimitive) as ((hint: string) => unknown) | undefined;
+  const time = convert && kindOf(value) !== "Date"
+    ? convert.call(value, "default")
+    : value.valueOf();
+  return typeof time === "object" ? coerced(`${value as unknown as string}`) : time;
+}
+
+/** The decoders that the option `timestamp` replaces. */
+export function zoneDecoders(zone: TimestampZone): Decoders {
+  return Object.fromEntries(
+    dateCodecs(undefined, zone).map(([type, { decodeText }]) => [type, decodeText]),
+  );
 }
 
 /** The codec of an array, from that of its elements. */
@@ -65,14 +107,14 @@ export function arrayCodec(element: number, { decodeText, encode = knownText }: 
   const writesDigits = encode === NUMBER.encode || encode === knownText;
   return {
     decodeText: (text) => readArray(text, decodeText, delimiter),
-    encode: (value) => {
-      if (!Array.isArray(value)) return value;
+    encode: withToPostgres((value) => {
+      if (!Array.isArray(value)) return coerced(String(value));
       // A fast path for arrays of numbers, such as lists of keys.
       if (writesDigits && value.length > 0 && value.findIndex(isNoNumber) < 0) {
         return `{"${value.join(`"${delimiter}"`)}"}`;
       }
       return writeArray(value, encode, delimiter);
-    },
+    }),
   };
 }
 

@@ -53,7 +53,11 @@ const WINTER = /^(?:[CEMW]ET|GMT|(?:[ACEHMNP]|AK|A[CEW]|NZ)ST)$/;
 const DAY_MS = 86_400_000;
 
 /** Non-ISO styles give only an ambiguous zone abbreviation, so the offset is looked up in the session's time zone. */
-function offsetText(local: string, zone: string, settings: OutputSettings | undefined): string {
+export function offsetText(
+  local: string,
+  zone: string,
+  settings: OutputSettings | undefined,
+): string {
   if (/^[-+]\d/.test(zone)) return zone.replace(/^(.\d\d)(\d\d)$/, "$1:$2");
   const name = settings?.timeZone ?? (/^(?:UTC|GMT)$/.test(zone) ? "UTC" : "");
   if (/^(?:Etc\/)?(?:UTC|UCT|GMT|Zulu)$/i.test(name)) return "+00";

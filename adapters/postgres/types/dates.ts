@@ -14,8 +14,8 @@ const DAYS_UNTIL_1970 = 719_469;
 const DAYS_IN_400_YEARS = 146_097;
 export const DAY_MS = 86_400_000;
 
-/** Parses a date or timestamp as postgres.js does: a `date` is midnight in UTC, and infinity is an invalid `Date`. */
-export function readInstant(text: string): Date {
+/** Parses a date or timestamp. A `date` is midnight in UTC, as in postgres.js. */
+export function readInstant(text: string): Date | number {
   // The years from 1000 to 9999 are read by position, which is faster than `new Date(text)`.
   if (text[4] !== "-" || text[0] === "0" || text.endsWith("C")) return dateOf(text, "+00");
   const year = pairAt(text, 0) * 100 + pairAt(text, 2);
@@ -49,16 +49,22 @@ function pairAt(text: string, at: number): number {
   return (text.charCodeAt(at) - 48) * 10 + text.charCodeAt(at + 1) - 48;
 }
 
-/** Parses a date or timestamp as `pg` does: a `date` is local midnight, and infinity is `Infinity` or `-Infinity`. */
+/** Parses a date or timestamp as `pg` does: a `date` is local midnight. */
 export function readDate(text: string): Date | number {
   // `pg` and postgres.js parse a value with a time of day alike, so `readInstant` handles such values.
   if (text[16] === ":") return readInstant(text);
   if (text[10] === " " && text[13] === ":") return readInstant(text);
-  if (text === "infinity") return Infinity;
-  return text === "-infinity" ? -Infinity : dateOf(text, undefined);
+  return dateOf(text, undefined);
 }
 
-function dateOf(text: string, zoneOfDay: string | undefined): Date {
+/** Parses a `timestamp` as UTC. */
+export function readUtc(text: string): Date | number {
+  return readInstant(text.replace(/\d(?= BC$|$)/, "$&+00"));
+}
+
+function dateOf(text: string, zoneOfDay: string | undefined): Date | number {
+  // No `Date` is infinite. These numbers compare correctly with one, and `pg` returns them too.
+  if (text.endsWith("infinity")) return text[0] === "-" ? -Infinity : Infinity;
   const [, year, month, day, hour, minute, second, fraction = "", offset, era] = ISO.exec(text) ??
     [];
   const fullYear = era === undefined ? Number(year) : 1 - Number(year);

@@ -5,15 +5,18 @@
  * @module
  */
 
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
-import { writeArray } from "./arrays.ts";
-import { type BufferClass, type Decoders, decodersWith, readBytea } from "./codecs.ts";
+import {
+  type BufferClass,
+  type Decoders,
+  decodersWith,
+  readBytea,
+  zoneDecoders,
+} from "./codecs.ts";
 import { isoText } from "./date-styles.ts";
-import { readDate, writeDate } from "./dates.ts";
+import { readDate, writeDate, writeInstant } from "./dates.ts";
 import { readCircle, readInterval, readPoint } from "./interval.ts";
-import { BYTEA, DATE, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
-import { parameterText } from "./value-text.ts";
-import { isDate } from "./is-date.ts";
+import { BYTEA, DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
+import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 
 /** Custom type parsers, in the format of the option `types` of `pg` and Neon's driver. */
 export interface PgTypes {
@@ -42,26 +45,19 @@ function readAnyStyle(text: string): Date | number {
   return readDate(isoText(text, undefined));
 }
 
-/**
- * Encodes a parameter as text, without knowing its PostgreSQL type. Even for a `json` column, an array therefore
- * becomes a PostgreSQL array literal, and a string is sent unchanged for the server to parse. Throws a `TypeError` for
- * a value that cannot be encoded.
- */
-export function encode(value: unknown): string | null {
-  if (value === null) return null;
-  if (value === undefined) throw new TypeError("Undefined values are not allowed");
-  if (isPackedColumn(value)) return JSON.stringify(value[1].map(encode));
-  return textOf(value);
-}
+/** Encodes a parameter with a `Date` in local time. */
+export const encode: UntypedEncoder = /* @__PURE__ */ untypedEncoder(writeDate);
 
-function textOf(value: unknown): string {
-  if (Array.isArray(value)) return writeArray(value, textOf);
-  if (isDate(value)) return writeDate(value);
-  return isOwnWriter(value) ? textOf(value.toPostgres(encode)) : parameterText(value);
-}
+/** The encoder for `timestamp: "utc"`. */
+export const encodeInUtc: UntypedEncoder = /* @__PURE__ */ untypedEncoder(writeInstant);
 
-/** Whether the object serializes itself with `toPostgres`, by the convention of `pg`. */
-function isOwnWriter(value: unknown): value is { toPostgres(write: typeof encode): unknown } {
-  return typeof value === "object" && value !== null && "toPostgres" in value &&
-    typeof value.toPostgres === "function";
+/** The parsers for `timestamp: "utc"`. `others` parses the types that are no dates. */
+export function typesInUtc(others: PgTypes | undefined): PgTypes {
+  const inUtc = decodersWith(zoneDecoders("utc"));
+  return {
+    getTypeParser: (type, format) =>
+      ([DATE, TIMESTAMP].includes(ELEMENT_TYPES.get(type) ?? type)
+        ? inUtc[type]
+        : others?.getTypeParser(type, format) ?? PG_PARSERS[type]) ?? String,
+  };
 }

@@ -6,12 +6,13 @@
  */
 
 import type { Field, Row, RowMode } from "../../../src/model/result.ts";
-import { isPackedColumn } from "../../../src/model/packed-column.ts";
-import { decodersWith } from "./codecs.ts";
+import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
 import { newRow, setColumn } from "./set-column.ts";
-import { parameterText } from "./value-text.ts";
+import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 
-const PARSERS = decodersWith({});
+/** By the option `timestamp`; created at their first use. */
+const PARSERS: Record<string, Decoders> = {};
 
 /** Validates raw rows, and returns them undecoded. Throws unless each row has one string or null per column. */
 export function textsOf(fields: readonly Field[], rows: readonly (readonly unknown[])[]): Row[] {
@@ -32,8 +33,11 @@ export function decode(
   fields: readonly Field[],
   rows: readonly (readonly unknown[])[],
   rowMode?: RowMode,
+  zone?: TimestampZone,
 ): Row[] {
-  const columns = fields.map(({ name, type }) => ({ name, parse: PARSERS[type] }));
+  const parsers = PARSERS[zone ?? ""] ??= decodersWith(zone ? zoneDecoders(zone) : {});
+  if (zone === undefined) { for (const { type } of fields) noteColumn(type); }
+  const columns = fields.map(({ name, type }) => ({ name, parse: parsers[type] }));
   return textsOf(fields, rows).map((texts) => {
     const row = newRow(rowMode);
     for (const [i, { name, parse }] of columns.entries()) {
@@ -44,14 +48,10 @@ export function decode(
   });
 }
 
-/**
- * Encodes a parameter as text, without knowing its PostgreSQL type. Even for a `json` column, an array therefore
- * becomes a PostgreSQL array literal, and a string is sent unchanged for the server to parse. Throws a `TypeError` for
- * a value that cannot be encoded.
- */
-export function encode(value: unknown): string | null {
-  if (value === null) return null;
-  if (value === undefined) throw new TypeError("Undefined values are not allowed");
-  if (isPackedColumn(value)) return JSON.stringify(value[1].map(encode));
-  return parameterText(value);
+/** The encoder of parameters. Without a zone, a `Date` is written in UTC. */
+export function encoderIn(zone: TimestampZone | undefined): UntypedEncoder {
+  return untypedEncoder((date) => {
+    if (zone === undefined) noteDate(date, "UTC");
+    return writeIn(zone, date);
+  });
 }

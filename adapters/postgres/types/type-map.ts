@@ -9,9 +9,21 @@ import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import type { BindValue } from "../protocol/frontend.ts";
 import { arrayCodec, BUILT_IN, type Codec, dateCodecs, readBytea } from "./codecs.ts";
 import type { OutputSettings } from "./date-styles.ts";
-import { BYTEA, ELEMENT_TYPES, isInteger, isUserDefinedType, TIMESTAMPTZ } from "./type-oids.ts";
+import { domainEncoder } from "./domains.ts";
+import { isDate } from "./is-date.ts";
+import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
+import {
+  BYTEA,
+  DATE,
+  ELEMENT_TYPES,
+  isInteger,
+  isUserDefinedType,
+  TIMESTAMP,
+  TIMESTAMPTZ,
+} from "./type-oids.ts";
 import { isAssignable, typeHint, unwrapped } from "./typed-value.ts";
-import { bytesIn, knownText, parameterText, textOfBytes } from "./value-text.ts";
+import { UserDefinedTypes } from "./user-defined-types.ts";
+import { bytesIn, knownText, textOfBytes, valueText, withToPostgres } from "./value-text.ts";
 
 // oxlint-disable typescript/no-explicit-any -- as in postgres.js, users declare the types
 /** A custom parser and serializer, in the format of postgres.js (for example `postgres.BigInt`). */
@@ -32,15 +44,34 @@ const GEOMETRIC: ReadonlySet<number> = new Set([600, 601, 602, 603, 604, 628, 71
 
 const BUFFER: Codec = {
   decodeText: (text) => readBytea(text, Buffer),
-  // `Buffer.from` accepts a string or an array of bytes, and throws for other values.
-  encode: (value) => `\\x${Buffer.from(value as string).toString("hex")}`,
+  encode: withToPostgres((value) => `\\x${bufferOf(value).toString("hex")}`),
 };
+
+function bufferOf(value: unknown): Buffer {
+  if (ArrayBuffer.isView(value)) {
+    return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  }
+  // `Buffer.from` throws for most other values, but makes a byte of any element of a list.
+  const buffer = Buffer.from(value as string);
+  const list = value as ArrayLike<unknown>;
+  if (typeof value === "string" || value instanceof String || list.length === undefined) {
+    return buffer;
+  }
+  const isByte = (byte: number, i: number): boolean =>
+    list[i] === byte || list[i] === `${byte}` || list[i] === (byte << 24 >> 24);
+  if (buffer.length === list.length && buffer.every(isByte)) return buffer;
+  throw new TypeError("An array for bytea holds whole numbers from 0 to 255");
+}
 
 /** Maps type OIDs to codecs. */
 export class TypeMap {
   /** Whether the option `types` defines any codec. If so, the driver cannot predict how a value will be encoded. */
   readonly isCustom: boolean;
   readonly settings: OutputSettings;
+  readonly ownTypes: UserDefinedTypes;
+  /** The option `timestamp`. */
+  readonly zone: TimestampZone | undefined;
+  readonly #types: Readonly<Record<string, CustomType>>;
   readonly #codecs: Map<number, Codec>;
   readonly #custom = new Map<number, Codec>();
   /**
@@ -49,17 +80,33 @@ export class TypeMap {
    */
   #previousType = 0;
 
-  constructor(types: Readonly<Record<string, CustomType>>, settings: OutputSettings) {
+  constructor(
+    types: Readonly<Record<string, CustomType>>,
+    settings: OutputSettings,
+    zone?: TimestampZone,
+    ownTypes: UserDefinedTypes = new UserDefinedTypes(),
+  ) {
+    this.#types = types;
+    this.zone = zone;
+    this.ownTypes = ownTypes;
     this.settings = settings;
-    this.#codecs = new Map([...BUILT_IN, ...dateCodecs(settings), [BYTEA, BUFFER]]);
+    this.#codecs = new Map([...BUILT_IN, ...dateCodecs(settings, zone), [BYTEA, BUFFER]]);
     for (const { to, from, parse, serialize } of Object.values(types)) {
       // In untyped JavaScript, `from` may be a single number or missing, and either function may be missing.
       const read = [from].flat().filter(Boolean).map(Number);
       for (const type of read) this.#override(type, { decodeText: parse });
       if (typeof serialize !== "function") continue;
-      for (const type of [Number(to), ...read]) this.#override(type, { encode: serialize });
+      const encode = (value: unknown): string => asText(serialize(value));
+      for (const type of [Number(to), ...read]) this.#override(type, { encode });
     }
     this.isCustom = this.#custom.size > 0;
+    // The readers in `rows/` know only the default zones, and leave an overridden type to its codec.
+    if (zone !== undefined) this.#override(zone === "utc" ? TIMESTAMP : DATE, {});
+  }
+
+  /** The same codecs over another cache of user-defined types. */
+  with(ownTypes: UserDefinedTypes): TypeMap {
+    return new TypeMap(this.#types, this.settings, this.zone, ownTypes);
   }
 
   /** Returns `undefined` for a type that is read and written as a plain string. */
@@ -75,7 +122,38 @@ export class TypeMap {
 
   /** Whether the built-in codec is in use. */
   isBuiltIn(type: number): boolean {
-    return !this.isCustom || !this.#custom.has(type);
+    return this.#custom.size === 0 || !this.#custom.has(type);
+  }
+
+  /** Whether the value is an array that becomes one text for this type. */
+  joinsArray(value: unknown, type: number): boolean {
+    return Array.isArray(value) && !ELEMENT_TYPES.has(type) &&
+      this.ownTypes.resolve(type).isText === true;
+  }
+
+  /** The next type to look up before values of `type` can be encoded. A user's serializer needs none. */
+  missingFor(type: number): number | undefined {
+    return this.#custom.get(type)?.encode ? undefined : this.ownTypes.missingFor(type);
+  }
+
+  /** With the option `timestamp`, a `Date` becomes a text, which the server does not cast in the session's zone. */
+  inZone(value: unknown): unknown {
+    const isConverted = this.zone !== undefined && isDate(value) && !Number.isNaN(value.getTime());
+    return isConverted ? writeIn(this.zone, value) : value;
+  }
+
+  /** Notes a column's type for the warning in `timestamp-zone.ts`. */
+  noteColumn(type: number): void {
+    if (this.zone === undefined && this.isBuiltIn(TIMESTAMP)) noteColumn(type);
+  }
+
+  /** Notes a parameter for the same warning. The dates of an array are stored in UTC, and others in `sessionZone`. */
+  noteParameter(value: unknown, type: number, sessionZone?: string): void {
+    const isList = Array.isArray(value) && ELEMENT_TYPES.get(type) === TIMESTAMP;
+    const date: unknown = isList ? value.find(isDate) : value;
+    if (!isDate(date) || this.zone !== undefined || !this.isBuiltIn(TIMESTAMP)) return;
+    noteDate(date, isList ? "UTC" : sessionZone ?? this.settings.timeZone);
+    if (type !== TIMESTAMPTZ) noteColumn(type);
   }
 
   /** Encodes a parameter for `type` (0 if unknown). Must be called in parameter order. Throws if a codec throws. */
@@ -98,15 +176,18 @@ export class TypeMap {
     if (value === undefined) throw new TypeError("Undefined values are not allowed");
     // The server infers the type of a bigint beyond 64 bits. Encoding it as a string keeps its digits for any type.
     const isHuge = typeof value === "bigint" && typeHint(value) === 0;
-    if (isHuge && this.isBuiltIn(type)) return this.encode(String(value), type);
+    if (isHuge && this.isBuiltIn(type) && !isUserDefinedType(type)) {
+      return this.encode(String(value), type);
+    }
     const encode = this.codecOf(type)?.encode;
-    // A user-defined type may be a domain over bytea, so bytes are encoded as hex.
-    if (isUserDefinedType(type)) return asText((encode ?? parameterText)(value));
+    if (isUserDefinedType(type)) {
+      return (encode ?? domainEncoder(type, this.ownTypes, this.#codecs))(value);
+    }
     const bytes = typeof value === "object" ? bytesIn(value) : undefined;
     if (bytes !== undefined && type !== BYTEA) return textOfBytes(bytes);
     // Send bytes in the binary format: hex would be twice as long.
     if (bytes !== undefined && encode === BUFFER.encode) return bytes;
-    if (encode !== undefined) return asText(encode(bytes ?? value));
+    if (encode !== undefined) return encode(bytes ?? value);
     return Array.isArray(value) && GEOMETRIC.has(type) ? String(value) : knownText(value);
   }
 
@@ -117,7 +198,8 @@ export class TypeMap {
   #encodeColumn(values: readonly unknown[], type: number): string {
     const mayMissCodec = type === 0 &&
       [...this.#custom].some(([oid, { encode }]) => isUserDefinedType(oid) && encode !== undefined);
-    const texts = values.map((value) => {
+    const texts = values.map((given) => {
+      const value = this.inZone(given);
       if (unwrapped(value) === null) return null;
       const hint = typeHint(value);
       if (hint === 0 && mayMissCodec) {
@@ -129,7 +211,9 @@ export class TypeMap {
         throw new TypeError("A boolean, a bigint or a Date does not fit the type of its column");
       }
       if (typeof value === "boolean") return String(value);
-      const text = parameterText(this.encode(value, hint === BYTEA ? type || hint : hint || type));
+      if (type === TIMESTAMP) this.noteParameter(value, type);
+      const encoded = this.encode(value, hint === BYTEA ? type || hint : hint || type);
+      const text = encoded === null ? null : valueText(encoded);
       return hint === TIMESTAMPTZ && type !== hint ? [text] : text;
     });
     this.#previousType = 0;

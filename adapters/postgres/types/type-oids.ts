@@ -14,6 +14,8 @@ export const DATE = 1082;
 export const TIMESTAMP = 1114;
 export const TIMESTAMPTZ = 1184;
 export const DATE_TYPES: readonly number[] = [DATE, TIMESTAMP, TIMESTAMPTZ];
+/** name, text, bpchar, varchar: a column of these types takes a value of any type. */
+export const STRING_TYPES: readonly number[] = [19, 25, 1042, 1043];
 
 /** Whether it is int4, int8 or int2. */
 export function isInteger(type: number): boolean {

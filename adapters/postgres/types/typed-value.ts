@@ -12,6 +12,7 @@ import {
   INT8,
   isUserDefinedType,
   JSONB,
+  STRING_TYPES,
   TIMESTAMPTZ,
 } from "./type-oids.ts";
 import { isDate } from "./is-date.ts";
@@ -36,9 +37,6 @@ export function typeHint(value: unknown): number {
   if (array === undefined) return type;
   return [...ELEMENT_TYPES].find(([, element]) => element === type)?.[0] ?? array[type] ?? type;
 }
-
-/** name, text, bpchar, varchar: a column of these types takes a value of any type. */
-const STRING_TYPES: readonly number[] = [19, 25, 1042, 1043];
 
 /** Whether PostgreSQL may have an assignment cast from `hint` to a column's `type` (`pg_cast.dat`); 0 means unknown. */
 export function isAssignable(hint: number, type: number): boolean {

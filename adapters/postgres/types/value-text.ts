@@ -4,21 +4,48 @@
  * @module
  */
 
+import { flawless, hasMethod, jsonOf } from "../../../src/model/parameter-rule.ts";
 import { writeArray } from "./arrays.ts";
 import { writeInstant } from "./dates.ts";
 import { isDate } from "./is-date.ts";
 
-/** Encodes for an unknown type: an array as a PostgreSQL array (never JSON), and bytes as `bytea`. */
-export function parameterText(value: unknown): string {
-  return Array.isArray(value) ? writeArray(value, valueText) : valueText(value);
+/** Returns a value's text, or `null` for NULL. Throws if the value would not arrive whole. */
+export type Encoder = (value: unknown) => string | null;
+
+/** Lets an object encode itself with `toPostgres`, by the convention of `pg`: a string from it is sent unchanged. */
+export function withToPostgres(encode: Encoder): Encoder {
+  const asText: Encoder = (own) =>
+    own === null || own === undefined ? null : typeof own === "string" ? own : whole(own);
+  const whole: Encoder = (value) =>
+    typeof value === "object" && hasMethod(value, "toPostgres") && !Array.isArray(value) &&
+      !isDate(value)
+      ? asText(flawless(value.toPostgres(asText)))
+      : encode(value);
+  return whole;
 }
 
+/** Encodes for an unknown type: an array as a PostgreSQL array (never JSON), and bytes as `bytea`. */
+export const parameterText: Encoder = /* @__PURE__ */ withToPostgres((value) =>
+  Array.isArray(value) ? writeArray(value, parameterText) : valueText(value)
+);
+
 /** Encodes for a built-in type other than `bytea`. Bytes are treated as UTF-8 text. */
-export function knownText(value: unknown): string {
-  if (typeof value === "string") return value;
+export function knownText(value: unknown): string | null {
+  return typeof value === "object" ? knownObjectText(value) : valueText(value);
+}
+
+const knownObjectText = /* @__PURE__ */ withToPostgres((value) => {
   if (Array.isArray(value)) return writeArray(value, knownText);
   const bytes = bytesIn(value);
   return bytes === undefined ? valueText(value) : textOfBytes(bytes);
+});
+
+/** Returns the string to which a value was coerced. Throws a `TypeError` if that says nothing of the value. */
+export function coerced(text: string): string {
+  if (!text.startsWith("[object ")) return flawless(text);
+  throw new TypeError(
+    "This object has no text for the type: convert it, a Set to an array for example",
+  );
 }
 
 /** Encodes a value that is neither null nor an array. Throws a `TypeError` if it has no text form. */
@@ -77,16 +104,12 @@ function ownText(value: object): string | undefined {
   if (typeof (value as { readonly toString?: unknown }).toString !== "function") return undefined;
   // oxlint-disable-next-line typescript/no-base-to-string -- the default result is detected below
   const text = String(value);
-  return text.startsWith("[object ") ? undefined : text;
+  return text.startsWith("[object ") ? undefined : flawless(text);
 }
 
-function jsonOf(value: object): string {
-  const text: string | undefined = JSON.stringify(value);
-  if (text === undefined) throw new TypeError("A parameter cannot be written as JSON");
-  return text;
-}
-
-function hexOf(bytes: Uint8Array): string {
+/** The bytes of any typed array in the hex format of `bytea`. */
+export function hexOf({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
+  const bytes = new Uint8Array(buffer, byteOffset, byteLength);
   let text = "\\x";
   for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
   return text;

@@ -10,6 +10,7 @@
 
 import { UsageError } from "../../errors.ts";
 import { packColumn } from "../../model/packed-column.ts";
+import { hasMethod } from "../../model/parameter-rule.ts";
 import { tokenize } from "../lexer.ts";
 import { isWord } from "../span.ts";
 import { EMPTY, identifier, join, raw } from "./compose.ts";
@@ -166,8 +167,6 @@ function storedValue({ name, typedNull, values }: Column): SqlFragment {
 }
 
 function stringifiesAsNull(value: unknown): boolean {
-  if (!takesColumnType(value)) return false;
-  const own = value as { toJSON?: () => unknown }; // a number or an object
-  const json = typeof own.toJSON === "function" ? own.toJSON() : value;
-  return json === null || (typeof json === "number" && !Number.isFinite(json));
+  if (hasMethod(value, "toJSON")) return takesColumnType(value) && value.toJSON() === null;
+  return hasMethod(value, "toPostgres") && value.toPostgres(String) === "null";
 }

@@ -5,13 +5,8 @@
  */
 
 import { UsageError } from "../../errors.ts";
+import { FRAGMENT } from "../../model/parameter-rule.ts";
 import type { Dialect } from "../../model/statement.ts";
-
-/**
- * Marks fragments. Two copies of the package recognise each other's by it, and nothing parsed from JSON can
- * have it.
- */
-const FRAGMENT: symbol = Symbol.for("holdfast.sql");
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
 export interface SqlFragment {

@@ -5,6 +5,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
+import { jsonOf } from "../../model/parameter-rule.ts";
 import { bulkInsert } from "./bulk-insert.ts";
 import { identifier, join, raw, withRewrite } from "./compose.ts";
 import { fragment, isSqlFragment, type SqlFragment, template as sql } from "./fragment.ts";
@@ -109,10 +110,10 @@ function refuseLongNames(columns: readonly string[]): void {
 /** As a parameter for MySQL an array is a list of values. As the value of one column it can only be JSON. */
 function forMysql(value: unknown): unknown {
   try {
-    return Array.isArray(value) ? JSON.stringify(value) : value;
+    return Array.isArray(value) ? jsonOf(value) : value;
   } catch {
     throw new UsageError(
-      "An array for a MySQL column is sent as JSON, which holds no bigint and no circular reference",
+      "An array for a MySQL column is sent as JSON, which holds only plain data: no bigint, NaN, Map, Set, promise, fragment or circular reference",
     );
   }
 }

@@ -69,7 +69,7 @@ describe.skipIf(missing)(`on a real server ${missing ?? ""}`, () => {
     const sql = postgresjs();
     for (const value of [sql`now()`, sql("name"), [Promise.resolve(1)]]) {
       await expect(rowsOf({}, "select $1::text", value)).rejects.toThrow(
-        "Parameter 1 is a function, a symbol or a promise",
+        "Parameter 1 contains a promise",
       );
     }
     await expect(rowsOf({}, "select $1::int, $2::jsonb", 1, { a: 1n })).rejects.toThrow(

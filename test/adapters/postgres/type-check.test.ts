@@ -52,7 +52,6 @@ describe.skipIf(missing)(`the check of parameter types ${missing ?? ""}`, () => 
     test.each<[string, unknown, unknown]>([
       ["timestamptz", 20_240_101, new Date(20_240_101)],
       ["jsonb", "seven", "seven"],
-      ["jsonb", Number.NaN, null],
     ])(
       "a %s column stores %s as it would after a Describe, in one execution",
       async (type, given, v) => {

@@ -5,6 +5,7 @@
  */
 
 import { MAX_CACHED_TEXT, TextCache } from "../../../../src/model/text-cache.ts";
+import { listItems } from "./in-lists.ts";
 import { columnValues } from "./column-values.ts";
 import {
   type Argument,
@@ -36,6 +37,7 @@ export class TextFacts {
    */
   readonly #settings: readonly Argument[];
   #hasTimeLiteral: boolean | undefined;
+  #listItems: ReadonlyMap<number, number> | undefined;
   #columnValues: ReadonlySet<number> | undefined;
 
   constructor(text: string) {
@@ -68,6 +70,10 @@ export class TextFacts {
    */
   get hasTimeLiteral(): boolean {
     return this.#hasTimeLiteral ??= hasTimeLiteral(this.#text);
+  }
+
+  get listItems(): ReadonlyMap<number, number> {
+    return this.#listItems ??= listItems(this.#text);
   }
 
   get columnValues(): ReadonlySet<number> {

@@ -10,6 +10,8 @@ export interface Token {
   readonly kind: "plain" | "quoted" | "string" | "escaped";
   /** A lowercased word, a parameter, a punctuation character, or the content between quotes. */
   readonly text: string;
+  /** The offset after a plain token. */
+  readonly end?: number;
 }
 
 const NEXT =
@@ -37,7 +39,9 @@ export function tokenize(text: string): readonly Token[] {
       else tokens.push({ kind: found === quote ? "string" : "escaped", text: inside });
       // A doubled quote is an escaped quote.
       if (quote === "'" && text[at] === "'") tokens.push(withQuote(tokens.pop()));
-    } else if (!/^(?:\s|--)/.test(found)) tokens.push({ kind: "plain", text: found.toLowerCase() });
+    } else if (!/^(?:\s|--)/.test(found)) {
+      tokens.push({ kind: "plain", text: found.toLowerCase(), end: at });
+    }
   }
   return tokens;
 }

@@ -9,8 +9,10 @@
 import { MAX_CACHED_TEXT } from "../../../../src/model/text-cache.ts";
 import { copyRefused, unencodable } from "../../protocol/failure.ts";
 import type { BindValue } from "../../protocol/frontend.ts";
+import { typesToLookUp } from "../../types/domains.ts";
+import { ARRAY_IN_LIST } from "../sql/in-lists.ts";
 import type { TypeMap } from "../../types/type-map.ts";
-import { BYTEA } from "../../types/type-oids.ts";
+import { BYTEA, isUserDefinedType } from "../../types/type-oids.ts";
 import { typeHint } from "../../types/typed-value.ts";
 import type { SessionStatus } from "../session-status.ts";
 import { normalise } from "../sql/normalise.ts";
@@ -59,15 +61,44 @@ export function planStep(
   isDescribed = false,
 ): Plan {
   const statement = isDescribed ? step.plan?.statement : undefined;
-  const plan = statement === undefined ? choose(step, context, risk) : asDescribed(statement);
+  if (context.types.zone !== undefined) step.params = datesAsTexts(step, context);
+  let plan = statement === undefined ? choose(step, context, risk) : asDescribed(statement);
+  if (
+    !isDescribed && plan.statement && needsLookup(step, plan.statement, context, risk !== "none")
+  ) {
+    // `Run` looks up the types that a Describe reports.
+    const { facts, statement: fresh, declared } = withoutTypes(
+      step,
+      plan.statement.key,
+      context,
+      "none",
+    );
+    plan = new Plan("describe", "certain", facts, fresh).declaring(declared);
+  }
   if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
   else {
-    const checked = withCheck(step, plan, context);
+    const checked = withCheck(step, plan, context, risk);
     if (checked !== undefined) return step.plan = checked;
     step.values = [];
   }
   return step.plan = plan;
+}
+
+function datesAsTexts({ params }: Step, { types }: PlanningContext): unknown[] {
+  return params.map((value) => types.inZone(value));
+}
+
+/** Whether a value's encoding depends on a user-defined type that is not looked up yet. */
+function needsLookup(
+  { params, options: { raw } }: Step,
+  { description: { types } }: Statement,
+  { types: map }: PlanningContext,
+  mayFail: boolean,
+): boolean {
+  return types.some(isUserDefinedType) &&
+    typesToLookUp(map, types, params, { raw, mayFail: mayFail && !map.ownTypes.hasFailedGuess })
+        .length > 0;
 }
 
 /**
@@ -78,6 +109,7 @@ function withCheck(
   step: Step,
   { statement, declared }: Plan,
   context: PlanningContext,
+  risk: Risk,
 ): Plan | undefined {
   const { params, options: { prepare, mayStay, raw = false } } = step;
   const { status, descriptions, types, cache, now } = context;
@@ -95,11 +127,19 @@ function withCheck(
   }
   const description = { ...statement.description, types: cached?.types ?? declared };
   const assumed = new Statement(statement.key, description);
+  if (needsLookup(step, assumed, context, true)) return undefined;
+  // Where a rejected Bind cannot be repeated, the check has to find a domain over JSON.
+  const plainStrings = risk !== "none" || raw
+    ? []
+    : description.types.flatMap((type, i) =>
+      typeof params[i] === "string" && (isGuessed || types.ownTypes.isNew(type)) ? i : []
+    );
   assumed.normalKey = statement.normalKey;
   const plan = new Plan("checked", "certain", description.facts, assumed);
   plan.check = {
     name: cache.newName(),
     expected: description.types,
+    plainStrings,
     ...(isGuessed && { excluded: params.map((value) => typesAgainstGuess(value, raw)) }),
   };
   try {
@@ -264,14 +304,25 @@ function withoutTypes(
 }
 
 /** Encodes the parameters. The strings of a `raw` statement, and bytes without a description, are sent unchanged. */
-function encode({ params, options }: Step, { statement }: Plan, map: TypeMap): BindValue[] {
+function encode({ params, options }: Step, { statement, facts }: Plan, map: TypeMap): BindValue[] {
   const types = statement?.description.types;
   const values = params.slice();
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
     if (typeof value === "string" ? options.raw : !types && value instanceof Uint8Array) continue;
     try {
-      const encoded = map.encode(value, types?.[i] ?? 0);
+      const type = types?.[i] ?? 0;
+      if (typeof value === "object" && value !== null) {
+        if (map.joinsArray(value, type) && facts.listItems.has(i)) {
+          throw new TypeError(ARRAY_IN_LIST);
+        }
+        map.noteParameter(
+          value,
+          type,
+          options.settings?.entries.find(([name]) => name === "timezone")?.[1],
+        );
+      }
+      const encoded = map.encode(value, type);
       if (encoded !== value) values[i] = encoded;
     } catch (error) {
       throw unencodable(i, error);

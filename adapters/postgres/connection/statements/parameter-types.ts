@@ -10,6 +10,7 @@
  * @module
  */
 
+import { isJsDateText } from "../../types/date-texts.ts";
 import { isDate } from "../../types/is-date.ts";
 import {
   BOOL,
@@ -107,7 +108,7 @@ export function declaredTypes(
  */
 export function canBeGuessed(value: unknown, mayRunAgain: boolean): boolean {
   return typeof value === "string"
-    ? !DEPENDS_ON_TYPE.test(value)
+    ? !dependsOnType(value)
     : typeof value === "number" && mayRunAgain;
 }
 
@@ -219,7 +220,7 @@ function declaredFor(value: unknown, type: number, raw: boolean): number | undef
 function declaredForText(value: string, type: number): number | undefined {
   if (type === TEXT || type === VARCHAR) return type;
   if (isNumber(type)) return isPlainNumber(value, type) ? type : undefined;
-  return isJson(type) || type === BYTEA || DEPENDS_ON_TYPE.test(value) ? undefined : 0;
+  return isJson(type) || type === BYTEA || dependsOnType(value) ? undefined : 0;
 }
 
 function declaredForArray(items: readonly unknown[], type: number): number | undefined {
@@ -239,6 +240,10 @@ function declaredForArray(items: readonly unknown[], type: number): number | und
   return declared;
 }
 
+function dependsOnType(value: string): boolean {
+  return DEPENDS_ON_TYPE.test(value) || isJsDateText(value);
+}
+
 function isNumber(type: number): boolean {
   return INTEGER_RANGES.has(type) || type === NUMERIC || type === FLOAT8 || type === FLOAT4;
 }
@@ -255,5 +260,5 @@ function isPlainNumber(value: string, type: number): boolean {
 /** Whether the value is a plain object. A class instance may have its own `toString`. */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+  return (prototype === Object.prototype || prototype === null) && !("toPostgres" in value);
 }

@@ -61,6 +61,8 @@ export interface TypeCheck {
   /** The types that each parameter must not have. If absent, the types must equal `expected`. */
   readonly excluded?: readonly (readonly number[])[];
   readonly expected: readonly number[];
+  /** The indexes of the parameters that must not be a domain over JSON. */
+  readonly plainStrings: readonly number[];
 }
 
 /** How one step is sent. */

@@ -19,6 +19,7 @@ import {
   serverFailure,
   unreadable,
 } from "../../protocol/failure.ts";
+import { typesToLookUp } from "../../types/domains.ts";
 import { typeQuery } from "../../types/user-defined-types.ts";
 import type { Request } from "../pipeline.ts";
 import { COMMAND, decodeDeferred, INTERNAL_QUERY, Step } from "../step.ts";
@@ -168,6 +169,21 @@ export class Run implements Request {
   }
 
   #sendDescribed(step: Step): void {
+    const { types, ownTypes } = this.#sender;
+    const mayFail = this.#risk() !== "none" && !ownTypes.hasFailedGuess;
+    const unknown = typesToLookUp(types, step.types ?? [], step.params, {
+      raw: step.options.raw,
+      mayFail,
+    });
+    if (unknown.length > 0) {
+      return this.#lookUp(
+        unknown,
+        (refusal) =>
+          refusal && unknown.some((type) => ownTypes.isNew(type))
+            ? this.#finish(refusal)
+            : this.#sendDescribed(step),
+      );
+    }
     try {
       this.#sender.plan(step, "none", true);
     } catch (failure) {
@@ -201,7 +217,7 @@ export class Run implements Request {
    * array, so that the first result is decoded like later ones. If the server refuses, such arrays stay strings.
    */
   #finish(failure: Failure | undefined): void {
-    const { ownTypes, pipeline } = this.#sender;
+    const { pipeline } = this.#sender;
     let isDeferred = false;
     for (let at = 0; at < this.next; at++) isDeferred ||= this.steps[at]?.hasDeferred === true;
     if (!isDeferred) return this.#settle(failure, this.next);
@@ -214,15 +230,20 @@ export class Run implements Request {
     if (pipeline.last !== undefined && pipeline.state === "open") {
       return isRead ? this.#settle(readAgain(), 0) : this.#decode(failure);
     }
+    // Outside a transaction the statement is committed and must not run again, so its rows are decoded in any case.
+    this.#lookUp(types, () => this.#decode(failure));
+  }
+
+  #lookUp(types: readonly number[], then: (refusal: Failure | undefined) => void): void {
+    const { ownTypes, pipeline } = this.#sender;
     runInternalQuery(this.#sender, typeQuery(types), (refusal, rows) => {
       if (refusal === undefined) ownTypes.learn(types, rows);
       else if (refusal.connection === "usable" && isUnsupportedOrForbidden(refusal.code)) {
         ownTypes.disableLookups();
       }
-      // A failed type query aborts an open transaction, so the run fails. Outside a transaction the statement is
-      // already committed and must not run again, so its rows are decoded without the lookup.
+      // A failed type query aborts an open transaction, so the run fails.
       if (refusal !== undefined && pipeline.inTransaction) this.#abandon(refusal);
-      else this.#decode(failure);
+      else then(refusal);
     });
     pipeline.writes.flush();
   }

@@ -15,6 +15,7 @@ import type { BindValue } from "../../protocol/frontend.ts";
 import { parameterProblem, textProblem } from "../../protocol/unsendable.ts";
 import { SHOW_FLOAT_DIGITS } from "../../types/rows/float-digits.ts";
 import type { TypeMap } from "../../types/type-map.ts";
+import { isUserDefinedType } from "../../types/type-oids.ts";
 import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
 import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
@@ -259,6 +260,18 @@ export class StatementSender implements PlanningContext {
     error: ServerFields | undefined,
   ): TypeStaleness {
     const { params, types, isBound, options: { raw = false } } = step;
+    // "invalid input syntax": a string may have been sent unquoted for a domain over JSON.
+    if (error?.code === "22P02" && !isBound && !raw) {
+      const isGuess = basis === "guessed" || mode === "checked";
+      const isSuspect = (types ?? statement?.description.types)?.some((type, i) =>
+        typeof params[i] === "string" &&
+        (isGuess ? isUserDefinedType(type) : this.types.missingFor(type) !== undefined)
+      );
+      if (isSuspect === true) {
+        this.ownTypes.hasFailedGuess = true;
+        return "perhaps";
+      }
+    }
     if (basis === "certain" || statement === undefined) return "none";
     if (basis === "guessed") {
       const isWrong = types !== undefined && isGuessWrong(statement.description, params, raw);

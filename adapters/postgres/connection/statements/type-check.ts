@@ -12,6 +12,7 @@ import { Failure } from "../../../../src/model/failure.ts";
 import { mayBeRefusal } from "../../admin/refusals.ts";
 import { serverFailure } from "../../protocol/failure.ts";
 import type { MessageWriter } from "../../protocol/frontend.ts";
+import { isUserDefinedType } from "../../types/type-oids.ts";
 import type { Pipeline } from "../pipeline.ts";
 import { INTERNAL_QUERY, Step } from "../step.ts";
 import type { TypeCheck } from "./plan.ts";
@@ -26,6 +27,8 @@ export const MAX_CHECKED_STATEMENTS = 512;
  */
 export const MAX_CHECKS = 16;
 
+/** `json_out` and `jsonb_out` (`pg_proc.dat`). A domain has the output function of its base type. */
+const JSON_OUTPUTS = "322, 3804";
 const SAVEPOINT = "savepoint holdfast_type_check";
 /** A failed check casts this text to an integer, so that the server's log explains the error. */
 const MISMATCH =
@@ -37,11 +40,17 @@ export function writeCheck(
   check: TypeCheck,
   inTransaction: boolean,
 ): number {
-  const { name, expected, excluded } = check;
+  const { name, expected, excluded, plainStrings } = check;
   const conditions =
     excluded?.flatMap((types, i) =>
       types.length === 0 ? [] : `parameter_types[${i + 1}]::oid <> all ('{${types.join()}}')`
     ) ?? [`parameter_types::oid[] = '{${expected.join()}}'`];
+  if (plainStrings.length > 0) {
+    const types = plainStrings.map((i) => `parameter_types[${i + 1}]::oid`).join();
+    conditions.push(
+      `not exists (select from pg_catalog.pg_type where oid in (${types}) and typoutput::oid in (${JSON_OUTPUTS}))`,
+    );
+  }
   // Calls the function behind the view `pg_prepared_statements`, because access to the view may be revoked.
   const query = `select ('${MISMATCH}: ' || count(*))::int from pg_catalog.pg_prepared_statement()
     where ${[`name = '${name}'`, ...conditions].join(" and ")} having count(*) = 0`;
@@ -58,7 +67,8 @@ export function hasCheckFailed(step: Step, failure: Failure, { inTransaction }: 
 
 /** Whether the actual parameter types explain why the check failed. */
 export function isMismatch({ plan, types = [] }: Step): boolean {
-  const { expected = [], excluded } = plan?.check ?? {};
+  const { expected = [], excluded, plainStrings = [] } = plan?.check ?? {};
+  if (plainStrings.some((i) => isUserDefinedType(types[i] ?? 0))) return true;
   if (excluded !== undefined) return types.some((type, i) => excluded[i]?.includes(type));
   return types.join() !== expected.join();
 }

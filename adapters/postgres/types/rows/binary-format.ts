@@ -29,10 +29,15 @@ const READERS: ReadonlyMap<number, ValueReader> = new Map<number, ValueReader>([
   [BYTEA, readBytes],
   [23, readInt4],
   [2950, readUuid],
-  // PostgreSQL sends infinity as the largest integer. The result is an invalid `Date`, as with the text format.
-  [DATE, (bytes, from, to) => new Date((readInt4(bytes, from, to) + EPOCH_DAYS) * DAY_MS)],
+  [DATE, (bytes, from, to) => {
+    const days = readInt4(bytes, from, to);
+    return infinityOf(days) ?? new Date((days + EPOCH_DAYS) * DAY_MS);
+  }],
   [TIMESTAMP, readTimestamp],
-  [TIMESTAMPTZ, (bytes, from, to) => new Date(readMs(bytes, from, to))],
+  [TIMESTAMPTZ, (bytes, from, to) => {
+    const ms = readMs(bytes, from, to);
+    return Number.isFinite(ms) ? new Date(ms) : ms;
+  }],
 ]);
 
 /** Returns `undefined` if the type should be requested as text. */
@@ -71,12 +76,18 @@ function readBytes(bytes: Buffer, from: number, to: number): Buffer {
 function readMs(bytes: Buffer, from: number, to: number): number {
   if (to !== from + 8) throw malformed();
   const high = int32At(bytes, from), low = int32At(bytes, from + 4) >>> 0;
-  return high * 4_294_967 + Math.floor((high * 296 + low) / 1000) + EPOCH_DAYS * DAY_MS;
+  return infinityOf(high) ??
+    high * 4_294_967 + Math.floor((high * 296 + low) / 1000) + EPOCH_DAYS * DAY_MS;
 }
 
-function readTimestamp(bytes: Buffer, from: number, to: number): Date {
+/** Only the infinite dates and timestamps begin with the largest or smallest 32-bit integer (`timestamp.h`). */
+function infinityOf(high: number): number | undefined {
+  return high === 2_147_483_647 || high === -2_147_483_648 ? high * Infinity : undefined;
+}
+
+function readTimestamp(bytes: Buffer, from: number, to: number): Date | number {
   const ms = readMs(bytes, from, to), days = Math.floor(ms / DAY_MS);
-  return localDate(days, ms - days * DAY_MS);
+  return Number.isFinite(ms) ? localDate(days, ms - days * DAY_MS) : ms;
 }
 
 /** The layout (`array_send`): dimension count, flags, element type; size and lower bound per dimension; elements. */

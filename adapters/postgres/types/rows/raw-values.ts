@@ -6,7 +6,6 @@
  * @module
  */
 
-import { int32At } from "../../protocol/backend.ts";
 import {
   BOOL,
   BYTEA,
@@ -26,13 +25,11 @@ import type { ValueReader } from "./text-format.ts";
  */
 const SAME_TYPES: readonly number[] = [BOOL, 21, 23, 25, 26, 700, 701, 1043, 2950];
 const OPEN_ARRAY = 91, OPEN_OBJECT = 123;
-/** The upper 32 bits of the timestamps infinity and -infinity, which no finite timestamp has (`timestamp.h`). */
-const MAX_INT32 = 2_147_483_647, MIN_INT32 = -2_147_483_648;
 
 /**
  * Adapts `read`, the driver's own reader of a column, for a raw row. Returns `undefined` if the column must stay text.
  *
- * @param allowsTimestamp whether to decode timestamps; only for binary columns, whose bytes show an infinity
+ * @param allowsTimestamp whether to decode timestamps; only for binary columns
  */
 export function rawValueReader(
   type: number,
@@ -51,9 +48,5 @@ export function rawValueReader(
         : readString(bytes, from, to);
   }
   const isTimestamp = type === TIMESTAMP || type === TIMESTAMPTZ;
-  if (!isTimestamp || !allowsTimestamp) return undefined;
-  return (bytes, from, to) => {
-    const high = int32At(bytes, from);
-    return high === MAX_INT32 || high === MIN_INT32 ? high * Infinity : read(bytes, from, to);
-  };
+  return isTimestamp && allowsTimestamp ? read : undefined;
 }

@@ -42,6 +42,7 @@ export function textReader(type: number, types: TypeMap): ValueReader {
   const plain = parsingReader(types.codecOf(type)?.decodeText);
   const element = ELEMENT_TYPES.get(type);
   if (!types.isBuiltIn(type)) return plain;
+  types.noteColumn(type);
   if (element !== undefined && types.isBuiltIn(element) && delimiterOf(element) === ",") {
     const read = textReader(element, types);
     return (bytes, from, to) => readFlatArray(bytes, from, to, read) ?? plain(bytes, from, to);

@@ -1,0 +1,57 @@
+/**
+ * Rewrites the date texts of JavaScript that PostgreSQL refuses or reads differently. Every other text is left to the
+ * server, which keeps microseconds and refuses a day that does not exist.
+ *
+ * @module
+ */
+
+import { writeInstant } from "./dates.ts";
+
+/** `2026`, `2026-11`, and a year that is 0 or has a sign (ECMAScript, "Date Time String Format"). */
+const SHORT_OR_SIGNED = /^(?:\d{4}(?:-\d\d)?|(?:[+-]\d{6}|0000)(?:-\d\d){0,2})(?:T\d\d:.*)?$/;
+/** Begins like a date, and is not in the full ISO form. This is the only test for most strings. */
+const CANDIDATE =
+  /^(?!(?!0000)\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::[\d.]+)?(?:Z|[+-][\d:]+)?)?$)\s*(?:[+-]?\d{1,6}(?:\b|T)|(?:jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun)[a-z]*[\s,./-].*\d\d)/i;
+const REWRITES: readonly (readonly [RegExp, string])[] = [
+  // The spaces of `Intl`
+  [/[\u202f\xa0]/g, " "],
+  // `Nov. 23`, `Monday, 23-Nov-26`
+  [/(?<=\b[a-z]{3,4})\.(?= )|^(?:[a-z]+day|mon|tue|wed|thu|fri|sat|sun),? (?=\d+-)/gi, ""],
+  // `November 2026`, `2026/11`
+  [/^([a-z]{3,9})[ ,./-]+(\d{4})(?=$| \d\d?:)/i, "$2-$1-01"],
+  [/^(\d{4})[ /-](\d\d?|[a-z]{3,9})(?=$| \d\d?:)/i, "$1-$2-01"],
+  // A zone's second name: `+0100 (CET)`, `EST (Eastern)`, `+0000 UTC`
+  [
+    /((?::[\d.]+|[ a-z])[-+][\d:]+|(?<![a-z])(?:GMT|UTC?|Z|[ECMP][SD]T)) ?(?:\(.*\)|(?<=00 )UTC)$/i,
+    "$1",
+  ],
+];
+/** `GMT+2`, which PostgreSQL takes for a zone west of Greenwich (its manual, "POSIX Time Zone Specifications"). */
+const OFFSET = /(?<![a-z/])(?:GMT|UTC?) ?([-+][\d:]+)(?= \d{4}$|$)/i;
+/** `String(date)` is shorter in every language (our choice). */
+const MAX_LENGTH = 200;
+
+/** Whether a string has to be rewritten if its parameter is a date or a timestamp. */
+export function isJsDateText(text: string): boolean {
+  return dateText(text, true) !== text;
+}
+
+/** The text to send. `isInstant`: the type is `timestamptz`, the only one that applies an offset. */
+export function dateText(given: string, isInstant: boolean): string {
+  if (given.length > MAX_LENGTH || !CANDIDATE.test(given)) return given;
+  const trimmed = given.trim();
+  // Without a zone in its type, the text of a `Date` is stored in UTC, as by postgres.js.
+  if (SHORT_OR_SIGNED.test(trimmed) || (!isInstant && /GMT[-+]\d{4}/.test(trimmed))) {
+    return instantText(trimmed) ?? given;
+  }
+  const text = REWRITES.reduce((all, [from, to]) => all.replace(from, to), trimmed).replace(
+    OFFSET,
+    " $1",
+  );
+  return text === trimmed ? given : text;
+}
+
+function instantText(text: string): string | undefined {
+  const date = new Date(text);
+  return Number.isNaN(date.getTime()) ? undefined : writeInstant(date);
+}
