@@ -10,6 +10,7 @@
 import type { Runtime } from "../../src/ports/runtime.ts";
 import { asyncLocal } from "./async-local.ts";
 import { bufferOf } from "./buffer-of.ts";
+import { bodyIn } from "./body-context.ts";
 import { processInstances } from "./instances.ts";
 import { isLambda, vercelInvocation } from "./serverless.ts";
 import { webSigner } from "./signer.ts";
@@ -24,6 +25,7 @@ export const webRuntime: Runtime = {
   dateOf: (epochMs) => new Date(epochMs),
   bufferOf,
   asyncLocal,
+  bodyIn,
   persistentIO: true,
   background: true,
   invocation: vercelInvocation,

@@ -10,6 +10,7 @@
 
 import type { Clock, Runtime } from "../../src/ports/runtime.ts";
 import { asyncLocalClass, builtinModule, isolateLocal } from "./async-local.ts";
+import { replaceBody } from "./body-context.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { webSigner } from "./signer.ts";
 import { uniqueId } from "./unique-id.ts";
@@ -72,6 +73,7 @@ export const workersRuntime: Runtime = {
   dateOf: (epochMs) => new Date(epochMs),
   bufferOf,
   asyncLocal: isolateLocal,
+  bodyIn: replaceBody,
   persistentIO: false,
   background: false,
   here,
@@ -87,6 +89,7 @@ export const durableObjectRuntime: Runtime = {
   dateOf: (epochMs) => new Date(epochMs),
   bufferOf,
   asyncLocal: isolateLocal,
+  bodyIn: replaceBody,
   persistentIO: true,
   background: false,
   signer: webSigner,

@@ -79,4 +79,6 @@ export interface Runtime {
   readonly instances?: Instances;
   /** Makes a signer for a secret. Absent: nothing can be signed. */
   readonly signer?: (secret: string) => Signer;
+  /** @internal A web stream or `Response` that is read inside `run`. `undefined`: binding its methods has to do. */
+  readonly bodyIn?: (run: <T>(work: () => T) => T, value: unknown) => unknown;
 }

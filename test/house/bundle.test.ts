@@ -17,6 +17,7 @@ const RUNTIMES = [
   "here",
   "signer",
   "buffer-of",
+  "body-context",
   "bun-response",
   "unique-id",
   "instances",
