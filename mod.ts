@@ -7,6 +7,7 @@
 
 export { createHoldfast, createHoldfastOn } from "./src/entries/create-holdfast.ts";
 export {
+  sessionMiddleware,
   sessionPerRequest,
   type SessionPerRequestOptions,
 } from "./adapters/requests/session-per-request.ts";

@@ -179,7 +179,8 @@ export class Holdfast implements AsyncDisposable {
   /**
    * Starts a session: calls that belong together, with their own defaults. A session sees what it wrote: after
    * a write it reads from the primary, and from replicas as soon as they have the write
-   * (`docs/read-your-writes.md`). Inside `withSession` it has that session's `role` and `settings` too.
+   * (`docs/read-your-writes.md`). Inside `withSession` it has that session's `role` and `settings` too, unless
+   * you pass `withoutTenant`.
    *
    * @throws an {@link OptionError} or a {@link BookmarkError}
    */
@@ -191,7 +192,7 @@ export class Holdfast implements AsyncDisposable {
    * Runs `work` in a new session. Within `work` and all asynchronous tasks that it starts, the calls of this client and
    * of every ORM on it belong to that session: they use its defaults and see its writes. A nested `withSession` and the
    * outer session see each other's writes, unless the nested call has a `bookmark`. A `signal` applies until `work`
-   * settles.
+   * settles. A stream that `work` returns keeps the role and the settings.
    *
    * @throws the errors of `work` and `session()`, or a {@link UsageError} in a runtime without `AsyncLocalStorage`
    */
@@ -206,17 +207,21 @@ export class Holdfast implements AsyncDisposable {
     }
     const session = this.#open(options, false, this.#scoped.get());
     // Awaited in the session: the query of an ORM begins only then.
-    return await this.#scoped.run(session, async () => await work(session));
-  }
-
-  /** @internal The session to run a request in, out of a new one. */
-  forRequest(session: Session): Session {
-    return this.#scoped.forRequest(session);
+    const result = await this.#scoped.run(session, async () => await work(session));
+    const run = this.#scoped.keeping(session);
+    if (run === undefined) return result;
+    const body = this.#client.runtime.bodyIn?.(run, result) as T | undefined; // of the same kind
+    return body ?? this.#has.sessionSettings?.readIn(run, result) ?? result;
   }
 
   /** @internal Runs `work` with `session` as the current one. */
   runIn<T>(session: Session, work: () => T): T {
     return this.#scoped.run(session, work);
+  }
+
+  /** @internal The current session, for the wrappers of requests. */
+  scoped(): CurrentSession<Session> {
+    return this.#scoped;
   }
 
   /**
@@ -229,11 +234,15 @@ export class Holdfast implements AsyncDisposable {
 
   #open(options: SessionOptions, isBound: boolean, outer?: Session): Session {
     const { waitUntil, context, handed, ...given } = readSession(options);
-    const inherited = this.#scoped.get()?.settings;
-    const settings = "role" in given || "settings" in given
+    const around = this.#scoped.get()?.defaults;
+    const inherited = given.withoutTenant === true ? undefined : around?.settings;
+    const hasOwn = "role" in given || "settings" in given;
+    const settings = hasOwn
       ? required(this.#has, "sessionSettings").readOptions(given, inherited)
       : inherited;
-    const defaults = { ...given, settings };
+    // A session with settings of its own is meant for a tenant, as in a job that visits each of them.
+    const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
+    const defaults = { ...given, settings, withoutTenant, request: around?.request };
     const source = sourceOfSession(this.#source, { waitUntil, context }, isBound);
     if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {
       return new Session(source, this.#has, defaults, outer?.internals.bookmarks);

@@ -123,8 +123,7 @@ export class Session implements AsyncDisposable {
       owner: this.#source,
       signal: this.#defaults.signal,
       terms: async (options) => {
-        const terms = (): ReserveTerms =>
-          reserveTerms(this.#client, this.#defaults, this.#reads, options);
+        const terms = this.#reserveTerms(options);
         await this.#begin(terms);
         return terms();
       },
@@ -213,14 +212,23 @@ export class Session implements AsyncDisposable {
     second: ReserveOptions = {},
   ): Promise<T | ReservedConnection> {
     const [work, options] = typeof first === "function" ? [first, second] : [undefined, first];
-    const terms = (): ReserveTerms =>
-      reserveTerms(this.#client, this.#defaults, this.#reads, options);
+    const terms = this.#reserveTerms(options);
     const ready = this.#begin(terms);
     if (ready !== undefined) await ready;
     const { reserveOne, reserveFor, ReservedConnection } = required(this.#has, "transactions");
     return work === undefined
       ? new ReservedConnection(await reserveOne(this.#scope(), terms()))
       : await reserveFor(this.#scope(), terms(), (held) => work(new ReservedConnection(held)));
+  }
+
+  #reserveTerms(options: ReserveOptions): () => ReserveTerms {
+    this.#requireTenant();
+    return () => reserveTerms(this.#client, this.#defaults, this.#reads, options);
+  }
+
+  #requireTenant(): void {
+    const refusal = this.#client.settings.tenantRefusal?.(this.#defaults);
+    if (refusal !== undefined) throw refusal;
   }
 
   /** Before a connection is reserved: throws if the session is closed, and returns what has to be waited for. */
@@ -234,6 +242,7 @@ export class Session implements AsyncDisposable {
   #transactionCall(options: TransactionOptions, keys: readonly string[]): MarkedTransaction {
     if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
     this.#scope();
+    this.#requireTenant();
     return readTransaction(
       this.#client,
       this.#defaults,
@@ -284,7 +293,9 @@ export class Session implements AsyncDisposable {
   /** The table that holds the tokens of exactly-once writes. */
   get tokens(): Tokens {
     const { Tokens } = required(this.#has, "exactlyOnce");
-    return new Tokens(this.#client, this);
+    const isRefused = this.#client.settings.tenantRefusal?.(this.#defaults) !== undefined;
+    const own = isRefused ? this.#with({ ...this.#defaults, withoutTenant: true }) : this;
+    return new Tokens(this.#client, own);
   }
 
   /**
@@ -301,9 +312,9 @@ export class Session implements AsyncDisposable {
     return await this.#askBookmarks((bookmarks) => bookmarks.text());
   }
 
-  /** @internal Its role and settings. */
-  get settings(): SessionTerms["settings"] {
-    return this.#defaults.settings;
+  /** @internal Its options, with the role and the settings that it inherits. */
+  get defaults(): SessionTerms {
+    return this.#defaults;
   }
 
   /** @internal Whether it has made a write, or may have. */
@@ -314,7 +325,11 @@ export class Session implements AsyncDisposable {
   /** @internal The same session without its `signal`; `undefined`: it has none. */
   withoutSignal(): Session | undefined {
     const { signal, ...defaults } = this.#defaults;
-    return signal && new Session(this.#source, this.#has, defaults, this.#bookmarks);
+    return signal && this.#with(defaults);
+  }
+
+  #with(defaults: SessionTerms): Session {
+    return new Session(this.#source, this.#has, defaults, this.#bookmarks);
   }
 
   /** @internal As `bookmark`, but never waits for the next primary: `holdfast/hono` can answer without one. */
@@ -439,6 +454,7 @@ export class Session implements AsyncDisposable {
     options: QueryOptions | undefined,
     onPrimary: boolean,
   ): Call | MarkedCall {
+    this.#requireTenant();
     const { text, params: bound, fragment } = readSql(this.#client, statement, params);
     const isPlain = options === undefined && this.#bookmarks === undefined;
     if (isPlain && !this.#client.settings.tokens.exactlyOnce && this.#defaults === NO_OPTIONS) {

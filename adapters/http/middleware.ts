@@ -4,17 +4,15 @@
  * @module
  */
 
-import type { Context, MiddlewareHandler } from "hono";
+import type { Context, MiddlewareHandler, Next } from "hono";
 import { type Holdfast, type Session, type SessionOptions, UsageError } from "../../mod.ts";
 import { carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
 import { responseWith } from "../requests/exchange.ts";
+import { exchangeOf, respond } from "../requests/frameworks.ts";
+import { withBodyIn } from "../requests/lazy-body.ts";
 import { bookmarkSoon } from "../requests/request-session.ts";
-import {
-  hasSettings,
-  type RequestSettings,
-  settingsOf,
-  withBodyIn,
-} from "../requests/request-settings.ts";
+import { hasSettings, type RequestSettings, settingsOf } from "../requests/request-settings.ts";
+import { inRequest } from "../requests/same-request.ts";
 import { type HonoSessionOptions, sessionOf } from "./session-of.ts";
 
 /** The Hono environment that declares `c.var.db`. Use it as `new Hono<SessionEnv>()`. */
@@ -69,7 +67,11 @@ export function holdfastMiddleware(
     throw new UsageError("holdfastMiddleware needs a client: app.use(holdfastMiddleware(db))");
   }
   const { timeoutMs = 30_000, bookmark: carrier = "cookie", readPreference } = options;
-  return async (c, next) => {
+  const handle = async (
+    c: Context<SessionEnv>,
+    next: Next,
+    adopt: (opened: Session) => Session,
+  ): Promise<void> => {
     const { scope = db.isScopedByDefault || hasSettings(options) } = options;
     const carried = carriedBy((name) => c.req.header(name), carrier);
     let chosen: HonoSessionOptions | undefined;
@@ -85,10 +87,11 @@ export function holdfastMiddleware(
       signal: AbortSignal.timeout(timeoutMs),
       ...(readPreference === undefined ? undefined : { readPreference }),
     }, carried);
-    const session = scope ? db.forRequest(opened) : opened;
+    const session = scope ? adopt(opened) : opened;
     c.set("db", session);
     await (scope ? db.runIn(session, next) : next());
-    if (scope && c.finalized) respond(c, withBodyIn(db, session, c.res));
+    const run = scope ? db.scoped().keeping(session) : undefined;
+    if (run !== undefined && c.finalized) respond(c, withBodyIn(run, c.res));
     if (carrier === "none") return;
     const bookmark = await bookmarkSoon(session);
     const header = bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried);
@@ -98,11 +101,7 @@ export function holdfastMiddleware(
     }
     respond(c, responseWith(c.res, header));
   };
-}
-
-function respond(c: Context, response: Response): void {
-  if (response === c.res) return;
-  // Clear `c.res` first. Otherwise Hono copies the response, and on Bun the copy loses a text body's content type.
-  c.res = undefined;
-  c.res = response;
+  const wrapper = { hasSettings: hasSettings(options) };
+  return (c, next) =>
+    inRequest(db.scoped(), wrapper, exchangeOf([c]), (adopt) => handle(c, next, adopt));
 }

@@ -50,8 +50,9 @@ export class ClientFacts {
   readonly catalog: CatalogCache = new CatalogCache();
   /** Whether the application has read the `processID` (the backend's process ID) of any `pg` client. */
   readsProcessIds = false;
-  /** Whether the application uses `prismaSessions`, or has already been warned to use it. */
-  isAwareOfPrisma = false;
+  /** The settings of the sessions that have made a call through `prismaSessions`. */
+  readonly separatedInPrisma: WeakSet<object> = new WeakSet();
+  hasWarnedOfPrisma = false;
 }
 
 /** Tracks the `pg` clients that share connections: per holdfast client, or per request in Workers. */

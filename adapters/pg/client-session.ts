@@ -25,7 +25,7 @@ import {
   type StatementListener,
 } from "../../src/entries/native-session.ts";
 import { OwnConnection } from "./own-connection.ts";
-import { warnOfPrisma } from "./prisma-sessions.ts";
+import { checkPrisma } from "./prisma-sessions.ts";
 import { SessionLoss } from "./session-loss.ts";
 import type { SessionNeeds } from "./state/needs.ts";
 import { hasEffects } from "./state/keywords.ts";
@@ -77,6 +77,8 @@ export class ClientSession implements IdleHolder, StatementListener {
   #failures: Failure[] = [];
   /** True until the client's first checkout. */
   #isNew = true;
+  /** Whether `requireTenant` accepted the caller that began the open transaction. */
+  #beganWithTenant = false;
   #isRunning = false;
   #isReleased = false;
   /** Set when the client's server session was lost or could not be opened. */
@@ -185,7 +187,8 @@ export class ClientSession implements IdleHolder, StatementListener {
     const { session, catalog } = this.#group;
     const plan = session.planOf(bound.text);
     this.#caller = this.#group.caller();
-    if (this.#caller.settings !== undefined) warnOfPrisma(this.#group.facts, bound.text);
+    const refusal = this.#tenantRefusal(plan) ?? checkPrisma(this.#group, this.#caller, bound.text);
+    if (refusal !== undefined) return Promise.reject(toPgError(refusal, [], false));
     const limiting = this.#limitingSession(plan);
     if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#releaseOwn();
     if (catalog.needsOf(plan).readsSequence) this.#isSpare = false;
@@ -200,6 +203,19 @@ export class ClientSession implements IdleHolder, StatementListener {
     if (limiting !== session) this.#cancel.follow(limiting.signal);
     const outcome = updated?.then(() => this.#send(plan, bound)) ?? this.#send(plan, bound);
     return outcome.then(this.#onResult, this.#onError);
+  }
+
+  /**
+   * Applies `requireTenant`. A transaction has the tenant that began it (`OwnConnection.settingsFor`). BEGIN, COMMIT and
+   * ROLLBACK pass, because they touch no row, and Drizzle 0.45 never releases a client whose `begin` has failed.
+   */
+  #tenantRefusal({ control, classification, text }: Plan): Error | undefined {
+    const refusal = this.#caller.tenantRefusal();
+    if (this.#own?.isInTransaction !== true) this.#beganWithTenant = refusal === undefined;
+    else if (this.#beganWithTenant && !this.#own.wasReleased) return undefined;
+    if (refusal === undefined) return undefined;
+    const isBoundary = control?.movesBoundary === true && classification.statements === 1;
+    return isBoundary && !/\bprepare/i.test(text) ? undefined : refusal;
   }
 
   /** Called when the client is checked out of the pool. */

@@ -1,5 +1,5 @@
 /**
- * Finds the request in a handler's arguments, and adds a header to the handler's result. Supports the handler
+ * Reads the headers of a request, and adds a header to a handler's result. Supports the handler
  * signatures of the Fetch API, `node:http` and AWS Lambda.
  *
  * @module
@@ -8,13 +8,7 @@
 import type { SessionOptions } from "../../src/options/call.ts";
 import { hasImplicitType } from "../runtimes/bun-response.ts";
 import type { HeaderReader, ResponseHeader } from "./bookmark-carrier.ts";
-import type { NodeResponse } from "./node-response.ts";
-
-type UnknownRecord = Readonly<Record<string, unknown>>;
-
-function fieldsOf(value: unknown): UnknownRecord {
-  return typeof value === "object" && value !== null ? value as UnknownRecord : {};
-}
+import { fieldsOf, type UnknownRecord } from "./frameworks.ts";
 
 /** Finds the execution context: the third argument in Workers, the second on Vercel Edge and Netlify. */
 export function contextIn(args: readonly unknown[]): SessionOptions["ctx"] {
@@ -23,21 +17,8 @@ export function contextIn(args: readonly unknown[]): SessionOptions["ctx"] {
   ) as SessionOptions["ctx"];
 }
 
-/** Returns the second argument if it is a `node:http` response. */
-export function nodeResponseIn([, second]: readonly unknown[]): NodeResponse | undefined {
-  return typeof fieldsOf(second)["writeHead"] === "function" ? second as NodeResponse : undefined;
-}
-
-/**
- * Returns a reader for the request's headers, or `undefined` if there is no HTTP request. The request is the first
- * argument, or that argument's `request` (Astro, React Router) or `event.request` (SvelteKit).
- */
-export function headersIn([first]: readonly unknown[]): HeaderReader | undefined {
-  const given = fieldsOf(first);
-  const request = "headers" in given
-    ? given
-    : fieldsOf(given["request"] ?? fieldsOf(given["event"])["request"]);
-  const { headers, cookies } = request;
+/** Returns a reader for the request's headers, or `undefined` if there is no HTTP request. */
+export function headersOf({ headers, cookies }: UnknownRecord): HeaderReader | undefined {
   if (typeof fieldsOf(headers)["get"] === "function") {
     return (name) => (headers as Headers).get(name);
   }

@@ -20,6 +20,7 @@ export interface NodeResponse {
   getHeader(name: string): unknown;
   removeHeader(name: string): unknown;
   emit(event: string): unknown;
+  once?(event: string, listener: () => void): unknown;
   destroy(error: unknown): unknown;
   writeHead: ResponseMethod;
   flushHeaders: ResponseMethod;

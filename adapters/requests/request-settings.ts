@@ -1,20 +1,18 @@
 /**
- * Derives the database role and settings from a request, and keeps them in effect while the response body streams.
+ * Derives the database role and settings from a request, and responds if that fails.
  *
  * @module
  */
 
-import type { Holdfast } from "../../src/holdfast.ts";
 import type { SessionOptions, SettingValue } from "../../src/options/call.ts";
-import type { Session } from "../../src/session.ts";
-import { keepsContextOfBody } from "../runtimes/bun-response.ts";
-import { nodeResponseIn } from "./exchange.ts";
+import type { Exchange } from "./frameworks.ts";
 
 /**
  * The database role and settings of each request's session. Each option is a value, or a function that receives the
  * handler's arguments. If the function throws, the handler does not run. Throw a `Response` to send it to the caller.
  */
-export interface RequestSettings<Args extends unknown[]> {
+export interface RequestSettings<Args extends unknown[]>
+  extends Pick<SessionOptions, "withoutTenant"> {
   /** The database role for the request's queries, or a function that returns the role from the handler's arguments. */
   readonly role?: string | ((...args: Args) => string | PromiseLike<string>);
   /**
@@ -30,7 +28,7 @@ export interface RequestSettings<Args extends unknown[]> {
       | PromiseLike<Readonly<Record<string, SettingValue>>>);
 }
 
-const NAMES = ["role", "settings"] as const;
+const NAMES = ["role", "settings", "withoutTenant"] as const;
 
 export function hasSettings(options: RequestSettings<never>): boolean {
   return NAMES.some((name) => name in options);
@@ -40,7 +38,7 @@ export function hasSettings(options: RequestSettings<never>): boolean {
 export async function settingsOf<Args extends unknown[]>(
   options: RequestSettings<Args>,
   args: Args,
-): Promise<Pick<SessionOptions, "role" | "settings">> {
+): Promise<Pick<SessionOptions, typeof NAMES[number]>> {
   const chosen: Record<string, unknown> = {};
   for (const name of NAMES.filter((one) => one in options)) {
     const option = options[name];
@@ -54,15 +52,22 @@ export async function settingsOf<Args extends unknown[]>(
  * error is passed to the framework. Plain `node:http` gets a 500 response instead, because an unhandled rejection would
  * let one bad token end the process.
  */
-export async function refuseRequest(thrown: unknown, args: readonly unknown[]): Promise<unknown> {
-  const response = nodeResponseIn(args);
-  const [, , next] = args;
+export async function refuseRequest(
+  thrown: unknown,
+  { response, koa, reply }: Exchange,
+  [, , next]: readonly unknown[],
+): Promise<unknown> {
   if (thrown instanceof Response) {
     if (response === undefined) return thrown;
+    if (reply !== undefined) return reply.send(thrown);
+    if (koa !== undefined) {
+      for (const header of thrown.headers) koa.append(...header);
+      return void Object.assign(koa, { status: thrown.status, body: await thrown.text() });
+    }
     response.writeHead(thrown.status, [...thrown.headers].flat());
     return void response.end(new Uint8Array(await thrown.arrayBuffer()));
   }
-  if (response === undefined) throw thrown;
+  if (response === undefined || (koa ?? reply) !== undefined) throw thrown;
   // Wrap other values, because Express treats `next(undefined)` or `next("route")` as a request to continue.
   const error = thrown instanceof Error ? thrown : new Error(REFUSED, { cause: thrown });
   if (typeof next === "function") return void (next as (error: Error) => unknown)(error);
@@ -74,26 +79,3 @@ export async function refuseRequest(thrown: unknown, args: readonly unknown[]): 
 
 const REFUSED =
   "holdfast: a request was refused, because its role or settings could not be resolved";
-
-/**
- * Wraps the response body so that it is read inside `session`. Servers call a stream's `pull()` outside the handler's
- * asynchronous context, where a query would lack the settings. A session without settings skips the wrapper, because
- * wrapping hides the body's length from the server.
- */
-export function withBodyIn<T>(db: Holdfast, session: Session, response: T): T | Response {
-  if (session.settings === undefined) return response;
-  if (!(response instanceof Response) || keepsContextOfBody()) return response;
-  const { body } = response;
-  if (body === null || body.locked) return response;
-  const reader = body.getReader();
-  const bodySession = session.withoutSignal() ?? session;
-  const wrapped = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      const { done, value } = await db.runIn(bodySession, () => reader.read());
-      if (done) controller.close();
-      else controller.enqueue(value as Uint8Array);
-    },
-    cancel: (reason) => db.runIn(bodySession, () => reader.cancel(reason)),
-  }, { highWaterMark: 0 });
-  return new Response(wrapped, response);
-}

@@ -1,5 +1,5 @@
 /**
- * `sessionPerRequest`: wraps a handler, so that each request has a session of its own.
+ * `sessionPerRequest` and `sessionMiddleware` give each request a session of its own.
  *
  * @module
  */
@@ -10,13 +10,16 @@ import { checkedOptions, type SessionOptions } from "../../src/options/call.ts";
 import { SESSION_KEYS } from "../../src/options/generated/keys.ts";
 import { Inspector } from "../../src/options/inspector.ts";
 import type { Session } from "../../src/session.ts";
+import { readIn } from "../../src/sessions/lazy-result.ts";
 import {
   type BookmarkCarrier,
   carriedBy,
   headerFor,
   type ResponseHeader,
 } from "./bookmark-carrier.ts";
-import { contextIn, headersIn, nodeResponseIn, withHeader } from "./exchange.ts";
+import { contextIn, headersOf, withHeader } from "./exchange.ts";
+import { type Exchange, exchangeOf, isFastifyHook, respond, runFastifyHook } from "./frameworks.ts";
+import { withBodyIn } from "./lazy-body.ts";
 import { addHeaderTo } from "./node-response.ts";
 import { bookmarkSoon, sessionWith } from "./request-session.ts";
 import {
@@ -24,8 +27,8 @@ import {
   refuseRequest,
   type RequestSettings,
   settingsOf,
-  withBodyIn,
 } from "./request-settings.ts";
+import { inRequest } from "./same-request.ts";
 
 /**
  * The options of {@link sessionPerRequest}: the defaults of each request's session, and how to carry the session's
@@ -106,8 +109,29 @@ export function sessionPerRequest(
   if (typeof db?.withSession !== "function") throw new UsageError(USAGE);
   checkOptions(options);
   const wrap = (inner: AnyHandler, self?: object): AnyHandler => {
+    const wrapper = { hasSettings: hasSettings(options) };
     const wrapped: AnyHandler = function (...args) {
-      return handle(db, options, args, async () => await inner.apply(self ?? this, args));
+      const exchange = exchangeOf(args);
+      const isHook = isFastifyHook(exchange, args);
+      const { reply } = exchange;
+      const isRoute = reply !== undefined && reply.server === this;
+      exchange.ownsRequest = isRoute || typeof args.at(-1) === "function";
+      const call = (given: unknown[]): unknown => inner.apply(self ?? this, given);
+      const run = async (): Promise<unknown> => {
+        const result = isHook ? runFastifyHook(call, args) : call(args);
+        // An Express application returns at once.
+        exchange.ownsRequest ||= !(result instanceof Promise);
+        // A Fastify route that returns nothing sends its reply itself, and a resolved promise would send an empty one.
+        return await (result === undefined && isRoute ? reply : result);
+      };
+      const handled = inRequest(
+        db.scoped(),
+        wrapper,
+        exchange,
+        (adopt) => handle(db, options, { args, exchange, adopt }, run),
+      );
+      // Fastify continues at `done()`, and a second time if the hook's promise resolves (its `hookRunnerGenerator`).
+      return isHook ? handled.then(() => new Promise(() => {})) : handled;
     };
     // Deno passes only as many arguments as a handler declares, and reading the cookie requires the request argument.
     return Object.defineProperty(wrapped, "length", { value: Math.max(1, inner.length) });
@@ -118,6 +142,26 @@ export function sessionPerRequest(
   if (names.length === 0) throw new UsageError(USAGE);
   const wrapped = names.map((name) => [name, wrap(given[name] as AnyHandler, handler)] as const);
   return { ...handler, ...Object.fromEntries(wrapped) };
+}
+
+/**
+ * Middleware for Hono, Express, Koa and NestJS, and a hook for Fastify, that runs the rest of each request in its own
+ * session, as {@link sessionPerRequest} does. The functions `role` and `settings` get the framework's request or context.
+ *
+ * @throws an `OptionError` if an option is invalid, or a `UsageError` if `db` is invalid
+ */
+export function sessionMiddleware(
+  db: Holdfast,
+  options?: SessionPerRequestOptions,
+): (...args: unknown[]) => Promise<void> {
+  if (typeof db?.withSession !== "function") {
+    throw new UsageError(
+      "sessionMiddleware needs a client: app.use(sessionMiddleware(db, options))",
+    );
+  }
+  return sessionPerRequest(db, async (...args: unknown[]) => {
+    await (args.at(-1) as () => unknown)();
+  }, options);
 }
 
 const USAGE =
@@ -138,36 +182,54 @@ function checkOptions({ bookmark = "none", ...defaults }: SessionPerRequestOptio
   );
 }
 
+/** One call of a wrapped handler. */
+interface Invocation {
+  readonly args: unknown[];
+  readonly exchange: Exchange;
+  readonly adopt: (opened: Session) => Session;
+}
+
 async function handle(
   db: Holdfast,
   { bookmark: carrier = "none", ...defaults }: SessionPerRequestOptions,
-  args: unknown[],
+  { args, exchange, adopt }: Invocation,
   handler: () => Promise<unknown>,
 ): Promise<unknown> {
   const ctx = defaults.waitUntil === undefined ? contextIn(args) : undefined;
-  const headerOf = carrier === "none" ? undefined : headersIn(args);
+  const headerOf = carrier === "none" ? undefined : headersOf(exchange.request);
   const carried = headerOf && carriedBy(headerOf, carrier);
   let session: Session;
   try {
     const chosen = hasSettings(defaults) ? await settingsOf(defaults, args) : undefined;
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
     const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
-    session = db.forRequest(
+    session = adopt(
       carried === undefined ? db.session(options) : await sessionWith(db, options, carried),
     );
   } catch (error) {
     if (!hasSettings(defaults)) throw error;
-    return await refuseRequest(error, args);
+    return await refuseRequest(error, exchange, args);
   }
-  const response = nodeResponseIn(args);
-  if (response !== undefined) emitIn(db, session, args[0]);
-  if (response !== undefined && session.settings !== undefined) emitIn(db, session, response);
-  if (headerOf === undefined) return withBodyIn(db, session, await db.runIn(session, handler));
-  const header = () => headerOfSession(session, carrier, carried);
-  if (response !== undefined) addHeaderTo(response, header);
-  const result = withBodyIn(db, session, await db.runIn(session, handler));
-  const added = response === undefined ? await header() : undefined;
-  return added === undefined ? result : withHeader(result, added, args);
+  const { incoming, response, hono, koa } = exchange;
+  const run = db.scoped().keeping(session);
+  const header = () => headerOf && headerOfSession(session, carrier, carried);
+  if (response !== undefined) {
+    if (exchange.ownsRequest === true || incoming === args[0]) emitIn(db, session, incoming);
+    if (run !== undefined) emitIn(db, session, response);
+    if (headerOf !== undefined) addHeaderTo(response, header);
+  }
+  let result = await db.runIn(session, handler);
+  // The middleware of Hono and Koa leaves the response in the context.
+  const isInContext = hono?.finalized === true && (result === undefined || result === hono);
+  if (isInContext) result = hono.res;
+  if (run !== undefined) {
+    readIn(run, koa?.body);
+    result = withBodyIn(run, result);
+  }
+  const added = headerOf && response === undefined ? await header() : undefined;
+  if (added !== undefined) result = withHeader(result, added, args);
+  if (isInContext) respond(hono, result as Response);
+  return result;
 }
 
 /**

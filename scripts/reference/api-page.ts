@@ -35,6 +35,7 @@ const FUNCTIONS: readonly (readonly [specifier: string, file: string, names: rea
     ["holdfast", "mod.ts", [
       "createHoldfast",
       "sessionPerRequest",
+      "sessionMiddleware",
       "isHoldfastError",
       "tokenTableSql",
     ]],

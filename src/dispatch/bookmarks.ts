@@ -28,8 +28,6 @@ const MAX_WAITS = 3;
 /** The bookmarks of one session: its own writes, and the bookmark that the caller gave. */
 export class Bookmarks {
   readonly own: OwnWrites;
-  /** Whether they are a request's, which every wrapper of that request shares. */
-  isOfRequest = false;
   readonly #source: ScopeSource;
   /** The first signer signs. Empty: bookmarks are not signed. */
   readonly #signers: readonly Signer[];

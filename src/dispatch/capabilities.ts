@@ -15,7 +15,8 @@ import type { listenOn } from "../options/listen.ts";
 import type { changePrimary } from "./manual-failover.ts";
 import type { readAlerts } from "../options/alerts.ts";
 import type { readSharing } from "../options/sharing.ts";
-import type { readSettings } from "../options/session-settings.ts";
+import type { readIn } from "../sessions/lazy-result.ts";
+import type { readRequired, readSettings } from "../options/session-settings.ts";
 import type { readTokens } from "../options/tokens.ts";
 import type { reserveFor, reserveOne } from "./reserving.ts";
 import type { isolateEverywhere, releaseHere } from "../sharing/operator-isolation.ts";
@@ -64,6 +65,8 @@ export interface ReadYourWrites extends Capability {
 export interface SettingsOfSessions extends Capability {
   readonly name: "sessionSettings";
   readonly readOptions: typeof readSettings;
+  readonly readRequired: typeof readRequired;
+  readonly readIn: typeof readIn;
 }
 
 /** The functions of failovers. */

@@ -18,16 +18,30 @@ import type { ClientState, IoScope, ScopeSource } from "../client/client-state.t
 
 /** The members of the public class `Session` that are used here. */
 export interface ScopedSession<S> {
-  readonly settings: SessionTerms["settings"];
+  readonly defaults: SessionTerms;
   readonly internals: SessionInternals<S>;
   withoutSignal(): S | undefined;
 }
 
+/** What the asynchronous context holds. */
+interface Frame<S> {
+  session: S | undefined;
+  /** Whether the function that was given to `run` is on the stack, or its promise is pending. */
+  phase?: "calling" | "awaiting" | undefined;
+}
+
+/** Whether a call has other rights in the session than outside. */
+function hasIdentity(session: { readonly defaults: SessionTerms } | undefined): boolean {
+  return session?.defaults.settings !== undefined || session?.defaults.withoutTenant === true;
+}
+
 /** The current session of one client. */
 export class CurrentSession<S extends ScopedSession<S>> implements SessionContext {
+  /** The request that each of a framework's objects stands for (`adapters/requests/same-request.ts`). */
+  readonly requests: WeakMap<object, object> = new WeakMap();
   readonly #runtime: Runtime;
   /** Made at its first use: before Node 24 it makes every promise of the process slower. */
-  #local: AsyncLocal<{ session: S | undefined }> | undefined;
+  #local: AsyncLocal<Frame<S>> | undefined;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -38,25 +52,32 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     return this.#local?.getStore()?.session;
   }
 
+  get phase(): Frame<S>["phase"] {
+    return this.#local?.getStore()?.phase;
+  }
+
+  /** A function that runs later work in `session`. `undefined`: that work has the same rights without. */
+  keeping(session: S): (<T>(work: () => T) => T) | undefined {
+    return hasIdentity(session) ? (work) => this.runAs(session, work) : undefined;
+  }
+
   runAs<T>(session: S | undefined, work: () => T): T {
-    const hasSettings = (session?.settings ?? this.get()?.settings) !== undefined;
-    if (this.#local === undefined || !hasSettings) return work();
+    if (this.#local === undefined || !(hasIdentity(session) || hasIdentity(this.get()))) {
+      return work();
+    }
     return this.#local.run({ session: session?.withoutSignal() ?? session }, work);
   }
 
   /**
    * Makes a new session that of a request. Inside another wrapper of the request, it shares that one's writes and
-   * bookmark. Any other current session is ignored: a server that was started in it has it in all its requests.
+   * bookmark, but never those of another session: a server that was started in one has it in all its requests.
    */
-  forRequest(session: S): S {
+  forRequest(session: S, request: object): S {
     const { source, defaults, bookmarks, derive } = session.internals;
-    if (bookmarks === undefined) return session;
-    const outer = this.get()?.internals.bookmarks;
-    if (outer?.isOfRequest === true && outer.adopt(bookmarks)) {
-      return derive(source, defaults, outer);
-    }
-    bookmarks.isOfRequest = true;
-    return session;
+    const current = this.get();
+    const outer = current?.defaults.request && current.internals.bookmarks;
+    const isShared = bookmarks !== undefined && outer?.adopt(bookmarks) === true;
+    return derive(source, { ...defaults, request }, isShared ? outer : bookmarks);
   }
 
   /**
@@ -65,14 +86,20 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
    * Timers, sockets and listeners that `work` has started keep the session for good, and their calls must not fail for
    * an abort of long ago. So its `signal` holds only until the promise that `work` returns has settled.
    */
-  run<T>(session: S, work: () => T): T {
+  run<T>(session: S | undefined, work: () => T): T {
     this.#local ??= this.#runtime.asyncLocal?.();
     if (this.#local === undefined) throw new UsageError(NO_STORAGE);
-    const current = { session };
-    const result = this.#local.run(current, work);
-    const afterwards = result instanceof Promise ? session.withoutSignal() : undefined;
-    if (afterwards === undefined) return result;
-    return (result as Promise<unknown>).finally(() => current.session = afterwards) as T;
+    const frame: Frame<S> = { session, phase: "calling" };
+    const result = this.#local.run(frame, work);
+    frame.phase = undefined;
+    if (!(result instanceof Promise)) return result;
+    frame.phase = "awaiting";
+    const end = (): void => {
+      frame.phase = undefined;
+      frame.session = session?.withoutSignal() ?? session;
+    };
+    result.then(end, end);
+    return result;
   }
 }
 

@@ -44,7 +44,8 @@ import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readSharing } from "../options/sharing.ts";
 import { readTokens } from "../options/tokens.ts";
-import { readSettings } from "../options/session-settings.ts";
+import { readIn } from "../sessions/lazy-result.ts";
+import { readRequired, readSettings } from "../options/session-settings.ts";
 import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
 import { inSession } from "../sessions/session-context.ts";
 import { refuseSettings } from "../sessions/refuse-settings.ts";
@@ -88,6 +89,8 @@ export const readYourWrites: ReadYourWrites = {
 export const sessionSettings: SettingsOfSessions = {
   name: "sessionSettings",
   readOptions: readSettings,
+  readRequired,
+  readIn,
   callHooks: () => ({ refuseSettings }),
 };
 

@@ -56,7 +56,7 @@ export const streaming: CapabilityOf<"streaming"> = values.streaming;
  * may miss what the session has just written.
  */
 export const readYourWrites: CapabilityOf<"readYourWrites"> = values.readYourWrites;
-/** The options `role` and `settings` of a session. */
+/** The options `role` and `settings` of a session, and `requireTenant`. */
 export const sessionSettings: CapabilityOf<"sessionSettings"> = values.sessionSettings;
 /** The options `idempotencyKey`, `exactlyOnce` and `tokens`, and `db.tokens`. */
 export const exactlyOnce: CapabilityOf<"exactlyOnce"> = values.exactlyOnce;

@@ -101,6 +101,11 @@ export class NativeSession {
     return this.#parts.defaults.settings;
   }
 
+  /** The error of `requireTenant` for the application's statements. The methods here serve the pool's own too, and do not ask. */
+  tenantRefusal(): Error | undefined {
+    return this.client.settings.tenantRefusal?.(this.#parts.defaults);
+  }
+
   /** Whether a connection can be reserved at all. */
   get hasSessions(): boolean {
     return this.#endpoints.some(({ connector }) => connector.transactions);

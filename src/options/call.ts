@@ -145,6 +145,9 @@ export type SessionDefaults = Pick<
 /** @internal The defaults of a session, with its role and settings. */
 export interface SessionTerms extends SessionDefaults {
   readonly settings?: SessionSettings | undefined;
+  readonly withoutTenant?: boolean;
+  /** Equal for all sessions of one request. */
+  readonly request?: object | undefined;
 }
 
 /** The value of a session's setting. Only `search_path` takes a list: the names of schemas, which are quoted. */
@@ -163,6 +166,11 @@ export interface SessionOptions extends SessionDefaults {
    * applied to it.
    */
   readonly settings?: Readonly<Record<string, SettingValue>>;
+  /**
+   * The session inherits no role and no settings, wherever it is created, and `requireTenant` lets its calls through.
+   * @default {false}
+   */
+  readonly withoutTenant?: boolean;
   /**
    * The request's execution context (Workers). Work that outlives the response, such as a probe, is passed to its
    * `waitUntil`, and the session refuses calls of other requests. Without `ctx`, holdfast detects the request for each
@@ -197,7 +205,7 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
   const given = inspector.record("options", options);
   inspector.onlyKnown("options", given, keys);
   const { timeoutMs, intent, isolation, attempts, signal, hedge } = given as AnyOptions;
-  const { ctx, waitUntil, deferrable, readOnly, raw, prepare } = given as AnyOptions;
+  const { ctx, waitUntil, deferrable, readOnly } = given as AnyOptions;
   if (timeoutMs !== undefined && !isWithin(timeoutMs, Number.MIN_VALUE, MAX_TIMEOUT_MS)) {
     inspector.refuse("options.timeoutMs", timeoutMs, `milliseconds from 1 to ${MAX_TIMEOUT_MS}`);
   }
@@ -223,12 +231,10 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
     inspector.refuse("options.waitUntil", waitUntil, "a function, and not beside ctx");
   }
   if (hedge !== undefined) readHedge(inspector, hedge, "options.hedge");
-  if (raw !== undefined && typeof raw !== "boolean") {
-    inspector.refuse("options.raw", raw, "true or false");
-  }
-  if (prepare !== undefined && typeof prepare !== "boolean") {
-    inspector.refuse("options.prepare", prepare, "true or false");
-  }
+  const { raw, prepare, withoutTenant } = given;
+  refuseFlag(inspector, "raw", raw);
+  refuseFlag(inspector, "prepare", prepare);
+  refuseFlag(inspector, "withoutTenant", withoutTenant);
   const { onResult, rowMode } = given as AnyOptions;
   if (rowMode !== undefined) inspector.word("options.rowMode", rowMode, ["object", "array"]);
   if (onResult !== undefined && typeof onResult !== "function") {
@@ -239,11 +245,15 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
   return options;
 }
 
+function refuseFlag(inspector: Inspector, name: string, value: unknown): void {
+  if (value !== undefined && typeof value !== "boolean") {
+    inspector.refuse(`options.${name}`, value, "true or false");
+  }
+}
+
 function refuseToken(inspector: Inspector, given: AnyOptions): void {
   const { exactlyOnce, idempotencyKey } = given;
-  if (exactlyOnce !== undefined && typeof exactlyOnce !== "boolean") {
-    inspector.refuse("options.exactlyOnce", exactlyOnce, "true or false");
-  }
+  refuseFlag(inspector, "exactlyOnce", exactlyOnce);
   if (idempotencyKey === undefined) return;
   const isKey = typeof idempotencyKey === "string" && TOKEN_FORM.test(idempotencyKey) &&
     !idempotencyKey.startsWith(DRAWN);

@@ -24,6 +24,7 @@ import { at, Inspector, refuseReversed } from "./inspector.ts";
 import { readRecovery } from "./recovery.ts";
 import { readYourWrites } from "./read-your-writes.ts";
 import { readRetry } from "./retry.ts";
+import type { readRequired } from "./session-settings.ts";
 import type { readSharing } from "./sharing.ts";
 import type { readTokens } from "./tokens.ts";
 import type { OutlierSettings } from "../health/state.ts";
@@ -51,6 +52,7 @@ export interface OptionReaders {
   readonly alerts?: { readonly readOptions: typeof readAlerts };
   readonly sharing?: { readonly readOptions: typeof readSharing };
   readonly exactlyOnce?: { readonly readOptions: typeof readTokens };
+  readonly sessionSettings?: { readonly readRequired: typeof readRequired };
   readonly failover?: object;
   readonly hedgedReads?: object;
 }
@@ -103,6 +105,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     alerts: has.alerts?.readOptions(inspector, given["alerts"]) ?? NO_ALERTS,
     ...read("classify", readClassify) ?? usual.classify,
     session,
+    tenantRefusal: has.sessionSettings?.readRequired(inspector, given["requireTenant"]),
     closeTimeoutMs: inspector.number("closeTimeoutMs", given["closeTimeoutMs"]) ?? 0,
     observer: read("observer", readObserver),
     tracer: read("tracer", readTracer),
@@ -134,6 +137,7 @@ function refuseWithoutCapability(
     alerts: ["alerts", isGiven("alerts") && given["alerts"] !== false],
     sharing: ["store", isGiven("store")],
     exactlyOnce: ["tokens", isGiven("tokens")],
+    sessionSettings: ["requireTenant", isGiven("requireTenant")],
     failover: [
       "recovery",
       recovery.failover === "automatic" || recovery.failback === "automatic",

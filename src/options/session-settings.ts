@@ -1,10 +1,13 @@
 /**
- * The options `role` and `settings` of a session: checked, and added to those of the session around it.
+ * The options `role` and `settings` of a session: checked, and added to those of the session around it. Also the
+ * client's option `requireTenant`, which names some of them.
  *
  * @module
  */
 
 import type { SessionSettings } from "../model/session-settings.ts";
+import { tenantRefusal } from "../sessions/require-tenant.ts";
+import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
 import { Inspector } from "./inspector.ts";
@@ -43,7 +46,7 @@ export function readSettings(
   }
   for (const [name, value] of isObject ? Object.entries(settings) : []) {
     const shown = /^[\w.$]{1,80}$/.test(name) ? name : "(a name that is not shown)";
-    add(`options.settings.${shown}`, name.replace(/[A-Z]/g, (c) => c.toLowerCase()), value);
+    add(`options.settings.${shown}`, folded(name), value);
   }
   if ("role" in given) add("options.role", "role", role);
   const entries = [...values].sort(([a], [b]) => b === "role" || (a !== "role" && a < b) ? -1 : 1);
@@ -54,6 +57,30 @@ export function readSettings(
   }
   inspector.finish();
   return entries.length === 0 ? undefined : { entries, key };
+}
+
+/** Reads `requireTenant`. Problems are added to the inspector. */
+export function readRequired(
+  inspector: Inspector,
+  value: unknown,
+): BookmarkSettings["tenantRefusal"] {
+  if (value === undefined) return undefined;
+  const given = [value].flat();
+  if (given.length > 0 && given.every((name) => typeof name === "string" && name !== "")) {
+    const names = (given as string[]).map(folded);
+    return (session) => tenantRefusal(names, session);
+  }
+  inspector.refuse(
+    "requireTenant",
+    value,
+    'the name of a setting or a list, as ["role", "app.tenant"]',
+  );
+  return undefined;
+}
+
+/** PostgreSQL ignores the case of ASCII letters in the name of a setting. */
+function folded(name: string): string {
+  return name.replace(/[A-Z]/g, (c) => c.toLowerCase());
 }
 
 /** `undefined`: the setting cannot have such a value. */

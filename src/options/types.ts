@@ -323,6 +323,12 @@ export interface HoldfastOptions {
   /** Read your own writes: how a session sees what it wrote. */
   readonly session?: ReadYourWritesOptions;
   /**
+   * The settings that identify a tenant, such as `["role", "app.tenant"]`. A call whose session lacks one of them, or has
+   * it empty, fails with a `UsageError` and is not sent, unless the session has `withoutTenant`.
+   * @default none: a call outside a session has the rights of the login role
+   */
+  readonly requireTenant?: string | readonly string[];
+  /**
    * How long close() waits for running work before it cancels it.
    * @default {5_000}
    * @range {0 to 2_147_483_647} ms

@@ -7,10 +7,16 @@
 import { UsageError } from "../errors.ts";
 import { OTHER_SETTINGS, type SessionSettings } from "../model/session-settings.ts";
 
+/** What decides the rights of a session's calls. */
+export interface SessionIdentity {
+  readonly settings?: SessionSettings | undefined;
+  readonly withoutTenant?: boolean;
+}
+
 /** A client's current session, for the folders below the public classes. */
 export interface SessionContext {
   /** The session that `withSession` has made the current one, if there is one. */
-  get(): { readonly settings: SessionSettings | undefined } | undefined;
+  get(): { readonly defaults: SessionIdentity } | undefined;
   /** Runs `work` in another session, or in none, if either that or the current one has settings. */
   runAs<T>(session: object | undefined, work: () => T): T;
 }
@@ -38,9 +44,9 @@ export function settingsGuard(
   { currentSession }: { readonly currentSession?: SessionContext },
   own: SessionSettings | undefined,
 ): () => UsageError | undefined {
-  const atFirst = currentSession?.get()?.settings?.key;
+  const atFirst = currentSession?.get()?.defaults.settings?.key;
   return () => {
-    const key = currentSession?.get()?.settings?.key;
+    const key = currentSession?.get()?.defaults.settings?.key;
     const isOther = key !== undefined && key !== atFirst && key !== own?.key;
     return isOther ? new UsageError(OTHER_SETTINGS) : undefined;
   };

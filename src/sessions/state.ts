@@ -11,7 +11,7 @@ import type {
   FailoverScope,
   FailoverSettings,
 } from "../failover/state.ts";
-import type { SessionContext } from "./session-context.ts";
+import type { SessionContext, SessionIdentity } from "./session-context.ts";
 import type { ReplicationPosition } from "../model/replication-position.ts";
 
 /** The settings for reading your own writes. */
@@ -27,6 +27,8 @@ export interface ReadYourWritesSettings {
 /** The settings for sessions, and those of the folders below. */
 export interface BookmarkSettings extends FailoverSettings {
   readonly session: ReadYourWritesSettings;
+  /** With `requireTenant`: the error for the calls of a session that has no tenant. */
+  readonly tenantRefusal?: ((session: SessionIdentity) => Error | undefined) | undefined;
 }
 
 /** The parts of a client that sessions use. */

@@ -1,4 +1,4 @@
-/** `examples/next` as it is, built and started by Next.js, over a primary and a replica. */
+/** `examples/next` with routes for tenants, built and started by Next.js, over a primary and a replica. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import {
@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ROOT, run } from "../../scripts/step.ts";
 import { laggingGround } from "../cluster/lagging.ts";
@@ -19,6 +19,7 @@ import { until, whyNoCluster } from "../cluster/mod.ts";
 import { freePort } from "../cluster/place.ts";
 import { commandsIn, responseOf, shell } from "../docs/shell.ts";
 import { installPacked } from "../house/packed.ts";
+import { TENANT_FILES, TENANT_SCHEMA } from "./next-tenants.ts";
 
 const EXAMPLE = join(ROOT, "examples/next");
 const missing = whyNoCluster() ??
@@ -28,7 +29,7 @@ const missing = whyNoCluster() ??
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
-  const ground = laggingGround([readFileSync(join(EXAMPLE, "schema.sql"), "utf8")]);
+  const ground = laggingGround([readFileSync(join(EXAMPLE, "schema.sql"), "utf8"), TENANT_SCHEMA]);
   let folder = "";
   let child: ChildProcess | undefined;
   let url = "";
@@ -37,6 +38,10 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     // An application of its own, with the packages that its README names.
     folder = mkdtempSync(join(tmpdir(), "holdfast-next-"));
     cpSync(EXAMPLE, folder, { recursive: true });
+    for (const [path, text] of Object.entries(TENANT_FILES)) {
+      mkdirSync(dirname(join(folder, path)), { recursive: true });
+      writeFileSync(join(folder, path), text);
+    }
     using packed = await installPacked([]);
     mkdirSync(join(folder, "node_modules"), { recursive: true });
     const modules = { holdfast: packed.folder, "drizzle-orm": ROOT };
@@ -98,6 +103,18 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     expect((await open()).notes).toEqual([]);
     await replica?.query("select pg_wal_replay_resume()");
   });
+
+  test.each(["route", "session", "page"])(
+    "concurrent tenants see their own rows: %s",
+    async (path) => {
+      const names = ["ann", "bob", "cleo", "ann", "bob", "cleo"];
+      const seen = await Promise.all(names.map(async (tenant) => {
+        const response = await fetch(`${url}${path}`, { headers: { tenant } });
+        return /sees ([\w,]+)/.exec(await response.text())?.[1];
+      }));
+      expect(seen).toEqual(names);
+    },
+  );
 
   test("the README's development server renders the notes", async () => {
     await ground.cluster.waitCaughtUp();

@@ -161,15 +161,16 @@ describe.skipIf(missing)("the role and the settings of a scope", () => {
   });
 
   test.each([[true, 0], [false, 1]])(
-    "with prismaSessions %s, Prisma's reads get %i warnings",
+    "through prismaSessions %s, Prisma's reads get %i warnings",
     async (isUsed, count) => {
       using warn = vi.spyOn(console, "warn").mockReturnValue();
       const pool = new Pool(db);
       const read = () => pool.query('SELECT "public"."doc"."n" FROM "public"."doc" OFFSET $1', [0]);
-      if (isUsed) prismaSessions(db);
+      const { query: hooks } = prismaSessions(db);
+      const ask = isUsed ? () => hooks.$allOperations({ args: {}, query: read }) : read;
       await read();
       expect(warn).not.toHaveBeenCalled();
-      await db.withSession(() => read().then(read), as("t1"));
+      await db.withSession(() => ask().then(ask), as("t1"));
       expect(warn).toHaveBeenCalledTimes(count);
       await pool.end();
     },

@@ -21,13 +21,20 @@ export function streamOf(db: Holdfast): ReadableStream<Uint8Array> {
   }, { highWaterMark: 0 });
 }
 
-/** The path names the tenant. */
+/** The path names the tenant. Half of them get their session from `withSession`. */
 export function tenantApp(db: Holdfast): (request: Request) => Promise<Response> {
-  return sessionPerRequest(db, (_request: Request) => new Response(streamOf(db)), {
+  const wrapped = sessionPerRequest(db, (_request: Request) => new Response(streamOf(db)), {
     role: "member",
     settings: (request: Request) =>
       Promise.resolve({ "app.tenant": new URL(request.url).pathname.slice(1) }),
   });
+  return (request, ...rest) => {
+    const tenant = new URL(request.url).pathname.slice(1);
+    const options = { role: "member", settings: { "app.tenant": tenant } };
+    return tenant < "t5"
+      ? wrapped(request, ...rest)
+      : db.withSession(() => new Response(streamOf(db)), options);
+  };
 }
 
 export function visitAll(send: (path: string) => Promise<Response>): Promise<string[]> {

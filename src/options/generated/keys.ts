@@ -26,6 +26,7 @@ export const HOLDFAST_KEYS: readonly string[] = [
   "alerts",
   "classify",
   "session",
+  "requireTenant",
   "closeTimeoutMs",
   "observer",
   "tracer",
@@ -213,6 +214,7 @@ export const BATCH_KEYS: readonly string[] = [
 export const SESSION_KEYS: readonly string[] = [
   "role",
   "settings",
+  "withoutTenant",
   "ctx",
   "waitUntil",
   "bookmark",

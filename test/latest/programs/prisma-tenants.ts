@@ -8,20 +8,24 @@ await using db = open({ readPreference: "primary" });
 await db.query(`create table owned as select generate_series(1, 20) as id;
   alter table owned enable row level security, force row level security;
   create policy own on owned using (id::text = current_setting('app.tenant'))`);
-const prisma = new PrismaClient({ adapter: new PrismaPg(new Pool(db)) }).$extends(
-  prismaSessions(db),
-);
+const create = () => new PrismaClient({ adapter: new PrismaPg(new Pool(db)) });
+const extended = create().$extends(prismaSessions(db));
+const original = create();
+original.$extends(prismaSessions(db));
 
 // All in one tick.
-await Promise.all(
-  Array.from({ length: 20 }, (_, n) => n + 1).map((id) =>
-    db.withSession(async () => {
-      const seen = await Promise.all([
-        prisma.owned.findUnique({ where: { id } }),
-        prisma.owned.findUnique({ where: { id: id % 20 + 1 } }),
-        prisma.$transaction([prisma.owned.count(), prisma.owned.findMany()]),
-      ]);
-      assert.deepEqual(seen, [{ id }, null, [1, [{ id }]]]);
-    }, { settings: { "app.tenant": id } })
-  ),
-);
+for (const prisma of [extended, original as unknown as typeof extended]) {
+  await Promise.all(
+    Array.from({ length: 20 }, (_, n) => n + 1).map((id) =>
+      db.withSession(async () => {
+        const seen = await Promise.all([
+          prisma.owned.findUnique({ where: { id } }),
+          prisma.owned.findUnique({ where: { id: id % 20 + 1 } }),
+          prisma.$transaction([prisma.owned.count(), prisma.owned.findMany()]),
+          prisma.$transaction((tx) => tx.owned.findUnique({ where: { id } })),
+        ]);
+        assert.deepEqual(seen, [{ id }, null, [1, [{ id }]], { id }]);
+      }, { settings: { "app.tenant": id } })
+    ),
+  );
+}
