@@ -26,6 +26,12 @@ interface KoaContext {
   append(name: string, value: string): void;
 }
 
+/** The members of Fastify's reply that holdfast uses. */
+interface FastifyReply {
+  readonly server: unknown;
+  send(body: unknown): unknown;
+}
+
 /** What a handler's arguments hold. */
 export interface Exchange {
   /** The object with the request's `headers`, if there is one. */
@@ -36,8 +42,7 @@ export interface Exchange {
   readonly response?: NodeResponse;
   readonly hono?: HonoContext;
   readonly koa?: KoaContext;
-  /** Fastify's reply. */
-  readonly reply?: { readonly server: unknown; send(body: unknown): unknown };
+  readonly reply?: FastifyReply;
   /** Whether the wrapped function stands for the rest of the request, and is not only awaited for a part of it. */
   ownsRequest?: boolean;
 }
@@ -58,7 +63,7 @@ export function exchangeOf([first, second]: readonly unknown[]): Exchange {
   if (raw !== undefined) {
     const found = { request: raw, incoming: raw };
     if (isResponse(other["raw"])) {
-      return { ...found, response: other["raw"], reply: second as NonNullable<Exchange["reply"]> };
+      return { ...found, response: other["raw"], reply: second as FastifyReply };
     }
     return "onerror" in given && isResponse(given["res"])
       ? { ...found, response: given["res"], koa: first as KoaContext }
@@ -109,4 +114,16 @@ export async function runFastifyHook(
   };
   const result = hook([...args.slice(0, -1), done]);
   if ("then" in fieldsOf(result)) done(null, await result);
+}
+
+/**
+ * Calls a Fastify route. If it has sent its reply itself, the result is that reply, which can be awaited: for a promise of
+ * nothing Fastify would send an empty body before a stream's first chunk (its `wrapThenable`).
+ */
+export function runFastifyRoute(route: () => unknown, reply: FastifyReply): unknown {
+  const send = reply.send.bind(reply);
+  let sent: unknown;
+  reply.send = (body) => sent = send(body);
+  const result = route();
+  return result === undefined ? sent : result;
 }

@@ -18,7 +18,14 @@ import {
   type ResponseHeader,
 } from "./bookmark-carrier.ts";
 import { contextIn, headersOf, withHeader } from "./exchange.ts";
-import { type Exchange, exchangeOf, isFastifyHook, respond, runFastifyHook } from "./frameworks.ts";
+import {
+  type Exchange,
+  exchangeOf,
+  isFastifyHook,
+  respond,
+  runFastifyHook,
+  runFastifyRoute,
+} from "./frameworks.ts";
 import { withBodyIn } from "./lazy-body.ts";
 import { addHeaderTo } from "./node-response.ts";
 import { bookmarkSoon, sessionWith } from "./request-session.ts";
@@ -118,11 +125,11 @@ export function sessionPerRequest(
       exchange.ownsRequest = isRoute || typeof args.at(-1) === "function";
       const call = (given: unknown[]): unknown => inner.apply(self ?? this, given);
       const run = async (): Promise<unknown> => {
-        const result = isHook ? runFastifyHook(call, args) : call(args);
+        if (isHook) return await runFastifyHook(call, args);
+        const result = isRoute ? runFastifyRoute(() => call(args), reply) : call(args);
         // An Express application returns at once.
         exchange.ownsRequest ||= !(result instanceof Promise);
-        // A Fastify route that returns nothing sends its reply itself, and a resolved promise would send an empty one.
-        return await (result === undefined && isRoute ? reply : result);
+        return await result;
       };
       const handled = inRequest(
         db.scoped(),

@@ -157,6 +157,11 @@ describe.skipIf(missing)("a tenant for each request", () => {
     expect(await Promise.all(runs)).toEqual(["t1"]);
   });
 
+  test("a wrapped Fastify route that neither sends nor returns a body gets an empty one", async () => {
+    const app = Fastify().get("/", sessionPerRequest(db, () => {}, tenant));
+    expect(await app.inject("/")).toMatchObject({ statusCode: 200, body: "" });
+  });
+
   test("a lazy result of withSession keeps its tenant, also one that tenants share", async () => {
     const iterable = { [Symbol.asyncIterator]: () => chunks(db) };
     const observable = defer(() => visible(db));
