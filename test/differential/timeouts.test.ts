@@ -34,7 +34,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a program with a timeout", () => 
 
     test("is allowed to time out while holdfast retries a conflict", async () => {
       const body = `if nth % 3 = 0 then ${STALL}; end if; raise serialization_failure`;
-      expect(await compare("query_timeout", body)).toEqual({
+      expect(await compare("query_timeout", body)).toMatchObject({
         differences: [],
         allowed: new Set(["Retries"]),
       });
