@@ -1,14 +1,20 @@
 import { describe } from "vitest";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { freePort } from "../cluster/place.ts";
-import { VERSIONS } from "../postgres-js/versions.ts";
+import * as source from "./bundled.ts";
 import { contractInVitest } from "./connector/in-vitest.ts";
+import { loadMinified } from "./minified.ts";
+
+const minified = await loadMinified();
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-describe.skipIf(missing).each(VERSIONS)("postgres.js $version", ({ postgresJs }) => {
-  describe.each([false, true])("prepare: %s", (prepare) => {
+describe.skipIf(missing).each([
+  ["unprepared, minified", false, minified],
+  ["prepared", true, source],
+])("%s", (_, prepare, { VERSIONS, connectorContract }) => {
+  describe.each(VERSIONS)("postgres.js $version", ({ postgresJs }) => {
     let cluster: Cluster;
     contractInVitest(
       postgresJs("postgres://nobody@localhost/none"),
@@ -26,6 +32,8 @@ describe.skipIf(missing).each(VERSIONS)("postgres.js $version", ({ postgresJs })
         };
       },
       () => cluster.stop(),
+      {},
+      connectorContract(),
     );
   });
 });

@@ -1,18 +1,21 @@
 import { describe } from "vitest";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import * as source from "./bundled.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { freePort } from "../cluster/place.ts";
 import { contractInVitest } from "./connector/in-vitest.ts";
+import { loadMinified } from "./minified.ts";
+
+const minified = await loadMinified();
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`a real PostgreSQL ${missing ?? ""}`, () => {
   describe.each([
-    ["postgres()", {}],
-    ["postgres() with transforms", { transform: { undefined: null } }],
-    ["postgres() unprepared", { prepare: false }],
-  ])("%s", (_, options) => {
+    ["postgres()", {}, source],
+    ["postgres() with transforms, minified", { transform: { undefined: null } }, minified],
+    ["postgres() unprepared", { prepare: false }, source],
+  ])("%s", (_, options, { postgres, connectorContract }) => {
     let cluster: Cluster;
     contractInVitest(
       postgres({ url: "postgres://nobody@localhost/none" }),
@@ -34,6 +37,8 @@ describe.skipIf(missing)(`a real PostgreSQL ${missing ?? ""}`, () => {
         };
       },
       () => cluster.stop(),
+      {},
+      connectorContract(),
     );
   });
 });

@@ -2,30 +2,42 @@ import { describe } from "vitest";
 import { remote } from "../../adapters/connectors/remote/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { contractInVitest } from "../contract/connector/in-vitest.ts";
+import { loadMinified } from "../contract/minified.ts";
 import { freePort } from "../cluster/place.ts";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { type Double, startDouble } from "../planetscale/double.ts";
 import { type MariadbPair, startMariadb, whyNoMariadb } from "../planetscale/mariadb.ts";
 import { type Far, startFar } from "./far.ts";
 
+const minified = await loadMinified();
+
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-describe.skipIf(missing)(`remote() over the real app and PostgreSQL ${missing ?? ""}`, () => {
-  let cluster: Cluster;
-  let far: Far;
-  contractInVitest(remote({ url: "https://nowhere.invalid", token: "t" }), async () => {
-    cluster = await startCluster({ replicas: 0 });
-    far = await startFar(cluster);
-    return {
-      connector: remote(far.options()),
-      refused: remote({ url: `http://127.0.0.1:${await freePort()}`, token: "t" }),
-    };
-  }, async () => {
-    await far?.close();
-    await cluster?.stop();
-  });
-});
+describe.skipIf(missing)(
+  `remote(), minified, over the real app and PostgreSQL ${missing ?? ""}`,
+  () => {
+    let cluster: Cluster;
+    let far: Far;
+    contractInVitest(
+      remote({ url: "https://nowhere.invalid", token: "t" }),
+      async () => {
+        cluster = await startCluster({ replicas: 0 });
+        far = await startFar(cluster);
+        return {
+          connector: minified.remote(far.options()),
+          refused: minified.remote({ url: `http://127.0.0.1:${await freePort()}`, token: "t" }),
+        };
+      },
+      async () => {
+        await far?.close();
+        await cluster?.stop();
+      },
+      {},
+      minified.connectorContract(),
+    );
+  },
+);
 
 const missingMysql = whyNoMariadb();
 if (missingMysql) console.error(missingMysql);

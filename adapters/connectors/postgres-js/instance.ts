@@ -74,7 +74,10 @@ export function endAtOnce(sql: postgres.Sql): Promise<void> {
 export function failureOf(error: unknown, phase: Exclude<FailurePhase, "answering">): Failure {
   if (error instanceof Failure) return error;
   const isLogin = phase === "connecting";
-  if (error instanceof Error && error.name === "PostgresError") {
+  // The error's `name` is that of its class, which a minifier changes. Every ErrorResponse has a severity.
+  if (
+    error instanceof Error && ("severity_local" in error || "severity" in error) && "code" in error
+  ) {
     return serverFailure(fieldsOf(error), isLogin ? phase : "answering");
   }
   if (isLogin || error instanceof Error && "code" in error) return socketFailure(error, phase);
