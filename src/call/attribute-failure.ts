@@ -86,7 +86,8 @@ export function recordLoadFailure(
 ): void {
   if (reason instanceof Failure) {
     // Our own side did not send it: this says nothing about the endpoint.
-    if (reason.origin === "client" && reason.phase === "connecting") abandoned(load);
+    const isOurs = reason.origin === "client" || reason.judged?.scope === "client";
+    if (isOurs && reason.phase === "connecting") abandoned(load);
     else if (reason.connection === "usable") ended(load, elapsedMs, now);
     else failed(load, elapsedMs, now);
   } else if (!sent || !(reason instanceof LocalFailure)) abandoned(load);

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { CREDENTIALS_FAILED } from "../model/failure.ts";
 import { spareAttempts } from "../health/hosts.ts";
 import { balance, withdraw } from "./rules/retry-budget.ts";
 import { decide, type Decision } from "./rules/retry.ts";
@@ -61,12 +62,16 @@ export function decideRetry(
   const isElsewhere = decision.action === "retry" && decision.where === "elsewhere";
   const isLast = decision.action === "fail";
   const because = isLast ? decision.because : "no primary was found";
-  const until = isElsewhere ? undefined : client.hooks.afterFailure(client, operation, {
-    ...failed,
-    endpoint,
-    isLast,
-    toError: () => toError(endpoint, operation, failed, because),
-  });
+  // To wait for the primary would hold up the calls that have credentials.
+  const isOfCaller = outcome.scope === "client" && failed.failure?.code === CREDENTIALS_FAILED;
+  const until = isElsewhere || isOfCaller
+    ? undefined
+    : client.hooks.afterFailure(client, operation, {
+      ...failed,
+      endpoint,
+      isLast,
+      toError: () => toError(endpoint, operation, failed, because),
+    });
   if (until !== undefined) {
     operation.waits++;
     return { action: "await", until };

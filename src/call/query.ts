@@ -6,6 +6,8 @@
  */
 
 import type { Answer, Result, Row } from "../model/result.ts";
+import { callerContext } from "../async/caller-context.ts";
+import { askAsCaller } from "./ask-as-caller.ts";
 import { attempt } from "./attempt.ts";
 import { attemptHedged, mayHedge } from "./hedge.ts";
 import { awaitMeasurements } from "./await-measurements.ts";
@@ -130,11 +132,16 @@ function awaitEndpoint(
   client: CallClient,
   operation: Operation,
   nowhere: NoEndpoint,
-): Promise<void> {
-  const until = client.hooks.nowhere(client, operation, nowhere);
+): Promise<unknown> {
+  const until = askAsCaller(operation) ?? client.hooks.nowhere(client, operation, nowhere);
   if (until !== undefined) return until;
   if (client.closed) throw closedUnderway(operation);
   throw noEndpointError(client, operation, nowhere);
+}
+
+function hasHttp({ endpoints }: CallClient): boolean {
+  for (const { connector } of endpoints.values()) if (connector.transport === "http") return true;
+  return false;
 }
 
 function attemptOnce<R>(
@@ -144,7 +151,11 @@ function attemptOnce<R>(
 ): Promise<Answer<R>> {
   operation.attempts++;
   operation.endpoint = endpoint;
-  return mayHedge(client, operation)
+  const isHedged = mayHedge(client, operation);
+  if (isHedged ? hasHttp(client) : endpoint.connector.transport === "http") {
+    operation.context ??= callerContext();
+  }
+  return isHedged
     ? attemptHedged<R>(client, endpoint, operation)
     : attempt<R>(client, endpoint, operation);
 }

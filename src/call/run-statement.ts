@@ -21,7 +21,19 @@ export interface StatementStart {
   begins(): void;
 }
 
+/** Over HTTP it runs in its caller's context: the application's `fetch` and credentials may depend on the request. */
 export function runStatement<R>(
+  endpoint: HealthEndpoint,
+  lease: Lease,
+  operation: Operation,
+  start: StatementStart,
+): Promise<Answer<R>> {
+  return operation.context === undefined
+    ? runChecked<R>(endpoint, lease, operation, start)
+    : operation.context((runChecked<R>).bind(undefined, endpoint, lease, operation, start));
+}
+
+function runChecked<R>(
   endpoint: HealthEndpoint,
   lease: Lease,
   operation: Operation,

@@ -5,6 +5,7 @@
  */
 
 import type { HealthEndpoint, HealthScope, ProbeResult } from "../health/state.ts";
+import type { CallerContext } from "../async/caller-context.ts";
 import type { Pool } from "../pool/pool.ts";
 import type { RoutingClient, RoutingSettings } from "../routing/state.ts";
 import type { ExecutionStrategy } from "./rules/execution.ts";
@@ -218,6 +219,10 @@ export interface Operation {
   ticket: AdmissionTicket | undefined;
   /** Whether the call has already searched all endpoints for a primary. */
   searched: boolean;
+  /** Whether it has asked for roles with its own credentials (`ask-as-caller.ts`). */
+  hasAskedRoles?: boolean;
+  /** Set if an attempt may go over HTTP. It may begin in a shared timer, or when another call frees a connection. */
+  context?: CallerContext;
   /** The endpoints that were tried and failed. */
   tried: readonly string[];
   /** The `round` of the circuit breaker when the present attempt began. Results of an earlier round do not count. */

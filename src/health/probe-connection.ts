@@ -12,7 +12,7 @@ import { isAboutServer } from "../outcomes/about-server.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { redact } from "../outcomes/redact.ts";
-import { Failure } from "../model/failure.ts";
+import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../model/failure.ts";
 import type { Connection, LoginReport } from "../ports/connector.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import {
@@ -100,6 +100,8 @@ export async function probeConnection(
   } catch (thrown) {
     const failure = thrown instanceof Failure ? thrown : noAnswer(endpoint.id, limitMs);
     if (isOtherRequestIo(failure) || isOwnLimit(failure, endpoint)) return NO_NEWS;
+    endpoint.lacksCredentials = failure.code === NO_CALLER;
+    if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
     const open = await askInUse(scope, endpoint, { ...context, startedAt }, failure);
     if (open !== undefined) return open;
     const { kind } = classifyFailure(failure, endpoint.connector.dialect);
@@ -118,6 +120,19 @@ export async function probeConnection(
   } finally {
     restoreConnectTime(endpoint);
   }
+}
+
+/** The endpoint has answered with a refusal that only concerns this probe. It keeps the role that it has. */
+function withoutCredentials(endpoint: HealthEndpoint, { message }: Failure): ProbeResult {
+  const { role, said } = endpoint.member;
+  const report = said?.report ?? (role === "primary" || role === "replica" ? { role } : undefined);
+  if (report !== undefined) endpoint.lastError = undefined;
+  else {recordError(endpoint, {
+      kind: "misconfigured",
+      message: redact(message, []),
+      said: { networkCode: CREDENTIALS_FAILED },
+    });}
+  return { alive: true, report, failed: undefined };
 }
 
 /**
@@ -237,7 +252,9 @@ async function openAndAsk(
     (context.depth === "full" && endpoint.measurementAskedAt !== undefined);
   const asksRole = isUrgent && (context.depth === "full" ? "full" : true);
   const onProgress = followLogin(scope.client, endpoint);
-  const connectBound = { ...bound, limitMs, counts, asksRole, onProgress } as const;
+  // The client's own scope is that of the background tasks.
+  const isForCall = isUrgent && scope !== scope.client.scope;
+  const connectBound = { ...bound, limitMs, counts, asksRole, isForCall, onProgress } as const;
   const connection = await openConnection(endpoint.connector, connectBound, keep);
   noteConnect(scope.client, endpoint, startedAt);
   noteStage(scope.client, endpoint, "answering");
@@ -300,6 +317,7 @@ async function runChecks(
     })
     : undefined;
   endpoint.lastError = undefined;
+  endpoint.lacksCredentials &&= false;
   return { alive: true, report, failed };
 }
 

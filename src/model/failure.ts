@@ -92,6 +92,9 @@ export interface FailureFacts {
  */
 export const CREDENTIALS_FAILED = "CREDENTIALS_FAILED";
 
+/** @internal The code for a health check that reached its endpoint, and would have needed a caller's valid credentials. */
+export const NO_CALLER = "NO_CALLER";
+
 /** The code of a platform limit: this request may open no more connections, or the platform closed those it had. */
 export const REQUEST_LIMIT = "REQUEST_LIMIT";
 

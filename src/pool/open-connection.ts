@@ -26,13 +26,14 @@ const GRACE_MS = 500;
 export interface ConnectBound extends Bound {
   readonly counts?: PoolCounts;
   readonly asksRole?: boolean | "full" | undefined;
+  readonly isForCall?: boolean;
   readonly onProgress?: () => void;
 }
 
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */
 export async function openConnection(
   connector: Connector,
-  { counts, asksRole, onProgress, ...bound }: ConnectBound,
+  { counts, asksRole, isForCall, onProgress, ...bound }: ConnectBound,
   waitUntil?: (work: Promise<unknown>) => void,
   sendEarly?: ConnectOptions["sendEarly"],
 ): Promise<Connection> {
@@ -49,6 +50,7 @@ export async function openConnection(
       signal: controller.signal,
       ...(sendEarly === undefined ? {} : { sendEarly }),
       ...(asksRole ? { asksRole } : {}),
+      ...(isForCall ? { isForCall } : {}),
       ...(onProgress === undefined ? {} : { onProgress }),
     });
     connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));

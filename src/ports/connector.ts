@@ -334,6 +334,8 @@ export interface ConnectOptions {
   readonly sendEarly?: (connection: Connection) => boolean;
   /** @internal The server's role is about to be asked for: a connector may do that with the login. `full`: see `inspect`. */
   readonly asksRole?: boolean | "full";
+  /** @internal A call waits for this health check, which may therefore use the credentials of that caller. */
+  readonly isForCall?: boolean;
   /** @internal To be called when the socket is asked for, and whenever the server answers a step of the connect. */
   readonly onProgress?: () => void;
 }
@@ -372,6 +374,7 @@ export interface Connector {
   /** The driver's name in messages, such as `postgres`. */
   readonly name: string;
   readonly dialect: Dialect;
+  /** `http`: a connection serves one call, whose statements run in the asynchronous context of their caller. */
   readonly transport: "http" | "socket";
   /** Whether a connection supports transactions over several statements. */
   readonly transactions: boolean;

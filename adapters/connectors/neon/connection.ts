@@ -46,14 +46,16 @@ import { runCheckedBatch } from "./checked-batch.ts";
 import { openWebSocketSession, webSocketOf, type WebSocketSession } from "./websocket-session.ts";
 import type { NeonTarget } from "./options.ts";
 import { type EncodedStatement, runHttpBatch, runHttpQuery } from "./http-query.ts";
-import type { Secrets } from "./secrets.ts";
+import { blameCaller, healthCheckSecrets, resolveSecrets, type Secrets } from "./secrets.ts";
+import { noSession, statementsOfScript } from "./token-script.ts";
 import { noResponse } from "../http-shared/no-response.ts";
 import { withValues } from "./values.ts";
 
 /** The dependencies of a {@link NeonConnection}. */
 export interface NeonConnectionParts {
   readonly target: NeonTarget;
-  readonly secrets: Secrets;
+  /** `undefined` if they come from a function. */
+  readonly secrets: Secrets | undefined;
   /** The options given to `connect`. Their `timeoutMs` also limits the time to open the WebSocket. */
   readonly options: ConnectOptions;
   readonly cancels: Cancels;
@@ -62,11 +64,13 @@ export interface NeonConnectionParts {
 
 /** The statement or batch in flight. */
 interface RunningStatement {
-  /** `connecting` while the WebSocket is being opened: the statement has not been sent yet. */
+  /** `connecting` while the credentials or the WebSocket are awaited: the statement has not been sent yet. */
   phase: "connecting" | "sent";
   readonly abort: AbortController;
   readonly reject: (failure: Failure) => void;
 }
+
+type Send<T> = (running: RunningStatement, secrets: Secrets) => Promise<T>;
 
 interface NeonRunOptions extends RunOptions {
   /** Whether this is an internal query, such as a health check, and not a statement of the application. */
@@ -114,12 +118,15 @@ export class NeonConnection implements Connection {
   #settings: LocalSettings | undefined;
   #session: WebSocketSession | undefined;
   #running: RunningStatement | undefined;
+  #secrets: Secrets | undefined;
+  #isHealthCheck = false;
   #isClosed = false;
   /** The failure that ended the connection, reported to later calls. `undefined` after a normal close. */
   #endedBy: Failure | undefined;
 
   constructor(parts: NeonConnectionParts) {
     this.#parts = parts;
+    this.#secrets = parts.secrets;
   }
 
   /**
@@ -152,8 +159,8 @@ export class NeonConnection implements Connection {
     options: RunOptions,
   ): Promise<Answer<R>> {
     const check = this.#takeCheck();
-    const answer = check === undefined
-      ? this.#run(text, params, options)
+    const answer = this.#parts.target.authToken !== undefined && needsSession(text, params, options)
+      ? this.#runWithoutSession(check, text, options)
       : this.#runChecked(check, text, params, options);
     // The row type is the caller's assertion and cannot be checked.
     return answer as Promise<Answer<R>>;
@@ -168,6 +175,7 @@ export class NeonConnection implements Connection {
   }
 
   inspect(isFull?: boolean): Promise<Inspection> {
+    this.#isHealthCheck = true;
     return this.#healthChecks.inspect(isFull);
   }
 
@@ -220,33 +228,46 @@ export class NeonConnection implements Connection {
     return this.inTransaction ? undefined : check;
   }
 
-  async #runChecked(
-    check: PositionCheck,
+  async #runWithoutSession(
+    check: PositionCheck | undefined,
+    text: string,
+    options: RunOptions,
+  ): Promise<Answer> {
+    const statements = statementsOfScript(text).map((one) => ({ text: one, params: [] }));
+    // A single statement gets no transaction block, in which a procedure could not commit.
+    return await (statements.length > 1
+      ? this.#runAsBatch(statements, options, check)
+      : this.#runChecked(check, text, [], { ...options, prepare: true }));
+  }
+
+  #runChecked(
+    check: PositionCheck | undefined,
     text: string,
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer> {
+    if (check === undefined) return this.#run(text, params, options);
     if (this.#session !== undefined || needsSession(text, params, options)) {
       const run = (checkedText: string, runOptions: RunOptions): Promise<Answer> =>
         this.#run(checkedText, params, runOptions);
-      return await this.#healthChecks.runChecked(check, { text, params, options, run });
+      return this.#healthChecks.runChecked(check, { text, params, options, run });
     }
-    return await this.#runAsBatch({ text, params }, options, check);
+    return this.#runAsBatch([{ text, params }], options, check);
   }
 
   /**
-   * Sends one statement as an HTTP batch, so that a WAL position query or transaction-local settings can precede the
-   * statement in the same request.
+   * Sends statements as an HTTP batch, so that a WAL position query or transaction-local settings can precede them in
+   * the same request. Resolves to the result of the last statement.
    */
   async #runAsBatch(
-    statement: BoundText,
+    statements: readonly BoundText[],
     options: RunOptions,
     check?: PositionCheck,
   ): Promise<Answer> {
     const isolation = check && "read committed";
     const terms = { readOnly: options.readOnly === true, isolation, deferrable: false } as const;
-    const [answer] = await this.#runBatch([statement], terms, options, check);
-    return answer as Answer; // A batch returns one result per statement.
+    const answers = await this.#runBatch(statements, terms, options, check);
+    return answers.at(-1) as Answer; // A batch returns one result per statement.
   }
 
   #runBatch(
@@ -255,14 +276,14 @@ export class NeonConnection implements Connection {
     { raw, rowMode, settings }: Partial<RunOptions>,
     check: PositionCheck | undefined,
   ): Promise<readonly Answer[]> {
-    const { target, secrets } = this.#parts;
+    const { target } = this.#parts;
     const setting = settings === undefined ? [] : [settingsQuery(settings)];
     const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
       this.#start(() => {
         const encoded = [...ahead, ...setting, ...statements].map(({ text, params }) =>
           this.#encode(text, params, { prepare: true })
         );
-        return async ({ abort }) => {
+        return async ({ abort }, secrets) => {
           const batch = { statements: encoded, terms };
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
           const results = answers.slice(ahead.length + setting.length)
@@ -284,7 +305,7 @@ export class NeonConnection implements Connection {
     }
     return options.settings === undefined
       ? this.#runStatement(text, params, options)
-      : this.#runAsBatch({ text, params }, options);
+      : this.#runAsBatch([{ text, params }], options);
   }
 
   #runStatement(
@@ -296,8 +317,8 @@ export class NeonConnection implements Connection {
       const statement = this.#encode(text, params, options);
       // Internal queries do not use the application's type parsers.
       const types = options.isInternal === true ? undefined : this.#parts.target.types;
-      return async (running) => {
-        const answer = await this.#send(statement, running);
+      return async (running, secrets) => {
+        const answer = await this.#send(statement, running, secrets);
         return statement.wantsValues ? withValues(answer, types, options.rowMode) : answer;
       };
     });
@@ -333,9 +354,9 @@ export class NeonConnection implements Connection {
   }
 
   /** Starts a request and tracks it until it settles. `prepare` returns the send function, or throws a `Failure`. */
-  #start<T>(prepare: () => (running: RunningStatement) => Promise<T>): Promise<T> {
+  #start<T>(prepare: () => Send<T>): Promise<T> {
     return new Promise((resolve, reject: (failure: Failure) => void) => {
-      let send: (running: RunningStatement) => Promise<T>;
+      let send: Send<T>;
       try {
         send = prepare();
       } catch (error) {
@@ -343,13 +364,15 @@ export class NeonConnection implements Connection {
       }
       const running: RunningStatement = { phase: "sent", abort: new AbortController(), reject };
       this.#running = running;
-      send(running).then((answer) => {
+      const sent = this.#secrets ? send(running, this.#secrets) : this.#withSecrets(send, running);
+      sent.then((answer) => {
         if (this.#running !== running) return;
         this.#running = undefined;
         resolve(answer);
       }, (error: unknown) => {
         if (this.#running !== running) return;
-        const failure = error instanceof Failure ? error : noResponse(error);
+        const thrown = error instanceof Failure ? error : noResponse(error);
+        const failure = blameCaller(thrown, this.#parts.target, this.#secrets, this.#isHealthCheck);
         if (failure.connection === "broken") return this.#fail(failure);
         this.#running = undefined;
         reject(failure);
@@ -357,8 +380,22 @@ export class NeonConnection implements Connection {
     });
   }
 
-  async #send(statement: NeonStatement, running: RunningStatement): Promise<Answer> {
-    const { target, secrets } = this.#parts;
+  async #withSecrets<T>(send: Send<T>, running: RunningStatement): Promise<T> {
+    const { target, options } = this.#parts;
+    const resolve = this.#isHealthCheck ? healthCheckSecrets : resolveSecrets;
+    running.phase = "connecting";
+    this.#secrets = await resolve(target, { ...options, signal: running.abort.signal });
+    if (this.#isClosed) throw alreadyEndedFailure(this.#endedBy);
+    running.phase = "sent";
+    return await send(running, this.#secrets);
+  }
+
+  async #send(
+    statement: NeonStatement,
+    running: RunningStatement,
+    secrets: Secrets,
+  ): Promise<Answer> {
+    const { target } = this.#parts;
     if (this.#session === undefined && !statement.needsSession) {
       if (statement.readOnly) {
         const batch = { statements: [statement], terms: READ_ONLY };
@@ -371,8 +408,9 @@ export class NeonConnection implements Connection {
         if (!cannotRunInTransaction(error, target)) throw error;
       }
     }
+    if (target.authToken !== undefined) throw noSession();
     running.phase = "connecting";
-    const session = this.#session ?? await this.#open(running.abort.signal);
+    const session = this.#session ?? await this.#open(secrets, running.abort.signal);
     if (this.#isClosed) {
       // The connection ended just as the session finished opening.
       session.destroy();
@@ -389,8 +427,8 @@ export class NeonConnection implements Connection {
     }
   }
 
-  async #open(signal: AbortSignal): Promise<WebSocketSession> {
-    const { target, secrets: { password }, options: { timeoutMs } } = this.#parts;
+  async #open({ password }: Secrets, signal: AbortSignal): Promise<WebSocketSession> {
+    const { target, options: { timeoutMs } } = this.#parts;
     const deadline = new ConnectDeadline({ timeoutMs, signal });
     try {
       return await openWebSocketSession(

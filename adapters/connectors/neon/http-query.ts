@@ -13,7 +13,7 @@ import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { cacheBustedUrl, uncached } from "../../wire/uncached.ts";
 import { sendOnce } from "../http-shared/send-once.ts";
 import type { NeonTarget } from "./options.ts";
-import type { Secrets } from "./secrets.ts";
+import { isToken, type Secrets } from "./secrets.ts";
 import { httpFailure } from "./http-errors.ts";
 import { invalidResponse, noResponse } from "../http-shared/no-response.ts";
 import { textsOf } from "../../postgres/types/text-values.ts";
@@ -113,8 +113,7 @@ async function send(
   { headers, body, signal, isInternal = false }: NeonRequest,
 ): Promise<unknown> {
   const { password, authToken } = secrets;
-  // Validate the token first: `fetch` would quote an invalid header value, and thus the token, in its error.
-  if (authToken !== undefined && !/^[\x21-\x7e]+$/.test(authToken)) {
+  if (authToken !== undefined && !isToken(authToken)) {
     const message =
       "The authToken is not a token: it is empty, or has blanks or control characters";
     throw clientFailure(message, "AUTH_TOKEN", "connecting", "broken");

@@ -37,7 +37,7 @@ import { Refusals } from "../../postgres/admin/refusals.ts";
 import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
 import { type NeonOptions, type NeonTarget, readOptions } from "./options.ts";
-import { fixedSecrets, resolveSecrets } from "./secrets.ts";
+import { fixedSecrets } from "./secrets.ts";
 
 export type { Fetch, NeonOptions, Password, WebSocketClass, WebSocketLike } from "./options.ts";
 
@@ -46,6 +46,7 @@ export interface NeonConnector extends Connector {
   readonly name: "neon";
   readonly dialect: "postgres";
   readonly transport: "http";
+  /** `false` with `authToken`. */
   readonly transactions: true;
   readonly problems: readonly ConnectorProblem[];
   readonly scalesToZero: boolean;
@@ -67,7 +68,8 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     name: "neon",
     dialect: "postgres",
     transport: "http",
-    transactions: true,
+    // The declared type stays `true`, because programs may depend on it.
+    transactions: (target.authToken === undefined) as true,
     places: true,
     appliesSettings: true,
     batches: true,
@@ -90,10 +92,9 @@ type Connect = (options: ConnectOptions) => Promise<Connection>;
 function createConnect(target: NeonTarget): Connect {
   const cancels = new Cancels();
   const memory = { lags: new Lags(), refusals: new Refusals() };
-  const fixed = fixedSecrets(target);
-  return async (options) => {
-    if (options.signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
-    const secrets = fixed ?? await resolveSecrets(target, options);
-    return new NeonConnection({ target, secrets, options, cancels, memory });
-  };
+  const secrets = fixedSecrets(target);
+  return (options) =>
+    options.signal?.aborted === true
+      ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
+      : Promise.resolve(new NeonConnection({ target, secrets, options, cancels, memory }));
 }

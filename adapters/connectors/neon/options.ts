@@ -43,8 +43,8 @@ export interface NeonOptions {
   /** Overrides the password in the URL. */
   readonly password?: Password;
   /**
-   * A JWT from a provider that Neon trusts, or a function that returns one and is called for every statement. With a
-   * token, single statements and batches need no password; transactions still do.
+   * A JWT from a provider that Neon trusts, or a function that returns one and runs in the asynchronous context of
+   * each call. Statements, scripts and batches are sent with the token. Transactions and `reserve()` are refused.
    */
   readonly authToken?: Password;
   /**

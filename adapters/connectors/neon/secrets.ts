@@ -1,25 +1,40 @@
 /**
- * The credentials of a connection.
+ * The credentials of a call. A connection serves one call, but the pool may open it on behalf of another. So the
+ * application's functions are called for the connection's first statement, which runs in its caller's context.
  *
  * @module
  */
 
+import {
+  CREDENTIALS_FAILED,
+  Failure,
+  type FailureFacts,
+  NO_CALLER,
+} from "../../../src/model/failure.ts";
+import type { OutcomeKind } from "../../../src/model/outcome.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { credentialsFailure } from "../../postgres/protocol/failure.ts";
+import { asyncLocalClass } from "../../runtimes/async-local.ts";
+import { frameworkSignal } from "../http-shared/framework-signal.ts";
 import type { NeonTarget, Password } from "./options.ts";
 
-/** The resolved credentials of a connection. */
+/** The resolved credentials of a call. */
 export interface Secrets {
   readonly password: string | undefined;
   /** A JWT, which replaces the password in HTTP requests. */
   readonly authToken: string | undefined;
+  /** Why a health check has no credentials. It is sent all the same, because a refusal shows that Neon is reachable. */
+  readonly lacking?: Failure;
   /**
    * The connection string for HTTP requests, including the password. The first request builds and caches the string,
    * because encoding it for every request would be a large part of a call's CPU time.
    */
   connectionString?: string;
 }
+
+/** Runs a function in the context that loaded this module. A timer keeps the context of the request that started it. */
+const outsideRequests = asyncLocalClass()?.snapshot?.() ?? (<T>(work: () => T): T => work());
 
 /** Returns credentials that all connections can share, or `undefined` if the password or the token is a function. */
 export function fixedSecrets({ password, authToken }: NeonTarget): Secrets | undefined {
@@ -33,14 +48,60 @@ export async function resolveSecrets(
   options: ConnectOptions,
 ): Promise<Secrets> {
   const [password, authToken] = await Promise.all([
-    secretOf(target.password, options),
-    secretOf(target.authToken, options),
+    // The source of a password may be down for a moment, so that call is retried.
+    secretOf(target.password, "unavailable", options),
+    secretOf(target.authToken, "misconfigured", options),
   ]);
+  if (typeof target.authToken === "function" && !isToken(authToken)) {
+    const reason =
+      "authToken returned no token. Return the caller's JWT, or use a client without authToken";
+    throw ofCaller(credentialsFailure(reason), "misconfigured");
+  }
   return { password, authToken };
+}
+
+/** The credentials of a health check. It has a caller's token only if a call waits for its answer. Never rejects. */
+export function healthCheckSecrets(target: NeonTarget, options: ConnectOptions): Promise<Secrets> {
+  const { authToken: given, password } = target;
+  const authToken = typeof given === "function" && options.isForCall !== true
+    ? () => outsideRequests(given)
+    : given;
+  return resolveSecrets({ ...target, authToken }, options).catch((lacking: Failure) => ({
+    password: typeof password === "string" ? password : undefined,
+    authToken: undefined,
+    lacking,
+  }));
+}
+
+/** Whether the value can be sent as a token. `fetch` would quote an invalid header value in its error. */
+export function isToken(value: unknown): boolean {
+  return typeof value === "string" && /^[\x21-\x7e]+$/.test(value);
+}
+
+/** A refused login says nothing about the endpoint if other callers have other credentials. */
+export function blameCaller(
+  failure: Failure,
+  { authToken }: NeonTarget,
+  secrets: Secrets | undefined,
+  isHealthCheck: boolean,
+): Failure {
+  const isRefused = failure.phase === "connecting" && failure.code?.startsWith("28") === true;
+  if (!isRefused || (typeof authToken !== "function" && !secrets?.lacking)) return failure;
+  if (isHealthCheck) return ofCaller(secrets?.lacking ?? failure, "misconfigured", NO_CALLER);
+  return failure.judged ? failure : ofCaller(failure, "misconfigured");
+}
+
+function ofCaller(failure: Failure, kind: OutcomeKind, code = failure.code): Failure {
+  const { origin, phase, message, connection, report, passOn } = failure;
+  const judged = { kind, scope: "client", executed: "no" };
+  return new Failure(
+    { origin, phase, code, message, connection, report, passOn, judged } as FailureFacts,
+  );
 }
 
 async function secretOf(
   secret: Password | undefined,
+  kind: OutcomeKind,
   options: ConnectOptions,
 ): Promise<string | undefined> {
   if (typeof secret !== "function") return secret;
@@ -48,7 +109,7 @@ async function secretOf(
   try {
     return await deadline.race(Promise.resolve().then(secret));
   } catch (thrown) {
-    throw credentialsFailure(thrown);
+    throw frameworkSignal(thrown) ?? ofCaller(credentialsFailure(thrown), kind, CREDENTIALS_FAILED);
   } finally {
     deadline.stop();
   }

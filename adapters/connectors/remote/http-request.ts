@@ -49,7 +49,9 @@ export async function sendRequest(
     throw invalidResponse("The response was truncated");
   });
   const json = parse(text);
-  if (isProblem(json)) throw toRemoteFailure(json.error);
+  // The application's `fetch` may add the credentials of each caller.
+  const mayBeCallers = customFetch !== undefined && body !== undefined;
+  if (isProblem(json)) throw toRemoteFailure(json.error, mayBeCallers);
   // A 503 from `GET /ready` means "not ready", and still has a valid status report as its body.
   if (json === undefined || (!response.ok && !(body === undefined && response.status === 503))) {
     throw response.ok

@@ -93,8 +93,8 @@ function isExecuted(value: unknown): value is Executed {
   return value === "no" || value === "unknown" || value === "yes";
 }
 
-/** Converts an error of the HTTP API to a `Failure`. */
-export function toRemoteFailure(problem: Problem): Failure {
+/** Converts an error of the HTTP API to a `Failure`. `mayBeCallers`: other calls may have other credentials. */
+export function toRemoteFailure(problem: Problem, mayBeCallers = false): Failure {
   const { code, message, database, retryAfterMs } = problem;
   return new Failure({
     origin: "server",
@@ -103,7 +103,9 @@ export function toRemoteFailure(problem: Problem): Failure {
     message,
     // The connection holds no socket that the error could have broken.
     connection: "usable",
-    judged: outcomeOf(problem),
+    judged: mayBeCallers && code === "UNAUTHENTICATED"
+      ? { ...outcomeOf(problem), scope: "client" }
+      : outcomeOf(problem),
     ...(database === undefined ? {} : { report: database }),
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
   });
