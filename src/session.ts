@@ -474,6 +474,7 @@ export class Session implements AsyncDisposable {
       rowMode: given.rowMode,
       mayDecode: token === undefined ? given.mayDecode : undefined,
       settings: this.#defaults.settings,
+      isolate: this.#defaults.isolate,
       prepare: given.prepare,
       timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : this.#defaults.timeoutMs),
       signal: given.signal ?? this.#defaults.signal,

@@ -17,6 +17,7 @@ import { RateLimit } from "./limits/rate-limit.ts";
 import { resolveLimits } from "./limits/table.ts";
 import type { HttpApiOptions } from "./options.ts";
 import { Refusal, toProblem } from "./refusal.ts";
+import { createIsolate } from "./reset/isolate.ts";
 import { addDashboard } from "./routes/dashboard.ts";
 import { addDocument } from "./routes/openapi.ts";
 import { addEndpoints } from "./routes/endpoints.ts";
@@ -45,6 +46,7 @@ export function holdfastApp(db: Holdfast, options: HttpApiOptions): Hono {
     limits,
     hub: new EventHub(db),
     rateLimit: new RateLimit(limits),
+    isolate: createIsolate(),
     report,
   };
   const app = new OpenAPIHono<RouteEnv>();

@@ -7,6 +7,7 @@
 import type { OpenAPIHono } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { Holdfast } from "../../mod.ts";
+import type { Isolate } from "../../src/call/state.ts";
 import type { Caller } from "./access/scope.ts";
 import type { EventHub } from "./events/hub.ts";
 import type { RateLimit } from "./limits/rate-limit.ts";
@@ -20,6 +21,7 @@ export interface HttpApi {
   readonly limits: HttpApiLimits;
   readonly hub: EventHub;
   readonly rateLimit: RateLimit;
+  readonly isolate: Isolate;
   /** Receives internal errors, whose details are hidden from callers. */
   readonly report: (error: unknown) => void;
 }

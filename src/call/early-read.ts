@@ -39,11 +39,11 @@ export function sendEarlyRead<R>(
     onLogin(endpoint, connection);
     let take = (): void => {};
     const answer = new Promise<Answer<R>>((resolve) =>
-      take = () => resolve(runOn<R>(connection, operation))
+      take = () => resolve(runOn<R>(endpoint, connection, operation))
     );
     return { connection, answer, take };
   }
-  const run = (): Promise<Answer<R>> => runOn<R>(connection, operation);
+  const run = (): Promise<Answer<R>> => runOn<R>(endpoint, connection, operation);
   return { connection, answer: trace === undefined ? run() : inTrace(trace, run) };
 }
 

@@ -31,9 +31,14 @@ export function pinConnection(
 }
 
 /** Runs the call's statement, script or batch. The rows of a batch or a script are the answers of its statements. */
-export function runOn<R>(connection: Connection, operation: Operation): Promise<Answer<R>> {
+export function runOn<R>(
+  endpoint: HealthEndpoint,
+  leased: Connection,
+  operation: Operation,
+): Promise<Answer<R>> {
   const { statement, batch, pinnedConnection, isScript } = operation;
   if (pinnedConnection?.isOpening === true) return OPENED as Promise<Answer<R>>;
+  const connection = operation.isolate?.(leased, endpoint, operation.plan) ?? leased;
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   if (isScript) return runScriptOn<R>(connection, operation);
   return batch === undefined

@@ -22,6 +22,7 @@ import type {
   Batch,
   CallClient,
   CallScope,
+  Isolate,
   NativeStatement,
   Operation,
   PinnedConnection,
@@ -58,6 +59,7 @@ export interface Call {
   readonly mayDecode?: MayDecode | undefined;
   /** The role and the settings of its session. */
   readonly settings?: SessionSettings | undefined;
+  readonly isolate?: Isolate | undefined;
   /** Whether the prepared statement may stay on its connection. @default {true} */
   readonly prepare?: boolean | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
@@ -161,6 +163,7 @@ class CallOperation implements Operation {
   readonly rowMode;
   readonly mayDecode;
   readonly settings;
+  readonly isolate;
   readonly mayStay;
   readonly isScript;
   readonly native;
@@ -213,6 +216,7 @@ class CallOperation implements Operation {
     this.rowMode = call.rowMode;
     this.mayDecode = call.mayDecode;
     this.settings = call.settings;
+    this.isolate = call.isolate;
     this.mayStay = call.prepare !== false;
     this.isScript = call.isScript === true;
     this.native = call.native;

@@ -89,10 +89,10 @@ function runWhenReady<R>(
 ): Promise<Answer<R>> {
   const { client } = operation.scope;
   const { connection } = lease;
-  if (operation.bookmark === undefined) return runOn<R>(connection, operation);
+  if (operation.bookmark === undefined) return runOn<R>(endpoint, connection, operation);
   const ready = client.hooks.beforeStatement?.(client, endpoint, lease, operation);
   const run = (): Promise<Answer<R>> => {
-    const answer = runOn<R>(connection, operation);
+    const answer = runOn<R>(endpoint, connection, operation);
     // A statement that was refused unsent must not leave its check to the next caller.
     if (connection.isPooled === true) connection.positionCheck = undefined;
     return answer;

@@ -148,6 +148,9 @@ export interface AdmissionTicket {
   readonly at: number;
 }
 
+/** Wraps a connection, so that nothing of a call stays in its database session (`adapters/http/reset/`). */
+export type Isolate = (connection: Connection, endpoint: HealthEndpoint, plan: Plan) => Connection;
+
 /** The state of one call. */
 export interface Operation {
   /** The process, or the request in Workers, that owns the connections. */
@@ -191,6 +194,7 @@ export interface Operation {
   readonly mayDecode: MayDecode | undefined;
   /** The role and the settings of its session. */
   readonly settings: SessionSettings | undefined;
+  readonly isolate: Isolate | undefined;
   /** Whether the prepared statement may stay on its connection. */
   readonly mayStay: boolean;
   /** The text holds several statements, and the result of each is wanted. */

@@ -43,6 +43,7 @@ export function readTransaction(
     bookmark,
     attempts: given.attempts ?? (token === undefined ? 1 : TO_THE_DEADLINE),
     settings: defaults.settings,
+    isolate: defaults.isolate,
     token,
   };
 }

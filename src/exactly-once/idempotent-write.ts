@@ -237,6 +237,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
       preference: undefined,
       bookmark: undefined,
       settings: call.settings,
+      isolate: call.isolate,
       trace: call.trace,
       attempts: TO_THE_DEADLINE,
     },

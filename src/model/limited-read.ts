@@ -14,6 +14,8 @@ export interface LimitedRead {
   /** Of all rows together, as `sizeOf` counts them. */
   readonly maxBytes: number;
   readonly sizeOf: (row: object) => number;
+  /** The statement that removes what a rollback leaves in the session. @default it releases advisory locks */
+  readonly reset?: string | undefined;
 }
 
 /** The whole answer, or which limit it exceeds. */

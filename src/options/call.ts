@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Isolate } from "../call/state.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { MayDecode, Result, RowMode } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
@@ -148,6 +149,8 @@ export interface SessionTerms extends SessionDefaults {
   readonly withoutTenant?: boolean;
   /** Equal for all sessions of one request. */
   readonly request?: object | undefined;
+  /** @internal */
+  readonly isolate?: Isolate | undefined;
 }
 
 /** The value of a session's setting. Only `search_path` takes a list: the names of schemas, which are quoted. */

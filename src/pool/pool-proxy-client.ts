@@ -86,7 +86,7 @@ export class PoolProxyClient {
       lease.connection.onLost = undefined;
       const { leavesState, callsUnknown } = this.#proxy.classify(text);
       this.#isTainted ||= leavesState;
-      this.#isDoubtful ||= callsUnknown === true;
+      this.#isDoubtful ||= callsUnknown === true || options.clearsSession === true;
       return await this.#runOn(lease, () => lease.connection.run(text, params, options));
     } finally {
       this.#isBusy = false;

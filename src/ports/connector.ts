@@ -100,6 +100,8 @@ export interface RunOptions {
    * transaction have the same ones, but BEGIN, SET TRANSACTION and its end, which have none.
    */
   readonly settings?: SessionSettings | undefined;
+  /** @internal A pool proxy has to clear the session afterwards, whatever the text. */
+  readonly clearsSession?: boolean | undefined;
   /** @internal Beside `settings`: outside a transaction block it may commit halfway, as a procedure may. */
   readonly mayCommit?: boolean;
   /**

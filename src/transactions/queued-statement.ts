@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { PinnedConnection } from "../call/state.ts";
+import type { Isolate, PinnedConnection } from "../call/state.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { Row } from "../model/result.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -25,6 +25,7 @@ export interface TransactionCall extends TransactionTerms {
   readonly bookmark: Bookmark | undefined;
   /** The role and the settings of its session. */
   readonly settings: SessionSettings | undefined;
+  readonly isolate?: Isolate | undefined;
   /** How often the caller's function may run. */
   readonly attempts: number;
   /** It carries an idempotency key: whether it was committed can be found out later. */
@@ -87,6 +88,7 @@ export function callOf(
     batch: undefined,
     trace: statement.trace,
     settings: terms.settings,
+    isolate: terms.isolate,
     pinnedConnection,
     intent: !hasIntent ? undefined : readOnly ? "read" : "write",
     preference: isBegin ? terms.preference : undefined,

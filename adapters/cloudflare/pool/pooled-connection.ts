@@ -155,7 +155,7 @@ export class PooledConnection implements Connection {
       return await this.#checkout.runWithSettings(text, sent, forObject);
     }
     const { prepare, raw, mayStay = prepare, readOnly = false, protocol, rowMode } = options;
-    const more = { mayStay, readOnly, protocol, rowMode };
+    const more = { mayStay, readOnly, protocol, rowMode, clearsSession: options.clearsSession };
     // `runRaw` is a separate method: an object of an older version would ignore a flag and return decoded rows.
     return await (raw === true
       ? this.#checkout.runRaw(text, sent, prepare, more)

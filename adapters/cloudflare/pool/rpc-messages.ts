@@ -35,7 +35,10 @@ export type StatementReply = RpcOutcome<Answer> & {
 export type LivenessCallback = (news?: "lost") => Promise<void>;
 
 /** The options of a statement other than `prepare` and `raw`. */
-export type ExtraRunOptions = Pick<RunOptions, "mayStay" | "readOnly" | "protocol" | "rowMode">;
+export type ExtraRunOptions = Pick<
+  RunOptions,
+  "mayStay" | "readOnly" | "protocol" | "rowMode" | "clearsSession"
+>;
 
 /** A Worker's use of the pool for one statement or transaction. Release it with `[Symbol.dispose]()`. */
 export interface PoolCheckout {

@@ -63,7 +63,13 @@ export async function readOnly(
       )
       : runInOrder(statements, (each) => readWhole(tx, each, limited));
   try {
-    return await readSingle(session, statements, optionsOf(options), limited) ??
+    return await readSingle(
+      session,
+      statements,
+      optionsOf(options),
+      limited,
+      classified.some(mayTakeLock),
+    ) ??
       await rolledBack(session, options, read);
   } catch (thrown) {
     // A connector that forwards to another HTTP API cannot hold a transaction open. Send the statements as one batch,

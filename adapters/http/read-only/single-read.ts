@@ -7,6 +7,7 @@
 import type { Result, Session, TransactionOptions } from "../../../mod.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { estimateBytes, tooLarge } from "../json.ts";
+import { RESET_BEFORE_ROLLBACK } from "../reset/text.ts";
 import type { CursorReadOptions } from "./cursor-read.ts";
 
 /**
@@ -26,11 +27,13 @@ export async function readSingle(
   statements: readonly StatementBody[],
   options: TransactionOptions,
   { raw, maxRows, maxResultBytes }: CursorReadOptions,
+  callsUnknown: boolean,
 ): Promise<readonly Result<unknown>[] | undefined> {
   const [only] = statements;
   if (only === undefined || statements.length > 1 || !QUERY.test(only.statement)) return undefined;
   if (options.isolation !== undefined || options.deferrable === true) return undefined;
-  const read = { raw, maxRows, maxBytes: maxResultBytes, sizeOf: estimateBytes };
+  const reset = callsUnknown ? RESET_BEFORE_ROLLBACK : undefined;
+  const read = { reset, raw, maxRows, maxBytes: maxResultBytes, sizeOf: estimateBytes };
   const result = await session.queryReadOnly(only.statement, only.params, options, read);
   if (typeof result === "string") throw tooLarge(result);
   return result && [result];

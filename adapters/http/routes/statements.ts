@@ -79,11 +79,14 @@ function optionsOf(body: QueryBody, maxMs: number): QueryOptions {
 
 /**
  * Opens the request's session. If the caller sent a bookmark (the replication position of its earlier writes), the
- * session's reads see those writes. The session's calls are aborted when the caller disconnects.
+ * session's reads see those writes. The session's calls are aborted when the caller disconnects, and leave nothing
+ * in their database sessions.
  */
-export async function openSession({ db }: HttpApi, c: RouteContext): Promise<Session> {
+export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Promise<Session> {
   const signal = c.req.raw.signal;
-  return await sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER));
+  const session = await sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER));
+  const { derive, source, defaults, bookmarks } = session.internals;
+  return derive(source, { ...defaults, isolate }, bookmarks);
 }
 
 /**

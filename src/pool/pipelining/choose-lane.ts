@@ -27,6 +27,7 @@ export interface LaneOperation {
   readonly pinnedConnection: object | undefined;
   readonly signal: object | undefined;
   readonly native: object | undefined;
+  readonly isolate?: object | undefined;
   readonly hedge: object | undefined;
 }
 
@@ -38,7 +39,7 @@ export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
     classification.intent === "read";
   if (isNew(cost) && onlyReads && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;
   if (!isQuick(cost)) return isSlow(cost) ? "slow" : "alone";
-  if (operation.timeoutMs < MIN_TIMEOUT_MS) return "alone";
+  if (operation.timeoutMs < MIN_TIMEOUT_MS || operation.isolate !== undefined) return "alone";
   if (operation.batch !== undefined) {
     return operation.batch.runPipelined === undefined ? "alone" : "read";
   }

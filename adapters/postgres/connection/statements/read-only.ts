@@ -23,7 +23,7 @@ const UNLOCK = "select pg_catalog.pg_advisory_unlock_all()";
  * Ends a failed transaction and releases the advisory locks. The release runs in a new transaction block, which stays
  * open on an error. A pooler then cannot pass the session, with its locks, to another client.
  */
-const CLEAN_UP = `rollback; begin read only; ${UNLOCK}; rollback`;
+const cleanUp = (reset: string): string => `rollback; begin read only; ${reset}; rollback`;
 const IN_FAILED_TRANSACTION = "25P02";
 
 /**
@@ -38,10 +38,11 @@ export function readOnlyRun(
 ): Run {
   const { pipeline } = sender;
   const command = (text: string): Step => new Step(text, [], COMMAND);
+  const reset = step.limit?.read.reset ?? UNLOCK;
   const steps = [
     command("begin read only"),
     ...stepsFor(sender, step),
-    command(UNLOCK),
+    command(reset),
     command("rollback"),
   ];
   return checkedRun(sender, steps, (failure, completed) => {
@@ -51,7 +52,7 @@ export function readOnlyRun(
     const outcome = hasNotRun ? notRun("usable") : isTooLarge ? undefined : failure;
     const isLeftOpen = pipeline.inTransaction && pipeline.last === undefined;
     if (!isLeftOpen || pipeline.state === "ended") return settle(outcome);
-    runInternalQuery(sender, CLEAN_UP, (refusal) => {
+    runInternalQuery(sender, cleanUp(reset), (refusal) => {
       if (refusal !== undefined) pipeline.destroy();
       settle(outcome);
     });

@@ -1,0 +1,238 @@
+/**
+ * Resets the database session after each statement or transaction of a caller. No text shows what a view, a trigger or a
+ * function leaves there.
+ *
+ * A session that belongs to its connection is reset after the transaction. A pooler passes the session on at that moment,
+ * so there the reset comes before the COMMIT, and a single statement gets a transaction block.
+ *
+ * @module
+ */
+
+import { knownLending } from "../../../src/health/detect-pooler.ts";
+import { type Failure, NOT_RUN } from "../../../src/model/failure.ts";
+import type { Answer } from "../../../src/model/result.ts";
+import type { Isolate } from "../../../src/call/state.ts";
+import type { Connection, RunOptions, Step, StepsOutcome } from "../../../src/ports/connector.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
+import { RESET, resetBehindPooler } from "./text.ts";
+
+/** Unnamed, because a caller could replace a named prepared statement. */
+const UNNAMED: RunOptions = {
+  prepare: true,
+  mayStay: false,
+  raw: true,
+  protocol: "unnamed",
+  safety: "read",
+};
+const own = (text: string): Step => ({ text, params: [], options: UNNAMED });
+const BEGIN = own("begin");
+const COMMIT: Step = { ...own("commit"), options: { ...UNNAMED, safety: "write" } };
+/** Deferred triggers need the caller's settings, and may leave state themselves. */
+const RUN_TRIGGERS = own("set constraints all immediate");
+
+/** Creates the function that gives a call its connection. */
+export function createIsolate(): Isolate {
+  const poolerResets = new WeakMap<Connection, string | undefined>();
+  return (connection, endpoint, plan) => {
+    const { dialect, transport } = endpoint.connector;
+    if (dialect !== "postgres") return connection;
+    const send = async (steps: readonly Step[]): Promise<StepsOutcome> => {
+      if (connection.isPooled !== true) return await resetAfter(connection, steps, RESET);
+      if (!poolerResets.has(connection)) {
+        // The check of a replica's position has to be in the transaction of the caller's statement.
+        const check = connection.positionCheck;
+        connection.positionCheck = undefined;
+        try {
+          poolerResets.set(connection, await resetBehindPooler(connection));
+        } catch (failure) {
+          return { answers: [], failure: failure as Failure };
+        }
+        connection.positionCheck = check;
+      }
+      const reset = poolerResets.get(connection);
+      return await (reset === undefined || knownLending(endpoint, connection) === "kept"
+        ? resetAfter(connection, steps, reset ?? RESET)
+        : resetWithin(connection, steps, reset, plan));
+    };
+    const run = async (
+      text: string,
+      params: readonly unknown[],
+      options: RunOptions,
+    ): Promise<Answer> => {
+      // The session is the other side's, which also resets it.
+      if (transport === "http") {
+        return await connection.run(text, params, { ...options, clearsSession: true });
+      }
+      const { answers, failure } = await send([{ text, params, options }]);
+      if (failure !== undefined) throw failure;
+      return answers[0] as Answer; // one for each step
+    };
+    const replaced: Readonly<Record<PropertyKey, unknown>> = {
+      run,
+      runSteps: connection.runSteps && send,
+    };
+    return new Proxy(connection, {
+      get(target, name) {
+        const member: unknown = replaced[name] ?? Reflect.get(target, name);
+        return typeof member === "function" ? member.bind(target) as unknown : member;
+      },
+    });
+  };
+}
+
+/** Runs the steps up to the first failure, together where the connector can. Never rejects. */
+async function runAll(connection: Connection, steps: readonly Step[]): Promise<StepsOutcome> {
+  // Only `run` gives a script its session's settings.
+  const mayShare = steps.length > 1 &&
+    steps.every(({ options }) => options.prepare || !options.settings);
+  if (mayShare && connection.runSteps) return await connection.runSteps(steps);
+  const answers: Answer[] = [];
+  try {
+    for (const { text, params, options } of steps) {
+      answers.push(await connection.run(text, params, options));
+    }
+    return { answers };
+  } catch (failure) {
+    return { answers, failure: failure as Failure };
+  }
+}
+
+/** Sends a step in the connection's next write; `undefined`: it has to go alone. */
+function pipelined(
+  connection: Connection,
+  step: Step,
+  expectsMore: boolean,
+): Promise<StepsOutcome> | undefined {
+  let isTaken: boolean | undefined;
+  const outcome = new Promise<StepsOutcome>((settle) => {
+    isTaken = connection.runPipelined?.(step.text, step.params, step.options, {
+      expectsMore,
+      resolve: (answer) => settle({ answers: [answer] }),
+      reject: (failure) => settle({ answers: [], failure }),
+    });
+  });
+  return isTaken === true ? outcome : undefined;
+}
+
+const QUERY = /^\s*(?:select|with|insert|update|delete|merge)\b/i;
+
+/** Resets the session if the steps end their transaction. Closes the connection if the reset fails. */
+async function resetAfter(
+  connection: Connection,
+  steps: readonly Step[],
+  reset: string,
+  mayPipeline = true,
+): Promise<StepsOutcome> {
+  const step = steps[0] as Step; // never empty
+  const isPlain = mayPipeline && steps.length === 1 && connection.isPooled !== true &&
+    step.options.prepare && step.options.readOnly !== true && QUERY.test(step.text);
+  // As a write, which the driver never runs twice: a read may write through a view.
+  const sent = isPlain
+    ? pipelined(connection, { ...step, options: { ...step.options, safety: "write" } }, true)
+    : undefined;
+  const resetting = sent && pipelined(connection, own(reset), false);
+  if (sent !== undefined) connection.flush?.();
+  const outcome = await (sent ?? runAll(connection, steps));
+  if (connection.usable && connection.inTransaction !== true) {
+    const { failure } = await (resetting ?? runAll(connection, [own(reset)]));
+    if (failure !== undefined) connection.destroy();
+  }
+  const code = sent && outcome.failure?.code;
+  return code === NOT_RUN ? await resetAfter(connection, steps, reset, false) : outcome;
+}
+
+/** Resets the session before the transaction of the steps ends. */
+async function resetWithin(
+  connection: Connection,
+  steps: readonly Step[],
+  reset: string,
+  { control }: Plan,
+): Promise<StepsOutcome> {
+  const last = steps.at(-1) as Step; // never empty
+  const isFailed = connection.transactionState === "failed";
+  if (last.text === "rollback" || (last.text === "commit" && isFailed && steps.length === 1)) {
+    return await rollBack(connection, reset);
+  }
+  if (last.text === "commit") {
+    const before = steps.slice(0, -1);
+    const { answers, failure } = await runAll(connection, [
+      ...before,
+      RUN_TRIGGERS,
+      own(reset),
+      last,
+    ]);
+    // A COMMIT ends its transaction also if it fails.
+    if (failure !== undefined && answers.length >= before.length) await rollBack(connection, reset);
+    return {
+      answers: [...answers.slice(0, before.length), ...answers.slice(before.length + 2)],
+      failure,
+    };
+  }
+  // The connector rolls a second copy of a read back.
+  if (
+    connection.inTransaction === true || control?.leavesOpen === true ||
+    last.options.readOnly === true
+  ) {
+    return await runAll(connection, steps);
+  }
+  if (control?.movesBoundary === true) return await runCommitting(connection, last, reset, true);
+  const { answers, failure } = await runAll(connection, [
+    BEGIN,
+    last,
+    RUN_TRIGGERS,
+    own(reset),
+    COMMIT,
+  ]);
+  if (failure === undefined) {
+    const warning = answers.at(-1)?.warning;
+    return { answers: [{ ...answers[1] as Answer, ...warning && { warning } }] };
+  }
+  await rollBack(connection, reset);
+  // `active_sql_transaction` and `invalid_transaction_termination`: VACUUM, or a procedure that commits.
+  const refusesBlock = failure.code === "25001" || failure.code === "2D000";
+  return refusesBlock && last.options.settings === undefined
+    ? await runCommitting(connection, last, reset, false)
+    : { answers: [], failure };
+}
+
+/**
+ * Runs a text that ends transactions itself. A pooler keeps the session until ReadyForQuery, so the reset goes in the same
+ * request. If the text fails or the connector cannot do that, the reset follows, and reaches the session only if the
+ * pooler has not passed it on.
+ */
+async function runCommitting(
+  connection: Connection,
+  step: Step,
+  reset: string,
+  isScript: boolean,
+): Promise<StepsOutcome> {
+  const { text, options } = step;
+  const { answers, failure }: StepsOutcome = isScript && connection.runScript
+    ? await connection.runScript(`${text}\n;${reset}`, options).then(
+      (all) => ({ answers: all.slice(-2) }),
+      (thrown: Failure) => ({ answers: [], failure: thrown }),
+    )
+    : await runAll(connection, [
+      isScript ? step : { ...step, options: { ...options, prepare: true, mayStay: false } },
+      BEGIN,
+      own(reset),
+      COMMIT,
+    ]);
+  if (failure !== undefined) await rollBack(connection, reset);
+  return { answers: answers.slice(0, 1), failure };
+}
+
+/**
+ * Ends the transaction and resets the session in one request. If the reset fails, its block stays open, and a pooler ends
+ * the session with the connection.
+ */
+async function rollBack(connection: Connection, reset: string): Promise<StepsOutcome> {
+  const text = `${connection.inTransaction === true ? "rollback; " : ""}begin; ${reset}; commit`;
+  const { answers, failure } = await runAll(connection, [{
+    text,
+    params: [],
+    options: { prepare: false, raw: true },
+  }]);
+  if (failure !== undefined) connection.destroy();
+  return { answers: answers.map((answer) => ({ ...answer, command: "ROLLBACK" })), failure };
+}
