@@ -8,7 +8,13 @@ import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import type { EventOf } from "./observability/event-bus.ts";
 import type { IsolationCommand, IsolationResult } from "./sharing/operator-isolation.ts";
 import { startBackgroundTasks, startForEndpoint } from "./client/background-tasks.ts";
-import { inScope, scopeOfRequest, sourceOfClient, sourceOfSession } from "./client/open-scope.ts";
+import {
+  inCallerScope,
+  inScope,
+  scopeOfRequest,
+  sourceOfClient,
+  sourceOfSession,
+} from "./client/open-scope.ts";
 import { CurrentSession } from "./dispatch/current-session.ts";
 import { isolate } from "./health/record-attempt.ts";
 import { awaitContest, searchPrimary } from "./failover/waiting/find-primary.ts";
@@ -285,7 +291,10 @@ export class Holdfast implements AsyncDisposable {
     this.#refuseIfClosed();
     // The caller needs current values from now on: a process that only watches `stats()` makes no other call.
     startBackgroundTasks(this.#client);
-    await inScope(this.#client, (scope) => searchPrimary(scope).then(() => awaitContest(scope)));
+    await inCallerScope(
+      this.#client,
+      (scope) => searchPrimary(scope).then(() => awaitContest(scope)),
+    );
   }
 
   /**

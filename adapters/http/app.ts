@@ -17,7 +17,7 @@ import { RateLimit } from "./limits/rate-limit.ts";
 import { resolveLimits } from "./limits/table.ts";
 import type { HttpApiOptions } from "./options.ts";
 import { Refusal, toProblem } from "./refusal.ts";
-import { createIsolate } from "./reset/isolate.ts";
+import { createIsolate } from "../session-reset/isolate.ts";
 import { addDashboard } from "./routes/dashboard.ts";
 import { addDocument } from "./routes/openapi.ts";
 import { addEndpoints } from "./routes/endpoints.ts";

@@ -7,7 +7,7 @@
 import type { OpenAPIHono } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { Holdfast } from "../../mod.ts";
-import type { Isolate } from "../../src/call/state.ts";
+import type { Isolate } from "../session-reset/isolate.ts";
 import type { Caller } from "./access/scope.ts";
 import type { EventHub } from "./events/hub.ts";
 import type { RateLimit } from "./limits/rate-limit.ts";

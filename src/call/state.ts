@@ -148,7 +148,7 @@ export interface AdmissionTicket {
   readonly at: number;
 }
 
-/** Wraps a connection, so that nothing of a call stays in its database session (`adapters/http/reset/`). */
+/** Wraps a connection, so that nothing of a call stays in its database session (`adapters/session-reset/`). */
 export type Isolate = (connection: Connection, endpoint: HealthEndpoint, plan: Plan) => Connection;
 
 /** The state of one call. */

@@ -67,6 +67,17 @@ export async function inScope<T>(
   return await (client.runtime.persistentIO ? task(client.scope) : inOwnScope(client, task));
 }
 
+/** As `inScope`, for probes that may use the credentials of their caller, which those of background tasks may not. */
+export function inCallerScope<T>(
+  client: ClientState,
+  task: (scope: IoScope) => Promise<T>,
+): Promise<T> {
+  return inScope(
+    client,
+    (scope) => task(scope === client.scope ? new ProcessScope(client, undefined, scope) : scope),
+  );
+}
+
 /** Each call runs in the scope of the request that makes it. */
 class AnyRequest implements ScopeSource {
   readonly client: ClientState;

@@ -116,8 +116,8 @@ describe.skipIf(missing)(`the session after a request ${missing ?? ""}`, () => {
         { as },
       );
       expect(response).toMatchObject({ status });
-      // The client closes the connection after a script with a transaction, and after a failed COMMIT.
-      const pid: unknown = /"begin;|"statements".*insert/.test(JSON.stringify(body))
+      // The client closes the connection after a DO block, a script with a transaction, and a failed COMMIT.
+      const pid: unknown = /"do |"begin;|"statements".*insert/.test(JSON.stringify(body))
         ? expect.anything()
         : before?.["pid"];
       expect(await state()).toEqual({ ...before, pid, zone: "Europe/Lisbon" });

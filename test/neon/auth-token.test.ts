@@ -115,7 +115,12 @@ describe.skipIf(missing)(`authToken ${missing ?? ""}`, () => {
   test("the second copy of a hedged read has its caller's token", async () => {
     await using db = open({ pool: { max: 8 }, readPreference: "nearest" });
     await request.run("ann", () => db.discover());
-    fault = () => new Promise(() => {});
+    expect(new Set(tokens)).toEqual(new Set(["ann"]));
+    // A read is not hedged while others queue for the second endpoint. It is then retried.
+    const won = new Promise((resolve) =>
+      db.on("hedge", ({ phase }) => void (phase === "over" && resolve(phase)))
+    );
+    fault = () => won.then(() => new Response("", { status: 502 }));
     expect(await asEach(() => db.query(READ, [], { hedge: { afterMs: 5 } }))).toMatchObject(OWN);
   });
 

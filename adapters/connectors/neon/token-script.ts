@@ -5,6 +5,7 @@
  * @module
  */
 
+// oxlint-disable no-restricted-imports -- a script has to be split exactly as the core has classified it
 import type { Failure } from "../../../src/model/failure.ts";
 import { statementTexts } from "../../../src/statement/statements.ts";
 import { readTransactionControl } from "../../../src/statement/transaction-control.ts";

@@ -53,23 +53,17 @@ export async function readOnly(
   const { dialect } = api.db;
   const classified = statements.map(({ statement }) => refuseWrite(statement, dialect));
   const { raw = false } = options;
-  const limited = { ...api.limits, raw };
+  const limited = { ...api.limits, raw, callsUnknown: classified.some(mayTakeLock) };
   const read = (tx: Transaction): Promise<readonly Result<unknown>[]> =>
     dialect === "postgres"
       ? withAdvisoryUnlock(
         tx,
-        classified.some(mayTakeLock),
+        limited.callsUnknown,
         () => readEach(tx, statements, limited),
       )
       : runInOrder(statements, (each) => readWhole(tx, each, limited));
   try {
-    return await readSingle(
-      session,
-      statements,
-      optionsOf(options),
-      limited,
-      classified.some(mayTakeLock),
-    ) ??
+    return await readSingle(session, statements, optionsOf(options), limited) ??
       await rolledBack(session, options, read);
   } catch (thrown) {
     // A connector that forwards to another HTTP API cannot hold a transaction open. Send the statements as one batch,

@@ -7,7 +7,7 @@
 import type { Result, Session, TransactionOptions } from "../../../mod.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { estimateBytes, tooLarge } from "../json.ts";
-import { RESET_BEFORE_ROLLBACK } from "../reset/text.ts";
+import { RESET_BEFORE_ROLLBACK } from "../../session-reset/text.ts";
 import type { CursorReadOptions } from "./cursor-read.ts";
 
 /**
@@ -26,8 +26,9 @@ export async function readSingle(
   session: Session,
   statements: readonly StatementBody[],
   options: TransactionOptions,
-  { raw, maxRows, maxResultBytes }: CursorReadOptions,
-  callsUnknown: boolean,
+  { raw, maxRows, maxResultBytes, callsUnknown }: CursorReadOptions & {
+    readonly callsUnknown: boolean;
+  },
 ): Promise<readonly Result<unknown>[] | undefined> {
   const [only] = statements;
   if (only === undefined || statements.length > 1 || !QUERY.test(only.statement)) return undefined;

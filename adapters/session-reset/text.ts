@@ -4,9 +4,9 @@
  * @module
  */
 
-import type { Failure } from "../../../src/model/failure.ts";
-import type { RawRow } from "../../../src/model/result.ts";
-import type { Connection } from "../../../src/ports/connector.ts";
+import type { Failure } from "../../src/model/failure.ts";
+import type { RawRow } from "../../src/model/result.ts";
+import type { Connection } from "../../src/ports/connector.ts";
 
 /**
  * What a rollback leaves. The driver's own prepared statements are not `from_sql`, and stay. Each function and table is

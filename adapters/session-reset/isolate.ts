@@ -1,6 +1,6 @@
 /**
- * Resets the database session after each statement or transaction of a caller. No text shows what a view, a trigger or a
- * function leaves there.
+ * Resets the database session after each statement or transaction of a caller of the HTTP API. No text shows what a view,
+ * a trigger or a function leaves there.
  *
  * A session that belongs to its connection is reset after the transaction. A pooler passes the session on at that moment,
  * so there the reset comes before the COMMIT, and a single statement gets a transaction block.
@@ -8,13 +8,15 @@
  * @module
  */
 
-import { knownLending } from "../../../src/health/detect-pooler.ts";
-import { type Failure, NOT_RUN } from "../../../src/model/failure.ts";
-import type { Answer } from "../../../src/model/result.ts";
-import type { Isolate } from "../../../src/call/state.ts";
-import type { Connection, RunOptions, Step, StepsOutcome } from "../../../src/ports/connector.ts";
-import type { Plan } from "../../../src/statement/statement-cache.ts";
+import { knownLending } from "../../src/health/detect-pooler.ts";
+import { type Failure, NOT_RUN } from "../../src/model/failure.ts";
+import type { Answer } from "../../src/model/result.ts";
+import type { Isolate } from "../../src/call/state.ts";
+import type { Connection, RunOptions, Step, StepsOutcome } from "../../src/ports/connector.ts";
+import type { Plan } from "../../src/statement/statement-cache.ts";
 import { RESET, resetBehindPooler } from "./text.ts";
+
+export type { Isolate };
 
 /** Unnamed, because a caller could replace a named prepared statement. */
 const UNNAMED: RunOptions = {
