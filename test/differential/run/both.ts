@@ -65,7 +65,10 @@ export async function runBoth(
 function isTimeout(
   { aspect, expected, actual, point: { program: { limit } } }: Difference,
 ): boolean {
-  return aspect === "end" && limit !== undefined && [expected, actual].includes(TIMED_OUT[limit]);
+  if (aspect !== "end" || limit === undefined) return false;
+  // holdfast refuses a call that it expects to miss its deadline.
+  return [expected, actual].includes(TIMED_OUT[limit]) ||
+    limit === "query_timeout" && actual === "EXHAUSTED";
 }
 
 async function runEachOnce(
