@@ -57,7 +57,7 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
   #running: Map<Attempt<R>, SilenceWatch> | undefined;
   /** The later attempts, and how long the read had waited before each. */
   #hedges: Map<Attempt<R>, number> | undefined;
-  /** A second copy was refused because it writes. */
+  /** A copy was refused because it writes. */
   #isWrite = false;
 
   constructor(
@@ -159,11 +159,11 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
       if (!isFirst) call.attempts--;
     } else {
       const failed = classifyAttempt(reason, endpoint, operation);
+      const isRefused = failed.outcome.kind === "readOnly";
+      this.#isWrite ||= isRefused;
       // A second copy may not write. If the read does, the outcome of the first one counts.
-      if (!isFirst && failed.outcome.kind === "readOnly") {
-        this.#isWrite = true;
-        rememberWrite(client, operation);
-      } else if (endsHedge(failed.outcome.kind)) return false;
+      if (!isFirst && isRefused) rememberWrite(client, operation);
+      else if (endsHedge(failed.outcome.kind)) return false;
       attributeFailure(client, endpoint, operation, failed);
       if (failed.outcome.executed !== "no" && call.pinnedConnection === undefined) {
         call.mayHaveRun = true;
@@ -197,7 +197,9 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
   #cancel(loser: Attempt<R>, silence: Silence | undefined): void {
     const { endpoint, operation } = loser;
     const { scope, scope: { client }, circuitRound: round, pinnedConnection } = operation;
-    if (loser.cancel() && pinnedConnection === undefined) this.#operation.mayHaveRun = true;
+    // A second copy cannot write, so a first one that a replica refuses as a write may still go to the primary.
+    const isHarmless = pinnedConnection !== undefined || (loser !== this.#first && this.#isWrite);
+    if (loser.cancel() && !isHarmless) this.#operation.mayHaveRun = true;
     tellAttempt(operation, endpoint, undefined, true);
     if (silence !== undefined) scope.poolOf(endpoint).cancelUnwantedConnects();
     if (silence === "observed") reportSilent(client, endpoint, round);

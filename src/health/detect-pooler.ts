@@ -38,7 +38,8 @@ const PAUSE_MS = 5;
  * The lock's two keys (our choice). The lock is shared, so it blocks no one if a pooler keeps it.
  */
 const KEYS = [1_751_543_910, 1_819_239_283] as const;
-const PID = "select pg_catalog.pg_backend_pid() as pid";
+/** With a volatile function, so that a proxy that balances reads sends it to the server that has the locks. */
+const PID = "select case when random() >= 0 then pg_catalog.pg_backend_pid() end as pid";
 /**
  * As `PID`, and pins the session: it takes another lock and releases it at once, so that any other pooler's session stays
  * as it was. RDS Proxy goes by the function's name, which is written as in its documentation.

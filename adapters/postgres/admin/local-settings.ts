@@ -26,6 +26,28 @@ export function settingsQuery(
 }
 
 /**
+ * The same as SET LOCAL commands, for a proxy that routes each statement by itself. It sends these to every server of
+ * the transaction, but a query to only one. SET takes no parameters, so names and values are quoted.
+ */
+export function setLocalCommands({ entries }: SessionSettings): ReturnType<typeof settingsQuery>[] {
+  return entries.map(([name, value]) => {
+    const path = name.split(".").map((part) => `"${part.replaceAll('"', '""')}"`);
+    // For these settings SET takes each string as one name (`GUC_LIST_QUOTE`).
+    const items = name === "search_path" || name === "temp_tablespaces" ? namesIn(value) : [value];
+    const literals = items.map((item) => `e'${item.replaceAll(/['\\]/g, "$&$&")}'`);
+    return { text: `set local ${path.join(".")} = ${literals.join()}`, params: [] };
+  });
+}
+
+function namesIn(list: string): readonly string[] {
+  return (list.match(/(?:"[^"]*")+|[^ \t\n\r\f,]+/g) ?? [""]).map((name) =>
+    name.startsWith('"')
+      ? name.slice(1, -1).replaceAll('""', '"')
+      : name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
+  );
+}
+
+/**
  * Applies session settings on a connection that sends one statement at a time. Every statement of the connection,
  * internal queries included, must go through `run`.
  */

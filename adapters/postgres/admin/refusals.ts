@@ -72,6 +72,8 @@ const TRANSIENT = /^(?:08|25|28|40|53|57|58|55P03)/;
 /** The queries and functions that are refused at one address. */
 export class Refusals {
   readonly transactionBlocks: TransactionBlocks = new TransactionBlocks();
+  /** Whether a proxy was seen to split the statements before one Sync. It may do so on any later connection. */
+  splitsPipelines = false;
   /** The functions that, according to the catalog, do not exist or may not be called by the role. */
   #denied: readonly string[] = [];
   #catalogReadAt = -Infinity;

@@ -140,6 +140,8 @@ export class Pipeline {
   /** Counts transactions: each request that is added outside a transaction begins a new one. */
   #transactions = 0;
   #isPaused = false;
+  /** Whether the last response was an error and its ReadyForQuery. PGlite 0.4 then sends a second one, for the Sync. */
+  #followsError = false;
   #error: ServerFields | Failure | undefined;
   #warning: ServerWarning | undefined;
   /** Set while a cancel is pending. Called when the cancelled request has ended on the server, or the socket closes. */
@@ -312,6 +314,7 @@ export class Pipeline {
   }
 
   #answer(step: Step, bytes: Buffer, at: number, end: number): void {
+    this.#followsError = false;
     switch (bytes[at] ?? 0) {
       case MESSAGE.bindComplete:
         step.isBound = true;
@@ -325,7 +328,9 @@ export class Pipeline {
       case MESSAGE.portalSuspended:
         return this.#complete(step, "");
       case MESSAGE.parseComplete:
+        return;
       case MESSAGE.closeComplete:
+        step.followsClose ||= step.result === undefined;
         return;
       case MESSAGE.parameterDescription:
         step.types = readParameterDescription(bytes, at, end);
@@ -369,6 +374,8 @@ export class Pipeline {
   }
 
   #complete(step: Step, tag: string): void {
+    // A server skips everything after an error, so a proxy has run this statement elsewhere. Its outcome is unknown.
+    if (this.#error !== undefined && !(this.#error instanceof Failure)) throw malformed();
     if (step.commandsAhead > 0) return step.skipCommand();
     const request = this.#request;
     this.#isAnswering = true;
@@ -384,6 +391,9 @@ export class Pipeline {
   }
 
   #synced(state: TransactionState): void {
+    const isRepeated = this.#followsError && this.#error === undefined;
+    this.#followsError = this.#error !== undefined;
+    if (isRepeated) return;
     let request = this.#request;
     const skips = request?.sharesSync === true;
     if (skips && this.#error === undefined) throw malformed();
@@ -401,7 +411,7 @@ export class Pipeline {
     const request = this.#request;
     const error = this.#error;
     const result = this.#step?.result;
-    if (request === undefined || (error === undefined && request.next + 1 < request.end)) {
+    if (request === undefined || (error === undefined && this.#step?.isComplete === false)) {
       throw malformed();
     }
     // An implicit commit follows the last CommandComplete, so its warning is not in the result yet.

@@ -25,6 +25,12 @@ export class SessionStatus implements OutputSettings {
   /** Whether the connection leads through a pooler, so that the next statement may run in another session. */
   isPooled: boolean;
   isPgBouncer = false;
+  /**
+   * What becomes of the statements before one Sync, by the login's test (`login-queries.ts`). `whole`: they reach one
+   * server as one transaction. `split`: a proxy routes each by itself. Statements that are sent with the login assume
+   * `whole`, and are discarded otherwise.
+   */
+  pipelining: "whole" | "split" | "unknown" = "whole";
   /** Whether the session's time zone is UTC. */
   isUtc = false;
   /** The `DateStyle` that the server reported last is ISO. */
@@ -38,9 +44,22 @@ export class SessionStatus implements OutputSettings {
     this.isPooled = isPooled;
   }
 
+  /** Whether each statement waits for the result of the one before it, and none is prepared, as with `pg`. */
+  get isSequential(): boolean {
+    return this.pipelining !== "whole";
+  }
+
+  /**
+   * Whether the backend has no secret key, because no postmaster has started it. Whatever accepts the connections, such
+   * as PGlite's socket server, then mixes the messages of all clients in this one session.
+   */
+  get isSingleUser(): boolean {
+    return this.key?.secret === 0 && this.key.pid !== 0;
+  }
+
   /** The server's role. Unknown behind a pooler, whose report may be stale or from another server. */
   get role(): Role | undefined {
-    return this.isPooled ? undefined : this.#role;
+    return this.isPooled || this.isSequential ? undefined : this.#role;
   }
 
   /** The reported role, even from a pooler. A fallback for servers that refuse every role query. */

@@ -9,25 +9,19 @@
  */
 
 import type { Socket } from "node:net";
-import { Failure } from "../../../src/model/failure.ts";
-import type { Answer, RawRow } from "../../../src/model/result.ts";
+import type { RawRow } from "../../../src/model/result.ts";
 import { isRefusal } from "../admin/internal-query.ts";
 import type { Refusals } from "../admin/refusals.ts";
-import { type BackendProcess, SERVER } from "../admin/server-processes.ts";
+import type { BackendProcess } from "../admin/server-processes.ts";
 import type { Target } from "../config/options.ts";
 import type { Account } from "../protocol/authentication.ts";
 import { malformed } from "../protocol/backend.ts";
-import type { ServerFields } from "../protocol/error-fields.ts";
-import { alreadyEndedFailure, serverFailure, silentFailure } from "../protocol/failure.ts";
+import { alreadyEndedFailure, connectionFailure, silentFailure } from "../protocol/failure.ts";
 import { beginAuthentication } from "./authenticate.ts";
+import { expectAnswers, type LoginQuery, rowsOf, writeLoginQueries } from "./login-queries.ts";
 import type { Pipeline } from "./pipeline.ts";
 import { newStatementPrefix } from "./statements/statement-cache.ts";
-import { INTERNAL_QUERY, Step } from "./step.ts";
 
-/** The identity query: proves that a server is reachable, and returns the backend's process ID and the start time. */
-const IDENTITY_QUERY = `select pg_backend_pid(), ${SERVER}`;
-/** The identity query for PostgreSQL-compatible servers that do not report a start time. */
-const PID_QUERY = "select pg_backend_pid()";
 /**
  * A query that finds itself in `pg_prepared_statements`, and returns the name under which the server prepared it. Also
  * returns `application_name`, if the server got that setting from the startup message.
@@ -54,12 +48,6 @@ export interface LoginPipelining {
   readonly sendEarly?: (() => boolean) | undefined;
 }
 
-/** An extra query in the same request as the identity query, because not every pooler accepts two requests at once. */
-export interface LoginQuery {
-  readonly text: string;
-  answered(answer: Answer | Failure, elapsedMs: number): void;
-}
-
 /** The inputs of a login. */
 export interface StartupParts {
   readonly target: Target;
@@ -83,11 +71,16 @@ export async function startUp(
   const { target, pooler } = parts;
   const { status } = pipeline;
   const { row, isOpen } = await logIn(pipeline, parts, pipelining);
+  // A server that has refused the identity query is asked for less.
   const [processId, server] = row ??
-    (isOpen ? [] : (await runLoginQuery(pipeline, PID_QUERY, parts))?.[0] ?? []);
-  status.isPooled ||= Number(processId) !== status.key?.pid;
+    await roundTrip<RawRow | undefined>(
+      pipeline,
+      (answered, lost) => writeLoginQueries(pipeline, parts, lost, answered),
+    ) ??
+    [];
+  status.isPooled ||= Number(processId) !== status.key?.pid || status.pipelining === "split";
   if (!isOpen) {
-    if (status.isPooled && target.prepare) {
+    if (status.isPooled && target.prepare && !status.isSequential) {
       // Hyperdrive supports prepared statements
       // (blog.cloudflare.com/postgres-named-prepared-statements-supported-hyperdrive).
       pooler.keepsStatements ??= target.hyperdrive !== undefined ||
@@ -96,13 +89,14 @@ export async function startUp(
     if (pipeline.state !== "startup") throw alreadyEndedFailure(pipeline.endedBy);
     pipeline.state = "open";
   }
-  return status.isPooled || !server ? undefined : { processId: Number(processId), server };
+  return status.isPooled || status.isSequential || !server
+    ? undefined
+    : { processId: Number(processId), server };
 }
 
 /**
  * Authenticates, and resolves to the row of the identity query. `isOpen` is true if the caller's statements were
- * pipelined with the login. No further login query is sent then, because it would have to wait for those statements: a
- * server that refused the identity query is treated as a pooler.
+ * pipelined with the login. The login then fails unless it passes the pipeline test, on which they have relied.
  */
 function logIn(
   pipeline: Pipeline,
@@ -124,25 +118,17 @@ function logIn(
       // The server requested a second password, but the query was already sent in its place.
       if (isQuerySent) throw malformed();
       isQuerySent = true;
-      // A known pooler gets an empty query, which is the cheapest.
-      const text = status.isPooled
-        ? ""
-        : [IDENTITY_QUERY, PID_QUERY].find((one) => refusals.allows(one)) ?? "";
-      const second = text === "" ? undefined : extraQuery;
-      if (second === undefined) writes.query(text);
-      else {
-        for (const one of [text, second.text]) {
-          writes.parse("", one, []).bind("", []).describe("P").execute(0);
-        }
-        writes.sync();
-      }
-      expect(pipeline, { text, refusals, second }, lost, (rows) => {
+      const isTested = writeLoginQueries(pipeline, { refusals, extraQuery }, lost, (row) => {
         clearTimeout(timer);
+        if (isOpen && status.isSequential) {
+          pipeline.end(connectionFailure("PROTOCOL", "connecting"));
+          return reject(pipeline.endedBy);
+        }
         if (isOpen) pipeline.state = "open";
-        resolve({ row: rows && (rows[0] ?? []), isOpen });
+        resolve({ row, isOpen });
       });
       if (sendEarly !== undefined || authentication.step === "replied") pipelining?.began();
-      isOpen = isTrusted && sendEarly?.() === true;
+      isOpen = isTrusted && isTested && sendEarly?.() === true;
       writes.flush();
     };
     pipeline.authenticate = (body) => {
@@ -173,56 +159,33 @@ function logIn(
  * - A proxy replaces only the cancel key, as Neon's does for direct addresses. The server has then received the
  *   client's `application_name` in the startup message.
  */
-async function keepsPreparedStatements(pipeline: Pipeline, parts: StartupParts): Promise<boolean> {
-  const { startup } = parts.target;
+async function keepsPreparedStatements(
+  pipeline: Pipeline,
+  { target, refusals }: StartupParts,
+): Promise<boolean> {
+  if (!refusals.allows(OWN_NAME)) return false;
   const name = newStatementPrefix();
-  const rows = await runLoginQuery(pipeline, OWN_NAME, parts, name) ?? [];
+  const rows = await roundTrip<readonly RawRow[]>(pipeline, (answered, lost) => {
+    pipeline.writes.parse(name, OWN_NAME, []).describe("S", name).bind(name, []).execute(0).close(
+      name,
+    ).sync();
+    expectAnswers(pipeline, [OWN_NAME], lost, ([step], failure) => {
+      if (failure && isRefusal(failure)) refusals.note(OWN_NAME, failure);
+      answered(rowsOf(step));
+    });
+  });
   const own = rows.find(([known]) => known === name);
-  return own === undefined ? rows.length > 0 : own[1] === startup["application_name"];
+  return own === undefined ? rows.length > 0 : own[1] === target.startup["application_name"];
 }
 
-/** Runs a login query, prepared if `name` is given. Resolves to `undefined` if the server refuses it. */
-function runLoginQuery(
+/** Sends a further request of the login. */
+function roundTrip<T>(
   pipeline: Pipeline,
-  text: string,
-  { refusals }: StartupParts,
-  name?: string,
-): Promise<RawRow[] | undefined> {
-  const { writes } = pipeline;
+  write: (answered: (result: T) => void, lost: (failure: unknown) => void) => void,
+): Promise<T> {
   return new Promise((resolve, reject) => {
     if (pipeline.state !== "startup") return reject(alreadyEndedFailure(pipeline.endedBy));
-    if (!refusals.allows(text)) return resolve(undefined);
-    if (name === undefined) writes.query(text);
-    else {writes.parse(name, text, []).describe("S", name).bind(name, []).execute(0).close(name)
-        .sync();}
-    expect(pipeline, { text, refusals }, reject, resolve);
-    writes.flush();
+    write(resolve, reject);
+    pipeline.writes.flush();
   });
-}
-
-function expect(
-  pipeline: Pipeline,
-  { text, refusals, second }: {
-    readonly text: string;
-    readonly refusals: Refusals;
-    readonly second?: LoginQuery | undefined;
-  },
-  lost: (failure: unknown) => void,
-  answered: (rows: RawRow[] | undefined) => void,
-): void {
-  const step = new Step(text, [], INTERNAL_QUERY);
-  const last = second === undefined ? step : new Step(second.text, [], INTERNAL_QUERY);
-  const steps = last === step ? [step] : [step, last];
-  const sentAt = performance.now();
-  const ready = (error: ServerFields | Failure | undefined): void => {
-    let failure = error instanceof Failure ? error : error && serverFailure(error, "answering");
-    if (request.next > 0) {
-      second?.answered(failure ?? last.answer, performance.now() - sentAt);
-      failure = undefined;
-    }
-    if (failure !== undefined && isRefusal(failure)) refusals.note(text, failure);
-    answered(failure === undefined ? step.answer.rows as unknown[] as RawRow[] : undefined);
-  };
-  const request = { steps, next: 0, end: steps.length, lost, ready };
-  pipeline.add(request);
 }

@@ -38,13 +38,6 @@ export const COMMAND: RunOptions = {
   safety: "read",
 };
 
-/**
- * Statements whose columns are fixed once prepared ("cached plan must not change result type"), unlike FETCH and
- * EXECUTE. Leading comments are allowed, unless nested.
- */
-const FIXED_RESULT =
-  /^(?:[\s(]|--[^\n\r]*[\n\r]|\/\*(?:[^*/]|\*(?!\/)|\/(?!\*))*\*\/)*(?:select|with|insert|update|delete|merge|values|table)\b/i;
-
 /** A result's size limits, and its size so far. */
 export interface ResultSizeLimit {
   readonly read: LimitedRead;
@@ -65,7 +58,7 @@ export class Step implements RowSource {
   readonly rowMode: RowMode | undefined;
   readonly limit: ResultSizeLimit | undefined;
   /** Whether the step is sent as a Query message, which may hold several commands. */
-  readonly isSimple: boolean;
+  isSimple: boolean;
   /** How the step is sent (`plan`), and its encoded parameters (`values`), which are dropped once written. */
   plan: Plan | undefined = undefined;
   values: readonly BindValue[] | undefined = undefined;
@@ -76,6 +69,8 @@ export class Step implements RowSource {
   /** The parameter types from the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;
+  /** Whether a CloseComplete has arrived before the step's result. */
+  followsClose = false;
   /** The number of internal commands before the step's Bind whose responses are pending. */
   commandsAhead = 0;
   /** Whether the last internal command before the Bind queries `extra_float_digits`, for decoding binary floats. */
@@ -103,6 +98,14 @@ export class Step implements RowSource {
 
   get hasAnswered(): boolean {
     return this.#rows !== undefined || this.result !== undefined;
+  }
+
+  /** Whether the response is all there. A Describe and a Close have no result. */
+  get isComplete(): boolean {
+    if (this.result !== undefined) return true;
+    return this.plan?.mode === "describe"
+      ? this.types !== undefined
+      : this.options.transfer?.kind === "close" && this.followsClose;
   }
 
   get hasDeferred(): boolean {
@@ -164,7 +167,7 @@ export class Step implements RowSource {
   describe(decoder: RowDecoder): void {
     const { source } = this;
     source.decoder = decoder;
-    if (this.plan?.mode === "prepare" && this.#name !== "" && FIXED_RESULT.test(this.text)) {
+    if (this.plan?.mode === "prepare" && this.#name !== "") {
       source.fixedFor = this.#name;
     } else if (source.fixedFor !== undefined) source.fixedFor = undefined;
   }

@@ -25,7 +25,7 @@ import type { Target } from "../config/options.ts";
 import type { AbandonedStatement } from "../connection/cancel.ts";
 import { Pipeline } from "../connection/pipeline.ts";
 import { SessionStatus } from "../connection/session-status.ts";
-import { type LoginPipelining, type LoginQuery, startUp } from "../connection/startup.ts";
+import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
 import { continuePortal } from "../connection/statements/portal.ts";
@@ -44,6 +44,7 @@ import { parameterProblem, textProblem } from "../protocol/unsendable.ts";
 import { RowDecoders } from "../types/row-decoder.ts";
 import { TypeMap } from "../types/type-map.ts";
 import type { UserDefinedTypes } from "../types/user-defined-types.ts";
+import type { LoginQuery } from "../connection/login-queries.ts";
 
 /** The dependencies that a connection gets from its connector. */
 export interface ConnectionParts {
@@ -143,9 +144,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
    * front of real PostgreSQL, the only one tested. Also false on workerd, which cannot batch socket writes.
    */
   get pipelines(): boolean {
-    const { isPooled, isPgBouncer, reportedRole } = this.#pipeline.status;
+    const { isPooled, isPgBouncer, isSequential, reportedRole } = this.#pipeline.status;
     const isTested = isPgBouncer && reportedRole !== undefined && !this.#sender.isHyperdrive;
-    return (!isPooled || isTested) && !isWorkerd;
+    return (!isPooled || isTested) && !isSequential && !isWorkerd;
   }
 
   /** Logs in. Rejects with a `Failure` in phase `connecting`. */

@@ -16,6 +16,8 @@ if (missing) console.error(missing);
 type Rewrite = (type: string, body: Buffer) => readonly Buffer[];
 const PASS: Rewrite = (type, body) => [frame(type, body)];
 
+const OWN_KEY: Rewrite = (type, body) => PASS(type, type === "K" ? Buffer.alloc(8, 7) : body);
+
 function eachMessage(socket: Socket, take: (type: string, body: Buffer) => void): void {
   let rest = Buffer.alloc(0);
   socket.on("data", (chunk: Buffer) => {
@@ -30,7 +32,7 @@ function eachMessage(socket: Socket, take: (type: string, body: Buffer) => void)
   });
 }
 
-describe.skipIf(missing)(`behind a proxy with a cancel key of its own ${missing ?? ""}`, () => {
+describe.skipIf(missing)(`behind a proxy ${missing ?? ""}`, () => {
   let cluster: Cluster;
   beforeAll(async () => void (cluster = await startCluster({ replicas: 0 })));
   afterAll(() => cluster?.stop());
@@ -45,16 +47,18 @@ describe.skipIf(missing)(`behind a proxy with a cancel key of its own ${missing 
   async function behind(
     rewriter: () => Rewrite,
     work: (db: Holdfast) => Promise<void>,
+    answerer: (rewrite: Rewrite) => Rewrite = () => OWN_KEY,
   ): Promise<void> {
     const proxy = createServer({ noDelay: true }, (client) => {
       const server = connect({ port: cluster.primary.port, host: "127.0.0.1", noDelay: true });
       const rewrite = rewriter();
+      const answer = answerer(rewrite);
       for (const [one, other] of [[client, server], [server, client]] as const) {
         one.on("error", () => {}).on("close", () => other.destroy());
       }
       eachMessage(
         server,
-        (type, body) => client.write(frame(type, type === "K" ? Buffer.alloc(8, 7) : body)),
+        (type, body) => client.write(Buffer.concat(answer(type, body))),
       );
       client.once("data", (startup: Buffer) => {
         server.write(startup);
@@ -105,6 +109,58 @@ describe.skipIf(missing)(`behind a proxy with a cancel key of its own ${missing 
       const { rows } = await db.query("select $1::jsonb as v", [{ a: 1 }], { timeoutMs: 10_000 });
       expect(rows).toEqual([{ v: { a: 1 } }]);
     });
+  });
+
+  test("a session keeps its settings if the proxy passes for a server, and commits each statement by itself", async () => {
+    // For each connection, whether each coming ReadyForQuery answers a Sync of the proxy's own.
+    const added = new Map<Rewrite, boolean[]>();
+    const splitting = (): Rewrite => {
+      const own: boolean[] = [];
+      const rewrite: Rewrite = (type, body) => {
+        if ("ESQ".includes(type)) own.push(type === "E");
+        return [frame(type, body), ...type === "E" ? [frame("S", Buffer.alloc(0))] : []];
+      };
+      added.set(rewrite, own);
+      return rewrite;
+    };
+    await behind(
+      splitting,
+      async (db) => {
+        const { rows } = await db.session({ settings: { "app.tenant": "Ann" } }).query(
+          "select current_setting($1) as tenant",
+          ["app.tenant"],
+        );
+        expect(rows).toEqual([{ tenant: "Ann" }]);
+      },
+      (rewrite) => (type, body) =>
+        type === "Z" && added.get(rewrite)?.shift() ? [] : PASS(type, body),
+    );
+  });
+
+  test("a write without a result is no success", async () => {
+    const dropping = (): Rewrite => (type, body) =>
+      type === "C" && body.includes("CREATE") ? [] : PASS(type, body);
+    await behind(() => PASS, async (db) => {
+      await expect(db.query("create table unanswered ()")).rejects.toMatchObject({
+        executed: "unknown",
+      });
+    }, dropping);
+  });
+
+  test("a write is not sent again if its type check has run in another session", async () => {
+    const elsewhere = (): Rewrite => (type, body) =>
+      PASS(
+        type,
+        Buffer.from(body.toString("latin1").replace("name = 'hf", "name = 'xx"), "latin1"),
+      );
+    await behind(elsewhere, async (db) => {
+      await db.query("create table debits (amount int)");
+      await expect(db.query("insert into debits values ($1)", [10])).rejects.toMatchObject({
+        executed: "unknown",
+      });
+      await db.query("insert into debits values ($1)", [20]);
+      expect((await db.query("table debits")).rows).toEqual([{ amount: 20 }]);
+    }, () => PASS);
   });
 
   test.each([["short", 0], ["long", 20_000]])(

@@ -38,6 +38,21 @@ export const PARSE_SETTINGS: readonly string[] = [
   "temp",
 ];
 
+/**
+ * Stands for all settings that may affect a plan. The server keeps a prepared statement's plan when they change, with
+ * its choice of indexes, and with the value of an `immutable` function that reads a tenant's setting.
+ */
+export const PLAN_SETTINGS = "*";
+/** The settings, and forms of SET, that are known to leave plans alone. */
+const NOT_OF_PLANS =
+  /^(?:\w+_timeout|(?:default_)?transaction\w*|characteristics|constraints|application_name|timezone|datestyle|client_\w+|extra_float_digits|bytea_output|synchronous_commit|plan_cache_mode)$/;
+
+/** The name under which a change of the setting is tracked; `undefined` if it affects no prepared statement. */
+export function trackedAs(name: string): string | undefined {
+  if (PARSE_SETTINGS.includes(name)) return name;
+  return NOT_OF_PLANS.test(name) ? undefined : PLAN_SETTINGS;
+}
+
 /** A quick filter, so that most statements need not be tokenized. */
 const MAY_CHANGE =
   /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
@@ -59,14 +74,14 @@ export function changesOf(text: string): readonly SessionChange[] {
   return statements.flatMap(ofStatement);
 }
 
-/** Keeps only the changes that affect how later statements are parsed. */
+/** Keeps only the changes that affect how later statements are parsed or planned. */
 export function changesToParsing(
   all: readonly SessionChange[],
   text: string,
 ): readonly SessionChange[] {
   if (all.length === 0) return all;
   const changes = all.filter((change) =>
-    change.kind !== "set" || typeof change.name !== "string" || PARSE_SETTINGS.includes(change.name)
+    change.kind !== "set" || typeof change.name !== "string" || trackedAs(change.name) !== undefined
   );
   // A plain COMMIT or ROLLBACK needs no tracking, because ReadyForQuery shows that the transaction has ended. That does
   // not hold if the same text begins another transaction.
@@ -82,7 +97,7 @@ function ofStatement(tokens: readonly Token[]): readonly SessionChange[] {
     case "reset":
       return ofSet(tokens);
     case "discard":
-      if (words === "discard all") return PARSE_SETTINGS.map(reset);
+      if (words === "discard all") return [...PARSE_SETTINGS, PLAN_SETTINGS].map(reset);
       return words.startsWith("discard temp") ? [reset("temp")] : [];
     case "savepoint":
       return [{ kind: "savepoint" }];
@@ -111,12 +126,18 @@ function ofSet([verb, ...tokens]: readonly Token[]): readonly SessionChange[] {
   const isUser = (at: number): boolean => wordOf(tokens[at + 1]) === "authorization";
   const from = isLocal || (wordOf(tokens[0]) === "session" && !isUser(0)) ? 1 : 0;
   const word = isUser(from) ? "session_authorization" : tokens[from]?.text.toLowerCase();
-  const name = word === "schema" ? "search_path" : word === "time" ? "timezone" : word;
   const rest = tokens.slice(from + (isUser(from) ? 2 : 1));
+  if (word === undefined) return [];
   // `set role.name = …` sets a variable of the application.
-  if (name === undefined || wordOf(rest[0]) === ".") return [];
+  const name = wordOf(rest[0]) === "."
+    ? `${word}.`
+    : word === "schema"
+    ? "search_path"
+    : word === "time"
+    ? "timezone"
+    : word;
   if (verb?.text === "reset") {
-    return (name === "all" ? [...RESETTABLE, "datestyle"] : [name]).map(reset);
+    return (name === "all" ? [...RESETTABLE, "datestyle", PLAN_SETTINGS] : [name]).map(reset);
   }
   const words = rest.map(wordOf).join(" ");
   const value = /^(?:to |= )?default$/.test(words)
@@ -150,6 +171,9 @@ function ofBlock(code: string): readonly SessionChange[] {
   const maySet = /search_path|set_config|set\s+(?:\w+\s+){0,2}(?:role|schema|authorization|all)\b/i;
   return [
     ...(maySet.test(code) ? [UNKNOWN] : []),
+    ...(/(?:[;']|\b(?:begin|then|else|loop))\s*set\s/i.test(code)
+      ? [setToUnknown(PLAN_SETTINGS)]
+      : []),
     ...(/datestyle/i.test(code) ? [setToUnknown("datestyle")] : []),
     ...(/\b(?:create|alter|drop)\b/i.test(code) ? [{ kind: "ddl" } as const] : []),
   ];

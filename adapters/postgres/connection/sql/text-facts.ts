@@ -13,7 +13,7 @@ import {
   changesToParsing,
   type SessionChange,
 } from "./session-changes.ts";
-import { hasTimeLiteral } from "./time-literals.ts";
+import { isPreparable } from "./preparable.ts";
 import { tokenize } from "./tokens.ts";
 
 /** How a statement changes date output. `style`: sets `DateStyle`. `perhaps`: may set it. `zone`: sets `TimeZone`. */
@@ -23,7 +23,7 @@ const NONE: readonly Argument[] = [];
 
 /** The properties of one SQL text. The getters are lazy, because most texts with literals run only once. */
 export class TextFacts {
-  /** The changes that affect how later statements are parsed. */
+  /** The changes that affect how later statements are parsed or planned. */
   readonly changes: readonly SessionChange[];
   /**
    * Whether the text has a `COPY … TO STDOUT`. Outside `copyTo()` it would run and commit, and its output would be
@@ -36,7 +36,7 @@ export class TextFacts {
    * `undefined` if any setting may change, as in a rollback to a savepoint.
    */
   readonly #settings: readonly Argument[];
-  #hasTimeLiteral: boolean | undefined;
+  #isPreparable: boolean | undefined;
   #listItems: ReadonlyMap<number, number> | undefined;
   #columnValues: ReadonlySet<number> | undefined;
 
@@ -64,12 +64,8 @@ export class TextFacts {
     return names.includes("timezone") ? "zone" : names.includes(undefined) ? "perhaps" : undefined;
   }
 
-  /**
-   * Whether the text may have a date or time literal, such as `'now'`. The driver does not prepare such a text, because
-   * the literal would keep its value from parse time.
-   */
-  get hasTimeLiteral(): boolean {
-    return this.#hasTimeLiteral ??= hasTimeLiteral(this.#text);
+  get isPreparable(): boolean {
+    return this.#isPreparable ??= isPreparable(this.#text);
   }
 
   get listItems(): ReadonlyMap<number, number> {

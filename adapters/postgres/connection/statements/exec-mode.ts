@@ -30,6 +30,7 @@ import { Plan, Statement } from "./plan.ts";
 import { type SessionTracker, setsZone } from "./session-tracker.ts";
 import type { StatementCache } from "./statement-cache.ts";
 import { MAX_CHECKED_PARAMS, MAX_CHECKED_STATEMENTS } from "./type-check.ts";
+import { isQuery } from "../sql/preparable.ts";
 
 /**
  * What may go wrong if parameter types are assumed in order to save a Describe round trip.
@@ -50,7 +51,7 @@ export interface PlanningContext {
   readonly prepares: boolean;
   readonly now: number;
   /** Provides the cache key of the settings under which the next statement is parsed. */
-  readonly settings: Pick<SessionTracker, "keyWith">;
+  readonly settings: Pick<SessionTracker, "keyWith" | "hasUsualPlans">;
 }
 
 /** Plans a step and encodes its values. `isDescribed`: its Describe has just completed. Throws a `Failure`. */
@@ -116,8 +117,9 @@ function withCheck(
   // The check finds the statement by name, and a pooler may rename it. A known role proves a direct connection.
   const isAble = status.role !== undefined && descriptions.checksTypes && context.prepares &&
     !types.isCustom && status.isUtf8;
+  // After the check, a utility statement such as DECLARE would find itself in a transaction block.
   const isSuitable = prepare && mayStay !== false && params.length <= MAX_CHECKED_PARAMS &&
-    cache.preparedCount <= MAX_CHECKED_STATEMENTS;
+    cache.preparedCount <= MAX_CHECKED_STATEMENTS && isQuery(step.text);
   if (!isAble || !isSuitable || statement === undefined) return undefined;
   if (cache.find(statement.key, params, now) !== undefined) return undefined;
   const cached = descriptions.find(statement.key, params, now);
@@ -178,14 +180,17 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   if (isOneOff === true) return asNew(step, key, context, risk);
   const own = context.cache.find(key, params, context.now);
   if (own === undefined) return fromSharedDescription(step, key, context, risk);
-  if (own.name === "" || !mayRunPrepared(step, own, context)) {
+  if (
+    own.name === "" || !context.settings.hasUsualPlans(settings) ||
+    !mayRunPrepared(step, own, context)
+  ) {
     return asKnown(step, own, context, risk);
   }
   return own.plan ??= new Plan("prepared", "remembered", own.description.facts, own);
 }
 
 function keepsStatements({ status, descriptions }: PlanningContext): boolean {
-  return !status.isPooled || descriptions.keepsStatements === true;
+  return !status.isSequential && (!status.isPooled || descriptions.keepsStatements === true);
 }
 
 function mayRunPrepared(
@@ -198,8 +203,12 @@ function mayRunPrepared(
     areTypesStable(description, params, raw, context.status.isUtc && !setsZone(settings));
 }
 
-function isWorthPreparing(statement: Statement, { cache, status, now }: PlanningContext): boolean {
-  return !statement.description.facts.hasTimeLiteral &&
+function isWorthPreparing(
+  { options }: Step,
+  statement: Statement,
+  { cache, status, settings, now }: PlanningContext,
+): boolean {
+  return statement.description.facts.isPreparable && settings.hasUsualPlans(options.settings) &&
     cache.admits(statement, status.isPooled, now);
 }
 
@@ -208,7 +217,7 @@ function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Ris
   const { params, options: { raw = false } } = step;
   const { key, description, description: { facts, types } } = own;
   const mayPrepare = mayRunPrepared(step, own, context);
-  if (mayPrepare && isWorthPreparing(own, context)) {
+  if (mayPrepare && isWorthPreparing(step, own, context)) {
     return new Plan("prepare", "remembered", facts, own).declaring(types);
   }
   const declared = declaredTypes(description, params, raw) ?? (mayPrepare ? types : undefined);
@@ -243,7 +252,7 @@ function fromSharedDescription(
   const statement = new Statement(key, cached);
   const isPrepared = cache.hasMany && !status.isPooled &&
     mayRunPrepared(step, statement, context) &&
-    isWorthPreparing(statement, context);
+    isWorthPreparing(step, statement, context);
   return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", cached.facts, statement)
     .declaring(declared);
 }

@@ -5,7 +5,13 @@
  * @module
  */
 
-import { type Argument, PARSE_SETTINGS, type SessionChange } from "../sql/session-changes.ts";
+import {
+  type Argument,
+  PARSE_SETTINGS,
+  PLAN_SETTINGS,
+  type SessionChange,
+  trackedAs,
+} from "../sql/session-changes.ts";
 
 /** Values by setting name. An absent setting has the session's default. */
 type Values = Readonly<Record<string, string | undefined>>;
@@ -54,7 +60,7 @@ export function afterRun(before: ParseSettings, run: TextExecution): ParseSettin
       case "rollback to":
         return savepoints === "intact"
           ? settings
-          : { ...settings, current: inDoubt(PARSE_SETTINGS, run) };
+          : { ...settings, current: inDoubt([...PARSE_SETTINGS, PLAN_SETTINGS], run) };
       case "end":
         return afterTransaction(settings);
       case "ddl":
@@ -76,8 +82,10 @@ export function keyOf({ current }: ParseSettings): string {
 
 function valuesOf({ name, value }: SessionChange & { kind: "set" }, run: TextExecution): Values {
   const setting = read(name, run)?.toLowerCase();
-  if (setting === undefined) return inDoubt(PARSE_SETTINGS, run);
-  if (!PARSE_SETTINGS.includes(setting)) return {};
+  if (setting === undefined) return inDoubt([...PARSE_SETTINGS, PLAN_SETTINGS], run);
+  const tracked = trackedAs(setting);
+  // The reset of one setting says nothing about the others that may affect a plan.
+  if (tracked !== setting) return tracked && value ? inDoubt([tracked], run) : {};
   const parts = value?.map((part) => read(part, run) ?? run.unique);
   const given = parts?.join("\0");
   // A change of the user also ends SET ROLE.

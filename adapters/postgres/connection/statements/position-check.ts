@@ -28,6 +28,14 @@ export function checkedRun(
 ): Run {
   if (check === undefined) return new Run(sender, steps, settle);
   const { pipeline } = sender;
+  // Nothing would keep the query and the statements on one server.
+  if (sender.status.isSequential) {
+    return new Run(
+      sender,
+      [new Step("select", [], COMMAND)],
+      (failure) => settle(failure ?? check.decline(), 0),
+    );
+  }
   const { text, params } = positionQuery(check);
   const positionStep = new Step(text, params, COMMAND);
   const ahead = [new Step("begin", [], COMMAND), positionStep, new Step("commit", [], COMMAND)];

@@ -4,6 +4,9 @@
  * format for the next step. A run has several steps only for a transaction block, or for statements that must reach the
  * same server (`position-check.ts`).
  *
+ * On a connection that has not passed the pipeline test (`../login-queries.ts`), each step is a request of its own. A
+ * transaction block alone would not do: after an error on one server, a pipelined COMMIT still commits on another.
+ *
  * @module
  */
 
@@ -27,6 +30,8 @@ import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
 import { hasCheckFailed, isMismatch, MAX_CHECKS, undoCheck } from "./type-check.ts";
+import { LIKE_A_WRITE } from "../login-queries.ts";
+import type { SessionSettings } from "../../../../src/model/session-settings.ts";
 
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
 export type Settle = (failure: Failure | undefined, completed: number) => void;
@@ -40,6 +45,16 @@ export interface Receiver<A = Answer> {
 }
 
 const COMMITS = /^\s*(?:commit|end)\b/i;
+
+/**
+ * A step that only applies a session's settings, for a statement that cannot share a request with them. After a write,
+ * a proxy that routes statements also stops answering the transaction from a cache that all tenants share.
+ */
+export class SettingsStep extends Step {
+  constructor({ status }: StatementSender, settings: SessionSettings) {
+    super(status.pipelining === "split" ? LIKE_A_WRITE : "select", [], { ...COMMAND, settings });
+  }
+}
 
 /** The execution of a list of steps, in one or more requests. */
 export class Run implements Request {
@@ -70,6 +85,8 @@ export class Run implements Request {
     if (pipeline.state === "ended") {
       return this.lost(connectionFailure("CONNECTION_CLOSED", "answering"));
     }
+    const { isSequential } = pipeline.status;
+    if (isSequential && !this.#readyAlone(steps[this.next] as Step)) return; // `next` is in bounds
     const isFollowUp = this.end > 0;
     this.#from = this.end = this.next;
     let checks = 0;
@@ -86,7 +103,7 @@ export class Run implements Request {
       }
       this.#sender.write(step, plan, steps.length > 1 || pipeline.inTransaction);
       this.end++;
-      if (step.isSimple || plan.mode === "describe") break;
+      if (isSequential || step.isSimple || plan.mode === "describe") break;
       if (plan.mode === "checked" && ++checks === MAX_CHECKS) break;
     }
     // Always Sync, never only Flush: PgCat sends no response before a Sync.
@@ -121,7 +138,9 @@ export class Run implements Request {
     const last = this.steps[this.next];
     if (error !== undefined) {
       const failure = serverFailure(error, "answering");
-      if (last && hasCheckFailed(last, failure, sender.pipeline)) return this.#afterCheck(last);
+      if (last && hasCheckFailed(last, failure, sender.pipeline)) {
+        return this.#afterCheck(last, failure);
+      }
       // The error has aborted the transaction, so only the whole transaction can be retried.
       return this.#finish(doubt === "outdated" ? outdatedFailure(error) : failure);
     }
@@ -137,6 +156,25 @@ export class Run implements Request {
 
   lost(failure: Failure): void {
     this.#decode(failure);
+  }
+
+  /** Makes a step ready to be sent by itself. Returns `false` if its settings have to go first; the run then goes on. */
+  #readyAlone(step: Step): boolean {
+    const sender = this.#sender;
+    if (step instanceof SettingsStep) return true;
+    const settings = sender.missingSettings(step);
+    if (settings === undefined) {
+      // One message, as `pg` sends it, cannot be mixed with another client's. Without a semicolon it is one statement.
+      step.isSimple ||= step.params.length === 0 && !step.limit && !step.options.transfer &&
+        !/;\s*\S/.test(step.text);
+      return true;
+    }
+    new Run(sender, [new SettingsStep(sender, settings)], (failure) => {
+      if (failure !== undefined) this.#finish(failure);
+      else if (sender.pipeline.inTransaction) this.send();
+      else this.#abandon(connectionFailure("PROTOCOL", "connecting"));
+    }).send();
+    return false;
   }
 
   #risk(): Risk {
@@ -161,9 +199,16 @@ export class Run implements Request {
   }
 
   /** Sends a step again after its type check failed. The step has not run, and its types are now known. */
-  #afterCheck(step: Step): void {
-    const { pipeline, descriptions } = this.#sender;
-    if (!isMismatch(step)) descriptions.checksTypes = false;
+  #afterCheck(step: Step, { code }: Failure): void {
+    const { pipeline, descriptions, refusals } = this.#sender;
+    if (!isMismatch(step)) {
+      descriptions.checksTypes = false;
+      // The check has run without finding the statement, so a proxy has sent that elsewhere, where it may have run.
+      if (code === "22P02") {
+        refusals.splitsPipelines = true;
+        return this.#abandon(connectionFailure("PROTOCOL", "answering"));
+      }
+    }
     if (!pipeline.inTransaction) return this.#sendDescribed(step);
     undoCheck(pipeline, (failure) => failure ? this.#abandon(failure) : this.#sendDescribed(step));
   }

@@ -7,13 +7,19 @@
 
 import { randomUUID } from "node:crypto";
 import type { SessionSettings } from "../../../../src/model/session-settings.ts";
-import { PARSE_SETTINGS, type SessionChange } from "../sql/session-changes.ts";
+import {
+  PARSE_SETTINGS,
+  PLAN_SETTINGS,
+  type SessionChange,
+  trackedAs,
+} from "../sql/session-changes.ts";
 import { schemaChanged } from "./descriptions.ts";
 import {
   afterRun,
   afterTransaction,
   DEFAULTS,
   keyOf,
+  type ParseSettings,
   type TextExecution,
 } from "./parse-settings.ts";
 
@@ -35,10 +41,17 @@ export class SessionTracker {
   /** A text with changes was sent, and its transaction has not ended yet. */
   #isWatching = false;
   #hasDdl = false;
+  #changesPlans = false;
+
+  /** Whether the next statement, with a holdfast session's `settings`, would be planned as under the login's settings. */
+  hasUsualPlans(settings: SessionSettings | undefined): boolean {
+    return !this.#changesPlans &&
+      !settings?.entries.some(([name]) => trackedAs(name) === PLAN_SETTINGS);
+  }
 
   /**
    * `key`, extended by the parse settings among a holdfast session's `settings`. Other settings, such as a tenant id,
-   * are left out, so that tenants share prepared statements.
+   * are left out, so that tenants share parameter types.
    */
   keyWith(settings: SessionSettings | undefined): string {
     const own = settings?.entries.filter(([name]) => PARSE_SETTINGS.includes(name));
@@ -59,7 +72,7 @@ export class SessionTracker {
     const unique = randomUUID();
     this.#sent.push({ changes, params: [...params], isInTransaction, hasFailed: false, unique });
     this.#isWatching = true;
-    this.key = keyOf(this.#sent.reduce(afterRun, this.#settings));
+    this.#assume(this.#sent.reduce(afterRun, this.#settings));
     if (!changes.some(({ kind }) => kind === "ddl")) return;
     this.#hasDdl = true;
     schemaChanged();
@@ -78,6 +91,11 @@ export class SessionTracker {
       this.#settings = afterTransaction(this.#settings);
       this.#isWatching = this.#hasDdl = false;
     }
-    this.key = keyOf(this.#settings);
+    this.#assume(this.#settings);
+  }
+
+  #assume(settings: ParseSettings): void {
+    this.key = keyOf(settings);
+    this.#changesPlans = settings.current[PLAN_SETTINGS] !== undefined;
   }
 }

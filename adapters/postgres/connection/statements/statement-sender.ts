@@ -6,7 +6,8 @@
  */
 
 import type { SessionSettings } from "../../../../src/model/session-settings.ts";
-import { settingsQuery } from "../../admin/local-settings.ts";
+import { setLocalCommands, settingsQuery } from "../../admin/local-settings.ts";
+import type { Refusals } from "../../admin/refusals.ts";
 import { uncacheable } from "../../config/hyperdrive.ts";
 import type { Target } from "../../config/options.ts";
 import type { ServerFields } from "../../protocol/error-fields.ts";
@@ -56,6 +57,7 @@ export interface SenderParts {
   readonly types: TypeMap;
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
+  readonly refusals: Refusals;
 }
 
 /** Plans and writes the steps of one connection. */
@@ -65,6 +67,7 @@ export class StatementSender implements PlanningContext {
   readonly types: TypeMap;
   readonly descriptions: Descriptions;
   readonly ownTypes: UserDefinedTypes;
+  readonly refusals: Refusals;
   readonly prepares: boolean;
   readonly isHyperdrive: boolean;
   /** Whether Hyperdrive may serve results from its cache. */
@@ -77,7 +80,11 @@ export class StatementSender implements PlanningContext {
   /** The number of the last transaction in which session settings were applied. */
   #withSettings = 0;
 
-  constructor(pipeline: Pipeline, { target, types, descriptions, ownTypes }: SenderParts) {
+  constructor(
+    pipeline: Pipeline,
+    { target, types, descriptions, ownTypes, refusals }: SenderParts,
+  ) {
+    this.refusals = refusals;
     this.pipeline = pipeline;
     this.status = pipeline.status;
     this.types = types;
@@ -216,15 +223,19 @@ export class StatementSender implements PlanningContext {
   #writeSettings(step: Step): void {
     const settings = this.missingSettings(step);
     if (settings === undefined) return;
-    const { text, params } = settingsQuery(settings);
-    const given = { declared: [], values: params };
-    const { declared, values } = this.isCached ? withNonce(text, given) : given;
-    this.pipeline.writes.parse("", this.isCached ? uncacheable(text) : text, declared).bind(
-      "",
-      values,
-    ).execute(0);
+    const commands = this.status.pipelining === "split"
+      ? setLocalCommands(settings)
+      : [settingsQuery(settings)];
+    for (const { text, params } of commands) {
+      const given = { declared: [], values: params };
+      const { declared, values } = this.isCached ? withNonce(text, given) : given;
+      this.pipeline.writes.parse("", this.isCached ? uncacheable(text) : text, declared).bind(
+        "",
+        values,
+      ).execute(0);
+    }
     this.#withSettings = this.pipeline.transaction;
-    step.commandsAhead++;
+    step.commandsAhead += commands.length;
   }
 
   /** Updates the caches after ReadyForQuery. `isSkipped`: the step did not run, because an earlier step failed. */

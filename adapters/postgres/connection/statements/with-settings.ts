@@ -5,7 +5,8 @@
  *
  * - A procedure could commit the implicit transaction, and continue without the settings.
  * - A simple query is a separate request.
- * - Hyperdrive guarantees the same server session only within a transaction block.
+ * - A proxy guarantees the same server session only within a transaction block. PgBouncer is the exception: it keeps
+ *   the session until ReadyForQuery, and refuses a block in statement mode.
  *
  * @module
  */
@@ -14,7 +15,7 @@ import type { Failure } from "../../../../src/model/failure.ts";
 import type { PositionCheck } from "../../../../src/model/replication-position.ts";
 import { COMMAND, Step } from "../step.ts";
 import { checkedRun } from "./position-check.ts";
-import { type Run, runInternalQuery } from "./run.ts";
+import { type Run, runInternalQuery, SettingsStep } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
 /**
@@ -23,11 +24,11 @@ import type { StatementSender } from "./statement-sender.ts";
  */
 export function stepsFor(sender: StatementSender, step: Step): Step[] {
   const settings = step.isSimple ? sender.missingSettings(step) : undefined;
-  return settings ? [new Step("select", [], { ...COMMAND, settings }), step] : [step];
+  return settings ? [new SettingsStep(sender, settings), step] : [step];
 }
 
 /**
- * Creates a `Run` that executes one statement; the caller sends it. If the settings need a transaction block and none
+ * Creates a `Run` that executes one statement; the caller sends it. If it needs a transaction block and none
  * is open, the statement is wrapped in BEGIN and COMMIT, with a ROLLBACK after a failure.
  */
 export function statementRun(
@@ -37,10 +38,12 @@ export function statementRun(
   check: PositionCheck | undefined,
 ): Run {
   const { pipeline } = sender;
-  const { settings, mayCommit = false, safety = "write" } = step.options;
+  const { safety = "write" } = step.options;
   const steps = stepsFor(sender, step);
-  const needsBlock = settings !== undefined && (mayCommit || step.isSimple || sender.isHyperdrive);
-  if (!needsBlock || pipeline.inTransaction) return checkedRun(sender, steps, settle, check);
+
+  if (pipeline.inTransaction || !needsBlock(sender, step)) {
+    return checkedRun(sender, steps, settle, check);
+  }
   const commit = new Step("commit", [], { ...COMMAND, safety });
   return checkedRun(sender, [new Step("begin", [], COMMAND), ...steps, commit], (failure) => {
     if (step.result !== undefined) step.result.warning ??= commit.result?.warning;
@@ -50,4 +53,15 @@ export function statementRun(
       settle(failure);
     });
   }, check);
+}
+
+function needsBlock(
+  { status, isHyperdrive }: StatementSender,
+  { options, params, isSimple }: Step,
+): boolean {
+  const { settings, mayCommit = false } = options;
+  // Outside a block, another client of a single-user backend could replace the statement between its Parse and Bind.
+  if (settings === undefined) return status.isSingleUser && params.length > 0 && !mayCommit;
+  return mayCommit || isSimple || status.isSequential || isHyperdrive ||
+    (status.isPooled && !status.isPgBouncer);
 }

@@ -1,0 +1,52 @@
+/**
+ * The kinds of statement that behave the same whether they are prepared or parsed with each run. Any other kind is
+ * never prepared. The columns of FETCH and EXECUTE, for example, change with what they name, and without an error.
+ *
+ * @module
+ */
+
+import { hasTimeLiteral } from "./time-literals.ts";
+import { tokenize } from "./tokens.ts";
+
+/** Leading comments are allowed, unless nested. */
+const FIRST_WORD = /^(?:[\s(]|--[^\n\r]*[\n\r]|\/\*(?:[^*/]|\*(?!\/)|\/(?!\*))*\*\/)*(\w+)/;
+/** The server keeps the columns of these as they were described ("cached plan must not change result type"). */
+const QUERY = /^(?:select|with|insert|update|delete|merge|values|table)$/i;
+/** These have neither a plan nor columns. */
+const TRANSACTION_COMMAND = /^(?:begin|start|commit|end|rollback|savepoint|release)$/i;
+
+/** Whether the text is a query or changes rows, as opposed to a utility statement. */
+export function isQuery(text: string): boolean {
+  return QUERY.test(firstWord(text));
+}
+
+export function isPreparable(text: string): boolean {
+  return isQuery(text)
+    ? !hasTimeLiteral(text) && !needsValuesToPlan(text)
+    : TRANSACTION_COMMAND.test(firstWord(text));
+}
+
+function firstWord(text: string): string {
+  return FIRST_WORD.exec(text)?.[1] ?? "";
+}
+
+/**
+ * Whether the planner may fail without a parameter's value, as it does for the generic plan of the sixth run. It has to
+ * match the target of ON CONFLICT to an index (42P10), and the condition of a FULL JOIN to a join method (0A000).
+ */
+function needsValuesToPlan(text: string): boolean {
+  if (!/\b(?:conflict|full)\b/i.test(text)) return false;
+  let isInTarget = false, hasFullJoin = false, hasParameter = false, before = "";
+  for (const { kind, text: word } of tokenize(text)) {
+    if (kind !== "plain") continue;
+    if (word === "conflict" && before === "on") isInTarget = true;
+    else if (word === "do") isInTarget = false;
+    else if (word === "full") hasFullJoin = true;
+    else if (word.startsWith("$")) {
+      if (isInTarget) return true;
+      hasParameter = true;
+    }
+    before = word;
+  }
+  return hasFullJoin && hasParameter;
+}
