@@ -143,6 +143,25 @@ async function resetAfter(
   return code === NOT_RUN ? await resetAfter(connection, steps, reset, false) : outcome;
 }
 
+/**
+ * As `runAll`. A proxy may send a transaction's reads to a replica, which the reset would not reach. pgpool-II stops that
+ * after a statement that may write (`disable_load_balance_on_write`), so an empty block follows the BEGIN.
+ */
+async function runOnOneServer(
+  connection: Connection,
+  steps: readonly Step[],
+): Promise<StepsOutcome> {
+  const [first, ...rest] = steps;
+  // PgBouncer has one server, and a script is not sent to a replica.
+  const isSafe = connection.pipelines === true ||
+    (first === BEGIN && rest[0]?.options.prepare === false);
+  if (isSafe || first?.text.startsWith("begin") !== true) return await runAll(connection, steps);
+  const { answers, failure } = await runAll(connection, [first, own("do 'begin end'"), ...rest]);
+  // The BEGIN is reported as failed then, and must leave no transaction.
+  if (answers.length === 1) connection.destroy();
+  return { answers: answers.length < 2 ? [] : answers.filter((_, at) => at !== 1), failure };
+}
+
 /** Resets the session before the transaction of the steps ends. */
 async function resetWithin(
   connection: Connection,
@@ -157,7 +176,7 @@ async function resetWithin(
   }
   if (last.text === "commit") {
     const before = steps.slice(0, -1);
-    const { answers, failure } = await runAll(connection, [
+    const { answers, failure } = await runOnOneServer(connection, [
       ...before,
       RUN_TRIGGERS,
       own(reset),
@@ -175,10 +194,10 @@ async function resetWithin(
     connection.inTransaction === true || control?.leavesOpen === true ||
     last.options.readOnly === true
   ) {
-    return await runAll(connection, steps);
+    return await runOnOneServer(connection, steps);
   }
   if (control?.movesBoundary === true) return await runCommitting(connection, last, reset, true);
-  const { answers, failure } = await runAll(connection, [
+  const { answers, failure } = await runOnOneServer(connection, [
     BEGIN,
     last,
     RUN_TRIGGERS,
