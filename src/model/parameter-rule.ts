@@ -69,8 +69,7 @@ function isPlainData(value: unknown, depth: number): boolean {
     for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth + 1)) return false;
     return true;
   }
-  // oxlint-disable-next-line no-restricted-globals -- it reads no clock
-  if (value.constructor !== Object) return value instanceof Date && !Number.isNaN(value.getTime());
+  if (value.constructor !== Object) return kindOf(value) === "Date" && !Number.isNaN(Number(value));
   for (const key in value) if (!isPlainData(value[key as keyof object], depth + 1)) return false;
   return !(FRAGMENT in value || Symbol.toStringTag in value);
 }
