@@ -19,13 +19,19 @@ const CLEARS: Readonly<Partial<Record<Dialect, string>>> = {
     "select pg_catalog.pg_advisory_unlock_all(); discard temp; discard sequences",
 };
 
-/** Whether the connection is as good as new. Never rejects. */
+/**
+ * Whether the connection is as good as new. Never rejects.
+ *
+ * @param mayHaveSet whether a SET may have run. pgpool-II sends that to every server, as it does DISCARD ALL, but a
+ * script only to the primary.
+ */
 export async function clearSession(
   connection: Connection,
   dialect: Dialect,
   bound: Bound,
+  mayHaveSet = false,
 ): Promise<boolean> {
-  const text = CLEARS[dialect];
+  const text = mayHaveSet && connection.clearsByDiscard ? "discard all" : CLEARS[dialect];
   if (text === undefined) return false;
   try {
     await withTimeout(connection.run(text, [], { prepare: false }), bound, () => {

@@ -289,6 +289,8 @@ export interface Connection {
   place?(reach?: PositionWait): Promise<ReplicationPosition | undefined>;
   /** @internal Whether each transaction may reach another server, as behind a pooler. It then heeds `positionCheck`. */
   readonly isPooled?: boolean;
+  /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
+  readonly clearsByDiscard?: boolean;
   /**
    * @internal Taken and cleared by the next `run…` call. If that begins outside a transaction, the server that it reaches
    * is asked for its position first. If the check fails, so does the call, and no transaction stays open.

@@ -23,6 +23,7 @@ export class SessionChanges {
   /** Whether the session listens, or holds a lock: then it may be idle without a limit. */
   listens = false;
   locks = false;
+  #mayHaveSet = false;
   #state: "nothing" | "something" | "for good" = "nothing";
 
   /** Called before each statement. */
@@ -32,6 +33,7 @@ export class SessionChanges {
       this.locks ||= leaves === "lock";
     }
     const { intent, leavesState, callsUnknown, queryType } = classification;
+    this.#mayHaveSet ||= leavesState;
     const isDoubtful = leavesState || callsUnknown === true || queryType === "procedure";
     // The query of a cursor is not classified.
     const mayStay = leavesState || intent === "session";
@@ -63,7 +65,7 @@ export class SessionChanges {
       connection.inTransaction !== undefined;
     const isFit = this.#state === "nothing" && isKnown ||
       this.#state === "something" && connection.usable &&
-        await clearSession(connection, dialect, bound);
+        await clearSession(connection, dialect, bound, this.#mayHaveSet);
     pool.release(lease, isFit, clock.now());
   }
 }

@@ -177,6 +177,11 @@ export class PostgresJsConnection implements Connection {
     return this.#process?.processId;
   }
 
+  /** Without a pipeline test, any address may be such a proxy. */
+  get clearsByDiscard(): boolean {
+    return this.#prepared.size === 0 && !this.#parts.isHyperdrive;
+  }
+
   get isPooled(): boolean {
     return this.#process === undefined;
   }

@@ -17,6 +17,8 @@ import { type RouteRequest, serve } from "../serve.ts";
 import { sessionOf } from "../session-of.ts";
 import { acceptsNdjson, ndjsonResponse } from "../stream/json-lines.ts";
 import { jsonResponse } from "../stream/text.ts";
+import { exchangeOf } from "../../requests/frameworks.ts";
+import { inRequest } from "../../requests/same-request.ts";
 
 const REFUSALS = [409, 503, 504];
 
@@ -84,7 +86,9 @@ function optionsOf(body: QueryBody, maxMs: number): QueryOptions {
  */
 export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Promise<Session> {
   const signal = c.req.raw.signal;
-  const session = await sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER));
+  const open = () => sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER));
+  // The current session may be another request's.
+  const session = await inRequest(db.scoped(), { hasSettings: false }, exchangeOf([c]), open);
   const { derive, source, defaults, bookmarks } = session.internals;
   return derive(source, { ...defaults, isolate }, bookmarks);
 }

@@ -135,6 +135,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return isPooled ? undefined : key?.pid;
   }
 
+  get clearsByDiscard(): boolean {
+    return this.#pipeline.status.pipelining === "split";
+  }
+
   get isPooled(): boolean {
     return this.#pipeline.status.isPooled;
   }

@@ -38,14 +38,22 @@ export const WELCOME: Buffer = Buffer.concat([
   frame("Z", Buffer.from("I")),
 ]);
 
-/** The answer to who answers: the process whose key it was. */
-export const PROOF: Buffer = Buffer.concat([
+/** A result of one row, with the process id of the key. */
+export const SEVEN: Buffer = Buffer.concat([
   frame(
     "T",
     Buffer.concat([Buffer.from([0, 1]), nul("pid"), Buffer.alloc(6), int(23), Buffer.alloc(8)]),
   ),
   frame("D", Buffer.concat([Buffer.from([0, 1]), int(1), Buffer.from("7")])),
   frame("C", nul("SELECT 1")),
+]);
+
+/** The answer to the identity query and the pipeline test. */
+export const PROOF: Buffer = Buffer.concat([
+  SEVEN,
+  SEVEN,
+  SEVEN,
+  frame("3"),
   frame("Z", Buffer.from("I")),
 ]);
 

@@ -3,7 +3,9 @@
 import { Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Pool } from "../../../adapters/pg/mod.ts";
-import { connect } from "../../../adapters/postgres/mod.ts";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
+import { hashToken, holdfastApp, newToken } from "../../../adapters/http/mod.ts";
+import { connect, postgres } from "../../../adapters/postgres/mod.ts";
 import {
   type Cluster,
   type Pooler,
@@ -114,13 +116,38 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
       expect(await balance()).toBe(100);
     });
 
-    test("a reserved connection keeps a setting", async () => {
-      await using db = connect(pgpool.url());
-      const { rows } = await db.reserve(async (connection) => {
-        await connection.query("set work_mem = '7MB'");
-        return await connection.query("show work_mem");
+    test("a read-only statement that fails leaves no transaction on any server", async () => {
+      await using db = connect(pgpool.url(), { pool: { max: 1 } });
+      const token = newToken();
+      const app = holdfastApp(db, {
+        tokens: [{ name: "reader", hash: await hashToken(token), scopes: ["read"] }],
       });
-      expect(rows).toEqual([{ work_mem: "7MB" }]);
+      const ask = (statement: string) =>
+        app.request("/query", {
+          method: "POST",
+          headers: { authorization: `Bearer ${token}` },
+          body: JSON.stringify({ statement }),
+        });
+      expect(await (await ask("select 1 / 0")).text()).toContain("22012");
+      expect(await (await ask("select 1 as one")).json()).toMatchObject({
+        rows: [{ one: 1 }],
+        attempts: 1,
+      });
     });
+
+    test.each([postgres, postgresJs])(
+      "the setting of a reserved connection ends with it: connector %#",
+      async (connector) => {
+        await using db = connect(connector(pgpool.url()), { pool: { max: 1 } });
+        const { rows } = await db.reserve(async (connection) => {
+          await connection.query("set work_mem = '7MB'");
+          return await connection.query("show work_mem");
+        });
+        expect(rows).toEqual([{ work_mem: "7MB" }]);
+        expect((await db.query("select current_setting('work_mem') as v")).rows).toEqual([{
+          v: "4MB",
+        }]);
+      },
+    );
   });
 });

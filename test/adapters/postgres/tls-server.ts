@@ -71,7 +71,7 @@ function secure(client: Socket, options: { readonly ALPNProtocols?: string[] }):
 function serve(socket: Socket, seen: Seen): void {
   socket.on("data", (bytes: Buffer) => {
     seen.secured.push(socket instanceof TLSSocket);
-    if (bytes[0] === 81) socket.write(PROOF); // Q
+    if (bytes.includes("pg_backend_pid")) socket.write(PROOF);
     else if (bytes.length >= 16 && bytes.readUInt32BE(4) === 80877102) {
       seen.cancels.push(bytes.readUInt32BE(8));
       socket.end();

@@ -158,10 +158,18 @@ export class Run implements Request {
     this.#decode(failure);
   }
 
-  /** Makes a step ready to be sent by itself. Returns `false` if its settings have to go first; the run then goes on. */
+  /** Makes a step ready to be sent by itself. Returns `false` if something else has to go first; the run then goes on. */
   #readyAlone(step: Step): boolean {
     const sender = this.#sender;
     if (step instanceof SettingsStep) return true;
+    // A proxy sends a script to the primary only, which would leave the transaction open on a replica.
+    if (
+      sender.status.pipelining === "split" && sender.pipeline.inTransaction &&
+      /^rollback; /i.test(step.text)
+    ) {
+      this.#sendAfterRollback();
+      return false;
+    }
     const settings = sender.missingSettings(step);
     if (settings === undefined) {
       // One message, as `pg` sends it, cannot be mixed with another client's. Without a semicolon it is one statement.
@@ -243,6 +251,10 @@ export class Run implements Request {
     this.#mayRestart = false;
     this.next = 0;
     if (!this.#sender.pipeline.inTransaction) return this.send();
+    this.#sendAfterRollback();
+  }
+
+  #sendAfterRollback(): void {
     runInternalQuery(
       this.#sender,
       "rollback",
