@@ -55,7 +55,9 @@ function isRefused(difference: Difference): boolean {
 /** Whether holdfast ran out of time after an error that `pg` reported at once. The pauses of its retries are random. */
 function timesOutInRetry(difference: Difference): boolean {
   const error = difference.outcomes && ownError(difference.outcomes[1]);
-  return ends(difference, RETRIED, /^timeout$/) && (error?.attempts ?? 0) > 1;
+  return ends(difference, RETRIED, /^timeout$/) && (error?.attempts ?? 0) > 1 ||
+    // Before its second attempt, a refused write waits for a health check.
+    ends(difference, /^25006$/, /^timeout$/) && error?.attempts === 1 && error.executed === "no";
 }
 
 /** Whether `pg` has changed nothing by a call that holdfast did not run. */
