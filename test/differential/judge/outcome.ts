@@ -60,8 +60,8 @@ const UNSTEADY: Readonly<Record<string, readonly string[]>> = {
   "57P01": ["where", "internalQuery", "internalPosition", "position"],
   "57014": ["where", "internalQuery", "internalPosition", "position"],
   "55P03": ["where", "internalQuery", "internalPosition", "position"],
-  // The detail is by pgpool-II. It quotes the statement, and so the name that a driver gave to a savepoint.
-  "25P02": ["routine", "line", "detail"],
+  // pgpool-II raises it itself for a simple query. Its detail quotes the statement, with a driver's name for a savepoint.
+  "25P02": ["routine", "file", "line", "detail"],
 };
 /** A server process names a function by the search path under which it first compiled it. */
 const FUNCTION_SCHEMA = /(?<=PL\/pgSQL function )\w+\./g;

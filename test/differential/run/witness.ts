@@ -111,6 +111,8 @@ export class Comparer implements Witness {
 
   outcome(point: Point, outcome: Outcome): void {
     const expected = this.#record.outcomes.get(point.path) ?? { end: "not reached", answers: [] };
+    // After an internal error of pgpool-II over `pg`, there is nothing to compare with.
+    this.isOver ||= point.setting.topology === "pgpool" && expected.end === "XX000";
     this.#judge(point, compareOutcomes(expected, outcome));
   }
 
