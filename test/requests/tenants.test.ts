@@ -11,7 +11,7 @@ import { defer, firstValueFrom } from "rxjs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { copyFrom, copyTo } from "../../adapters/copy/mod.ts";
 import { drizzle } from "../../adapters/drizzle/mod.ts";
-import { holdfastMiddleware } from "../../adapters/http/mod.ts";
+import { hashToken, holdfastApp, holdfastMiddleware, newToken } from "../../adapters/http/mod.ts";
 import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
 import { Pool, prismaSessions } from "../../adapters/pg/mod.ts";
 import { type Holdfast, sessionMiddleware, sessionPerRequest } from "../../mod.ts";
@@ -83,6 +83,25 @@ describe.skipIf(missing)("a tenant for each request", () => {
         await new Hono().use(holdfastMiddleware(db, options)).get("/", look).fetch(requestOf());
       }, tenant)(requestOf("t1"));
       expect(seen).toEqual([ALL, NONE, undefined, ALL, NONE, undefined]);
+    });
+
+    test("to the HTTP API has the tenant of its own middleware, and not that of a running request", async () => {
+      const token = newToken();
+      const api = holdfastApp(db, {
+        tokens: [{ name: "app", hash: await hashToken(token), scopes: ["read"] }],
+      });
+      const ask = async (app: Pick<Hono, "request">) =>
+        await (await app.request("/query", {
+          method: "POST",
+          headers: { authorization: `Bearer ${token}`, tenant: "t2" },
+          body: JSON.stringify({
+            statement: "select nullif(current_setting('app.tenant', true), '') as id",
+          }),
+        })).json();
+      expect(await sessionPerRequest(db, (_request: Request) => ask(api), tenant)(requestOf("t1")))
+        .toMatchObject({ rows: [{ id: null }] });
+      expect(await ask(new Hono().use(sessionMiddleware(db, tenant)).route("/", api)))
+        .toMatchObject({ rows: [{ id: "t2" }] });
     });
 
     test("is known by its wrapper, if only the path differs", async () => {

@@ -28,6 +28,7 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
     await cluster.primary.query(`create role member role ${cluster.user};
       alter default privileges grant all on tables to public;
       create table account (id int, balance int);
+      create table once (id int unique deferrable initially deferred);
       create table notes as select unnest(array[$$${TENANT}$$, 'Bob']) as tenant;
       alter table notes enable row level security;
       create policy own on notes to member using (tenant = current_setting('app.tenant', true));
@@ -79,6 +80,28 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
       await expect(batch).rejects.toMatchObject({ sqlState: "22012" });
       expect(await balance()).toBe(100);
     });
+
+    test("a commit that fails does not fail the next transaction", async () => {
+      await using db = connect(pgpool.url(), { pool: { max: 1 } });
+      await expect(db.transaction((tx) => tx.query("insert into once values ($1), ($1)", [1])))
+        .rejects.toMatchObject({ sqlState: "23505" });
+      expect((await db.transaction((tx) => tx.query("select $1::int as n", [1]))).rows).toEqual([{
+        n: 1,
+      }]);
+    });
+
+    if (!("disable_load_balance_on_write" in settings)) {
+      test("a transaction sees its writes after a savepoint is rolled back", async () => {
+        await reset();
+        await using db = connect(pgpool.url());
+        const { rows } = await db.transaction(async (tx) => {
+          await tx.query("update account set balance = 7");
+          await tx.savepoint(() => Promise.reject(new Error("undone"))).catch(() => {});
+          return await tx.query("select balance from account");
+        });
+        expect(rows).toEqual([{ balance: 7 }]);
+      });
+    }
 
     test("each kind of call has its session's role and settings", async () => {
       await using db = connect(pgpool.url());

@@ -12,7 +12,7 @@ import { Descriptions } from "../../../adapters/postgres/connection/statements/d
 import { PostgresConnection } from "../../../adapters/postgres/connector/postgres-connection.ts";
 import { UserDefinedTypes } from "../../../adapters/postgres/types/user-defined-types.ts";
 import { Failure } from "../../../src/model/failure.ts";
-import { frame, int, nul, report, SEVEN, WELCOME } from "./messages.ts";
+import { frame, int, nul, PROOF, report, WELCOME } from "./messages.ts";
 
 const short = (value: number): Buffer => int(value).subarray(2);
 const column = (name: string, type: number): Buffer =>
@@ -47,7 +47,7 @@ const ROWS = [{ n: -12, s: "é😀", a: [1, null] }, { n: 0, s: null, a: [] }];
 /** A login, then a statement's first run, the one that prepares it, and a prepared one. */
 const TURNS = [
   WELCOME,
-  Buffer.concat([SEVEN, frame("Z", Buffer.from("I"))]),
+  PROOF,
   Buffer.concat([DESCRIBED, RESULT]),
   Buffer.concat([DESCRIBED, RESULT]),
   RESULT,

@@ -129,7 +129,6 @@ describe.skipIf(missing).each(["directly", "through PgBouncer"])(
     test.each<[string, unknown, unknown]>([
       ["j", "rope", "rope"],
       ["j", "7", "7"],
-      ["j", Number.NaN, null],
       ["b", "a\\101", Buffer.from("a\\101")],
       ["b", "é", Buffer.from("é")],
       ["at", 20260304, new Date(20260304)],

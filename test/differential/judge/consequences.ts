@@ -121,6 +121,13 @@ export function showsFormerType(difference: Difference): boolean {
     (isInData(difference) || isInError(difference, /^(?:22P02|42883|42804)$/));
 }
 
+/** Whether it shows the plan of a statement, after a function has changed a planner setting. */
+export function showsFormerPlan(difference: Difference): boolean {
+  const hidden = statementsOf(difference.point.earlier).filter((one) => has(one, "hidden"));
+  return mentions(hidden, /set (?:enable_indexscan|random_page_cost)/) && isInData(difference) &&
+    mentions(sourcesOf(difference), /descending/);
+}
+
 /** Whether it is in a number from the sequence, after several attempts of a call that advances it. */
 export function showsSkippedNumbers(difference: Difference): boolean {
   const retried = difference.point.earlier.filter(({ outcome }) =>

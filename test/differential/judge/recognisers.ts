@@ -9,6 +9,7 @@ import { has, hasReplica, type Statement, type Trait } from "../program.ts";
 import { type Difference, needsSession } from "./compare.ts";
 import {
   mentions,
+  showsFormerPlan,
   showsFormerType,
   showsHiddenState,
   showsSkippedNumbers,
@@ -244,7 +245,9 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       ends(difference, /^(?:26000|0A000)$/) &&
       hasForm(difference, "named"),
   },
-  "Prepared statements": { matches: showsFormerType },
+  "Prepared statements": {
+    matches: (difference) => showsFormerType(difference) || showsFormerPlan(difference),
+  },
   "Cursors": {
     matches: (difference) => ends(difference, /^55006$/) && isAbout(difference, "ddl"),
   },

@@ -4,8 +4,7 @@
  * format for the next step. A run has several steps only for a transaction block, or for statements that must reach the
  * same server (`position-check.ts`).
  *
- * On a connection that has not passed the pipeline test (`../login-queries.ts`), each step is a request of its own. A
- * transaction block alone would not do: after an error on one server, a pipelined COMMIT still commits on another.
+ * Some connections take one step for each request (`sequential.ts`).
  *
  * @module
  */
@@ -28,10 +27,9 @@ import type { Request } from "../pipeline.ts";
 import { COMMAND, decodeDeferred, INTERNAL_QUERY, Step } from "../step.ts";
 import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
+import { COMMITS, stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
 import { hasCheckFailed, isMismatch, MAX_CHECKS, undoCheck } from "./type-check.ts";
-import { LIKE_A_WRITE } from "../login-queries.ts";
-import type { SessionSettings } from "../../../../src/model/session-settings.ts";
 
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
 export type Settle = (failure: Failure | undefined, completed: number) => void;
@@ -42,18 +40,6 @@ export type Settle = (failure: Failure | undefined, completed: number) => void;
 export interface Receiver<A = Answer> {
   readonly resolve: (answer: A) => void;
   readonly reject: (failure: Failure) => void;
-}
-
-const COMMITS = /^\s*(?:commit|end)\b/i;
-
-/**
- * A step that only applies a session's settings, for a statement that cannot share a request with them. After a write,
- * a proxy that routes statements also stops answering the transaction from a cache that all tenants share.
- */
-export class SettingsStep extends Step {
-  constructor({ status }: StatementSender, settings: SessionSettings) {
-    super(status.pipelining === "split" ? LIKE_A_WRITE : "select", [], { ...COMMAND, settings });
-  }
 }
 
 /** The execution of a list of steps, in one or more requests. */
@@ -86,7 +72,8 @@ export class Run implements Request {
       return this.lost(connectionFailure("CONNECTION_CLOSED", "answering"));
     }
     const { isSequential } = pipeline.status;
-    if (isSequential && !this.#readyAlone(steps[this.next] as Step)) return; // `next` is in bounds
+    const before = isSequential && stepBefore(this.#sender, steps[this.next] as Step); // `next` is in bounds
+    if (before) return this.#sendAfter(before);
     const isFollowUp = this.end > 0;
     this.#from = this.end = this.next;
     let checks = 0;
@@ -158,31 +145,14 @@ export class Run implements Request {
     this.#decode(failure);
   }
 
-  /** Makes a step ready to be sent by itself. Returns `false` if something else has to go first; the run then goes on. */
-  #readyAlone(step: Step): boolean {
-    const sender = this.#sender;
-    if (step instanceof SettingsStep) return true;
-    // A proxy sends a script to the primary only, which would leave the transaction open on a replica.
-    if (
-      sender.status.pipelining === "split" && sender.pipeline.inTransaction &&
-      /^rollback; /i.test(step.text)
-    ) {
-      this.#sendAfterRollback();
-      return false;
-    }
-    const settings = sender.missingSettings(step);
-    if (settings === undefined) {
-      // One message, as `pg` sends it, cannot be mixed with another client's. Without a semicolon it is one statement.
-      step.isSimple ||= step.params.length === 0 && !step.limit && !step.options.transfer &&
-        !/;\s*\S/.test(step.text);
-      return true;
-    }
-    new Run(sender, [new SettingsStep(sender, settings)], (failure) => {
+  #sendAfter(before: Step): void {
+    new Run(this.#sender, [before], (failure) => {
       if (failure !== undefined) this.#finish(failure);
-      else if (sender.pipeline.inTransaction) this.send();
-      else this.#abandon(connectionFailure("PROTOCOL", "connecting"));
+      // Outside a transaction block, the settings have ended with their request.
+      else if (before.options.settings && !this.#sender.pipeline.inTransaction) {
+        this.#abandon(connectionFailure("PROTOCOL", "connecting"));
+      } else this.send();
     }).send();
-    return false;
   }
 
   #risk(): Risk {
@@ -251,10 +221,7 @@ export class Run implements Request {
     this.#mayRestart = false;
     this.next = 0;
     if (!this.#sender.pipeline.inTransaction) return this.send();
-    this.#sendAfterRollback();
-  }
 
-  #sendAfterRollback(): void {
     runInternalQuery(
       this.#sender,
       "rollback",

@@ -76,6 +76,8 @@ export class StatementSender implements PlanningContext {
   readonly settings: SessionTracker = new SessionTracker();
   /** The time for cache expiry. All steps of one socket write share one clock reading. */
   now = 0;
+  /** The last step, if it was a COMMIT or a ROLLBACK (`sequential.ts`). */
+  lastCommand: Step | undefined = undefined;
   #generation: number;
   /** The number of the last transaction in which session settings were applied. */
   #withSettings = 0;

@@ -15,7 +15,8 @@ import type { Failure } from "../../../../src/model/failure.ts";
 import type { PositionCheck } from "../../../../src/model/replication-position.ts";
 import { COMMAND, Step } from "../step.ts";
 import { checkedRun } from "./position-check.ts";
-import { type Run, runInternalQuery, SettingsStep } from "./run.ts";
+import { type Run, runInternalQuery } from "./run.ts";
+import { settingsStep } from "./sequential.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
 /**
@@ -23,8 +24,8 @@ import type { StatementSender } from "./statement-sender.ts";
  * query still needs its settings, an empty SELECT goes first to carry them.
  */
 export function stepsFor(sender: StatementSender, step: Step): Step[] {
-  const settings = step.isSimple ? sender.missingSettings(step) : undefined;
-  return settings ? [new SettingsStep(sender, settings), step] : [step];
+  const before = step.isSimple && settingsStep(sender, step);
+  return before ? [before, step] : [step];
 }
 
 /**
