@@ -85,7 +85,11 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
       await using db = connect(pgpool.url(), { pool: { max: 1 } });
       await expect(db.transaction((tx) => tx.query("insert into once values ($1), ($1)", [1])))
         .rejects.toMatchObject({ sqlState: "23505" });
-      expect((await db.transaction((tx) => tx.query("select $1::int as n", [1]))).rows).toEqual([{
+      expect(
+        (await db.transaction((tx) =>
+          tx.savepoint((inner) => inner.query("select $1::int as n", [1]))
+        )).rows,
+      ).toEqual([{
         n: 1,
       }]);
     });

@@ -9,7 +9,7 @@ import { LIKE_A_WRITE } from "../login-queries.ts";
 import { COMMAND, INTERNAL_QUERY, Step } from "../step.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
-export const COMMITS = /^\s*(?:commit|end)\b/i;
+export const COMMITS: RegExp = /^\s*(?:commit|end)\b/i;
 
 class SettingsStep extends Step {}
 
