@@ -114,7 +114,10 @@ export function statementsOf(topics: readonly Topic[], setting: Setting): Statem
   );
   const forms = formsOf(topics, setting);
   const inForm = (texts: fc.Arbitrary<Fragment>): fc.Arbitrary<Statement> =>
-    fc.tuple(texts, forms).map(([text, form]) => ({ ...text, form: possibleForm(text, form) }));
+    fc.tuple(texts, forms).map(([text, form]) => ({
+      ...text,
+      form: possibleForm(text, form, setting),
+    }));
   const outside = topics.flatMap((topic) => topic.outside ?? []);
   return {
     any: fc.oneof(
@@ -174,10 +177,18 @@ function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<State
   return fc.constantFrom(...forms);
 }
 
-function possibleForm(text: Fragment, form: Statement["form"]): Statement["form"] {
+function possibleForm(
+  text: Fragment,
+  form: Statement["form"],
+  { topology }: Setting,
+): Statement["form"] {
   // COPY takes no parameters.
   if (has(text, "copy")) return "literals";
   if (form === "literals" && !text.values.every(canBeLiteral)) return "parameters";
+  // pgpool-II 4.3 drops the error of a deferred constraint at a Sync. holdfast gets it, because it sends a simple query.
+  if (topology === "pgpool" && text.values.length === 0 && text.text.includes("into shop.ticket")) {
+    return "parameters";
+  }
   // pg-cursor never answers a text without a statement.
   if (form === "cursor" && has(text, "script")) return "parameters";
   // A named query keeps the meaning that it had when its connection first saw it, with `pg` too.
