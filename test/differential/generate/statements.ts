@@ -189,6 +189,8 @@ function possibleForm(
   if (topology === "pgpool" && text.values.length === 0 && text.text.includes("into shop.ticket")) {
     return "parameters";
   }
+  // Behind pgpool-II, DECLARE in the extended protocol sometimes succeeds outside a transaction, over `pg` too.
+  if (topology === "pgpool" && /\bdeclare /i.test(text.text)) return "literals";
   // pg-cursor never answers a text without a statement.
   if (form === "cursor" && has(text, "script")) return "parameters";
   // A named query keeps the meaning that it had when its connection first saw it, with `pg` too.
