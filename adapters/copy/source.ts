@@ -161,7 +161,7 @@ function wasRead(source: CopySource<unknown>): boolean {
   }
   try {
     // The only test that all runtimes have: a body must not be disturbed (Fetch standard, "extract a body").
-    return new Response(source).bodyUsed;
+    return new Response(source as ReadableStream<Uint8Array>).bodyUsed;
   } catch {
     return true;
   }

@@ -84,7 +84,8 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
    * Runs `work` with `session` as the current one. Throws a `UsageError` where the runtime cannot do that.
    *
    * Timers, sockets and listeners that `work` has started keep the session for good, and their calls must not fail for
-   * an abort of long ago. So its `signal` holds only until the promise that `work` returns has settled.
+   * an abort of long ago. So its `signal` holds only until the promise that `work` returns has settled. So does
+   * `withoutTenant` outside a request, which would otherwise exempt every request of a server that `work` has started.
    */
   run<T>(session: S | undefined, work: () => T): T {
     this.#local ??= this.#runtime.asyncLocal?.();
@@ -97,6 +98,9 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     const end = (): void => {
       frame.phase = undefined;
       frame.session = session?.withoutSignal() ?? session;
+      if (frame.session?.defaults.withoutTenant !== true || frame.session.defaults.request) return;
+      const { derive, source, defaults, bookmarks } = frame.session.internals;
+      frame.session = derive(source, { ...defaults, withoutTenant: false }, bookmarks);
     };
     result.then(end, end);
     return result;

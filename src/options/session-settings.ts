@@ -110,7 +110,7 @@ function whatIsAllowed(name: string, text: string | undefined): string | undefin
   if (isText) return undefined;
   return name === "search_path"
     ? `a text, or a list of schema names of 1 to ${MAX_NAME_BYTES} bytes`
-    : "a well-formed text without NUL, a number or a boolean; for an object, JSON.stringify() of it";
+    : "a well-formed text without NUL, a finite number or a boolean; await a promise, and JSON.stringify() an object";
 }
 
 function isSendable(text: string): boolean {

@@ -8,11 +8,13 @@ import { createRequire } from "node:module";
 import process from "node:process";
 
 const [server, port] = [process.argv[2], Number(process.argv[3])];
-// Both servers are the versions that `prisma dev` ships.
-const require = createRequire(import.meta.resolve("@prisma/dev"));
+// `prisma dev` ships PGlite 0.4.
+const require = createRequire(
+  server === "socket" ? import.meta.url : import.meta.resolve("@prisma/dev"),
+);
 
 process.on("disconnect", () => process.exit());
-if (server === "socket") {
+if (server !== "prisma dev") {
   const { PGlite } = require("@electric-sql/pglite");
   const { PGLiteSocketServer } = require("@electric-sql/pglite-socket");
   const db = await PGlite.create();

@@ -14,7 +14,7 @@ import { fork } from "node:child_process";
 import { freePort } from "./place.ts";
 
 /** What accepts the connections: `@electric-sql/pglite-socket`, or the server of the command `prisma dev`. */
-export type PgliteServer = "socket" | "prisma dev";
+export type PgliteServer = "socket" | "socket of 0.4" | "prisma dev";
 
 /** A running PGlite. */
 export interface Pglite extends AsyncDisposable {
@@ -36,7 +36,7 @@ export async function startPglite(server: PgliteServer): Promise<Pglite> {
     child.on("message", resolve).on("error", reject);
     child.on("close", () => reject(new Error(`PGlite ended while starting\n${log}`)));
   });
-  const database = server === "socket" ? "postgres" : "template1";
+  const database = server === "prisma dev" ? "template1" : "postgres";
   return {
     url: () => `postgres://postgres:postgres@127.0.0.1:${port}/${database}`,
     async [Symbol.asyncDispose]() {

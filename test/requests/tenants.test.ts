@@ -268,6 +268,13 @@ describe.skipIf(missing)("a tenant for each request", () => {
       }, { withoutTenant: true });
     });
 
+    test("withoutTenant does not exempt the requests of a server that its function has started", async () => {
+      const app = express();
+      app.use(async (_req, res) => res.end(await visible(strict).catch(String)));
+      const url = await strict.withSession(() => listen(app), { withoutTenant: true });
+      expect(await (await fetch(url)).text()).toContain("requireTenant");
+    });
+
     test("holdfast's own statements need no tenant", async () => {
       await strict.discover();
       await strict.tokens.prepare();

@@ -48,7 +48,10 @@ export function refuseWrite(text: string, dialect: Stats["dialect"]): Classifica
   // the function does write, the read-only transaction rejects the write.
   const isUncertainSelect = feared === true && queryType === "select";
   if (intent !== "read" && !isUncertainSelect) {
-    throw new Refusal("NOT_ALLOWED", `This token may only read, and this ${because}`);
+    throw new Refusal(
+      "NOT_ALLOWED",
+      `This token may only read, and this statement may write: ${because}`,
+    );
   }
   if (queryType === "copy") throw new Refusal("NOT_ALLOWED", "This token may not run COPY");
   return classification;

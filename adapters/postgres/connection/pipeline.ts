@@ -44,7 +44,7 @@ import type { TypeMap } from "../types/type-map.ts";
 import type { AbandonedStatement } from "./cancel.ts";
 import type { SessionStatus } from "./session-status.ts";
 import { closeGracefully, freeChunk, setReading } from "./socket.ts";
-import type { Step } from "./step.ts";
+import { INTERNAL_QUERY, type Step } from "./step.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 /**
@@ -442,6 +442,8 @@ export class Pipeline {
   }
 
   #handleNotice(fields: ServerFields): void {
+    // "There is no transaction in progress", for a ROLLBACK of the driver's own.
+    if (fields.code === "25P01" && this.#step?.options === INTERNAL_QUERY) return;
     this.#warning = syncWaitWarning(fields) ?? this.#warning;
     this.parts.listener.notice(fields);
   }

@@ -26,6 +26,11 @@ export class SessionStatus implements OutputSettings {
   isPooled: boolean;
   isPgBouncer = false;
   /**
+   * Whether the session has no user, because the backend was not started by a login. Whatever accepts the connections, such
+   * as PGlite's socket server, then mixes the messages of all clients in this one session.
+   */
+  isSingleUser = false;
+  /**
    * What becomes of the statements before one Sync, by the login's test (`login-queries.ts`). `whole`: they reach one
    * server as one transaction. `split`: a proxy routes each by itself. Statements that are sent with the login assume
    * `whole`, and are discarded otherwise.
@@ -47,14 +52,6 @@ export class SessionStatus implements OutputSettings {
   /** Whether each statement waits for the result of the one before it, and none is prepared, as with `pg`. */
   get isSequential(): boolean {
     return this.pipelining !== "whole";
-  }
-
-  /**
-   * Whether the backend has no secret key, because no postmaster has started it. Whatever accepts the connections, such
-   * as PGlite's socket server, then mixes the messages of all clients in this one session.
-   */
-  get isSingleUser(): boolean {
-    return this.key?.secret === 0 && this.key.pid !== 0;
   }
 
   /** The server's role. Unknown behind a pooler, whose report may be stale or from another server. */
@@ -112,6 +109,7 @@ export class SessionStatus implements OutputSettings {
       this.#welcome += `${name.slice(0, MAX_WELCOME_LENGTH)} `;
       if (name === "application_name") this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
     }
+    if (name === "session_authorization" && value === "") this.isSingleUser = true;
     if (name === "in_hot_standby") this.#role = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
     if (name === "DateStyle") this.isIso = value.startsWith("ISO");

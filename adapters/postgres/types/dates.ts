@@ -120,7 +120,9 @@ export function writeDate(date: Date): string {
   local.setUTCHours(date.getHours(), date.getMinutes(), date.getSeconds(), date.getMilliseconds());
   const offset = Math.round((local.getTime() - date.getTime()) / 1000);
   const far = Math.abs(offset);
-  const zone = [Math.floor(far / 3600), Math.floor(far / 60) % 60, far % 60];
+  const zone = [Math.floor(far / 3600), Math.floor(far / 60) % 60];
+  // ISO 8601 has no seconds in an offset. Only local mean times need them.
+  if (far % 60 !== 0) zone.push(far % 60);
   const written = `${padded(day, "-", 4)}T${padded(time, ":")}.${
     String(date.getMilliseconds()).padStart(3, "0")
   }`;

@@ -5,7 +5,7 @@ import { Pool } from "../../../adapters/pg/mod.ts";
 import { connect } from "../../../adapters/postgres/mod.ts";
 import { type Pglite, startPglite } from "../../cluster/pglite.ts";
 
-describe.each(["socket", "prisma dev"] as const)("on PGlite: %s", (server) => {
+describe.each(["socket", "socket of 0.4", "prisma dev"] as const)("on PGlite: %s", (server) => {
   let pglite: Pglite;
   beforeAll(async () => void (pglite = await startPglite(server)));
   afterAll(() => pglite?.[Symbol.asyncDispose]());

@@ -54,6 +54,7 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
       memory_cache_enabled: "on",
     }],
   ])("%s", (_, settings) => {
+    const balancesAfterWrites = "disable_load_balance_on_write" in settings;
     let pgpool: Pooler;
     beforeAll(async () => void (pgpool = await startPgpool(cluster, { settings })));
     afterAll(() => pgpool?.[Symbol.asyncDispose]());
@@ -87,25 +88,35 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
         .rejects.toMatchObject({ sqlState: "23505" });
       expect(
         (await db.transaction((tx) =>
-          tx.savepoint((inner) => inner.query("select $1::int as n", [1]))
+          tx.savepoint(async (inner) => {
+            await inner.query("insert into once values ($1)", [2]);
+            throw new Error("undone");
+          }).catch(({ message }: Error) => tx.query("select $1::text as n", [message]))
         )).rows,
       ).toEqual([{
         n: 1,
       }]);
     });
 
-    if (!("disable_load_balance_on_write" in settings)) {
-      test("a transaction sees its writes after a savepoint is rolled back", async () => {
-        await reset();
-        await using db = connect(pgpool.url());
-        const { rows } = await db.transaction(async (tx) => {
-          await tx.query("update account set balance = 7");
-          await tx.savepoint(() => Promise.reject(new Error("undone"))).catch(() => {});
-          return await tx.query("select balance from account");
-        });
-        expect(rows).toEqual([{ balance: 7 }]);
+    test("a savepoint that is rolled back does not move the transaction to a replica", async () => {
+      await reset();
+      await using db = connect(pgpool.url());
+      const { rows } = await db.transaction(async (tx) => {
+        await tx.query("update account set balance = 7");
+        await tx.savepoint(() => Promise.reject(new Error("undone"))).catch(() => {});
+        return await tx.query(
+          `select balance from account${balancesAfterWrites ? " for update" : ""}`,
+        );
       });
-    }
+      expect(rows).toEqual([{ balance: 7 }]);
+    });
+
+    test("a write that a deferred constraint refuses is no success", async () => {
+      await using db = connect(pgpool.url());
+      await expect(db.query("insert into once values ($1), ($1)", [1])).rejects.toMatchObject({
+        sqlState: "23505",
+      });
+    });
 
     test("each kind of call has its session's role and settings", async () => {
       await using db = connect(pgpool.url());

@@ -185,8 +185,8 @@ function possibleForm(
   // COPY takes no parameters.
   if (has(text, "copy")) return "literals";
   if (form === "literals" && !text.values.every(canBeLiteral)) return "parameters";
-  // pgpool-II 4.3 drops the error of a deferred constraint at a Sync. holdfast gets it, because it sends a simple query.
-  if (topology === "pgpool" && text.values.length === 0 && text.text.includes("into shop.ticket")) {
+  // pgpool-II 4.3 drops the error of a deferred constraint at a Sync. holdfast gets it, because it sends a COMMIT.
+  if (topology === "pgpool" && text.text.includes("into shop.ticket")) {
     return "parameters";
   }
   // Behind pgpool-II, DECLARE in the extended protocol sometimes succeeds outside a transaction, over `pg` too.

@@ -6,6 +6,7 @@
  */
 
 import { LIKE_A_WRITE } from "../login-queries.ts";
+import { isQuery } from "../sql/preparable.ts";
 import { COMMAND, INTERNAL_QUERY, Step } from "../step.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
@@ -30,10 +31,23 @@ export function stepBefore(sender: StatementSender, step: Step): Step | undefine
   sender.lastCommand = before === undefined && /^\s*(?:commit|end|rollback)\b/i.test(step.text)
     ? step
     : undefined;
-  // One message, as `pg` sends it, cannot be mixed with another client's. Without a semicolon it is one statement.
-  step.isSimple ||= !(step instanceof SettingsStep) && step.params.length === 0 && !step.limit &&
-    !step.options.transfer && !/;\s*\S/.test(step.text);
+  step.isSimple ||= !(step instanceof SettingsStep) && fitsOneMessage(step);
   return before;
+}
+
+/** Whether a Query message, as `pg` sends it, can replace the step's messages: it is one statement without parameters. */
+function fitsOneMessage({ text, params, limit, options }: Step): boolean {
+  return params.length === 0 && !limit && !options.transfer && !/;\s*\S|\$\d/.test(text);
+}
+
+/**
+ * Whether a statement of several messages needs a transaction block. Outside one, another client of a single-user backend
+ * could replace it between Parse and Bind. And pgpool-II 4.3 drops the error of the commit that a Sync causes.
+ */
+export function isUnsafeAlone({ status }: StatementSender, step: Step): boolean {
+  const isAtRisk = status.isSingleUser ||
+    (status.pipelining === "split" && step.options.safety !== "read");
+  return isAtRisk && !step.isSimple && !fitsOneMessage(step) && isQuery(step.text);
 }
 
 /** Keeps the servers behind a proxy, and the proxy itself, in one transaction state (seen with pgpool-II 4.3). */

@@ -16,7 +16,7 @@ import type { PositionCheck } from "../../../../src/model/replication-position.t
 import { COMMAND, Step } from "../step.ts";
 import { checkedRun } from "./position-check.ts";
 import { type Run, runInternalQuery } from "./run.ts";
-import { settingsStep } from "./sequential.ts";
+import { isUnsafeAlone, settingsStep } from "./sequential.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
 /**
@@ -56,13 +56,10 @@ export function statementRun(
   }, check);
 }
 
-function needsBlock(
-  { status, isHyperdrive }: StatementSender,
-  { options, params, isSimple }: Step,
-): boolean {
-  const { settings, mayCommit = false } = options;
-  // Outside a block, another client of a single-user backend could replace the statement between its Parse and Bind.
-  if (settings === undefined) return status.isSingleUser && params.length > 0 && !mayCommit;
-  return mayCommit || isSimple || status.isSequential || isHyperdrive ||
+function needsBlock(sender: StatementSender, step: Step): boolean {
+  const { status, isHyperdrive } = sender;
+  const { settings, mayCommit = false } = step.options;
+  if (settings === undefined) return isUnsafeAlone(sender, step);
+  return mayCommit || step.isSimple || status.isSequential || isHyperdrive ||
     (status.isPooled && !status.isPgBouncer);
 }
