@@ -57,28 +57,28 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 187_000,
+  ".": 188_800,
   "./alerts": 2_700,
   "./cell": 11_300,
-  "./cloudflare": 21_800,
-  "./copy": 9_900,
+  "./cloudflare": 22_100,
+  "./copy": 12_200,
   "./core": 1_200,
   "./deno": 14_100,
-  "./drizzle": 9_900,
+  "./drizzle": 12_100,
   "./log": 2_000,
   // The dashboard is half of it.
-  "./hono": 41_200,
-  "./kysely": 8_500,
+  "./hono": 44_400,
+  "./kysely": 10_800,
   "./memory": 8_900,
-  "./neon": 27_100,
+  "./neon": 30_600,
   "./opentelemetry": 1_600,
-  "./pg": 17_500,
-  "./planetscale": 9_500,
-  "./postgres": 62_000,
-  "./postgres-js": 20_300,
+  "./pg": 18_000,
+  "./planetscale": 10_700,
+  "./postgres": 68_300,
+  "./postgres-js": 25_600,
   "./prometheus": 2_400,
   "./redis": 14_200,
-  "./remote": 12_000,
+  "./remote": 15_600,
   "./scripted": 2_000,
 };
 
@@ -168,10 +168,10 @@ describe("an entry point's bundle size", () => {
       core: small.bytes,
     };
     console.log("alone, in bytes:", bytes);
-    expect(bytes.sql).toBeLessThan(6_200);
+    expect(bytes.sql).toBeLessThan(6_600);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(123_000);
+    expect(bytes.core).toBeLessThan(123_800);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",

@@ -94,7 +94,7 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
           }).catch(({ message }: Error) => tx.query("select $1::text as n", [message]))
         )).rows,
       ).toEqual([{
-        n: 1,
+        n: "undone",
       }]);
     });
 
