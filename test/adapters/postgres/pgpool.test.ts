@@ -84,12 +84,13 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
 
     test("a commit that fails does not fail the next transaction", async () => {
       await using db = connect(pgpool.url(), { pool: { max: 1 } });
-      await expect(db.transaction((tx) => tx.query("insert into once values ($1), ($1)", [1])))
+      await db.query("insert into once values ($1)", [null]);
+      await expect(db.query("insert into once values ($1), ($1)", [1]))
         .rejects.toMatchObject({ sqlState: "23505" });
       expect(
         (await db.transaction((tx) =>
           tx.savepoint(async (inner) => {
-            await inner.query("insert into once values ($1)", [2]);
+            await inner.query("insert into once values ($1)", [null]);
             throw new Error("undone");
           }).catch(({ message }: Error) => tx.query("select $1::text as n", [message]))
         )).rows,

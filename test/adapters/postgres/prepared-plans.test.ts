@@ -76,6 +76,28 @@ describe.skipIf(whyNoCluster())("a statement that has run often", () => {
       expect((await db.query(text)).rows).toEqual(byIndex);
     });
 
+    test("of a connection, until it is reset or rolled back", () =>
+      db.reserve(async (connection) => {
+        const off = "set enable_indexscan = off";
+        for (
+          const [change, rows] of [
+            ["select", byIndex],
+            [off, byTable],
+            ["reset enable_indexscan", byIndex],
+            [`begin; ${off}`, byTable],
+            ["rollback", byIndex],
+          ] as const
+        ) {
+          await connection.query(change);
+          expect((await often(() => connection.query(text))).rows).toEqual(rows);
+        }
+        expect(
+          (await connection.query("select from pg_prepared_statements where statement = $1", [
+            text,
+          ])).rows,
+        ).toHaveLength(1);
+      }));
+
     test("of a session, which leaves its plan to nobody", async () => {
       await using own = connect(cluster.primary.url(), { pool: { max: 1 } });
       const exact = own.session({ settings: { enable_indexscan: "off" } });

@@ -186,9 +186,7 @@ function possibleForm(
   if (has(text, "copy")) return "literals";
   if (form === "literals" && !text.values.every(canBeLiteral)) return "parameters";
   // pgpool-II 4.3 drops the error of a deferred constraint at a Sync. holdfast gets it, because it sends a COMMIT.
-  if (topology === "pgpool" && text.text.includes("into shop.ticket")) {
-    return "parameters";
-  }
+  if (topology === "pgpool" && text.text.includes("into shop.ticket")) return "literals";
   // Behind pgpool-II, DECLARE in the extended protocol sometimes succeeds outside a transaction, over `pg` too.
   if (topology === "pgpool" && /\bdeclare /i.test(text.text)) return "literals";
   // pg-cursor never answers a text without a statement.

@@ -85,7 +85,7 @@ function valuesOf({ name, value }: SessionChange & { kind: "set" }, run: TextExe
   if (setting === undefined) return inDoubt([...PARSE_SETTINGS, PLAN_SETTINGS], run);
   const tracked = trackedAs(setting);
   // The reset of one setting says nothing about the others that may affect a plan.
-  if (tracked !== setting) return tracked && value ? inDoubt([tracked], run) : {};
+  if (tracked !== setting) return tracked ? inDoubt([tracked], run) : {};
   const parts = value?.map((part) => read(part, run) ?? run.unique);
   const given = parts?.join("\0");
   // A change of the user also ends SET ROLE.

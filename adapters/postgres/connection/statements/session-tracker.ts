@@ -41,11 +41,19 @@ export class SessionTracker {
   /** A text with changes was sent, and its transaction has not ended yet. */
   #isWatching = false;
   #hasDdl = false;
-  #changesPlans = false;
+  /** The value of `PLAN_SETTINGS` now, and outside transactions. Statements are prepared only under the latter. */
+  #currentPlans: string | undefined;
+  #usualPlans: string | undefined;
+  readonly #dropPlans: () => boolean;
 
-  /** Whether the next statement, with a holdfast session's `settings`, would be planned as under the login's settings. */
+  /** `dropPlans` is called when a lasting setting outdates all plans. It returns whether they are gone. */
+  constructor(dropPlans: () => boolean) {
+    this.#dropPlans = dropPlans;
+  }
+
+  /** Whether the next statement, with a holdfast session's `settings`, would be planned as the prepared ones were. */
   hasUsualPlans(settings: SessionSettings | undefined): boolean {
-    return !this.#changesPlans &&
+    return this.#currentPlans === this.#usualPlans &&
       !settings?.entries.some(([name]) => trackedAs(name) === PLAN_SETTINGS);
   }
 
@@ -92,10 +100,13 @@ export class SessionTracker {
       this.#isWatching = this.#hasDdl = false;
     }
     this.#assume(this.#settings);
+    if (!inTransaction && this.#currentPlans !== this.#usualPlans && this.#dropPlans()) {
+      this.#usualPlans = this.#currentPlans;
+    }
   }
 
   #assume(settings: ParseSettings): void {
     this.key = keyOf(settings);
-    this.#changesPlans = settings.current[PLAN_SETTINGS] !== undefined;
+    this.#currentPlans = settings.current[PLAN_SETTINGS];
   }
 }

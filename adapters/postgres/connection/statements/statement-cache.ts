@@ -131,8 +131,12 @@ export class StatementCache {
     this.#described.delete(key);
   }
 
-  clear(): void {
+  closeAll(): void {
     for (const statement of this.#named) this.close(statement);
+  }
+
+  clear(): void {
+    this.closeAll();
     this.#described.clear();
   }
 

@@ -73,7 +73,11 @@ export class StatementSender implements PlanningContext {
   /** Whether Hyperdrive may serve results from its cache. */
   readonly isCached: boolean;
   readonly cache: StatementCache = new StatementCache();
-  readonly settings: SessionTracker = new SessionTracker();
+  readonly settings: SessionTracker = new SessionTracker(() => {
+    this.cache.closeAll();
+    // A pooler keeps a closed statement on the server, for the next Parse of its text.
+    return !this.status.isPooled;
+  });
   /** The time for cache expiry. All steps of one socket write share one clock reading. */
   now = 0;
   /** The last step, if it was a COMMIT or a ROLLBACK (`sequential.ts`). */
