@@ -75,7 +75,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./pg": 18_000,
   "./planetscale": 10_700,
   "./postgres": 68_300,
-  "./postgres-js": 25_600,
+  "./postgres-js": 26_600,
   "./prometheus": 2_400,
   "./redis": 14_200,
   "./remote": 15_600,

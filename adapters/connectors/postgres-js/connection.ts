@@ -46,6 +46,7 @@ import { typeQuery } from "../../postgres/types/user-defined-types.ts";
 import { endAtOnce, failureOf, fieldsOf, newInstance, type PostgresJsTarget } from "./instance.ts";
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
 import { type PostgresJsResult, ValueConverter } from "./values.ts";
+import { isPreparable } from "../../postgres/connection/sql/preparable.ts";
 
 /**
  * The most prepared statements per connection (the limit of the pooler Supavisor). postgres.js never closes a prepared
@@ -129,7 +130,7 @@ export class PostgresJsConnection implements Connection {
       reportedRole: () => this.#reportedRole,
     };
     this.#checks = new HealthChecks(internal, memory);
-    this.#settings = new LocalSettings(internal);
+    this.#settings = new LocalSettings(internal, memory.refusals);
   }
 
   /**
@@ -138,7 +139,12 @@ export class PostgresJsConnection implements Connection {
    */
   async open(): Promise<void> {
     const result = await this.#queryBackend();
-    const [processId, server = ""] = Array.from(result?.[0] ?? [], String);
+    const [processId, server = "", isStandby] = Array.from(result?.[0] ?? [], String);
+    // postgres.js cannot send the driver's pipeline test. But a standby that answers after a login at the primary shows a
+    // proxy that routes each statement.
+    if (isStandby === "on" && this.#reportedRole === "primary") {
+      this.#parts.memory.refusals.splitsPipelines = true;
+    }
     // `pg_backend_pid()` equals the process id from the login only on a direct connection: a pooler sends its own id.
     if (Number(processId) === result?.state?.pid) {
       this.#process = { processId: Number(processId), server };
@@ -152,7 +158,8 @@ export class PostgresJsConnection implements Connection {
    */
   async #queryBackend(): Promise<PostgresJsResult | undefined> {
     const { refusals } = this.#parts.memory;
-    const text = `select pg_catalog.pg_backend_pid(), ${SERVER}`;
+    const text =
+      `select pg_catalog.pg_backend_pid(), ${SERVER}, current_setting('in_hot_standby', true)`;
     let refusal: Failure | undefined;
     try {
       if (refusals.allows(text)) return await this.#instance.unsafe(text).raw();
@@ -360,7 +367,8 @@ export class PostgresJsConnection implements Connection {
   #shouldPrepare(text: string, { prepare, mayStay = prepare, protocol }: RunOptions): boolean {
     if (this.#parts.target.options.prepare !== true || !prepare || !mayStay) return false;
     if (protocol !== undefined || MAY_COMMIT.test(text)) return false;
-    if (this.#prepared.size < MAX_PREPARED) this.#prepared.add(text);
+    if (this.#prepared.has(text)) return true;
+    if (this.#prepared.size < MAX_PREPARED && isPreparable(text)) this.#prepared.add(text);
     return this.#prepared.has(text);
   }
 

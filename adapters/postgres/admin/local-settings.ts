@@ -9,6 +9,10 @@ import type { Answer } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import type { TransactingConnection } from "./transaction-blocks.ts";
+import type { Refusals } from "./refusals.ts";
+
+/** A write for a proxy that goes by the first word or by the syntax tree. It locks nothing, and runs on a standby. */
+export const LIKE_A_WRITE = "(select now() for update)";
 
 /**
  * Builds the query that applies the settings: `select 1 where set_config(…) is null or …`. Each condition is false,
@@ -53,10 +57,12 @@ function namesIn(list: string): readonly string[] {
  */
 export class LocalSettings {
   readonly #connection: TransactingConnection;
+  readonly #refusals: Refusals | undefined;
   /** The key of the settings that are applied in the open transaction. */
   #applied: string | undefined;
 
-  constructor(connection: TransactingConnection) {
+  constructor(connection: TransactingConnection, refusals?: Refusals) {
+    this.#refusals = refusals;
     this.#connection = connection;
   }
 
@@ -81,8 +87,10 @@ export class LocalSettings {
     if (this.#applied !== undefined) {
       throw clientFailure(OTHER_SETTINGS, "OTHER_SETTINGS", "sent", "usable");
     }
-    const { text, params } = settingsQuery(settings);
-    await this.#connection.runQuery(text, false, params);
+    const commands = this.#refusals?.splitsPipelines
+      ? [...setLocalCommands(settings), { text: LIKE_A_WRITE, params: [] }]
+      : [settingsQuery(settings)];
+    for (const { text, params } of commands) await this.#connection.runQuery(text, false, params);
     this.#applied = settings.key;
   }
 

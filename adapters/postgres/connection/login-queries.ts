@@ -15,6 +15,7 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, RawRow } from "../../../src/model/result.ts";
 import { isRefusal } from "../admin/internal-query.ts";
+import { LIKE_A_WRITE } from "../admin/local-settings.ts";
 import { mayBeRefusal, type Refusals } from "../admin/refusals.ts";
 import { SERVER } from "../admin/server-processes.ts";
 import { serverFailure } from "../protocol/failure.ts";
@@ -26,8 +27,6 @@ const PID_QUERY = "select pg_backend_pid()";
 /** The identity query proves that a server is reachable, and returns the backend's process ID and the start time. */
 const IDENTITY_QUERIES = [`${PID_QUERY}, ${SERVER}`, PID_QUERY];
 const READ = "select now()";
-/** A write for a proxy that goes by the first word or by the syntax tree. It locks nothing, and runs on a standby. */
-export const LIKE_A_WRITE = "(select now() for update)";
 
 /** An extra query in the same request as the identity query, because not every pooler accepts two requests at once. */
 export interface LoginQuery {

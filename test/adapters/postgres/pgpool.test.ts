@@ -138,6 +138,20 @@ describe.skipIf(missing)(`behind pgpool-II ${missing ?? ""}`, () => {
       expect((await db.query(text)).rows).toEqual([]);
     });
 
+    test.each(balancesAfterWrites ? [postgres] : [postgres, postgresJs])(
+      "a session keeps its role for a write, and after a savepoint: connector %#",
+      async (connector) => {
+        await using db = connect(connector(pgpool.url()));
+        await db.session({ role: "member", settings: { "app.tenant": "Bob" } }).transaction(
+          async (tx) => {
+            expect((await tx.query("update notes set tenant = tenant")).rowsAffected).toBe(1);
+            await tx.savepoint(() => Promise.reject(new Error("undone"))).catch(() => {});
+            expect((await tx.query("select tenant from notes")).rows).toEqual([{ tenant: "Bob" }]);
+          },
+        );
+      },
+    );
+
     test("a search_path keeps its names, and a refused role runs nothing", async () => {
       await reset();
       await using db = connect(pgpool.url());

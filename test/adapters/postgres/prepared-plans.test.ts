@@ -1,6 +1,7 @@
 /** A statement that has run often has the columns and the plan that it would get now. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { connect } from "../../../adapters/postgres/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../cluster/mod.ts";
@@ -54,7 +55,12 @@ describe.skipIf(whyNoCluster())("a statement that has run often", () => {
     ],
     ["select count(*) from users a full join users b on a.email = b.email or $1", false],
   ])("is planned with its value: %s", async (text, value) => {
-    expect((await often(() => db.query(text, [value]))).rows).toHaveLength(1);
+    await using other = connect(postgresJs(cluster.primary.url(), { prepare: true }), {
+      pool: { max: 1 },
+    });
+    for (const one of [db, other]) {
+      expect((await often(() => one.query(text, [value]))).rows).toHaveLength(1);
+    }
   });
 
   describe("follows a planner setting", () => {

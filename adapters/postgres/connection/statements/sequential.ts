@@ -5,7 +5,7 @@
  * @module
  */
 
-import { LIKE_A_WRITE } from "../login-queries.ts";
+import { LIKE_A_WRITE } from "../../admin/local-settings.ts";
 import { isQuery } from "../sql/preparable.ts";
 import { COMMAND, INTERNAL_QUERY, Step } from "../step.ts";
 import type { StatementSender } from "./statement-sender.ts";
