@@ -294,7 +294,7 @@ export class Session implements AsyncDisposable {
   get tokens(): Tokens {
     const { Tokens } = required(this.#has, "exactlyOnce");
     const isRefused = this.#client.settings.tenantRefusal?.(this.#defaults) !== undefined;
-    const own = isRefused ? this.#with({ ...this.#defaults, withoutTenant: true }) : this;
+    const own = isRefused ? this.withDefaults({ ...this.#defaults, withoutTenant: true }) : this;
     return new Tokens(this.#client, own);
   }
 
@@ -325,10 +325,11 @@ export class Session implements AsyncDisposable {
   /** @internal The same session without its `signal`; `undefined`: it has none. */
   withoutSignal(): Session | undefined {
     const { signal, ...defaults } = this.#defaults;
-    return signal && this.#with(defaults);
+    return signal && this.withDefaults(defaults);
   }
 
-  #with(defaults: SessionTerms): Session {
+  /** @internal Not private: tsc would then assign the class to a variable, and no bundler could leave it out. */
+  withDefaults(defaults: SessionTerms): Session {
     return new Session(this.#source, this.#has, defaults, this.#bookmarks);
   }
 

@@ -21,6 +21,7 @@ export interface ScopedSession<S> {
   readonly defaults: SessionTerms;
   readonly internals: SessionInternals<S>;
   withoutSignal(): S | undefined;
+  withDefaults(defaults: SessionTerms): S;
 }
 
 /** What the asynchronous context holds. */
@@ -99,8 +100,10 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
       frame.phase = undefined;
       frame.session = session?.withoutSignal() ?? session;
       if (frame.session?.defaults.withoutTenant !== true || frame.session.defaults.request) return;
-      const { derive, source, defaults, bookmarks } = frame.session.internals;
-      frame.session = derive(source, { ...defaults, withoutTenant: false }, bookmarks);
+      frame.session = frame.session.withDefaults({
+        ...frame.session.defaults,
+        withoutTenant: false,
+      });
     };
     result.then(end, end);
     return result;

@@ -53,8 +53,11 @@ describe("neon()", () => {
         () => Promise.reject(new Error("no token")),
       ]
     ) {
-      const connecting = neon({ url: URL, password }).connect({ timeoutMs: 20 });
-      await expect(connecting).rejects.toMatchObject({ phase: "connecting", connection: "broken" });
+      const connection = await neon({ url: URL, password }).connect({ timeoutMs: 20 });
+      await expect(connection.run("select 1", [], { prepare: true })).rejects.toMatchObject({
+        phase: "connecting",
+        connection: "broken",
+      });
     }
   });
 

@@ -70,6 +70,7 @@ describe.skipIf(missing)(`round trips of postgres() in workerd ${missing ?? ""}`
     const body = JSON.stringify({ do: "run", url, text: "insert into note values (1)" });
     const told = await (await place.fetch("/request", { method: "POST", body })).json() as Told;
     expect(told.error).toMatchObject({ phase: "connecting", code: "08P01", connection: "broken" });
-    expect(asked).toEqual([expect.stringMatching(/^Q[^]{4}select pg_backend_pid\(\)/)]);
+    expect(asked).toEqual([expect.stringMatching(/^P[^]{5}select pg_backend_pid\(\)/)]);
+    expect(asked[0]).not.toContain("insert");
   });
 });

@@ -89,8 +89,7 @@ export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Pr
   const open = () => sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER));
   // The current session may be another request's.
   const session = await inRequest(db.scoped(), { hasSettings: false }, exchangeOf([c]), open);
-  const { derive, source, defaults, bookmarks } = session.internals;
-  return derive(source, { ...defaults, isolate }, bookmarks);
+  return session.withDefaults({ ...session.defaults, isolate });
 }
 
 /**

@@ -109,6 +109,16 @@ export function showsHiddenState(difference: Difference): boolean {
   );
 }
 
+/** Whether it shows a lock that a view has taken, or a row that it has written, on a reserved connection. */
+export function showsViewOnPrimary(difference: Difference): boolean {
+  const reserved = statementsOf(difference.point.earlier.filter(({ place }) => place === "client"));
+  const shows = (view: RegExp, read: RegExp) =>
+    mentions(reserved, view) && mentions(sourcesOf(difference), read);
+  return difference.point.setting.surface === "methods" && difference.point.place === "call" &&
+    isInData(difference) &&
+    (shows(/shop\.claiming/, /shop\.claiming/) || shows(/shop\.audited/, /from shop\.entry/));
+}
+
 /** Whether it is about a parameter for a column that has got another type without holdfast seeing it. */
 export function showsFormerType(difference: Difference): boolean {
   const { earlier } = difference.point;

@@ -13,6 +13,7 @@ import {
   showsFormerType,
   showsHiddenState,
   showsSkippedNumbers,
+  showsViewOnPrimary,
   sourcesOf,
   statementsOf,
 } from "./consequences.ts";
@@ -223,6 +224,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       const { setting: { topology }, blocksReads, place } = difference.point;
       return (topology === "replica" || topology === "hedged") &&
         (difference.aspect === "value" && isAbout(difference, "server") ||
+          showsViewOnPrimary(difference) ||
           ends(difference, /^(?:57014|55P03|57P01|timeout)$/, /^25006$/) ||
           (place === "transaction" || place === "batch") &&
             String(difference.outcomes?.[1].error).includes("during recovery") ||
