@@ -66,6 +66,8 @@ describe.skipIf(whyNoCluster() !== undefined).each(WAYS)("coalesced responses: %
     await using client = await underLoad();
     const { calls, answered } = send(client, READ, HANGING);
     await server.hanging(1);
+    // Any other statement under way would be late too, which counts as jitter of the network.
+    await expect.poll(() => client.pool.idle, { timeout: 30_000 }).toBe(client.pool.limit - 1);
     await client.clock.advance(2 * LATE_MS);
     expect(answered).toEqual([]);
     await server.unlock();
