@@ -39,7 +39,7 @@ export const WELCOME: Buffer = Buffer.concat([
 ]);
 
 /** A result of one row, with the process id of the key. */
-const SEVEN: Buffer = Buffer.concat([
+export const SEVEN: Buffer = Buffer.concat([
   frame(
     "T",
     Buffer.concat([Buffer.from([0, 1]), nul("pid"), Buffer.alloc(6), int(23), Buffer.alloc(8)]),

@@ -4,11 +4,11 @@
  * @module
  */
 
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Treatment } from "./gate.ts";
-import { PROOF, WELCOME } from "./messages.ts";
+import { frame, PROOF, SEVEN, WELCOME } from "./messages.ts";
 
 /** For `db.test` and nothing else, signed by itself, good for a hundred years. Made for these tests. */
 export const CERTIFICATE = `-----BEGIN CERTIFICATE-----
@@ -72,6 +72,7 @@ function serve(socket: Socket, seen: Seen): void {
   socket.on("data", (bytes: Buffer) => {
     seen.secured.push(socket instanceof TLSSocket);
     if (bytes.includes("pg_backend_pid")) socket.write(PROOF);
+    else if (bytes[0] === 81) socket.write(Buffer.concat([SEVEN, frame("Z", Buffer.from("I"))])); // Q
     else if (bytes.length >= 16 && bytes.readUInt32BE(4) === 80877102) {
       seen.cancels.push(bytes.readUInt32BE(8));
       socket.end();
