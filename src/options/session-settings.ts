@@ -20,8 +20,6 @@ const MAX_LENGTH = 1_000_000;
 const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;
 /** A transaction has taken these before its first statement. */
 const OF_THE_TRANSACTION = /^(?:default_)?transaction_(?:isolation|read_only|deferrable)$/;
-/** UTF-8 writes every lone surrogate as the same character. */
-const LONE_SURROGATE = /[\ud800-\udfff]/u;
 
 /** `undefined`: there are none. Throws an `OptionError`, which shows no value. */
 export function readSettings(
@@ -113,8 +111,9 @@ function whatIsAllowed(name: string, text: string | undefined): string | undefin
     : "a well-formed text without NUL, a finite number or a boolean; await a promise, and JSON.stringify() an object";
 }
 
+/** UTF-8 writes every lone surrogate as the same character. */
 function isSendable(text: string): boolean {
-  return !text.includes("\0") && !LONE_SURROGATE.test(text);
+  return !text.includes("\0") && text.isWellFormed();
 }
 
 function isName(name: unknown): name is string {
