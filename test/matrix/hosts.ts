@@ -51,7 +51,7 @@ export const HOSTS: readonly HostRow[] = [
   standIn("Hyperdrive", "a proxy with its pooling, cache and errors"),
   untested("Odyssey"),
   real("pgpool-II 4.3", "load balancing, with every read on a replica"),
-  real("PGlite 0.4", "its socket server, and the database of `prisma dev`"),
+  real("PGlite 0.4 and 0.6", "its socket server, and the database of `prisma dev`"),
   standIn("Neon", "its HTTP and WebSocket protocols in front of PostgreSQL"),
   untested("Neon's `-pooler` addresses"),
   standIn("PlanetScale", "its HTTP API in front of MariaDB, without Vitess or MySQL"),
