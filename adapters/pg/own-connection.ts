@@ -39,6 +39,7 @@ export class OwnConnection {
    * transaction ends.
    */
   #hasChangedSchema = false;
+  #hasDefinedSharedState = false;
 
   constructor(group: ClientGroup, reservation: Reservation) {
     this.#group = group;
@@ -116,8 +117,9 @@ export class OwnConnection {
       mayMove,
       mayDefer,
     };
-    state.note(needs, intent === "transaction");
+    state.note(needs, intent === "transaction", this.#group.catalog.lacksStatefulObject);
     this.#hasChangedSchema ||= needs.changesSchema;
+    this.#hasDefinedSharedState ||= needs.definesSharedState;
     this.#count();
     if (processId !== undefined) running.set(processId, call);
     try {
@@ -134,8 +136,8 @@ export class OwnConnection {
       this.#noteReplacement(wasInTransaction && !needs.isPlainRead && intent !== "transaction");
       if (!reservation.isLost) this.isInTransaction = reservation.transactionState !== "idle";
       if (this.#hasChangedSchema && !this.isInTransaction) {
-        this.#hasChangedSchema = false;
-        this.#group.catalog.noteChange();
+        this.#group.catalog.noteChange(this.#hasDefinedSharedState);
+        this.#hasChangedSchema = this.#hasDefinedSharedState = false;
       }
     }
   }

@@ -164,6 +164,39 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     expect(await reachesReplica(pool)).toBe(true);
   });
 
+  test.each([
+    ["create view late_a as select enter('a')", "table late_a"],
+    ["begin; create view late_b as table entering; commit", "table late_b"],
+    ["create view late_c as select set_config('app.tenant', 'a', false)", "table late_c"],
+    ["do $$ begin create view late_d as select enter('a'); end $$", "table late_d"],
+    ["create table late_e (t text default enter('a'))", "insert into late_e default values"],
+  ])("stays with a client that had its connection before another ran %s", async (ddl, use) => {
+    const pool = new Pool(at.holdfast(FROM_REPLICA));
+    const [mine, another] = [await pool.connect(), await pool.connect()];
+    await mine.query("insert into plain (n) values (2)");
+    await another.query(ddl);
+    await mine.query(use);
+    mine.release();
+    expect(await valueOf(pool, TENANT)).toBe("a");
+    another.release();
+    await pool.end();
+  });
+
+  test.each(["create view harmless as table plain", "create temp table scratch (n int)"])(
+    "a client is not pinned because another ran %s",
+    async (ddl) => {
+      const pool = new Pool(at.holdfast(FROM_REPLICA));
+      const [mine, another] = [await pool.connect(), await pool.connect()];
+      await mine.query("insert into plain (n) values (2)");
+      await another.query(ddl);
+      await mine.query("table plain");
+      mine.release();
+      await reachesReplica(pool);
+      another.release();
+      await pool.end();
+    },
+  );
+
   test("a client is pinned to one connection after it calls an unknown function", async () => {
     const client = await at.pool({}, FROM_REPLICA).connect();
     expect(await valueOf(client, IS_REPLICA)).toBe(true);

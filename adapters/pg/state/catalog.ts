@@ -39,6 +39,8 @@ export class CatalogCache {
    */
   changes = 1;
   covered = 0;
+  /** The value of `changes` after the last change that may have added an object with session state. */
+  lastStatefulChange = 0;
   /** Statements that have already waited for a refresh. An unlisted function in them triggers no further refresh. */
   readonly lookedUp: WeakSet<Plan> = new WeakSet();
 
@@ -69,8 +71,14 @@ export class Catalog {
     return known;
   }
 
-  noteChange(): void {
+  noteChange(definesState: boolean): void {
     this.#cache.changes++;
+    if (definesState) this.#cache.lastStatefulChange = this.#cache.changes;
+  }
+
+  /** Whether the cache may lack an object that leaves session state. A pinned client cannot wait for the refresh. */
+  get lacksStatefulObject(): boolean {
+    return this.#cache.covered < this.#cache.lastStatefulChange;
   }
 
   /** Loads the catalog, or returns `undefined` if the first attempt has already finished. Never rejects. */

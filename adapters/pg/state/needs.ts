@@ -28,6 +28,8 @@ export interface SessionNeeds {
   readonly changesSchema: boolean;
   /** Whether the statement creates or alters a function, view or trigger that may leave session state. */
   readonly definesState: boolean;
+  /** Whether the statement may give other clients such an object, also by using an existing one in a definition. */
+  readonly definesSharedState: boolean;
   /** Whether the statement calls a function that is neither built in nor in the cached catalog. */
   readonly callsUnlisted: boolean;
   /** Whether the statement mentions `pg_cancel_backend`. */
@@ -39,6 +41,7 @@ const PROCESS = /pg_backend_pid/i;
 const SEQUENCE = /\b(?:currval|lastval)"?\s*\(/i;
 const CANCELS = /pg_cancel_backend/i;
 const MAY_FREE = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
+const DEFINES_SHARED = /\b(?:create|alter)\s+(?!\s|(?:(?:local|global)\s+)?temp)/i;
 const CURSOR = /^\s*declare\b/i;
 const BLOCK = /(?:^|;)\s*do\b/im;
 
@@ -60,6 +63,8 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
   const isSelfContained = (intent === "read" || intent === "write") && statements === 1 &&
     !leavesState &&
     session === undefined && queryType !== "procedure";
+  const changesSchema = intent === "ddl" || isUnparsed && !CURSOR.test(text);
+  const definesState = intent === "ddl" && hasEffects(effectsByKeywords(text));
   return {
     connection: !isSelfContained,
     isPlainRead: isSelfContained && intent === "read" && !callsUnknown && !hasEffects(effects) &&
@@ -67,8 +72,10 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
     effects,
     readsSequence: readsSequence(plan),
     mayFreeResources: hidden.holds || MAY_FREE.test(text),
-    changesSchema: intent === "ddl" || isUnparsed && !CURSOR.test(text),
-    definesState: intent === "ddl" && hasEffects(effectsByKeywords(text)),
+    changesSchema,
+    definesState,
+    definesSharedState: changesSchema && (definesState || hasEffects(effects)) &&
+      DEFINES_SHARED.test(text),
     callsUnlisted,
     cancels: CANCELS.test(text),
   };
