@@ -70,7 +70,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./hono": 44_400,
   "./kysely": 10_800,
   "./memory": 8_900,
-  "./neon": 30_600,
+  "./neon": 30_800,
   "./opentelemetry": 1_600,
   "./pg": 18_000,
   "./planetscale": 10_700,

@@ -135,7 +135,7 @@ ${
     )
   }
 
-\`holdfast/neon\` does not know a parameter's type: it always writes an array as a PostgreSQL array, and bytes as \`bytea\`.
+\`holdfast/neon\` does not know a parameter's type: it writes an array as a PostgreSQL array unless it is cast to JSON, and bytes as \`bytea\`.
 
 ## MySQL at PlanetScale
 

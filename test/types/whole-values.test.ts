@@ -173,6 +173,23 @@ describe.skipIf(whyNoCluster())("values", () => {
       if (knowsTypes) await expect(cast("bytea", [1, 256])).rejects.toThrow("0 to 255");
     });
 
+    test("an array that is cast to JSON stays an array", async () => {
+      expect(await cast("jsonb", [])).toBe("[]");
+      expect(await cast("json", [[], "a", { n: 1 }])).toBe('[[],"a",{"n":1}]');
+      expect(await first(db.sql`select cast(${[]} as jsonb)`)).toEqual([]);
+      for (const type of ["jsonb[]", "json /* of */ []", "jsonb array", "text"]) {
+        expect(await first(db.query(`select ($1::${type})::text -- $1::json`, [[]]))).toBe("{}");
+      }
+    });
+
+    test("an empty array takes the form of its column", async () => {
+      // Neon's API does not report the types of parameters.
+      if (name !== "neon") expect(await STORES.query(db, "json", [])).toBe("[]");
+      for (const type of ["text", "text[]", "scores", "doc[]"]) {
+        expect(await STORES.query(db, type, []), type).toBe("{}");
+      }
+    });
+
     test("an array in `in (…)` is refused for a text, and compared with an array", async () => {
       const list = ["a", "b"];
       for (const type of ["text", "name", "label", "citext"]) {

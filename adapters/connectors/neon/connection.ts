@@ -38,8 +38,7 @@ import {
 } from "../../postgres/protocol/failure.ts";
 import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { encode, encodeInUtc } from "../../postgres/types/pg-values.ts";
-import { withListChecks } from "../../postgres/connection/sql/in-lists.ts";
-import { untypedParameters } from "../../postgres/types/untyped-parameters.ts";
+import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
 import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
 import { sendCancel } from "./cancel.ts";
 import { runCheckedBatch } from "./checked-batch.ts";
@@ -336,8 +335,7 @@ export class NeonConnection implements Connection {
     if (problem !== undefined) throw problem;
     try {
       return {
-        text: withListChecks(text, params),
-        params: untypedParameters(
+        ...untypedStatement(
           text,
           params,
           this.#parts.target.timestamp === "utc" ? encodeInUtc : encode,

@@ -8,8 +8,7 @@ import type { BoundText } from "../../../src/model/transaction.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
 import { encoderIn } from "../../postgres/types/text-values.ts";
-import { withListChecks } from "../../postgres/connection/sql/in-lists.ts";
-import { untypedParameters } from "../../postgres/types/untyped-parameters.ts";
+import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
 import { interpolate } from "../http-shared/interpolate.ts";
 import type { RemoteTarget } from "./options.ts";
 
@@ -22,8 +21,10 @@ export function statementBody(
   const problem = parameterProblem(params);
   if (problem !== undefined) throw problem;
   if (params.length === 0) return { statement: text };
-  const sent = untypedParameters(text, params, encoderIn(timestamp));
-  return { statement: withListChecks(text, params), params: sent };
+  const sent = untypedStatement(text, params, encoderIn(timestamp));
+  // A JSON column would read an empty array's `{}` as an object. The other side knows the type, and encodes that one.
+  const values = sent.params.map((one, i) => one === "{}" && Array.isArray(params[i]) ? [] : one);
+  return { statement: sent.text, params: values };
 }
 
 /**

@@ -8,7 +8,7 @@
 import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import { writeArray } from "./arrays.ts";
 import { isDate } from "./is-date.ts";
-import { bytesIn, hexOf, parameterText, withToPostgres } from "./value-text.ts";
+import { hexOf, parameterText, withToPostgres } from "./value-text.ts";
 
 /** Returns a parameter's text. Throws a `TypeError` or a `RangeError` for a value that cannot be encoded. */
 export type UntypedEncoder = (value: unknown) => string | null;
@@ -24,19 +24,4 @@ export function untypedEncoder(writeDate: (date: Date) => string): UntypedEncode
     return ArrayBuffer.isView(value) ? hexOf(value) : parameterText(value);
   });
   return encode;
-}
-
-/** Encodes the parameters of a statement. */
-export function untypedParameters(
-  text: string,
-  params: readonly unknown[],
-  encode: UntypedEncoder,
-): (string | null)[] {
-  // Where the statement shows that it wants no `bytea`, a typed array is its numbers: `'[' || $1 || ']'`, `$1::cube`.
-  const isNumbers = (value: unknown, i: number): boolean =>
-    ArrayBuffer.isView(value) && bytesIn(value) === undefined &&
-    new RegExp(`\\$${i + 1}\\s*(?:::\\s*(?:text|varchar|point|cube)\\b|\\|\\|\\s*')`, "i").test(
-      text,
-    );
-  return params.map((value, i) => isNumbers(value, i) ? String(value) : encode(value));
 }
