@@ -13,8 +13,11 @@ import type { ClientGroup } from "./client-group.ts";
 import type { RawStatementResult } from "./messages.ts";
 import type { NativeOptions, Reservation } from "../../src/entries/native-session.ts";
 import { SessionStateTracker, STILL_HOLDS } from "./state/tracker.ts";
+import type { CatalogRow } from "./state/catalog-query.ts";
 import type { SessionNeeds } from "./state/needs.ts";
 import type { BoundStatement } from "./statement-options.ts";
+
+const COMMITS = /\b(?:commit|end)\b/i;
 
 /** Runs a client's statements on its reserved connection, and tracks the session state that they leave. */
 export class OwnConnection {
@@ -117,7 +120,7 @@ export class OwnConnection {
       mayMove,
       mayDefer,
     };
-    state.note(needs, intent === "transaction", this.#group.catalog.lacksStatefulObject);
+    state.note(needs, intent === "transaction");
     this.#hasChangedSchema ||= needs.changesSchema;
     this.#hasDefinedSharedState ||= needs.definesSharedState;
     this.#count();
@@ -135,11 +138,26 @@ export class OwnConnection {
       if (processId !== undefined && running.get(processId) === call) running.delete(processId);
       this.#noteReplacement(wasInTransaction && !needs.isPlainRead && intent !== "transaction");
       if (!reservation.isLost) this.isInTransaction = reservation.transactionState !== "idle";
-      if (this.#hasChangedSchema && !this.isInTransaction) {
-        this.#group.catalog.noteChange(this.#hasDefinedSharedState);
-        this.#hasChangedSchema = this.#hasDefinedSharedState = false;
-      }
+      if (this.#hasChangedSchema) await this.#reportSchemaChange(plan);
     }
+  }
+
+  /** Updates the cached catalog if the statement may have committed the change. Never rejects. */
+  async #reportSchemaChange({ control, text }: Plan): Promise<void> {
+    const { isInTransaction, reservation } = this;
+    // `commit and chain` and `commit; begin` leave a transaction open.
+    if (isInTransaction && !(control?.movesBoundary === true && COMMITS.test(text))) return;
+    const definesState = this.#hasDefinedSharedState;
+    if (!isInTransaction) this.#hasChangedSchema = this.#hasDefinedSharedState = false;
+    this.#group.catalog.noteChange();
+    if (!definesState || reservation.isLost) return;
+    // The pool may have no other connection. But in a transaction the query would take the application's snapshot.
+    await this.#group.catalog.refreshNow(
+      isInTransaction ? undefined : async (query) => {
+        const script = `set local jit = off; ${query}`;
+        return (await this.#query<CatalogRow>(script, { protocol: "simple" })).rows;
+      },
+    );
   }
 
   /** Whether `checkResources` could find that the connection is no longer needed. */
@@ -188,10 +206,10 @@ export class OwnConnection {
     }
   }
 
-  #query(
+  #query<R = RawRow>(
     text: string,
     native: NativeOptions["native"] = { protocol: "unnamed" },
-  ): Promise<Result<RawRow>> {
+  ): Promise<Result<R>> {
     return this.reservation.run({ text, params: [], raw: true, native });
   }
 

@@ -170,6 +170,8 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     ["create view late_c as select set_config('app.tenant', 'a', false)", "table late_c"],
     ["do $$ begin create view late_d as select enter('a'); end $$", "table late_d"],
     ["create table late_e (t text default enter('a'))", "insert into late_e default values"],
+    ["begin; create view late_f as table entering; commit and chain", "table late_f"],
+    ["begin; create view late_g as table entering; commit; begin", "table late_g"],
   ])("stays with a client that had its connection before another ran %s", async (ddl, use) => {
     const pool = new Pool(at.holdfast(FROM_REPLICA));
     const [mine, another] = [await pool.connect(), await pool.connect()];
@@ -182,7 +184,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
     await pool.end();
   });
 
-  test.each(["create view harmless as table plain", "create temp table scratch (n int)"])(
+  test.each(["create view harmless as table plain", "create view unused as table entering"])(
     "a client is not pinned because another ran %s",
     async (ddl) => {
       const pool = new Pool(at.holdfast(FROM_REPLICA));
@@ -191,7 +193,7 @@ describe.skipIf(whyNoCluster() !== undefined)("session state", () => {
       await another.query(ddl);
       await mine.query("table plain");
       mine.release();
-      await reachesReplica(pool);
+      expect(await reachesReplica(pool)).toBe(true);
       another.release();
       await pool.end();
     },

@@ -27,6 +27,8 @@ const TIMEOUT_MS = 2_000;
 /** The retry interval until the catalog query first succeeds (our choice). */
 const RETRY_MS = 5_000;
 
+type AskCatalog = (query: string) => Promise<readonly CatalogRow[]>;
+
 /** The latest result of the catalog query, and the data derived from it. */
 export class CatalogCache {
   objects: KnownObjects = new KnownObjects(undefined);
@@ -39,8 +41,6 @@ export class CatalogCache {
    */
   changes = 1;
   covered = 0;
-  /** The value of `changes` after the last change that may have added an object with session state. */
-  lastStatefulChange = 0;
   /** Statements that have already waited for a refresh. An unlisted function in them triggers no further refresh. */
   readonly lookedUp: WeakSet<Plan> = new WeakSet();
 
@@ -71,14 +71,18 @@ export class Catalog {
     return known;
   }
 
-  noteChange(definesState: boolean): void {
+  noteChange(): void {
     this.#cache.changes++;
-    if (definesState) this.#cache.lastStatefulChange = this.#cache.changes;
   }
 
-  /** Whether the cache may lack an object that leaves session state. A pinned client cannot wait for the refresh. */
-  get lacksStatefulObject(): boolean {
-    return this.#cache.covered < this.#cache.lastStatefulChange;
+  /**
+   * Refreshes the cache after a change, through `ask` if that is given. Clients that have a connection do not wait for a
+   * refresh, so the client that made the change does. Never rejects.
+   */
+  async refreshNow(ask: AskCatalog | undefined): Promise<void> {
+    const { changes } = this.#cache;
+    if (ask !== undefined) await this.#read(ask).catch(() => {});
+    await this.#refreshUntil(changes);
   }
 
   /** Loads the catalog, or returns `undefined` if the first attempt has already finished. Never rejects. */
@@ -100,9 +104,9 @@ export class Catalog {
     return undefined;
   }
 
-  async #refreshUntil(changes: number, plan: Plan): Promise<void> {
+  async #refreshUntil(changes: number, plan?: Plan): Promise<void> {
     while (this.#cache.covered < changes) await this.#refresh();
-    this.#cache.lookedUp.add(plan);
+    if (plan !== undefined) this.#cache.lookedUp.add(plan);
   }
 
   #refresh(): Promise<void> {
@@ -111,19 +115,27 @@ export class Catalog {
 
   async #query(): Promise<void> {
     const cache = this.#cache;
-    const { changes, objects: { version } } = cache;
-    cache.queriedAt = Date.now();
+    const { changes } = cache;
     try {
-      const rows = await this.#session.queryCatalog<CatalogRow>(catalogQuery(version), TIMEOUT_MS);
-      const objects = new KnownObjects(rows);
-      if (objects.version !== version || !cache.objects.isLoaded) cache.replace(objects);
+      await this.#read((query) => this.#session.queryCatalog(query, TIMEOUT_MS));
     } catch (error) {
       // After a failure, an earlier result stays in use. If there is no earlier result, an SQL error is treated as an
       // empty catalog, because some PostgreSQL-compatible databases lack the queried system tables.
       if (isHoldfastError(error) && error.kind === "statement" && !cache.objects.isLoaded) {
         cache.replace(new KnownObjects([]));
       }
+      cache.covered = Math.max(cache.covered, changes);
     }
+  }
+
+  async #read(ask: AskCatalog): Promise<void> {
+    const cache = this.#cache;
+    const { changes, objects: { version } } = cache;
+    cache.queriedAt = Date.now();
+    const objects = new KnownObjects(await ask(catalogQuery(version)));
+    // A refresh that began after a later change may have finished first.
+    const isNew = objects.version !== version && changes >= cache.covered;
+    if (isNew || !cache.objects.isLoaded) cache.replace(objects);
     cache.covered = Math.max(cache.covered, changes);
   }
 }

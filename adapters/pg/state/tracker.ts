@@ -41,19 +41,14 @@ export class SessionStateTracker {
     return this.sets || this.holds;
   }
 
-  /**
-   * Records a statement's effects before it runs. `isControl` is true for transaction control statements. With
-   * `isCatalogBehind`, another client may have defined an object that `effects` does not cover.
-   */
+  /** Records a statement's effects before it runs. `isControl` is true for transaction control statements. */
   note(
     { effects, mayFreeResources, isPlainRead, changesSchema, definesState }: SessionNeeds,
     isControl: boolean,
-    isCatalogBehind: boolean,
   ): void {
     if (effects.holds) this.acquisitions++;
     this.holds ||= effects.holds;
-    this.sets ||= effects.sets ||
-      (this.#hasDefinedState || isCatalogBehind) && !changesSchema && !isControl;
+    this.sets ||= effects.sets || this.#hasDefinedState && !changesSchema && !isControl;
     this.mayHaveFreedResources ||= this.holds && mayFreeResources;
     this.hasSequences ||= !isPlainRead && !isControl;
     this.#hasDefinedState ||= definesState;
