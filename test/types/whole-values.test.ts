@@ -176,7 +176,14 @@ describe.skipIf(whyNoCluster())("values", () => {
     test("an array that is cast to JSON stays an array", async () => {
       expect(await cast("jsonb", [])).toBe("[]");
       expect(await cast("json", [[], "a", { n: 1 }])).toBe('[[],"a",{"n":1}]');
-      expect(await first(db.sql`select cast(${[]} as jsonb)`)).toEqual([]);
+      for (
+        const text of ["cast($1 as jsonb)", "($1)::jsonb", 'to_json(($1)::pg_catalog."jsonb")']
+      ) {
+        expect(await first(db.query(`select ${text}`, [[]]))).toEqual([]);
+      }
+      expect(await first(db.query("select json_object($1)::jsonb", [["a", "b"]]))).toEqual({
+        a: "b",
+      });
       for (const type of ["jsonb[]", "json /* of */ []", "jsonb array", "text"]) {
         expect(await first(db.query(`select ($1::${type})::text -- $1::json`, [[]]))).toBe("{}");
       }
@@ -186,7 +193,7 @@ describe.skipIf(whyNoCluster())("values", () => {
       // Neon's API does not report the types of parameters.
       if (name !== "neon") expect(await STORES.query(db, "json", [])).toBe("[]");
       for (const type of ["text", "text[]", "scores", "doc[]"]) {
-        expect(await STORES.query(db, type, []), type).toBe("{}");
+        expect(await STORES.query(db, type, [])).toBe("{}");
       }
     });
 

@@ -37,9 +37,14 @@ export function untypedStatement(
 function jsonParameters(text: string): ReadonlySet<number> {
   const found = new Set<number>();
   if (!/\bjsonb?\b/i.test(text)) return found;
-  const words = tokenize(text).map((token) => token.kind === "plain" ? token.text : "'").join(" ");
+  const words = tokenize(text)
+    .map((token) => token.kind === "plain" || /^jsonb?$/.test(token.text) ? token.text : "'")
+    .join(" ").replace(IN_PARENTHESES, " $1");
   for (const [, short, long] of words.matchAll(JSON_CAST)) found.add(Number(short ?? long) - 1);
   return found;
 }
 
-const JSON_CAST = / (?:\$(\d+) : :|cast \( \$(\d+) as) jsonb?(?!\S| [.[]| array\b)/g;
+/** A parameter in parentheses that are not those of a call. */
+const IN_PARENTHESES = /(?<= [(,=<>|]|\bselect) \( (\$\d+) \)/g;
+const JSON_CAST =
+  / (?:\$(\d+) : :|cast \( \$(\d+) as) (?:pg_catalog \. )?jsonb?(?!\S| [.[]| array\b)/g;
