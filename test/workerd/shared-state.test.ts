@@ -193,11 +193,17 @@ describe.skipIf(missing)(`isolates with shared state ${missing ?? ""}`, () => {
     await Promise.all([0, 1].map((isolate) => shared.untilPhase("replica1", "open", isolate)));
     const { rings } = await shared.say();
     await until(async () => (await shared.say()).rings > rings + 2, { what: "three more rings" });
-    await shared.ask(0, "disarm");
-    await shared.ask(0, "abort");
-    expect(await shared.say()).toMatchObject({ alarmAt: null, rings: 0 });
+    // A running alarm handler or a late report can set the next alarm between these steps.
+    await until(async () => {
+      await shared.ask(0, "disarm");
+      await shared.ask(0, "abort");
+      const restarted = await shared.say();
+      return restarted.alarmAt === null && restarted.rings === 0;
+    }, { what: "a restarted object without an alarm" });
     await shared.place.scheduled("* * * * *");
-    await until(async () => (await shared.say()).rings > 0, { what: "the alarm to ring again" });
+    await expect(
+      until(async () => (await shared.say()).rings > 0, { what: "the alarm to ring again" }),
+    ).resolves.toBe(true);
   });
 
   test("an isolate that starts while the object is slow takes the copy in KV", async () => {
