@@ -8,6 +8,7 @@ import type { Alert, AlertSink } from "../../src/ports/observer.ts";
 import { attempt, type WebhookRequest, type WebhookRuntime } from "./attempt.ts";
 import { signatures, type SignedContent } from "./signature.ts";
 import { readWebhook, type WebhookOptions, type WebhookSettings } from "./webhook-options.ts";
+import { backoffMs } from "../../src/time/backoff.ts";
 
 /** The JSON body of a webhook request. */
 export interface WebhookPayload {
@@ -29,9 +30,8 @@ export interface WebhookPayload {
   readonly source?: string;
 }
 
-/** The backoff before the first retry, without jitter. It doubles with each further retry. */
-const INITIAL_BACKOFF_MS = 500;
-const MAX_BACKOFF_MS = 15_000;
+/** The pauses between retries. */
+const BACKOFF = { firstMs: 500, maxMs: 15_000 };
 /** Caps the delay that a receiver requests with `Retry-After`, because a late alert is of little use. */
 const MAX_RETRY_AFTER_MS = 20_000;
 /** The rule's name and message are truncated to this length. Standard Webhooks advises bodies under 20 kB. */
@@ -138,8 +138,10 @@ async function signedRequest(
  * the backoff is jitter, so that senders do not all retry at once.
  */
 function retryDelayMs(tries: number, retryAfterMs: number | undefined, random: number): number {
-  const full = Math.min(INITIAL_BACKOFF_MS * 2 ** (tries - 1), MAX_BACKOFF_MS);
-  return Math.max(full * (0.5 + random / 2), Math.min(retryAfterMs ?? 0, MAX_RETRY_AFTER_MS));
+  return Math.max(
+    backoffMs(tries, random, BACKOFF),
+    Math.min(retryAfterMs ?? 0, MAX_RETRY_AFTER_MS),
+  );
 }
 
 function pause(

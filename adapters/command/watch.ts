@@ -15,8 +15,9 @@ import { readEvents, type ServerSentEvent } from "./server-sent-events.ts";
 import { type StatsResponse, statusText } from "./status-table.ts";
 import { currentTerminal, isTerminal, print, printDiagnostic } from "./terminal.ts";
 import { colourise, escapeControls, truncate } from "./text.ts";
+import { backoffMs } from "../../src/time/backoff.ts";
 
-const RECONNECT_DELAY_MS = 1_000;
+const RECONNECTS = { firstMs: 1_000, maxMs: 10_000 };
 /** How many of the last events a terminal shows. */
 const MAX_SHOWN_EVENTS = 12;
 
@@ -39,6 +40,7 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
   const show = !json && isTerminal() ? screenPrinter(api.url) : linePrinter(json);
   const statsIntervalMs = !json && isTerminal() ? 1_000 : 60_000;
   let lastEventId = "";
+  let failures = 0;
   for (let isFirst = true; !stop.signal.aborted; isFirst = false) {
     try {
       const response = await api.request(`/events?stats=${statsIntervalMs}`, {
@@ -47,6 +49,7 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
       });
       for await (const frame of readEvents(response.body ?? new ReadableStream())) {
         lastEventId = frame.id || lastEventId;
+        failures = 0;
         show(frame);
       }
     } catch (error) {
@@ -56,10 +59,11 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
       }
     }
     if (stop.signal.aborted) break;
+    const delayMs = backoffMs(++failures, Math.random(), RECONNECTS);
     printDiagnostic(
-      `The connection to ${api.url} was lost: reconnecting in ${RECONNECT_DELAY_MS / 1_000} s`,
+      `The connection to ${api.url} was lost: reconnecting in ${Math.ceil(delayMs / 1_000)} s`,
     );
-    await sleep(RECONNECT_DELAY_MS, undefined, { signal: stop.signal }).catch(() => {});
+    await sleep(delayMs, undefined, { signal: stop.signal }).catch(() => {});
   }
   return EXIT.success;
 }

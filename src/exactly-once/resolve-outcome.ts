@@ -24,13 +24,13 @@ import { query } from "../call/query.ts";
 import { explained, isQueryError, isTaken } from "./token-error.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { ExactlyOnceScope } from "./state.ts";
+import { backoffMs } from "../time/backoff.ts";
 
 /**
  * The pause between two lookups while no primary answers: it doubles up to a second, with full
  * jitter (our choice).
  */
-const FIRST_PAUSE_MS = 50;
-const MAX_PAUSE_MS = 1_000;
+const PAUSES = { firstMs: 50, maxMs: 1_000, jitterRatio: 1 };
 
 /** The terms of a lookup: the caller's deadline and signal, and the settings by which the write has found the table. */
 export interface Bounds {
@@ -121,8 +121,7 @@ export async function pauseAfter(
   leastMs = 0,
 ): Promise<boolean> {
   const { clock, random } = scope.client.runtime;
-  const longest = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (tries - 1));
-  const delayMs = Math.max(random() * longest, leastMs);
+  const delayMs = Math.max(backoffMs(tries, random(), PAUSES), leastMs);
   if (clock.now() + delayMs >= bounds.deadlineAt) return false;
   return (await wait(scope, bounds.signal, delayMs)) === "late";
 }

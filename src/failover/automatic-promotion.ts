@@ -71,7 +71,8 @@ function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void 
     if (endpoint.promotionAttempts !== own || client.closed) return;
     const { to, because } = end;
     const type = to === undefined ? "postponed" : "failed";
-    endpoint.promotionAttempts = stepPromotionAttempts(own, { type }, client.runtime.clock.now());
+    const { clock, random } = client.runtime;
+    endpoint.promotionAttempts = stepPromotionAttempts(own, { type }, clock.now(), random());
     if (to !== undefined && endpoint.promotionAttempts.phase === "over") {
       tellFailed(
         client,

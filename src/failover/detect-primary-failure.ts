@@ -32,6 +32,7 @@ import { searchPrimary } from "./waiting/find-primary.ts";
 import { mayInvestigate, whyNotReplaced } from "./failover-preconditions.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { backoffMs } from "../time/backoff.ts";
 
 /** A failover takes a tenth of a second. One that has to wait for replicas ends after this time and begins anew. */
 const TIMEOUT_MS = 10_000;
@@ -88,7 +89,10 @@ function scheduleNext(
     failoverMemory.nextInvestigationAt = clock.now() + AGAIN_MS;
     return;
   }
-  const pauseMs = Math.min(MAX_AGAIN_MS, AGAIN_MS * 2 ** Math.min(failoverMemory.postponed++, 5));
+  const pauseMs = backoffMs(++failoverMemory.postponed, client.runtime.random(), {
+    firstMs: AGAIN_MS,
+    maxMs: MAX_AGAIN_MS,
+  });
   failoverMemory.nextInvestigationAt = clock.now() + pauseMs;
   if (client.closed || failoverMemory.lastReportedReason === because) return;
   failoverMemory.lastReportedReason = because;

@@ -20,9 +20,10 @@ import {
 import { ConnectDeadline } from "./connect-deadline.ts";
 import { openSocket } from "./socket.ts";
 import { isWorkerd } from "./workerd.ts";
+import { backoffMs } from "../../../src/time/backoff.ts";
 
 /** How long to wait for a cancel to take effect before sending it again. */
-const RESEND_AFTER_MS = 100;
+const RESENDS = { firstMs: 100, maxMs: 400, jitterRatio: 0.2 };
 /** How long a cancel is repeated if the statement's socket is closed, so that the statement's end cannot be seen. */
 const UNCONFIRMED_MS = 500;
 /** The maximum lifetime of a cancel socket. PgBouncer drops a cancel after 10 s (`cancel_wait_timeout`). */
@@ -58,12 +59,13 @@ export class Canceller {
     void over.then(() => isOver = true);
     const address = this.#sameServer(statementSocket);
     try {
-      while (!isOver) {
+      for (let sent = 1; !isOver; sent++) {
         const socket = await openSocket(address, deadline);
         if (isOver) return void socket.destroy();
         await deadline.race(sendCancel(socket, key));
         // The server ignores a cancel that arrives before the statement starts, so the cancel is repeated.
-        await deadline.race(Promise.race([over, sleep(RESEND_AFTER_MS)]));
+        const pauseMs = backoffMs(sent, Math.random(), RESENDS);
+        await deadline.race(Promise.race([over, sleep(pauseMs)]));
       }
     } finally {
       deadline.stop();

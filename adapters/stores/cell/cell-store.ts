@@ -25,6 +25,7 @@ import {
 } from "./store-operation.ts";
 import { pause, throwIfAborted, unlessAborted } from "./abortable.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
+import { backoffMs, nthDraw } from "../../../src/time/backoff.ts";
 
 /** The limit on syncs per second of all processes together (our choice). Each sync rewrites the same value. */
 export const MAX_SYNCS_PER_SECOND = 50;
@@ -52,8 +53,6 @@ const MAX_BACKOFF_MS = 1_000;
  * enough to estimate the store's current time from the cached timestamp.
  */
 const CACHE_TTL_MS = 30_000;
-/** The fractional part of the golden ratio. Adding its multiples to one random number gives evenly spread jitter. */
-const GOLDEN_FRACTION = 0.618_033_988_75;
 
 /** The options of `cellStore()`. */
 export interface CellStoreOptions {
@@ -155,7 +154,7 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
       present = reading;
       isFresh = true;
       if (tries < TRIES_WITHOUT_BACKOFF || tries === MAX_TRIES) continue;
-      await pause(backoffMs(tries - TRIES_WITHOUT_BACKOFF, tripMs, context.random), signal);
+      await pause(pauseMs(tries - TRIES_WITHOUT_BACKOFF, tripMs, context.random), signal);
       present = undefined;
     }
     throw conflictError(cell.name);
@@ -193,9 +192,10 @@ function paced(rules: ClusterRules, tripMs: number): ClusterRules {
 /**
  * Exponential backoff with full jitter, scaled by the round-trip time: shorter delays would not separate the writers.
  */
-function backoffMs(number: number, tripMs: number, random: number): number {
-  const spread = Math.max(MIN_BACKOFF_MS, tripMs) * 2 ** (number + 1);
-  return ((random + number * GOLDEN_FRACTION) % 1) * Math.min(MAX_BACKOFF_MS, spread);
+function pauseMs(number: number, tripMs: number, random: number): number {
+  const firstMs = 2 * Math.max(MIN_BACKOFF_MS, tripMs);
+  const backoff = { firstMs, maxMs: MAX_BACKOFF_MS, jitterRatio: 1 };
+  return backoffMs(number + 1, nthDraw(random, number), backoff);
 }
 
 function conflictError(store: string): StoreError {

@@ -8,6 +8,7 @@ import { StoreError } from "../../../src/errors.ts";
 import { pause } from "../cell/abortable.ts";
 import { isClosed, isLocked, storeError } from "./failure.ts";
 import type { DenoKv } from "./kv.ts";
+import { backoffMs } from "../../../src/time/backoff.ts";
 
 /**
  * The maximum number of attempts while the database file is locked, after which the call fails as overloaded. The
@@ -17,7 +18,7 @@ import type { DenoKv } from "./kv.ts";
  * constantly, two thirds of the writes failed. A write that fails on the lock has no effect, so a retry is safe.
  */
 const MAX_TRIES = 8;
-const BASE_BACKOFF_MS = 4;
+const BACKOFF = { firstMs: 8, maxMs: 512, jitterRatio: 1 };
 
 /** A KV database, a promise of one, or a function that opens one. */
 export type DenoKvSource = DenoKv | Promise<DenoKv> | (() => DenoKv | Promise<DenoKv>);
@@ -44,7 +45,7 @@ export class KvHandle {
         if (isClosed(thrown)) this.#opened = undefined;
         if (!isLocked(thrown) || tries === MAX_TRIES) throw storeError(action, thrown);
       }
-      await pause(Math.random() * BASE_BACKOFF_MS * 2 ** tries, undefined);
+      await pause(backoffMs(tries, Math.random(), BACKOFF), undefined);
     }
   }
 

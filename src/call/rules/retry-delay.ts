@@ -6,6 +6,7 @@
 
 import type { Random } from "../../ports/runtime.ts";
 import type { RetryStrategy } from "./retry-strategy.ts";
+import { backoffMs } from "../../time/backoff.ts";
 
 /** The longest delay of any strategy: a longer timer fires at once on Node and in browsers. */
 export const MAX_DELAY_MS = 2_147_483_647;
@@ -67,11 +68,12 @@ function exponential(
   const cap = bounded(strategy.maxDelayMs);
   const initial = Math.min(bounded(strategy.initialDelayMs), cap);
   const jitter = strategy.jitter ?? "full";
+  const backoff = { firstMs: initial, maxMs: cap, multiplier: strategy.multiplier, jitterRatio: 1 };
   switch (jitter) {
     case "none":
-      return grown(initial, strategy.multiplier ?? 2, failedAttempt, cap);
+      return backoffMs(failedAttempt, 1, backoff);
     case "full":
-      return random() * grown(initial, strategy.multiplier ?? 2, failedAttempt, cap);
+      return backoffMs(failedAttempt, random(), backoff);
     case "decorrelated": {
       const top = Math.max(initial, 3 * bounded(previousDelayMs));
       return Math.min(cap, initial + random() * (top - initial));
@@ -81,11 +83,6 @@ function exponential(
       return unknown;
     }
   }
-}
-
-function grown(initial: number, multiplier: number, failedAttempt: number, cap: number): number {
-  // 0 × Infinity is NaN: `bounded` makes it 0.
-  return Math.min(cap, initial * multiplier ** (failedAttempt - 1));
 }
 
 function bounded(delayMs: number): number {

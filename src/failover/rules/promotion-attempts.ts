@@ -9,6 +9,8 @@
  * @module
  */
 
+import { backoffMs } from "../../time/backoff.ts";
+
 /** The tries of one outage; `phase` says whether another one may begin. */
 export interface PromotionAttempts {
   readonly phase: "waiting" | "trying" | "over";
@@ -54,6 +56,7 @@ export function stepPromotionAttempts(
   before: PromotionAttempts,
   event: PromotionAttemptsEvent,
   now: number,
+  random = 1,
 ): PromotionAttempts {
   if (event.type === "begun") {
     return mayAttemptPromotion(before, now) ? { ...before, phase: "trying" } : before;
@@ -63,12 +66,20 @@ export function stepPromotionAttempts(
     case "failed": {
       const failed = before.failed + 1;
       const phase = failed < MAX_TRIES ? "waiting" : "over";
-      return { ...before, phase, failed, dueAt: now + PAUSE_MS * 2 ** before.failed };
+      const pauseMs = backoffMs(failed, random, {
+        firstMs: PAUSE_MS,
+        maxMs: Infinity,
+        jitterRatio: 0.1,
+      });
+      return { ...before, phase, failed, dueAt: now + pauseMs };
     }
     case "postponed": {
       // Past 2^5 the cap holds anyway, and the count need not grow.
       const postponed = Math.min(before.postponed + 1, 6);
-      const pauseMs = Math.min(MAX_POSTPONED_MS, POSTPONED_MS * 2 ** before.postponed);
+      const pauseMs = backoffMs(postponed, random, {
+        firstMs: POSTPONED_MS,
+        maxMs: MAX_POSTPONED_MS,
+      });
       return { ...before, phase: "waiting", postponed, dueAt: now + pauseMs };
     }
     default:

@@ -5,6 +5,7 @@
  */
 
 import type { CircuitOptions } from "./circuit-options.ts";
+import { backoffMs } from "../../time/backoff.ts";
 
 /**
  * The pause of the `openings`-th opening in a row, from 1: a uniform draw between base·2ⁿ⁻¹ and
@@ -19,7 +20,10 @@ export function pauseMs(
   random: number,
   { cooldownMs, maxCooldownMs }: Pick<CircuitOptions, "cooldownMs" | "maxCooldownMs">,
 ): number {
-  const longest = Math.min(Math.max(cooldownMs, maxCooldownMs), cooldownMs * 2 ** openings);
-  const shortest = Math.max(cooldownMs, longest / 2);
-  return shortest + random * (longest - shortest);
+  const maxMs = Math.max(cooldownMs, maxCooldownMs);
+  const jitterRatio = maxMs < 2 * cooldownMs ? 1 - cooldownMs / maxMs : 0.5;
+  return Math.max(
+    cooldownMs,
+    backoffMs(openings, random, { firstMs: 2 * cooldownMs, maxMs, jitterRatio }),
+  );
 }

@@ -20,6 +20,7 @@
 
 import type { RecoveryStep } from "../../model/event.ts";
 import { RECOVERY_NUMBERS } from "../../model/generated/defaults.ts";
+import { backoffMs } from "../../time/backoff.ts";
 
 /** How often each rung is tried, and how long the pauses are. */
 export interface LadderOptions {
@@ -145,15 +146,10 @@ function rungAbove(rung: RecoveryStep): RecoveryStep | undefined {
   }
 }
 
-/** 2³¹ times any backoff is above any cap, and a power that overflows would make 0 × ∞. */
-const MOST_DOUBLINGS = 31;
-
 /**
  * The pause after one more step: "equal jitter" (AWS architecture blog). So processes that lost an
  * endpoint together do not renew their connections to it together, and none does at once.
  */
 function pauseMs(taken: number, random: number, options: LadderOptions): number {
-  const grown = options.backoffMs * 2 ** Math.min(taken, MOST_DOUBLINGS);
-  const longest = Math.min(options.maxBackoffMs, grown);
-  return longest / 2 + random * (longest / 2);
+  return backoffMs(taken + 1, random, { firstMs: options.backoffMs, maxMs: options.maxBackoffMs });
 }
