@@ -7,6 +7,7 @@
  * @module
  */
 
+import { isLoginError } from "../health/unavailable-reason.ts";
 import { isIsolating } from "../health/rules/recovery-ladder.ts";
 import {
   MAX_TRIES,
@@ -132,6 +133,7 @@ async function attempt(
 function whyNot(client: FailoverClient, endpoint: FailoverEndpoint): string | undefined {
   const because = whyNotReplaced(client, endpoint);
   if (because !== undefined) return because;
+  if (isLoginError(endpoint.lastError)) return `Endpoint "${endpoint.id}" only refuses the login`;
   // One answer does not make the endpoint healthy, but a primary that just answered is not replaced.
   if (endpoint.health.state !== "down" || endpoint.health.successes > 0) {
     return `Endpoint "${endpoint.id}" answers again`;

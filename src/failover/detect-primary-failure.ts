@@ -9,6 +9,8 @@
  * @module
  */
 
+import { CREDENTIALS_FAILED } from "../model/failure.ts";
+import { judgeNetwork } from "../outcomes/network.ts";
 import {
   beginInvestigation,
   type Observations,
@@ -236,6 +238,10 @@ function primaryResponse(
   const { failure } = session;
   const silent = answersOthers ? "lives" : "silent";
   if (failure === undefined || failure.origin !== "network") return failure ? "lives" : silent;
+  // A certificate that is not accepted, or a password that cannot be had.
+  if (judgeNetwork(failure).kind === "misconfigured" || failure.code === CREDENTIALS_FAILED) {
+    return "lives";
+  }
   if (failure.code === "ECONNREFUSED") return "refused";
   return isSilence(failure) ? silent : "broken";
 }

@@ -8,6 +8,7 @@
  * @module
  */
 
+import { hasStopped } from "./rules/replication-lag.ts";
 import { at, type Circuit, type CircuitEvent, stepCircuit } from "./rules/circuit-breaker.ts";
 import { score, type ScoreInput } from "./rules/score.ts";
 import { slowness } from "../time/pace.ts";
@@ -80,6 +81,7 @@ export function scoreInput(endpoint: HealthEndpoint, now: number): ScoreInput {
       ? undefined
       : connectionsUsed / connectionsMax,
     lagMs: endpoint.member.load.lagMs,
+    hasStopped: hasStopped(endpoint.member.load, now),
     canTransact: endpoint.canTransact,
   };
 }

@@ -6,6 +6,8 @@
  * @module
  */
 
+import { CREDENTIALS_FAILED } from "../model/failure.ts";
+import { isAnyUsable } from "../pool/lease.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
 import type { HealthEndpoint } from "./state.ts";
 import type { LastError } from "../topology/state.ts";
@@ -26,7 +28,7 @@ export function recordError(endpoint: HealthEndpoint, error: ReportedError): voi
  */
 export function recordOpenReason(endpoint: HealthEndpoint, because: string): void {
   // An endpoint that an operator isolated has no error.
-  if (because === "by hand") return;
+  if (because === "by hand" || isLoginError(endpoint.lastError)) return;
   // The kind of a failure (`disconnected`) says less than its message did.
   const saysMore = because.includes(" ") && because !== "lines break";
   if (saysMore || endpoint.unavailableReason === undefined) {
@@ -43,4 +45,28 @@ export function lastErrorOf(endpoint: HealthEndpoint | undefined): LastError | u
 
 export function saidOf(error: LastError | undefined): ReportedErrorFields {
   return error !== undefined && "said" in error ? (error as ReportedError).said : {};
+}
+
+/** Whether the error is about this client's credentials or TLS settings. The server may serve all others. */
+export function isLoginError(error: LastError | undefined): boolean {
+  return error !== undefined && "said" in error &&
+    (error.kind === "misconfigured" || saidOf(error).networkCode === CREDENTIALS_FAILED);
+}
+
+/** The error of the endpoint's last call or check, if no open connection could serve a call either. */
+export function blockingError(
+  { lastError, lacksCredentials, connector, pool }: HealthEndpoint,
+): LastError | undefined {
+  const isOpen = connector.transport !== "http" && isAnyUsable(pool.leases);
+  return isOpen || lacksCredentials === true ? undefined : lastError;
+}
+
+/**
+ * That error, if it is a refused login. Only the statistics count the endpoint as down for it: calls
+ * still go there, and get the server's answer at once.
+ */
+export function refusedLogin(endpoint: HealthEndpoint): LastError | undefined {
+  const error = blockingError(endpoint);
+  const isFull = error?.kind === "overloaded" && saidOf(error).sqlState !== undefined;
+  return isFull || isLoginError(error) ? error : undefined;
 }

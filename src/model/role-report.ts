@@ -56,6 +56,6 @@ export interface RoleReport {
   readonly forkedAt?: number;
   /** @internal On a primary: it has followed another primary since its start. */
   readonly hasStreamed?: boolean;
-  /** On a primary: the time of this report by its own clock, in milliseconds since 1970. */
+  /** The time of this report by the server's clock, in milliseconds since 1970. */
   readonly reportedAt?: number;
 }

@@ -25,6 +25,10 @@ export interface Load {
   score: number;
   /** The replication lag when it was last measured; `undefined`: unknown, or a primary. */
   lagMs: number | undefined;
+  /** @internal The instant up to which it has the primary's changes, and since when that is so. */
+  replay?: { readonly dataAt: number; readonly since: number };
+  /** @internal Until when it counts as having stopped replicating. */
+  stoppedUntil?: number;
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
   /** @internal Whether round robin has had it as a candidate. */

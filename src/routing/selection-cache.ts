@@ -4,6 +4,8 @@
  * @module
  */
 
+import { hasStopped } from "../health/rules/replication-lag.ts";
+import { stoppedLast } from "./rules/tiers.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { Member } from "../model/topology.ts";
 import { bookmarked } from "./rules/bookmarked-routes.ts";
@@ -32,7 +34,7 @@ export interface RoutingRequest extends Need {
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
   const { bookmark, laggingReplicas, work } = need;
-  const tiers = byLagAge(client, need, usualTiers(client, need));
+  const tiers = byLagAge(client, need, byReplication(client, need));
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, ({ endpoint: { id } }) => {
@@ -80,6 +82,14 @@ function byLagAge(
     ...tiers.map((tier) => tier.filter((m) => !isValid(m) && !lacksLag(client, need, m))),
   ].filter((tier) => tier.length > 0);
   return checked.length > 0 ? checked : tiers;
+}
+
+function byReplication(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
+  const tiers = usualTiers(client, need);
+  for (const { load } of client.topology.members) {
+    if (hasStopped(load, need.now)) return stoppedLast(tiers, need.now);
+  }
+  return tiers;
 }
 
 function usualTiers(client: RoutingClient, need: Need): readonly Tier[] {

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { recordLag } from "../health/rules/replication-lag.ts";
 import { withHosts } from "./host-beliefs.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
@@ -193,7 +194,7 @@ function applyLag(
 ): void {
   const { member, shared } = endpoint;
   if (lag !== undefined && lag.at > shared.lagAt && member.role === "replica") {
-    member.load.lagMs = lag.lagMs;
+    recordLag(member.load, lag.lagMs, lag.at);
     shared.lagAt = lag.at;
     shared.ownLag = false;
     rescore(endpoint, client.runtime.clock.now());

@@ -11,6 +11,7 @@
  * @module
  */
 
+import { isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
 import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
@@ -99,7 +100,7 @@ function silenceOf(
     : now - slowProbeAt < SILENT_MS
     ? slowProbeAt
     : undefined;
-  return since === undefined || answeredAt(endpoint) > since
+  return since === undefined || answeredAt(endpoint) > since || isLoginError(lastErrorOf(endpoint))
     ? {}
     : { silent: true, silentForMs: now - since };
 }
@@ -108,17 +109,19 @@ function silenceOf(
 function mayCheck(
   { closed, suspension, runtime }: SharingClient,
   { calledAt, beliefs }: SharedState,
-  { connector }: SharingEndpoint,
+  { connector, lastError }: SharingEndpoint,
 ): boolean {
-  if (closed || suspension?.stopsProbes === true) return false;
+  if (closed || suspension?.stopsProbes === true || isLoginError(lastError)) return false;
   if (connector.scalesToZero !== true) return true;
   // The coordinator gets no calls, but it knows how many processes there are.
   if (runtime.coordinates === true) return (beliefs?.fleet ?? 0) > 0;
   return runtime.clock.now() - calledAt <= RECENT_ANSWER_MS;
 }
 
-/** Whether this process itself found the endpoint down. */
-export function isFoundDown({ circuit, shared }: SharingEndpoint): boolean {
+/** Whether this process itself found the endpoint down. A refused login only concerns this process. */
+export function isFoundDown(endpoint: SharingEndpoint): boolean {
+  const { circuit, shared } = endpoint;
+  if (isLoginError(lastErrorOf(endpoint))) return false;
   if (circuit.phase === "open") return circuit.because !== "told";
   return circuit.phase === "halfOpen" && shared.adopted === undefined;
 }

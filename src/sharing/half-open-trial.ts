@@ -6,6 +6,7 @@
  * @module
  */
 
+import { isLoginError } from "../health/unavailable-reason.ts";
 import { probe } from "../health/probe.ts";
 import type { Belief } from "./rules/merge.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
@@ -39,11 +40,12 @@ export async function runTrials(scope: SharingScope, sharedState: SharedState): 
 export function endTrial(
   { runtime, settings }: SharingClient,
   sharedState: SharedState,
-  { id, shared }: SharingEndpoint,
+  { id, shared, lastError }: SharingEndpoint,
   passed: boolean,
 ): void {
   if (shared.granted?.isRunning !== true) return;
   shared.granted.isRunning = false;
+  if (!passed && isLoginError(lastError)) return;
   const now = runtime.clock.now();
   const belief = sharedState.beliefs?.endpoints.find((one) => one.id === id);
   const ageMs = now - (belief?.suspectSince ?? belief?.openedAt ?? now);

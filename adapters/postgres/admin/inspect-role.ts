@@ -274,6 +274,7 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
     ...(typeof reported.server === "string" ? { server: reported.server } : {}),
     ...numericField("transactions", reported.transactions),
     ...numericField("replicatedAt", reported.replicatedAt),
+    ...numericField("reportedAt", reported.reportedAt),
   };
   if (recovering !== true) {
     return {
@@ -285,7 +286,6 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       ...numericField("position", reported.position),
       ...numericField("forkedAt", reported.forkedAt),
       ...(Number(reported.receivedPosition) > 0 ? { hasStreamed: true } : {}),
-      ...numericField("reportedAt", reported.reportedAt),
     };
   }
   return {

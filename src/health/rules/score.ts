@@ -8,6 +8,8 @@
  * | --------------------------- | ---------- | ----------------------------- | ------- | --- |
  * | circuit open or isolated    |            | all                           | 100     | nothing goes there |
  * | suspicion: down             |            | all                           | 100     | it does not answer |
+ * | logins refused, none open   |            | all                           | 100     | no call can be served |
+ * | replication stopped         |            | a flat amount                 | 40      | its rows get ever older; alone enough to be under 70 |
  * | circuit half-open           |            | what the rest leaves above 25 | 75      | worth something, but less than any that works |
  * | suspicion: suspect          |            | a flat amount                 | 20      | as one failure where there is little traffic; among a thousand calls it would not show |
  * | calls failed, of the window |            | their share                   | 100     | that share of calls finds no answer there |
@@ -42,6 +44,9 @@ export interface ScoreInput {
    * back.
    */
   readonly canTransact: boolean | undefined;
+  /** Why it refuses this client's logins, while no connection is open. */
+  readonly refusal?: string | undefined;
+  readonly hasStopped?: boolean;
 }
 
 const ALL = 100;
@@ -58,6 +63,7 @@ const FREE_LAG_S = 10;
 const LAG_S_PER_POINT = 3;
 const MOST_FOR_LAG = 20;
 const NO_TRANSACTIONS = 40;
+const STOPPED = 40;
 
 /** Health from 0 (dead) to 100 (well), a whole number. Allocates nothing. */
 export function score(signs: ScoreInput): number {
@@ -85,11 +91,15 @@ interface Loss {
 
 const LOSSES: readonly Loss[] = [
   {
+    takes: ({ refusal }) => refusal === undefined ? 0 : ALL,
+    says: ({ refusal }) => `login failed (${refusal})`,
+  },
+  {
     takes: ({ phase }) => phase === "open" || phase === "isolated" ? ALL : 0,
     says: ({ phase }) => phase === "isolated" ? "isolated by hand" : "circuit is open",
   },
   {
-    takes: ({ suspicion }) => suspicion === "down" ? ALL : 0,
+    takes: ({ suspicion, refusal }) => suspicion === "down" && refusal === undefined ? ALL : 0,
     says: () => "does not answer",
   },
   {
@@ -112,6 +122,10 @@ const LOSSES: readonly Loss[] = [
   {
     takes: ({ usedRatio }) => bounded(percent(usedRatio) - FREE_USED_PERCENT, MOST_FOR_USED),
     says: ({ usedRatio }) => `${percent(usedRatio)} % of its connections are used`,
+  },
+  {
+    takes: ({ hasStopped }) => hasStopped === true ? STOPPED : 0,
+    says: () => "has stopped replicating",
   },
   {
     takes: ({ lagMs }) => bounded((seconds(lagMs) - FREE_LAG_S) / LAG_S_PER_POINT, MOST_FOR_LAG),

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { hasStopped } from "../../health/rules/replication-lag.ts";
 import type { Tags } from "../../model/endpoint.ts";
 import type { Member } from "../../model/topology.ts";
 
@@ -52,6 +53,25 @@ export function standbysLast(
   const active = tiers.map((tier) => tier.filter((m) => !isStandby(m)));
   const standbys = tiers.map((tier) => tier.filter(isStandby));
   return [...active, ...standbys].filter((tier) => tier.length > 0);
+}
+
+/**
+ * Moves replicas that have stopped replicating behind the last one that has not. They stay before a primary that comes
+ * later still, which may not bear all reads.
+ */
+export function stoppedLast(
+  tiers: readonly (readonly Member[])[],
+  now: number,
+): readonly (readonly Member[])[] {
+  const isStopped = (m: Member): boolean => hasStopped(m.load, now);
+  const end = 1 +
+    tiers.findLastIndex((tier) => tier.some((m) => m.role === "replica" && !isStopped(m)));
+  const first = tiers.slice(0, end);
+  return [
+    ...first.map((tier) => tier.filter((m) => !isStopped(m))),
+    ...first.map((tier) => tier.filter(isStopped)),
+    ...tiers.slice(end),
+  ].filter((tier) => tier.length > 0);
 }
 
 function isStandby(member: Member): boolean {
