@@ -291,6 +291,7 @@ export class Holdfast implements AsyncDisposable {
     this.#refuseIfClosed();
     // The caller needs current values from now on: a process that only watches `stats()` makes no other call.
     startBackgroundTasks(this.#client);
+    noteWatched(this.#client);
     await inCallerScope(
       this.#client,
       (scope) => searchPrimary(scope).then(() => awaitContest(scope)),

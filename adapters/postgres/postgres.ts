@@ -112,6 +112,7 @@ function serverAddressOf(target: Target): ServerAddress | undefined {
     database,
     user: typeof user === "string" ? user : undefined,
     options: String(startup["options"] ?? ""),
+    startup: () => startup,
     target: others.length > 0 ? sessionType : undefined,
   };
 }

@@ -48,8 +48,10 @@ export interface ScopeSource {
 
 /** When the client was last used, apart from its calls, and the other clients of the process. */
 export interface Usage extends ClientUse {
-  /** When the statistics or the state were last read; at first, the start. */
+  /** When the statistics or the state were last read; `-Infinity`: never. */
   watchedAt: number;
+  /** Since when it has counted as replaced. A use after that shows that it was not. */
+  replacedAt: number;
   /** Absent: the runtime does not know the other clients. */
   readonly instance: Instance | undefined;
 }

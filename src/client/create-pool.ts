@@ -10,6 +10,7 @@ import type { Connection, Connector } from "../ports/connector.ts";
 import { noteConnect } from "../health/connect-time.ts";
 import { needsFirstReport } from "../health/probe.ts";
 import type { PoolLimits, PoolWatch } from "../pool/pool-limits.ts";
+import { keepsConnection } from "./idle-duties.ts";
 import type { Settings } from "./settings.ts";
 import type { ClientState } from "./client-state.ts";
 
@@ -81,6 +82,7 @@ export function watchPool(
     closed: (because) => {
       client.bus.emit({ type: "connection", endpoint: id, change: "closed", because });
     },
+    keepsOne: () => keepsConnection(client, id),
     isPaused: () => client.suspension?.isPaused === true,
     refused: (failure, giveUp) => {
       // A failed login says nothing about the open connections, so the callers go on waiting for

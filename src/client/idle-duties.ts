@@ -4,6 +4,7 @@
  * @module
  */
 
+import { isQuiet } from "../health/monitor.ts";
 import type { ClientState } from "./client-state.ts";
 
 /**
@@ -18,6 +19,24 @@ export function worksWithoutCalls(client: ClientState): boolean {
 /** Whether the client fails over or back by itself. */
 export function changesPrimary({ settings: { recovery } }: ClientState): boolean {
   return recovery.failover === "automatic" || recovery.failback === "automatic";
+}
+
+/** Whether other processes rely on its health checks. */
+export function probesForAll({ runtime, sharedState }: ClientState): boolean {
+  return runtime.coordinates === true || sharedState?.prober === "mine";
+}
+
+/**
+ * Whether a connection to the endpoint stays open for health checks: only where they choose between servers, for calls,
+ * for other processes or at the application's own interval. A failover has to reach a server that is full.
+ */
+export function keepsConnection(client: ClientState, id: string): boolean {
+  const { endpoints, runtime, settings: { probe } } = client;
+  if (endpoints.size === 1 || endpoints.get(id)?.connector.scalesToZero === true) return false;
+  if (!isQuiet(client)) return true;
+  // An open connection keeps a Durable Object in memory, which is billed.
+  const isWanted = runtime.background && (probe.isIntervalGiven || probesForAll(client));
+  return probe.intervalMs > 0 && (isWanted || changesPrimary(client));
 }
 
 /** Whether anything outside receives the client's events or alerts. */

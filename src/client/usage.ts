@@ -7,11 +7,13 @@
  */
 
 import { closeClient } from "./endpoints.ts";
-import { changesPrimary, hasListeners, worksWithoutCalls } from "./idle-duties.ts";
+import { planProbes } from "../health/monitor.ts";
+import { changesPrimary, hasListeners, probesForAll, worksWithoutCalls } from "./idle-duties.ts";
+import { digest } from "../sharing/rules/identity/server-name.ts";
 import type { ClientState, Usage } from "./client-state.ts";
 
 /**
- * After this time without a call no connection is kept ready: postgres.js closes its own after 30
+ * After this time without a call not even `pool.min` is kept: postgres.js closes its own after 30
  * to 60 minutes.
  */
 const UNUSED_MS = 1_800_000;
@@ -28,69 +30,81 @@ const WATCHED_MS = 90_000;
 export function beginUsage(client: ClientState): Usage {
   const { instances, clock } = client.runtime;
   const now = clock.now();
-  return {
-    watchedAt: now,
+  const isRecent = (at: number, spanMs: number): boolean => clock.now() - at < spanMs;
+  const isFollowed = (): boolean => isRecent(usage.watchedAt, WATCHED_MS) || changesPrimary(client);
+  const usage: Usage = {
+    startedAt: now,
+    listens: 0,
+    watchedAt: -Infinity,
+    replacedAt: Infinity,
     instance: instances?.enter(keyOf(client), now),
-    unusedSince: () => unusedSince(client),
-    isReplaced: () => isReplaced(client),
-    isWatched: () => followsStore(client) || hasListeners(client) || probesForAll(client),
-    followsStore: () => followsStore(client),
+    unusedSince: () => unusedSince(client, usage),
+    isReplaced: () => isReplaced(client, usage),
+    isWatched: () =>
+      isFollowed() || hasListeners(client) || probesForAll(client) ||
+      (usage.listens > 0 && client.endpoints.size > 1),
+    mayBeRead: () => isRecent(usage.watchedAt, UNUSED_MS) || worksWithoutCalls(client),
+    followsStore: () => isFollowed() || isRecent(now, WATCHED_MS),
   };
+  return usage;
 }
 
-/** Whether it may have to fail over, or its statistics are being read. */
-function followsStore(client: ClientState): boolean {
-  const sinceMs = client.runtime.clock.now() - (client.usage?.watchedAt ?? -Infinity);
-  return sinceMs < WATCHED_MS || changesPrimary(client);
-}
-
-function probesForAll({ runtime, sharedState }: ClientState): boolean {
-  return runtime.coordinates === true || sharedState?.prober === "mine";
-}
-
-/** Records that the application has read the present statistics. */
-export function noteWatched({ usage, runtime }: ClientState): void {
-  if (usage !== undefined) usage.watchedAt = runtime.clock.now();
+/** Records that the application asks about health. Checks that have paused go on at once. */
+export function noteWatched(client: ClientState): void {
+  const { usage, runtime } = client;
+  if (usage === undefined) return;
+  const wasWatched = usage.isWatched();
+  usage.watchedAt = runtime.clock.now();
+  if (!wasWatched) planProbes(client);
 }
 
 /**
  * Since when no connection has to be kept ready for a next call; `undefined`: a call may come any
  * time.
  */
-function unusedSince(client: ClientState): number | undefined {
-  const { usage, running, runtime: { clock } } = client;
+function unusedSince(client: ClientState, usage: Usage): number | undefined {
+  const { running, runtime: { clock } } = client;
   // An open connection keeps a Durable Object in memory, which is billed.
   if (client.runtime.coordinates === true && !changesPrimary(client)) return clock.now();
-  if (usage === undefined || running > 0 || worksWithoutCalls(client)) return undefined;
+  if (usage.listens > 0 || running > 0 || worksWithoutCalls(client)) return undefined;
   const usedAt = lastUse(client, usage);
-  let since = usedAt + UNUSED_MS;
-  if (isReplaced(client)) since = usedAt + REPLACED_MS;
-  else if (hasListeners(client)) return undefined;
-  return since <= clock.now() ? since : undefined;
+  const hasSuccessor = isReplaced(client, usage);
+  const since = usedAt + (hasSuccessor ? REPLACED_MS : UNUSED_MS);
+  if (since > clock.now()) return undefined;
+  if (hasSuccessor) return usage.replacedAt = since;
+  return hasListeners(client) ? undefined : since;
 }
 
-/** Whether another client with the same endpoints has started since this one was last used. */
-function isReplaced(client: ClientState): boolean {
-  const newerSince = client.usage?.instance?.newerSince();
-  return newerSince !== undefined && newerSince > lastUse(client, client.usage);
+/** Whether an equal client has started since this one was last used, unless that has misled before. */
+function isReplaced(client: ClientState, usage: Usage): boolean {
+  const usedAt = lastUse(client, usage);
+  return usedAt < usage.replacedAt && usedAt < (usage.instance?.newerSince() ?? -Infinity);
 }
 
-function lastUse({ endpoints }: ClientState, usage: Usage | undefined): number {
-  let usedAt = usage?.watchedAt ?? -Infinity;
+function lastUse({ endpoints }: ClientState, usage: Usage): number {
+  let usedAt = Math.max(usage.startedAt, usage.watchedAt);
   for (const { wantedAt } of endpoints.values()) usedAt = Math.max(usedAt, wantedAt);
   return usedAt;
 }
 
 /**
- * Equal for clients with the same task and the same endpoints, such as those of a module that was
- * evaluated again.
+ * Equal for clients with the same task, databases, users and settings, such as those of a module that was evaluated
+ * again. It holds no password.
  */
 function keyOf(client: ClientState): string {
-  const endpoints = [...client.endpoints.values()];
-  const places = endpoints.map((
-    { id, connector: { name, followAt = "" } },
-  ) => [id, name, followAt]);
-  return JSON.stringify([worksWithoutCalls(client), hasListeners(client), ...places]);
+  // Only plain data: the application's own objects may hold secrets or cycles.
+  const { pool, probe, circuit, buffer, readPreference, execution } = client.settings;
+  const settings = [pool, probe, circuit, buffer, readPreference, execution.timeoutMs];
+  const places = [...client.endpoints.values()].map((
+    { id, connector: { name, followAt, serverAddress } },
+  ) => [
+    id,
+    name,
+    followAt,
+    serverAddress,
+    digest(Object.entries(serverAddress?.startup?.() ?? {}).join()),
+  ]);
+  return JSON.stringify([worksWithoutCalls(client), hasListeners(client), settings, places]);
 }
 
 /** The time until the next check, if work is still under way. */
@@ -106,7 +120,8 @@ export function closeWhenUnreachable(client: ClientState, held: object): void {
 
 function closeIfIdle(client: ClientState): void {
   if (client.closed || worksWithoutCalls(client) || hasListeners(client)) return;
-  const isBusy = client.running > 0 || client.runningFailover !== undefined ||
+  const isBusy = client.running > 0 || (client.usage?.listens ?? 0) > 0 ||
+    client.runningFailover !== undefined ||
     [...client.endpoints.values()].some(({ pool }) => pool.permits.inUse > 0);
   if (isBusy) client.runtime.clock.background(AGAIN_MS, () => closeIfIdle(client));
   else void close(client);

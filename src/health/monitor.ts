@@ -6,7 +6,7 @@
  */
 
 import { wait } from "../async/abortable-wait.ts";
-import type { Pool } from "../pool/pool.ts";
+import { isBarred } from "../model/role-event.ts";
 import { isInDoubt } from "../topology/rules/lineage.ts";
 import { isInUse } from "./hosts.ts";
 import { isMonitored, probesByClock } from "./is-monitored.ts";
@@ -32,6 +32,9 @@ import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
 
 /** An interval varies by up to this share to either side. */
 const JITTER_RATIO = 0.1;
+
+/** How long the first check waits for the first call's connection: a login and a statement, also from afar (our choice). */
+const FIRST_CALL_MS = 1_000;
 
 /** Listens to the events that bring a check forward. */
 export function watchDoubts(client: HealthClient): void {
@@ -74,7 +77,7 @@ export function planProbes(client: HealthClient): number {
   const now = clock.now();
   const next = Math.min(...[...client.endpoints.values()].map((one) => dueAt(client, one, now)));
   // Calls, and the age of what other processes found, change the schedule without an event.
-  monitor.reviewAt = Math.min(next, now + MIN_INTERVAL_MS);
+  monitor.reviewAt = firstCheckAt(client) > now ? now : Math.min(next, now + MIN_INTERVAL_MS);
   const reviewMs = client.isMonitoring ? (1 + JITTER_RATIO) * settings.probe.intervalMs : Infinity;
   const wakeAt = Math.max(now, Math.min(next, now + reviewMs));
   if (background && !client.closed && wakeAt < monitor.wakeAt) {
@@ -116,24 +119,33 @@ export async function runDueProbes(
   const running: Promise<void>[] = [];
   for (const endpoint of client.endpoints.values()) {
     if (dueAt(client, endpoint, now) <= now) running.push(runProbe(scope, endpoint));
-    else if (
-      client.usage?.unusedSince() === undefined && dutyFor(client, endpoint, now) === "all"
-    ) {
-      for (const lease of endpoint.pool.leases) if (lease.keptAt > -Infinity) lease.keptAt = now;
-    }
   }
   planProbes(client);
   await Promise.all(running);
 }
 
+/** The first check of a lone endpoint uses the connection of the first call, instead of a second login. */
+function firstCheckAt({ endpoints, usage, runtime }: HealthClient): number {
+  const [only] = endpoints.values();
+  const waits = runtime.background && endpoints.size === 1 && only?.probes.endedAt === -Infinity &&
+    only.probes.runningSince === undefined && only.pool.keeps && only.pool.size > 0 &&
+    !only.pool.hasIdle;
+  return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS : -Infinity;
+}
+
 function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {
   const { usage, endpoints, settings, monitor } = client;
-  const { member, health, healthSince, circuit, probes } = endpoint;
+  const { member, health, healthSince, circuit, probes, pool } = endpoint;
   if (member.draining) return Infinity;
   const duty = dutyFor(client, endpoint, now);
   const isDispensable = usage?.isReplaced() === true || endpoints.size === 1;
+  const isWatched = settings.probe.isIntervalGiven || usage?.isWatched() === true;
+  const isOfUse = isWatched || endpoints.size > 1 || usage?.mayBeRead() === true ||
+    now < client.tickedUntil || isBarred(member.role);
+  // Over HTTP there is no idle connection: a check follows a call.
+  const isFree = pool.keeps ? pool.hasIdle : endpoint.wantedAt > probes.endedAt;
   return Math.max(
-    Math.min(monitor.notBefore, probes.requestedAt),
+    Math.min(Math.max(monitor.notBefore, firstCheckAt(client)), probes.requestedAt),
     probeDueAt({
       ...probes,
       duty,
@@ -145,7 +157,8 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
       rejoinLateMs: duty === "all"
         ? rejoinLateMs(endpoint, now)
         : standbyLateMs(client, endpoint, now),
-      isWatched: settings.probe.isIntervalGiven || usage?.isWatched() === true,
+      isWatched,
+      isNeedless: !isOfUse && !isFree,
       calledAt: Math.max(...[...endpoints.values()].map(({ wantedAt }) => wantedAt)),
       provenAt: member.role === "primary" ? endpoint.answeredAt : -Infinity,
       abandonedAt: (isDispensable ? usage?.unusedSince() : undefined) ?? Infinity,
@@ -195,11 +208,7 @@ async function runProbe(scope: HealthScope, endpoint: HealthEndpoint): Promise<v
   probes.runningSince = undefined;
   probes.endedAt = clock.now();
   probes.jitter = 1 + JITTER_RATIO * (2 * random() - 1);
-  // An unused client needs neither an open connection nor a fresh result.
-  if (client.usage?.unusedSince() !== undefined) closeIdle(endpoint.pool);
-  else if (isMonitored(client, endpoint) && endpoint.health.state === "alive") {
-    keepReady(client, endpoint.pool, isInUse(client, endpoint), startedAt);
-  }
+  settlePool(client, endpoint, startedAt);
   planProbes(client);
 }
 
@@ -223,26 +232,33 @@ async function probeAndReport(scope: HealthScope, endpoint: HealthEndpoint): Pro
   }
 }
 
-/**
- * Keeps one connection to the endpoint open, even if there has been no call for a while: the bare
- * driver would not have to connect either. A connection that has just answered a probe is not closed
- * for being idle (`pool/idle-connections.ts`).
- */
-function keepReady({ runtime }: HealthClient, pool: Pool, isUsed: boolean, askedAt: number): void {
-  // An open connection would keep a Durable Object in memory.
-  if (!runtime.background) return;
-  pool.warm(isUsed);
-  const lease = pool.takeIdle();
-  if (lease === undefined) return;
-  const now = runtime.clock.now();
-  // The process may have been frozen before it read the answer.
-  lease.heardAt = pool.mayFreeze ? askedAt : now;
-  lease.keptAt = now;
-  pool.putBack(lease, now);
+/** Whether there has been no call for `pool.idleTimeoutMs`. A reserved connection may be held for good, and is no call. */
+export function isQuiet({ endpoints, running, runtime, settings, usage }: HealthClient): boolean {
+  let usedAt = usage?.startedAt ?? -Infinity;
+  let calls = running;
+  for (const { wantedAt, answeredAt, pool } of endpoints.values()) {
+    usedAt = Math.max(usedAt, wantedAt, answeredAt);
+    calls -= pool.permits.reserved;
+  }
+  return calls <= 0 && runtime.clock.now() - usedAt >= settings.pool.idleTimeoutMs;
 }
 
-/** Closes all idle connections of an unused client, also the minimum, until its next call. */
-function closeIdle(pool: Pool): void {
-  pool.warm(false);
-  pool.clear("idle");
+/** After a check: closes the connections that no call needs, and spares the checked one its validation. */
+function settlePool(client: HealthClient, endpoint: HealthEndpoint, askedAt: number): void {
+  const { pool, health } = endpoint;
+  const { background, clock } = client.runtime;
+  if (client.usage?.unusedSince() !== undefined) {
+    pool.warm(false);
+    return pool.clear("idle");
+  }
+  // The next check of an endpoint in doubt follows in a moment.
+  if (health.state !== "alive") return;
+  if (isQuiet(client)) pool.shrink();
+  if (!background || !isMonitored(client, endpoint)) return;
+  pool.warm(isInUse(client, endpoint));
+  const lease = pool.takeIdle();
+  if (lease === undefined) return;
+  // The process may have been frozen before it read the answer.
+  lease.heardAt = pool.mayFreeze ? askedAt : clock.now();
+  pool.putBack(lease, clock.now());
 }

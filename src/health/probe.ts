@@ -43,7 +43,7 @@ import { rivalsOf } from "../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "./record-attempt.ts";
 import { updateRejoinStatus } from "../topology/rejoin-status.ts";
 import { ANSWERED_PROBE, updateHealth } from "./health-state.ts";
-import { isRemoved } from "./is-monitored.ts";
+import { isMonitored, isRemoved } from "./is-monitored.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
 import { isUnverified } from "./suspicion.ts";
@@ -95,7 +95,8 @@ export async function isAlive(scope: HealthScope, endpoint: HealthEndpoint): Pro
 export function needsFirstReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
   return (endpoint?.member.role === "unknown" || endpoint?.roleCheck.isWanted === true) &&
     endpoint.member.said === undefined &&
-    endpoint.sharedProbe.since === undefined && !client.isMonitoring;
+    endpoint.sharedProbe.since === undefined &&
+    (!client.isMonitoring || client.endpoints.size === 1);
 }
 
 /**
@@ -122,6 +123,12 @@ export function handleHandshake(
     updateTopology(scope.client, { type: "told", id: endpoint.id, role: toldRole });
   }
   if (toldRole === endpoint.member.role) return;
+  // The first check of a lone endpoint follows on this connection (`monitor.ts`).
+  const { endpoints, runtime, sharedMonitoring } = scope.client;
+  const isLone = endpoints.size === 1 && runtime.background && sharedMonitoring === undefined;
+  if (isLone && endpoint.probes.endedAt === -Infinity && isMonitored(scope.client, endpoint)) {
+    return;
+  }
   // A read does not wait for the result, and the clients of a store need it even if the session ends first.
   if (endpoint.member.role === "replica" && scope.client.sharedMonitoring !== undefined) {
     scope.detach(async (own) => void await probe(own, endpoint));

@@ -125,12 +125,18 @@ export interface SharedMonitoring {
 
 /** Whether the application still uses this client. */
 export interface ClientUse {
+  /** The time of its first call. */
+  readonly startedAt: number;
+  /** The number of connections that `db.listen()` maintains. Each has a heartbeat of its own. */
+  listens: number;
   /** Since when no call is to be expected; `undefined`: one may come at any time. */
   unusedSince(): number | undefined;
   /** Whether another client for the same endpoints was created since this one was last used. */
   isReplaced(): boolean;
   /** Whether a listener, an alert, a reader of the statistics or a failover depends on its health checks. */
   isWatched(): boolean;
+  /** Whether the result of a health check may be read later: in the statistics, or from a store. */
+  mayBeRead(): boolean;
   /** Whether it needs the latest shared state even without calls. */
   followsStore(): boolean;
 }

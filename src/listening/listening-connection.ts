@@ -123,8 +123,6 @@ export class ListeningConnection {
     if (!isPrimary(client, endpoint) || isReplacedPrimary(client, endpoint) || this.#hasMoved) {
       throw notOnPrimary(endpoint);
     }
-    // The health checks of an unused client would become rare.
-    endpoint.wantedAt = client.runtime.clock.now();
   }
 
   /** Asks the server for its role. Nothing else would show that a firewall has dropped the connection. */

@@ -82,10 +82,11 @@ export class Subscriptions implements SubscriptionSet {
   }
 
   async #run(): Promise<void> {
-    const { client: { bus }, connectionBudget } = this.#scope;
+    const { client: { bus, usage }, connectionBudget } = this.#scope;
+    if (usage !== undefined) usage.listens++;
     // In Workers an event may come from another request, which must not resolve a promise of this one.
     const stops = !this.runtime.persistentIO ? [] : [
-      bus.listen("role", () => this.#wake?.()),
+      bus.on("role", () => this.#wake?.()),
       bus.on("health", ({ to }) => to === "alive" && this.#wake?.()),
     ];
     // A request's scope is found again only while it counts a connection.
@@ -96,6 +97,7 @@ export class Subscriptions implements SubscriptionSet {
       await this.#pause(delayMs * (1 + this.runtime.random()) / 2);
     }
     for (const stop of stops) stop();
+    if (usage !== undefined) usage.listens--;
     if (isCounted === true) connectionBudget?.release();
   }
 

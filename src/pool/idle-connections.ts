@@ -9,7 +9,7 @@ import { type ConnectionOwner, type Lease, replaceable } from "./lease.ts";
 import { type Permits, sizeOf } from "./rules/permits.ts";
 import type { CloseReason } from "../model/connection-event.ts";
 import type { Clock, Timer } from "../ports/runtime.ts";
-import type { PoolLimits } from "./pool-limits.ts";
+import type { PoolLimits, PoolWatch } from "./pool-limits.ts";
 
 /**
  * The longest time between two sweeps for old connections; the shortest lifetime has twenty sweeps.
@@ -32,10 +32,12 @@ export class IdleConnections {
   #leases: Lease[] = [];
   readonly #limits: PoolLimits;
   readonly #host: IdleHost;
+  readonly #watch: PoolWatch;
   #timer: Timer | undefined;
   #allowsExit: boolean;
 
-  constructor(limits: PoolLimits, host: IdleHost) {
+  constructor(limits: PoolLimits, host: IdleHost, watch: PoolWatch) {
+    this.#watch = watch;
     this.#limits = limits;
     this.#host = host;
     this.#allowsExit = limits.allowExitOnIdle === true;
@@ -111,17 +113,19 @@ export class IdleConnections {
   watch(): void {
     const { idleTimeoutMs, maxLifetimeMs, min } = this.#limits;
     if (this.#timer !== undefined || this.#host.isClosed) return;
+    const now = this.#host.clock.now();
+    const next = this.#leases.find(({ idleSince }) => idleSince + idleTimeoutMs > now);
     const everyMs = Math.min(
-      // Two sweeps within the idle timeout: a connection returned just after one must not stay for
-      // two timeouts.
+      // One timer serves all connections: a sweep sees each before its time is up, and sets the timer for it.
       idleTimeoutMs / 2 || Infinity,
+      Math.ceil((next?.idleSince ?? Infinity) + idleTimeoutMs - now),
       maxLifetimeMs / 20 || Infinity,
       min > 0 ? SWEEP_MS : Infinity,
     );
     if (everyMs === Infinity) return;
     this.#timer = this.#host.clock.background(everyMs, () => {
       this.#timer = undefined;
-      this.#sweep();
+      this.sweep();
       if (this.#leases.length > 0 || min > 0) this.watch();
     });
   }
@@ -130,27 +134,22 @@ export class IdleConnections {
     this.#timer?.cancel();
   }
 
-  /** Closes connections that are too old, and those not needed any more, down to the minimum. */
-  #sweep(): void {
+  /**
+   * Closes connections that are too old, and those not needed any more, down to the minimum. With `isQuiet`, none is
+   * needed, however new it is.
+   */
+  sweep(isQuiet?: boolean): void {
     const { idleTimeoutMs, min } = this.#limits;
     const now = this.#host.clock.now();
     const most = replaceable(this.#host);
     this.clear("lifetime", ({ expiresAt }) => expiresAt <= now, most);
     const spare = Math.min(most, Math.max(0, sizeOf(this.#host.permits) - min));
-    const limit = idleTimeoutMs === 0 ? -Infinity : now - idleTimeoutMs;
-    const kept = this.#usedByProbes(limit - idleTimeoutMs / 2);
+    const limit = idleTimeoutMs === 0 ? -Infinity : now - (isQuiet ? 0 : idleTimeoutMs);
+    const kept = this.#watch.keepsOne?.() === true ? this.newest : undefined;
     this.clear("idle", (lease) => lease.idleSince <= limit && lease !== kept, spare);
     // No caller needs it now, so it must not keep the process alive.
     if (kept !== undefined && kept.idleSince <= limit) setRef(kept, false);
     this.#host.ended();
-  }
-
-  /**
-   * Probes need a connection in any case. The one they use stays open, ready for the next call
-   * after a quiet time: the bare driver would not have to connect either.
-   */
-  #usedByProbes(limit: number): Lease | undefined {
-    return this.#leases.findLast(({ heardAt, keptAt }) => Math.max(heardAt, keptAt) > limit);
   }
 
   /**

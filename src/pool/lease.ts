@@ -20,8 +20,6 @@ export interface Lease {
   idleSince: number;
   /** When it last answered the health monitor; `-Infinity`: never. */
   heardAt: number;
-  /** When the health monitor last kept it open for its next check. */
-  keptAt: number;
   /** Whether it keeps the process alive. */
   isRef: boolean;
   /**
@@ -68,7 +66,6 @@ export function createLease(connection: Connection, now: number, lifeMs: number)
     state: "inUse",
     idleSince: now,
     heardAt: -Infinity,
-    keptAt: -Infinity,
     isRef: true,
     generation: 0,
     server: undefined,

@@ -63,6 +63,8 @@ export interface PoolWatch {
   closed(because: CloseReason): void;
   /** Whether the next connection is to ask for the server's role with its login. */
   asksRole?(): boolean;
+  /** Whether one connection stays open beyond the idle timeout, for health checks. */
+  keepsOne?(): boolean;
   /** Whether the process is about to be suspended: connections are opened only for callers, and none is kept. */
   isPaused?(): boolean;
   /**

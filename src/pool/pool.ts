@@ -89,7 +89,7 @@ export class Pool {
     this.permits = freshPermits(limits);
     this.counts = place.counts ?? createCounts(place.clock.now());
     this.closer = new GracefulClose(place.clock, () => this.size === 0);
-    this.#idle = new IdleConnections(limits, this);
+    this.#idle = new IdleConnections(limits, this, watch);
     this.#factory = new ConnectionFactory(connector, limits, this, watch);
     this.pipelines = new Pipelines(this, limits);
     this.#validation = new Validation(limits, this);
@@ -272,6 +272,11 @@ export class Pool {
   clear(because: CloseReason): void {
     this.generation++;
     this.#idle.clear(because, () => true);
+  }
+
+  /** Closes the idle connections as if their idle timeout had passed. */
+  shrink(): void {
+    this.#idle.sweep(true);
   }
 
   /** Closes the idle connections, also those of the minimum. */

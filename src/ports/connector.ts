@@ -429,6 +429,8 @@ export interface ServerAddress {
   /** Counts only as far as it selects the server or the database. So does the startup parameter `options`. */
   readonly user?: string | undefined;
   readonly options?: string | undefined;
+  /** All startup parameters. They tell the clients of one process apart. A function, so that no log shows them. */
+  readonly startup?: () => object;
   /** The kind of server that is chosen at these hosts. */
   readonly target?: string | undefined;
 }

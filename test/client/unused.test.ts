@@ -4,6 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { processInstances } from "../../adapters/runtimes/instances.ts";
+import { postgres } from "../../adapters/postgres/mod.ts";
 import { scripted, type ScriptedConnector } from "../../adapters/connectors/scripted/mod.ts";
 import {
   createHoldfast,
@@ -78,7 +79,44 @@ test("a replaced client resumes health checks when it is used again", async () =
   await clock.runUntil(one.db.close());
 });
 
-test("a client idle for 30 minutes disconnects, unless it has an observer, alerts or failover", async () => {
+const SHOP = "postgres://app@db/shop";
+
+test.each([
+  ["the same URL", SHOP, 3, 0],
+  ["another database", "postgres://app@db/blog", 3, 3],
+  ["another user", "postgres://jobs@db/shop", 3, 3],
+  ["another startup parameter", `${SHOP}?application_name=jobs`, 3, 3],
+  ["another pool", SHOP, 1, 3],
+])("pool.min after a second client with %s", async (id, url, min, left) => {
+  const { clock } = virtualRuntime();
+  const [one, two] = [
+    new Module(clock, id, { pool: { min: 3 } }),
+    new Module(clock, id, { pool: { min } }),
+  ];
+  for (const [{ db, database }, to] of [[one, SHOP], [two, url]] as const) {
+    Object.assign(database, { serverAddress: postgres(to).serverAddress });
+    await clock.runUntil(db.query("select 1"));
+  }
+  await clock.advance(60_000);
+  expect(one.database.open).toBe(left);
+  for (const { db } of [one, two]) await clock.runUntil(db.close());
+});
+
+test("a client that is still used keeps pool.min, however many equal ones start", async () => {
+  const { clock } = virtualRuntime();
+  const create = (): Module => new Module(clock, "equal", { pool: { min: 3 } });
+  const used = create();
+  const others = [create(), create(), create()];
+  for (const other of others) {
+    await clock.runUntil(used.db.query("select 1"));
+    await clock.runUntil(other.db.query("select 1"));
+    await clock.advance(60_000);
+  }
+  expect(used.database.open).toBe(3);
+  for (const { db } of [used, ...others]) await clock.runUntil(db.close());
+});
+
+test("an idle client stops its health checks, unless it has an observer, alerts or failover", async () => {
   for (
     const [id, options, goesOn] of [
       ["called", {}, false],
@@ -93,10 +131,10 @@ test("a client idle for 30 minutes disconnects, unless it has an observer, alert
     await clock.runUntil(db.query("select 1"));
     await clock.advance(HOUR / 3);
     const { looks } = module;
-    expect(looks).toBeGreaterThan(goesOn ? 100 : 20);
+    expect(looks > 100).toBe(goesOn);
     await clock.advance(2 * HOUR);
     expect([id, module.looks - looks > 200]).toEqual([id, goesOn]);
-    if (!goesOn) expect(database.open).toBe(0);
+    expect(database.open).toBe(0);
     expect((await clock.runUntil(db.query("select 1"))).servedBy).toBe(id);
     await clock.runUntil(db.close());
   }

@@ -54,6 +54,7 @@ export function serverAddressOf(target: PostgresJsTarget): ServerAddress | undef
     database,
     user,
     options: String(connection["options"] ?? ""),
+    startup: () => connection,
     target: host.length > 1 ? type : undefined,
   };
 }

@@ -16,19 +16,24 @@ import { clientFailure } from "../protocol/failure.ts";
 const READ_WRITE_QUERY =
   "select (current_setting('transaction_read_only') = 'off')::text as able, random() as uncached";
 
-/**
- * Detects a server near transaction ID wraparound, which looks writable but refuses to assign an ID (SQLSTATE 54000).
- * The test is cheap: it uses one of 2^31 IDs, and its rollback writes a WAL record without waiting for disk or standby.
- * `txid_current` is used because `pg_current_xact_id` needs PostgreSQL 13.
- */
-const ASSIGN_XID = "select txid_current()::text as id";
+/** A server stops a few million transaction IDs before 2^31. */
+const NEAR_LIMIT = "> 2100000000";
 
 /** Columns that show in most cases whether a server accepts writes, without a transaction or a transaction ID. */
 export const WRITE_COLUMNS = {
   readWrite: "current_setting('transaction_read_only') = 'off'",
-  // A server stops a few million IDs before 2^31. Only `ASSIGN_XID` can tell whether it has.
-  nearWraparound: "(select age(oldest_xid) > 2100000000 from pg_control_checkpoint())",
+  nearWraparound: `(select age(oldest_xid) ${NEAR_LIMIT} from pg_control_checkpoint())`,
 } as const;
+
+/**
+ * Near wraparound a server looks writable, but may refuse to assign a transaction ID (SQLSTATE 54000). Only there is one
+ * requested, because its rollback writes a WAL record. The second form is for a user who may not read the control file.
+ * `txid_current` is used because `pg_current_xact_id` needs PostgreSQL 13.
+ */
+const ASSIGN_XID = [
+  WRITE_COLUMNS.nearWraparound,
+  `(select max(age(datfrozenxid)) ${NEAR_LIMIT} from pg_database)`,
+].map((isNear) => `select case when ${isNear} then txid_current()::text end as id`);
 
 /** SQLSTATEs of a server that refuses writes: read-only, out of transaction IDs, disk full. */
 const NO_WRITES = ["25006", "54000", "53100"];
@@ -37,9 +42,11 @@ const NO_WRITES = ["25006", "54000", "53100"];
  * The query lists for the test transaction, tried in order until the server supports a list. A server that supports
  * neither query counts as writable.
  */
-const TEST_QUERIES: readonly (readonly string[])[] = [[READ_WRITE_QUERY, ASSIGN_XID], [
-  READ_WRITE_QUERY,
-], []];
+const TEST_QUERIES: readonly (readonly string[])[] = [
+  ...ASSIGN_XID.map((query) => [READ_WRITE_QUERY, query]),
+  [READ_WRITE_QUERY],
+  [],
+];
 
 /**
  * Returns whether the server accepts writes, by running a test transaction and rolling it back. Rejects with a
@@ -86,13 +93,15 @@ async function runTestTransaction(
   return writable;
 }
 
-async function couldWrite(runQuery: RunQuery, queries: readonly string[]): Promise<boolean> {
-  if (
-    queries.includes(READ_WRITE_QUERY) &&
-    firstRow(await runQuery(READ_WRITE_QUERY, true))[0] !== "true"
-  ) return false;
+async function couldWrite(
+  runQuery: RunQuery,
+  [readWrite, assignXid]: readonly string[],
+): Promise<boolean> {
+  if (readWrite !== undefined && firstRow(await runQuery(readWrite, true))[0] !== "true") {
+    return false;
+  }
   try {
-    if (queries.includes(ASSIGN_XID)) await runQuery(ASSIGN_XID, true);
+    if (assignXid !== undefined) await runQuery(assignXid, true);
     return true;
   } catch (error) {
     if (isRefusal(error, NO_WRITES)) return false;

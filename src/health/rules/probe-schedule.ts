@@ -26,9 +26,6 @@ const AGE_SHARE = 0.1;
 /** The longest pause of a client that is in use, in intervals: a minute by default (our choice). */
 const MAX_INTERVALS = 6;
 
-/** The same in the first minutes without a call: after 30 s (`pool.validateAfterIdleMs`) the next call would have to test its connection. */
-const READY_INTERVALS = 2.5;
-
 /** A check whose request was cut off never ends. After this time it counts as over (our choice). */
 const LOST_MS = 15_000;
 
@@ -58,6 +55,8 @@ export interface ProbeFacts extends Readonly<ProbeHistory> {
   readonly rejoinLateMs: number | undefined;
   /** Whether alerts, statistics or a failover depend on checks at each interval. */
   readonly isWatched: boolean;
+  /** Whether the check would take a login, although no choice and no reader depends on it. */
+  readonly isNeedless: boolean;
   /** When the client last made a call. */
   readonly calledAt: number;
   /** When a call last showed what a check would show. Calls do not show a replica's lag and timeline. */
@@ -93,6 +92,9 @@ export function probeDueAt(facts: ProbeFacts): number {
   }
   // The first check is due at once: declared roles are sometimes wrong.
   if (endedAt === -Infinity) return endedAt;
+  if (facts.isNeedless && health.state === "alive" && facts.circuit.phase === "closed") {
+    return requestedAt;
+  }
   const dueAt = Math.min(routineAt(facts), from + pauseInDoubt(facts, from));
   return Math.min(requestedAt, Math.max(dueAt, 2 * endedAt - facts.abandonedAt));
 }
@@ -103,12 +105,8 @@ function routineAt(facts: ProbeFacts): number {
   if (facts.isWatched) return endedAt + usualMs;
   const longestMs = MAX_INTERVALS * usualMs;
   const latest = endedAt + pauseByAge(endedAt - healthSince, usualMs, longestMs);
-  if (health.state !== "alive") return latest;
-  if (calledAt > endedAt) return Math.min(latest, Math.max(endedAt, provenAt) + usualMs);
-  return Math.min(
-    latest,
-    endedAt + pauseByAge(endedAt - calledAt, READY_INTERVALS * usualMs, longestMs),
-  );
+  if (health.state !== "alive" || calledAt <= endedAt) return latest;
+  return Math.min(latest, Math.max(endedAt, provenAt) + usualMs);
 }
 
 /** The pause that begins at `from`, as MongoDB and HAProxy shorten it; `Infinity`: nothing is in doubt. */

@@ -27,7 +27,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
   let replicas: readonly [ClusterNode, ClusterNode];
   const open: Connection[] = [];
   beforeAll(async () => {
-    cluster = await startCluster({ settings: { wal_receiver_timeout: "2s" } });
+    cluster = await startCluster({ settings: { wal_receiver_timeout: "2s", autovacuum: "off" } });
     const [one, two] = cluster.replicas;
     if (one === undefined || two === undefined) throw new Error("No replicas");
     [primary, replicas] = [cluster.primary, [one, two]];
@@ -249,6 +249,15 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
         ]);
       },
     );
+
+    test.each(ROLES)("no health check as %s takes a transaction ID", async (user) => {
+      const connection = await connect(primary, { user });
+      const next = "select txid_snapshot_xmax(txid_current_snapshot())::text";
+      const before = await primary.query(next);
+      await connection.rehearse?.(await connection.inspect(true));
+      await connection.rehearse?.();
+      expect(await primary.query(next)).toEqual(before);
+    });
 
     test("rehearse() follows changes of default_transaction_read_only", async () => {
       const connection = await connect(primary);

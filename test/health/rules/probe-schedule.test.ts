@@ -17,6 +17,7 @@ const IDLE: ProbeFacts = {
   isRoleSure: true,
   rejoinLateMs: undefined,
   isWatched: false,
+  isNeedless: false,
   calledAt: -HOUR,
   provenAt: -Infinity,
   abandonedAt: Infinity,
@@ -27,7 +28,8 @@ const down = { state: "down", failures: 3, successes: 0 } as const;
 test.each<[string, Partial<ProbeFacts>, number]>([
   ["an idle client", {}, 60_000],
   ["an idle client with alerts", { isWatched: true }, 10_000],
-  ["a client with a recent call", { calledAt: -1 }, 25_000],
+  ["a lone endpoint without a connection", { isNeedless: true }, Infinity],
+  ["a lone endpoint that is down", { isNeedless: true, health: down }, 60_000],
   ["a replica while there are calls", { calledAt: 9_000 }, 10_000],
   ["a primary that has answered a call", { calledAt: 9_000, provenAt: 9_000 }, 19_000],
   ["a primary that answers all the time", { calledAt: 59_000, provenAt: 59_000 }, 60_000],
