@@ -287,6 +287,7 @@ export class Attempt<R>
     if (now >= this.#checkAt) {
       this.#liveness ??= new LivenessCheck(this.endpoint, this.operation, this);
       this.#checkAt = now + this.#liveness.run(now);
+      if (this.isSettled) return;
     }
     this.#arm(now);
   }

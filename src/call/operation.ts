@@ -20,11 +20,13 @@ export function remainingMs(operation: Operation, now: number): number {
 
 /** Keeps the connection for the transaction's next statement. */
 export function pinConnection(
-  { pinnedConnection, statement }: Operation,
+  operation: Operation,
   endpoint: HealthEndpoint,
   lease: Lease,
 ): void {
+  const { pinnedConnection, statement } = operation;
   if (pinnedConnection === undefined) return;
+  if (pinnedConnection.lease !== lease) pinnedConnection.routedAs = operation;
   pinnedConnection.lease = lease;
   pinnedConnection.endpoint = endpoint;
   pinnedConnection.tainted ||= statement.classification.leavesState;

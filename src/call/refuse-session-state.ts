@@ -79,7 +79,7 @@ async function lendingFor(
   if (connection.inTransaction !== true) return await lendingOf(scope, endpoint, connection);
   // Inside a transaction, a pooler keeps the session in either mode: the mode is found out on other connections.
   const { settings, runtime: { clock } } = scope.client;
-  const bound = { clock, limitMs: settings.probe.timeoutMs, cancels: scope.cancels };
+  const bound = { clock, limitMs: settings.pool.connectTimeoutMs, cancels: scope.cancels };
   let other: Connection | undefined;
   try {
     other = await openConnection(endpoint.connector, bound);

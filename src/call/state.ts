@@ -110,6 +110,10 @@ export interface PinnedConnection {
   onLogin?: ((endpoint: HealthEndpoint, connection: Connection) => void) | undefined;
   /** The statement may commit by itself: no transaction is open, or the text ends it. */
   commits?: boolean;
+  /** The call that took the connection: it says which endpoints are suitable. */
+  routedAs?: Operation | undefined;
+  /** Whether its holder would start again on another connection, if this one were lost now. */
+  readonly mayStartAgain?: () => boolean;
 }
 
 /** A batch: statements that are sent in one message and run in one transaction. */

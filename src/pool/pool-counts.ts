@@ -66,6 +66,8 @@ export interface PoolCounts {
   readonly closed: Partial<Record<CloseReason, number>>;
   waited: number;
   readonly waits: LatencySketch;
+  /** How long the last successful connect took; `undefined`: there was none. */
+  connectMs: number | undefined;
   /** The failure of the last connect; `undefined`: it succeeded. */
   refusal: Failure | undefined;
   /** Whether it failed because the server has too many connections. */
@@ -83,6 +85,7 @@ export function createCounts(now: number): PoolCounts {
     closed: {},
     waited: 0,
     waits: createSketch(SPAN_MS, now),
+    connectMs: undefined,
     refusal: undefined,
     isFull: false,
     wasReached: false,

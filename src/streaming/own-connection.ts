@@ -49,7 +49,8 @@ export async function runOnOwnConnection<T>(
       ...(readOnly && readPreference !== undefined && { readPreference }),
     });
     const scope = host.owner.current();
-    const reservation = await reserve(scope, { ...terms, onPrimary: !readOnly });
+    const mayStartAgain = (): boolean => !activity.hasBegun && attempt < retry.maxAttempts;
+    const reservation = await reserve(scope, { ...terms, onPrimary: !readOnly, mayStartAgain });
     try {
       return await runOnce(reservation, call, cancel);
     } catch (error) {

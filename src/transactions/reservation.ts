@@ -112,7 +112,17 @@ export class Reservation {
     this.#scope = scope;
     this.#terms = terms;
     const needsPrimary = terms.onPrimary;
-    this.#pinned = { endpoint: undefined, lease: undefined, tainted: false, needsPrimary };
+    const mayStartAgain = terms.mayStartAgain ??
+      (() =>
+        this.#isUnused &&
+        (this.#statements.begin !== undefined || this.transactionState === "idle"));
+    this.#pinned = {
+      endpoint: undefined,
+      lease: undefined,
+      tainted: false,
+      needsPrimary,
+      mayStartAgain,
+    };
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     this.#statements = new ReservedRun(scope, terms, this.#pinned);
     this.#limits = new ReserveLimits(scope, terms, (loss) => this.#lose(loss, "abandoned"));

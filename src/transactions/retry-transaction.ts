@@ -38,7 +38,7 @@ export async function runTransaction<T>(
         const isSecondCopy = doubt !== undefined && call.safety === "read";
         return await runOnce(
           scope,
-          isSecondCopy ? { ...call, isSecondCopy } : call,
+          run > 1 ? { ...call, isSecondCopy, attempts: call.attempts - run + 1 } : call,
           deadlineAt,
           work,
         );

@@ -64,6 +64,8 @@ export class TransactionConnection {
   readonly #isTraced: boolean;
   /** The BEGIN that was not sent yet. */
   #begin: QueuedStatement | undefined;
+  /** It was sent, and has no answer yet. */
+  #isBeginning = false;
 
   constructor(scope: SessionScope, call: TransactionCall, deadlineAt: number) {
     this.#scope = scope;
@@ -77,6 +79,8 @@ export class TransactionConnection {
       needsPrimary: !call.readOnly,
       isOpening: false,
       onLogin: undefined,
+      routedAs: undefined,
+      mayStartAgain: () => this.#isBeginning || call.attempts > 1,
     };
   }
 
@@ -406,7 +410,9 @@ export class TransactionConnection {
       if (this.#isReplaced(endpoint)) return await this.#beginAgain(begin, "destroy");
       const along = group[0] !== undefined && this.#isStep(group[0]) ? group : [];
       const steps = new Steps(this.#scope, endpoint, this.#callsOf(along, begin), this.#ahead);
+      this.#isBeginning = true;
       await steps.send();
+      this.#isBeginning = false;
       const { failed, operations } = steps;
       if (failed?.at === 0 && this.state === "open") {
         if (this.#isReplaced(endpoint)) return await this.#beginAgain(begin, "destroy");
