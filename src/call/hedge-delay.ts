@@ -18,37 +18,15 @@ import { hedgeDelayMs } from "./rules/hedge.ts";
 import type { CallClient, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
-/** What is kept of each endpoint: plain numbers, changed in place. */
-export interface Tail {
-  p95Ms: number;
-  /** When `p95Ms` was computed. */
-  readAt: number;
-  /** How many answers the endpoint had given when a second attempt was last faster. */
-  answered: number;
-}
-
-/** Computing a percentile adds up all buckets of the sketch. It covers ten seconds, so once a second is enough. */
-const READ_EVERY_MS = 1_000;
 /** With fewer answers, the slowest one is not even a 90th percentile. */
 const MIN_ANSWERS = 10;
 
 const P95 = [0.95];
 
-/** No percentile is known yet. */
-export function createTail(): Tail {
-  return { p95Ms: 0, readAt: -Infinity, answered: -1 };
-}
-
-/** The 95th percentile of the endpoint's answer times, at most a second old; 0: unknown. */
-export function p95Ms({ latencySketch, tailLatency }: HealthEndpoint, now: number): number {
-  if (now - tailLatency.readAt < READ_EVERY_MS) return tailLatency.p95Ms;
-  const [p95 = 0] = noted([latencySketch], now) < MIN_ANSWERS
-    ? []
-    : quantiles([latencySketch], P95, now);
-  tailLatency.p95Ms = p95;
-  // Still unknown: the next answer may be the tenth, so it is computed again at once.
-  tailLatency.readAt = p95 === 0 ? -Infinity : now;
-  return p95;
+/** The 95th percentile of the endpoint's answer times; 0: unknown. */
+function p95Ms({ latencySketch }: HealthEndpoint, now: number): number {
+  const sketches = [latencySketch];
+  return noted(sketches, now) < MIN_ANSWERS ? 0 : quantiles(sketches, P95, now)[0] ?? 0;
 }
 
 /** When the second attempt is due. None for what turned out to be a write since the call began. */
@@ -75,13 +53,12 @@ export function reportOvertakenFirst(
   operation: Operation,
 ): void {
   const { circuitRound } = operation;
-  const { tailLatency } = endpoint;
   if (operation.serviceMs > 0) {
     note(endpoint.latencySketch, operation.serviceMs, operation.now);
     recordServiceTime(client, endpoint, operation);
   }
-  const isSilent = tailLatency.answered === endpoint.answered;
-  tailLatency.answered = endpoint.answered;
+  const isSilent = endpoint.answeredWhenOvertaken === endpoint.answered;
+  endpoint.answeredWhenOvertaken = endpoint.answered;
   if (endpoint.circuit.phase !== "closed" && endpoint.circuit.round === circuitRound) {
     const told = isAlive(operation.scope, endpoint).then((alive) => {
       if (alive) reportProbeSuccess(client, endpoint, circuitRound);

@@ -1,10 +1,17 @@
 /**
  * The liveness checks of one attempt without an answer: does its endpoint answer, and is its connection still there?
+ * Silence alone ends no statement: it may be a stall of the server, or a slow login of the health check.
  *
  * @module
  */
 
-import { isAlive } from "../health/probe.ts";
+import { isAlive, probe } from "../health/probe.ts";
+import { pauseByAge } from "../health/rules/probe-schedule.ts";
+import { isBriefStall } from "../health/stall.ts";
+import { isSuspect } from "../health/suspicion.ts";
+import { inDoubtFrom } from "../pool/rules/replacement.ts";
+import { elsewhere } from "../routing/select-endpoint.ts";
+import { answeredAt } from "../topology/split-brain.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Lease } from "../pool/lease.ts";
 import { endpointSilent } from "./attempt-failures.ts";
@@ -15,6 +22,7 @@ import {
 } from "./liveness-check-delay.ts";
 import type { LocalFailure } from "./local-failure.ts";
 import { findLost } from "./lost-connection.ts";
+import { REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
 import type { Operation } from "./state.ts";
 
 /** The attempt that is checked. */
@@ -34,6 +42,14 @@ export class LivenessCheck {
   /** It doubles while the endpoint is alive: a long statement causes few checks. */
   #pauseMs: number;
   #isCheckingConnection = false;
+  #checkAt = 0;
+  /** The server that the endpoint led to before the first check. */
+  readonly #server: string | undefined;
+  /** When a probe first and last went unanswered. */
+  #silentSince: number | undefined;
+  #silentAt = -Infinity;
+  /** Since when the endpoint answers again. */
+  #backAt = Infinity;
 
   constructor(
     endpoint: HealthEndpoint,
@@ -43,14 +59,22 @@ export class LivenessCheck {
     this.#endpoint = endpoint;
     this.#operation = operation;
     this.#attempt = attempt;
+    this.#server = endpoint.member.said?.report.server;
     this.#pauseMs = livenessCheckDelayMs(operation.scope.client, operation);
   }
 
-  /**
-   * Begins a check, and returns the time until the next one. An endpoint that answered other calls just now is alive: then
-   * only this connection can be lost.
-   */
+  /** Begins what is due, and returns the time until the next call. */
   run(now: number): number {
+    if (this.#silentSince !== undefined) this.#followSilence(now, now - this.#silentSince);
+    if (now + 1 > this.#checkAt && !this.#attempt.isSettled) this.#check(now);
+    const leftMs = this.#checkAt - now;
+    // Thousands of calls may wait in the queue of an endpoint that answers.
+    const isQueued = this.#attempt.lease === undefined && this.#silentSince === undefined;
+    return isQueued ? leftMs : Math.min(leftMs, REPLACEMENT_CHECK_MS);
+  }
+
+  /** An endpoint that answered other calls just now is alive: then only this connection can be lost. */
+  #check(now: number): void {
     const { scope } = this.#operation;
     const { lease } = this.#attempt;
     const isBusy = answeredRecently(scope.client, this.#endpoint, this.#operation, now);
@@ -58,13 +82,69 @@ export class LivenessCheck {
       const asked = isBusy ? Promise.resolve(true) : isAlive(scope, this.#endpoint);
       scope.keep(asked.then((alive) => alive ? this.#checkConnection() : this.#onSilence()));
     }
-    return this.#pauseMs = nextLivenessCheckMs(this.#pauseMs, lease);
+    this.#pauseMs = nextLivenessCheckMs(this.#pauseMs, lease);
+    this.#checkAt = now + this.#pauseMs;
   }
 
   #onSilence(): void {
+    const now = this.#silentAt = this.#operation.scope.runtime.clock.now();
+    this.#silentSince ??= now;
+    this.#backAt = Infinity;
+    if (!this.#attempt.isSettled) this.#followSilence(now, now - this.#silentSince);
+  }
+
+  #followSilence(now: number, silentMs: number): void {
+    const endpoint = this.#endpoint;
+    const { scope, scope: { client } } = this.#operation;
+    const { timeoutMs } = client.settings.probe;
+    const { lease } = this.#attempt;
+    if (answeredAt(endpoint) > this.#silentAt) {
+      if (this.#backAt === Infinity) this.#backAt = this.#checkAt = now;
+      // A statement that is sent later has nothing to do with this silence.
+      if (lease === undefined || lease.idleSince > this.#silentAt) this.#silentSince = undefined;
+      else if (now - this.#backAt >= timeoutMs && this.#isLeftBehind(lease)) this.#leave();
+      return;
+    }
+    const leaves = lease === undefined
+      ? !isBriefStall(client, endpoint, now)
+      : this.#isReplaced(lease) || canGoOnElsewhere(endpoint, this.#operation, now);
+    if (leaves && this.#leave()) return;
+    // No other call and no timer may be there to find the endpoint's return, or its successor.
+    const pauseMs = pauseByAge(silentMs, REPLACEMENT_CHECK_MS, timeoutMs);
+    for (const one of client.endpoints.values()) {
+      const matters = one === endpoint || endpoint.member.role !== "replica" ||
+        one.health.state !== "alive";
+      if (matters && now - one.roleCheck.checkedAt >= pauseMs) scope.keep(probe(scope, one));
+    }
+  }
+
+  #isReplaced({ connection, boundAt }: Lease): boolean {
+    const { replacement } = this.#endpoint;
+    return replacement !== undefined &&
+      inDoubtFrom(replacement, connection.backend?.server, boundAt) < Infinity;
+  }
+
+  /** The endpoint answers again, and the statement does not. */
+  #isLeftBehind(lease: Lease): boolean {
+    const operation = this.#operation;
+    const { client } = operation.scope;
+    const { backend } = lease.connection;
+    const { role, said } = this.#endpoint.member;
+    const [own, present] = [backend?.server ?? this.#server, said?.report.server];
+    const isNamed = own !== undefined && present !== undefined;
+    if (this.#isReplaced(lease)) return true;
+    // Its address leads to another server now, as after a failover that keeps the timeline.
+    if (isNamed && own !== present) return role === "primary" || mayStartAgain(operation);
+    // Where the server cannot be asked about the connection, a new one is the better chance.
+    const isOverdue = livenessCheckDelayMs(client, operation) < client.settings.probe.doubtAfterMs;
+    return backend === undefined && (!isNamed || isOverdue) && mayStartAgain(operation);
+  }
+
+  #leave(): boolean {
     const isSent = this.#attempt.lease !== undefined;
     const failure = endpointSilent(this.#endpoint, this.#operation, isSent);
     if (failure !== undefined) this.#attempt.giveUp(failure);
+    return failure !== undefined;
   }
 
   async #checkConnection(): Promise<void> {
@@ -76,4 +156,20 @@ export class LivenessCheck {
     this.#isCheckingConnection = false;
     if (failure !== undefined && attempt.lease === lease) attempt.failed(lease, failure);
   }
+}
+
+/** Whether the call would start again after the loss of its connection, without an error for its caller. */
+function mayStartAgain({ pinnedConnection: pinned, scope }: Operation): boolean {
+  return pinned?.lease === undefined
+    ? scope.client.settings.execution.retry.maxAttempts > 1
+    : pinned.mayStartAgain?.() === true;
+}
+
+/** Whether it would, on an endpoint that is not in doubt itself. */
+function canGoOnElsewhere(endpoint: HealthEndpoint, operation: Operation, now: number): boolean {
+  const { scope: { client }, pinnedConnection: pinned } = operation;
+  const tried = [...client.endpoints.values()]
+    .filter((one) => one === endpoint || isSuspect(client, one)).map(({ id }) => id);
+  return mayStartAgain(operation) &&
+    elsewhere(client, { ...(pinned?.routedAs ?? operation), now, tried });
 }

@@ -76,7 +76,7 @@ export async function seemsLost(
   if (backend === undefined) return false;
   const { received } = backend;
   if (!(await isIdle(operation.scope, endpoint, backend, since))) return false;
-  const underwayMs = LOOK_MS + (endpoint.connectMs ?? 0) + sizeOf(operation) / SLOWEST;
+  const underwayMs = LOOK_MS + (endpoint.pool.counts.connectMs ?? 0) + sizeOf(operation) / SLOWEST;
   await wait(operation.scope, operation.signal, underwayMs);
   return backend.received === received;
 }

@@ -68,7 +68,7 @@ export class SilenceWatch {
 
   #leftMs(now: number, hasPeer: boolean, isReported: boolean): number {
     const { endpoint, operation: { scope, plan } } = this.#attempt;
-    const { connector, connectMs } = endpoint;
+    const { connector, pool: { counts: { connectMs } } } = endpoint;
     const pool = scope.poolOf(endpoint);
     // The request's other pools have all its connections.
     if (pool.size === 0) return Infinity;

@@ -36,7 +36,6 @@ import { ProcessScope } from "./process-scope.ts";
 import { createEndpointSharedState } from "../sharing/shared-state.ts";
 import type { ConfiguredEndpoint, Settings } from "./settings.ts";
 import { frozenLimits, limitsOf, watchPool } from "./create-pool.ts";
-import { createTail } from "../call/hedge-delay.ts";
 import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { wait } from "../async/abortable-wait.ts";
 import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
@@ -190,11 +189,11 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     circuit: closedCircuit,
     window: createWindow(client.settings.circuit.windowMs),
     latencySketch: createSketch(SKETCH_SPAN_MS, clock.now()),
-    tailLatency: createTail(),
+    answeredWhenOvertaken: -1,
     answered: 0,
     answeredAt: -Infinity,
-    connectMs: undefined,
-    forgottenConnectTime: undefined,
+    measuresConnectAt: -Infinity,
+    stalledSince: undefined,
     failed: 0,
     lastFailure: undefined,
     lastError: undefined,

@@ -1,73 +1,57 @@
 /**
- * Measures how long connecting to an endpoint takes, and derives how long a probe may spend on it.
+ * How long the last connect to an endpoint took, and how long a probe may therefore spend on one.
  *
  * @module
  */
 
-import { SLOWER } from "../pool/open-connection.ts";
-import { smooth } from "../time/decay.ts";
-import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { connectLimitMs, openConnection } from "../pool/open-connection.ts";
+import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
 
-/**
- * A probe of an endpoint that is down gets the full connect timeout only once in this many
- * timeouts: most are to be quick.
- */
-const PATIENT_AFTER = 4;
-/** The weight of a faster connect in the mean, as for answer times; a slower one counts at once. */
-const FASTER_ALPHA = 0.2;
+/** An endpoint that stays silent is measured once in this many connect timeouts (our choice). */
+const MEASURE_EVERY = 4;
 
-/**
- * Records a successful connect. Time in which this process was busy itself says nothing about the
- * endpoint.
- */
+/** Records a successful connect. Time in which this process was busy itself says nothing about the endpoint. */
 export function noteConnect(
   { runtime, deadlineTimers }: HealthClient,
   endpoint: HealthEndpoint,
   begunAt: number,
 ): void {
   const now = runtime.clock.now();
-  const elapsedMs = now - begunAt - deadlineTimers.blockedMs(begunAt, now);
-  const { connectMs = 0 } = endpoint;
-  endpoint.connectMs = Math.max(elapsedMs, smooth(connectMs, elapsedMs, FASTER_ALPHA));
+  endpoint.pool.counts.connectMs = now - begunAt - deadlineTimers.blockedMs(begunAt, now);
+  endpoint.measuresConnectAt = -Infinity;
 }
 
 /**
- * Forgets from time to time, at the start of a probe, how long connects took before the outage.
- * They may take longer now, for example by way of another region, and probes with the old limit
- * would never succeed.
+ * A probe's connect has run out of time. Logins may only have become slower, so one gets as long as a call's would. No probe
+ * waits for it. Never rejects.
  */
-export function forgetConnectTime(
-  client: HealthClient,
-  endpoint: HealthEndpoint,
-  now: number,
-): void {
-  if (endpoint.health.state !== "down" || endpoint.connectMs === undefined) return;
-  const sinceMs = now -
-    Math.max(endpoint.healthSince, endpoint.forgottenConnectTime?.at ?? -Infinity);
-  if (sinceMs < PATIENT_AFTER * client.settings.pool.connectTimeoutMs) return;
-  endpoint.forgottenConnectTime = { at: now, connectMs: endpoint.connectMs };
-  endpoint.connectMs = undefined;
+export async function measureConnect(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
+  const { client, cancels, connectionBudget, runtime: { clock } } = scope;
+  const limitMs = client.settings.pool.connectTimeoutMs;
+  const pool = scope.poolOf(endpoint);
+  const askedAt = clock.now();
+  if (askedAt < endpoint.measuresConnectAt || pool.permits.connecting > 0) return;
+  if (connectPatienceMs(client, endpoint, 0) >= limitMs) return;
+  if (await connectionBudget?.take(scope, 0) === false) return;
+  endpoint.measuresConnectAt = askedAt + MEASURE_EVERY * limitMs;
+  try {
+    const connection = await openConnection(endpoint.connector, { clock, limitMs, cancels });
+    // After an answer to a later login, this one is no news, and may lead to a former primary.
+    if (endpoint.measuresConnectAt < askedAt) return pool.closer.close(connection);
+    noteConnect(client, endpoint, askedAt);
+    pool.adopt(connection, askedAt);
+  } catch {
+    // The probes report what is wrong.
+  } finally {
+    connectionBudget?.release();
+  }
 }
 
-/**
- * Restores that time after a probe that did not connect: the next probes are quick again, and a
- * recovered endpoint is found soon.
- */
-export function restoreConnectTime(endpoint: HealthEndpoint): void {
-  endpoint.connectMs ??= endpoint.forgottenConnectTime?.connectMs;
-}
-
-/**
- * How long a probe may take to connect: name, socket, TLS and login. At least `leastMs`; more if
- * connects are known to take long; and as much as a call gets if none has ever succeeded, because
- * then no time is known to be too long.
- */
+/** How long a probe may take to connect: name, socket, TLS and login. At least `leastMs`. */
 export function connectPatienceMs(
-  client: HealthClient,
-  { connectMs }: HealthEndpoint,
+  { settings }: HealthClient,
+  { pool }: HealthEndpoint,
   leastMs: number,
 ): number {
-  const { connectTimeoutMs } = client.settings.pool;
-  const usualMs = connectMs === undefined ? connectTimeoutMs : SLOWER * connectMs;
-  return Math.max(leastMs, Math.min(usualMs, connectTimeoutMs));
+  return connectLimitMs(pool.counts, leastMs, settings.pool.connectTimeoutMs);
 }

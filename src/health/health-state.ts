@@ -31,6 +31,7 @@ export function updateHealth(
     because,
   });
   if (endpoint.health.state === "alive") {
+    endpoint.stalledSince = undefined;
     moveCircuit(client, endpoint, ALIVE, because);
     // Failures that did not open its circuit made it look slow all the same.
     forget(endpoint.member.load);

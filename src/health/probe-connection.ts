@@ -15,12 +15,7 @@ import { redact } from "../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../model/failure.ts";
 import type { Connection, LoginReport } from "../ports/connector.ts";
 import type { RoleReport } from "../model/role-report.ts";
-import {
-  connectPatienceMs,
-  forgetConnectTime,
-  noteConnect,
-  restoreConnectTime,
-} from "./connect-time.ts";
+import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
 import { runDeepHealthCheck } from "./deep-health-check.ts";
 import { isAnyUsable, type Lease } from "../pool/lease.ts";
 import { nextFree } from "../pool/next-free.ts";
@@ -85,7 +80,6 @@ export async function probeConnection(
   const startedAt = client.runtime.clock.now();
   const bound = { clock: client.runtime.clock, limitMs, cancels: scope.cancels };
   const context = { depth: how, bound, onDone };
-  forgetConnectTime(client, endpoint, startedAt);
   try {
     const lease = scope.poolOf(endpoint).takeIdle();
     if (lease === undefined) return await askOverNew(scope, endpoint, context);
@@ -114,11 +108,27 @@ export async function probeConnection(
     }
     const answered = failure.origin === "server" && kind !== "unavailable" &&
       kind !== "disconnected";
+    if (isNews && !answered) noteStall(scope, endpoint, failure, startedAt);
     return answered
       ? { alive: true, report: undefined, failed: undefined }
       : { alive: false, failure };
-  } finally {
-    restoreConnectTime(endpoint);
+  }
+}
+
+/** A server that has stopped refuses connections, and has closed the open ones. Any other failure may be a stall. */
+function noteStall(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  { code }: Failure,
+  since: number,
+): void {
+  const isLate = code === "CONNECT_TIMEOUT";
+  const isStall = isLate || code === "SILENT" || isAnyUsable(scope.poolOf(endpoint).leases);
+  endpoint.stalledSince = isStall ? endpoint.stalledSince ?? since : undefined;
+  // A request would be kept alive for it, and logs in anyway while the endpoint gets calls.
+  const isWanted = scope.connectionBudget === undefined || endpoint.health.state === "down";
+  if (isWanted && (isLate || code === CREDENTIALS_FAILED)) {
+    scope.keep(measureConnect(scope, endpoint));
   }
 }
 

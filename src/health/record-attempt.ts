@@ -24,6 +24,7 @@ import {
 } from "./health-state.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./is-monitored.ts";
+import { isBackAtOnce, isBriefStall } from "./stall.ts";
 import type { HealthClient, HealthEndpoint, HealthOperation, HealthScope } from "./state.ts";
 
 /** Records an answer. In the usual case this writes a few numbers and allocates nothing. */
@@ -111,6 +112,7 @@ function countsAsProbe(client: HealthClient, endpoint: HealthEndpoint, round: nu
 }
 
 function reportAlive(client: HealthClient, endpoint: HealthEndpoint, round: number): void {
+  if (isBackAtOnce(client, endpoint)) return reportRecovered(client, endpoint, ANSWERS);
   // An attempt of the present round began after the circuit opened, and counts like a probe. An
   // earlier one says nothing about the time since.
   updateHealth(
@@ -150,6 +152,7 @@ export function reportEndpointFailure(
 ): void {
   if (isRemoved(client, endpoint)) return;
   const now = client.runtime.clock.now();
+  if (endpoint.health.state === "suspect" && isBriefStall(client, endpoint, now)) return;
   record(endpoint.window, now, "failure");
   endpoint.sweep.calls++;
   endpoint.sweep.failures++;
@@ -182,7 +185,9 @@ export function reportBrokenConnection(
 
 /** Records that an endpoint with an open circuit answered a probe. */
 export function reportAnswered(client: HealthClient, endpoint: HealthEndpoint): void {
-  moveCircuit(client, endpoint, { type: "answered" }, "it answers again");
+  if (client.running > 0 && isBackAtOnce(client, endpoint)) {
+    reportRecovered(client, endpoint, ANSWERS);
+  } else moveCircuit(client, endpoint, { type: "answered" }, ANSWERS);
 }
 
 /**
@@ -239,13 +244,14 @@ export function reportOvertaken(
   moveCircuit(client, endpoint, { type: "neutral", round }, "");
 }
 
-/**
- * Records that an endpoint was promoted: calls for a new primary must not queue for half-open
- * trials.
- */
-export function reportRecovered(client: HealthClient, endpoint: HealthEndpoint): void {
+/** Records that an endpoint was promoted, or that its stall is over: its calls must not queue for half-open trials. */
+export function reportRecovered(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  because = "it became the primary",
+): void {
   updateHealth(client, endpoint, { type: "recovered" });
-  moveCircuit(client, endpoint, { type: "recovered" }, "it became the primary");
+  moveCircuit(client, endpoint, { type: "recovered" }, because);
 }
 
 /** Takes one of a half-open circuit's trials. */
@@ -264,4 +270,5 @@ export function isolate(
   rescore(endpoint, client.runtime.clock.now());
 }
 
+const ANSWERS = "it answers again";
 const TRIAL: CircuitEvent = { type: "trial" };

@@ -51,7 +51,11 @@ function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined)
     const event = { type: "taken", random: client.runtime.random() } as const;
     endpoint.ladder = stepLadder(endpoint.ladder, event, now(client), client.settings.recovery);
     endpoint.lastRecoveryStep = next;
+    // A connection that comes back from its caller has answered, and stays: logins may be all that fails.
+    const { pool } = endpoint;
+    const present = [...pool.leases].filter(({ generation }) => generation === pool.generation);
     carryOut(client, endpoint, next);
+    for (const lease of present) lease.generation = pool.generation;
   }
   endpoint.recoveryTimer?.cancel();
   const delayMs = dueInMs(endpoint.ladder, now(client));

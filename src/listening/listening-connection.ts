@@ -10,6 +10,7 @@ import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
 import { isRemoved } from "../health/is-monitored.ts";
+import { probe } from "../health/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { GracefulClose } from "../pool/graceful-close.ts";
 import { openConnection } from "../pool/open-connection.ts";
@@ -174,9 +175,23 @@ export class ListeningConnection {
       : generation !== own.generation;
   }
 
-  #answer<T>(answer: Promise<T>): Promise<T> {
-    const limitMs = PROBE_TIMEOUTS * this.#scope.client.settings.probe.timeoutMs;
-    return withTimeout(answer, boundOf(this.#place, limitMs), silent);
+  /** Waits on while the endpoint answers no probe either: a new connection would do no better, and lose notifications. */
+  async #answer<T>(answer: Promise<T>): Promise<T> {
+    const scope = this.#scope;
+    const { settings: { probe: { timeoutMs } }, endpoints } = scope.client;
+    let limitMs = (PROBE_TIMEOUTS - 1) * timeoutMs;
+    while (await wait(this.#place, undefined, limitMs, answer) === "late" && this.#firstReport) {
+      this.check();
+      if (endpoints.size > 1) scope.keep(searchPrimary(scope));
+      const asked = probe(scope, this.endpoint).then((found) => found.alive && found.report);
+      if (await Promise.race([asked, answer])) break;
+      limitMs = timeoutMs;
+    }
+    return await withTimeout(
+      answer,
+      boundOf(this.#place, this.#place.over ? 0 : timeoutMs),
+      silent,
+    );
   }
 }
 

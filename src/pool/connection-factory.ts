@@ -23,11 +23,9 @@ import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
 /** The pause after a refused connection, if others are open; as long as a circuit's first pause. */
 const REFUSED_PAUSE_MS = 1_000;
 /**
- * How long callers wait before a connection is opened for them, until the first connect was
- * measured.
+ * Callers wait for the time of a connect before one is begun for them, but no longer than this: to a distant server a
+ * connect takes long, and so does every answer.
  */
-const UNKNOWN_CONNECT_MS = 5;
-/** The longest such wait: to a distant server a connect takes long, and so does every answer. */
 const MAX_WAIT_MS = 10;
 /**
  * Opens one more connection when callers have waited this long together within a second, even if
@@ -41,8 +39,6 @@ const ENOUGH_WAITED_MS = 100;
  * busy moment opens one at most.
  */
 const WAITS_SPAN_MS = 1_000;
-/** The weight of a new measurement in the mean, as for answer times. */
-const CONNECT_ALPHA = 0.2;
 
 /** The limits on opening connections. */
 export interface FactoryLimits extends PermitLimits {
@@ -87,11 +83,6 @@ export class ConnectionFactory {
   readonly #cancels: CancelSet = new Set();
   /** Whether to keep the minimum open. */
   #isWarm = false;
-  /**
-   * How long a connect takes, smoothed: a caller waits as long before one is begun for it, within
-   * limits.
-   */
-  #connectMs = UNKNOWN_CONNECT_MS;
   /** The end of the pause after a refused connection. */
   #pausedUntil = 0;
   /** How often the connects under way were cancelled for lack of callers. */
@@ -191,12 +182,11 @@ export class ConnectionFactory {
   }
 
   /**
-   * Cancels the connects under way, forgets their measurements, and uses another connector from now
+   * Cancels the connects under way, and uses another connector from now
    * on.
    */
   restart(connector: Connector): void {
     this.#connector = connector;
-    this.#connectMs = UNKNOWN_CONNECT_MS;
     this.#pausedUntil = 0;
     cancelAll(this.#cancels);
   }
@@ -220,7 +210,7 @@ export class ConnectionFactory {
   #waitLeftMs(place: number, now: number): number {
     const waiter = this.#host.waiters.at(place);
     if (!this.#host.keeps || waiter === undefined) return 0;
-    return waiter.waitsSince + Math.min(this.#connectMs, MAX_WAIT_MS) - now;
+    return waiter.waitsSince + Math.min(this.#host.counts.connectMs ?? Infinity, MAX_WAIT_MS) - now;
   }
 
   #growLater(now: number): void {
@@ -257,7 +247,7 @@ export class ConnectionFactory {
       early?.end();
       permits.connecting--;
       counts.refusal = undefined;
-      this.#connectMs += CONNECT_ALPHA * (clock.now() - askedAt - this.#connectMs);
+      counts.connectMs = clock.now() - askedAt;
       if (host.isClosed || generation !== host.generation) host.closer.close(connection);
       else host.add(connection, askedAt, because);
     } catch (thrown) {

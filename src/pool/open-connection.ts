@@ -16,8 +16,8 @@ import type { PoolCounts } from "./pool-counts.ts";
 import { recordFailedConnect } from "./reached.ts";
 import { type Bound, withTimeout } from "../async/with-timeout.ts";
 
-/** A connect may take this many times as long as connects to that endpoint usually do. */
-export const SLOWER = 3;
+/** A connect may take this many times as long as the last one (our choice). */
+const SLOWER = 3;
 
 /** A connector has to settle within its timeout; after this much more time it is cancelled. */
 const GRACE_MS = 500;
@@ -28,6 +28,15 @@ export interface ConnectBound extends Bound {
   readonly asksRole?: boolean | "full" | undefined;
   readonly isForCall?: boolean;
   readonly onProgress?: () => void;
+}
+
+/** The limit of a probe's connect. Until one has succeeded, no time below `mostMs` is known to be too long. */
+export function connectLimitMs(
+  { connectMs = Infinity }: PoolCounts,
+  leastMs: number,
+  mostMs: number,
+): number {
+  return Math.max(leastMs, Math.min(SLOWER * connectMs, mostMs));
 }
 
 /** Rejects with a `Failure` in phase `connecting`, whatever the connector does. */

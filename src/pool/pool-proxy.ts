@@ -12,7 +12,7 @@ import type { Clock } from "../ports/runtime.ts";
 import { PoolProxyClient } from "./pool-proxy-client.ts";
 import { clearSession } from "./clear-session.ts";
 import type { Lease } from "./lease.ts";
-import { openConnection, SLOWER } from "./open-connection.ts";
+import { connectLimitMs, openConnection } from "./open-connection.ts";
 import {
   createPlans,
   type OwnFunctions,
@@ -52,15 +52,16 @@ export class PoolProxy {
   /** Probes that are asked for and have not begun: a further caller gets the same answer. */
   readonly #next = new Map<string, Promise<unknown>>();
   #lastProbe: Promise<unknown> = Promise.resolve();
-  /** How long the last connect of a probe took. */
-  #connectMs: number | undefined;
 
   constructor(connector: Connector, terms: PoolProxyLimits) {
     this.terms = terms;
     this.#connector = connector;
     this.#plans = createPlans(terms.own);
     const { clock, offset, limits } = terms;
-    this.pool = new Pool(connector, { clock, offset, keeps: true }, limits, UNWATCHED);
+    this.pool = new Pool(connector, { clock, offset, keeps: true }, limits, {
+      opened: () => {},
+      closed: () => {},
+    });
   }
 
   /**
@@ -151,7 +152,7 @@ export class PoolProxy {
     const askedAt = this.terms.clock.now();
     const connection = await this.open(this.#cancels, endsAt - askedAt);
     try {
-      this.#connectMs = Math.max(1, this.terms.clock.now() - askedAt);
+      this.pool.counts.connectMs = this.terms.clock.now() - askedAt;
       const told = await this.#within(ask(connection), endsAt);
       this.pool.adopt(connection, askedAt);
       return told;
@@ -167,11 +168,9 @@ export class PoolProxy {
    */
   get #probeLimitMs(): number {
     const { connectTimeoutMs, validateTimeoutMs } = this.terms.limits;
-    // As in `connect-time.ts`: until one connect has succeeded, no time is known to be too long.
-    const usualMs = this.#connector.scalesToZero === true
-      ? connectTimeoutMs
-      : SLOWER * (this.#connectMs ?? connectTimeoutMs);
-    return Math.max(validateTimeoutMs, Math.min(usualMs, connectTimeoutMs)) + validateTimeoutMs;
+    const wakingMs = this.#connector.scalesToZero === true ? connectTimeoutMs : 0;
+    const leastMs = Math.max(validateTimeoutMs, wakingMs);
+    return connectLimitMs(this.pool.counts, leastMs, connectTimeoutMs) + validateTimeoutMs;
   }
 
   #within<T>(work: Promise<T>, endsAt: number): Promise<T> {
@@ -186,6 +185,3 @@ export class PoolProxy {
 function isSilence(thrown: unknown): boolean {
   return thrown instanceof Error && "code" in thrown && thrown.code === "SILENT";
 }
-
-/** The proxy has no use for its pool's events. */
-const UNWATCHED = { opened: (): void => {}, closed: (): void => {} };

@@ -122,7 +122,8 @@ describe("the effect of each recovery step", () => {
     expect(pool.inUse).toBe(1);
     expect(pool.idle).toBe(0);
     expect((await s.clock.runUntil(running)).servedBy).toBe("b");
-    expect(statsOf(s, "b").pool.closed).toMatchObject({ retired: 1 });
+    // Its connection has answered, and stays.
+    expect(statsOf(s, "b").pool.idle).toBe(1);
   });
 
   test("rebuildPool aborts pending connects, and a waiting call gets the next connection", async () => {

@@ -14,8 +14,8 @@ describe("dynamic size", () => {
     await b.clock.advance(20);
     b.ask("second");
     expect(b.endpoint.connects).toBe(1);
-    // A connect was measured: 5 ms, what is assumed at first, moved a fifth towards 20.
-    await b.clock.advance(7);
+    // The last connect took 20 ms, and no caller waits more than 10.
+    await b.clock.advance(9);
     expect(b.endpoint.connects).toBe(1);
     await b.clock.advance(1);
     expect(b.endpoint.connects).toBe(2);
