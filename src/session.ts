@@ -4,11 +4,10 @@
  * @module
  */
 
-import type { Bookmarks } from "./dispatch/bookmarks.ts";
+import type { Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import type { Call } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
-import { type WaitLimit, withDeadline } from "./call/with-deadline.ts";
 import type { ReserveTerms } from "./call/take-connection.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
@@ -339,7 +338,7 @@ export class Session implements AsyncDisposable {
     if (this.#bookmarks === undefined) return undefined;
     const { timeoutMs, signal } = this.#waitLimit;
     const limit = { timeoutMs: Math.min(timeoutMs, withinMs), signal };
-    return await withDeadline(this.#scope(), limit, this.#bookmarks.text());
+    return await this.#bookmarks.within(limit, this.#bookmarks.text());
   }
 
   /**

@@ -6,7 +6,7 @@
  */
 
 import type { Clock, Runtime, Timer } from "../ports/runtime.ts";
-import { graceMs, PIECE_MS, STALL_MS, Stalls } from "../time/awake.ts";
+import { afterAwake, graceMs, PIECE_MS, STALL_MS, Stalls } from "../time/awake.ts";
 import { type Due, DueHeap } from "./due-heap.ts";
 
 /** A deadline, called once. The timers write the fields in between. */
@@ -123,7 +123,7 @@ class SharedDeadlineTimers implements DeadlineTimers {
   readonly #onTimer = (): void => {
     const now = this.#clock.now();
     const lateMs = now - this.#armedFor;
-    this.#stalls.add(now, lateMs - STALL_MS);
+    this.#stalls.add(now, this.#armedFor);
     this.#armedFor = Infinity;
     if (!this.#isReading) this.#readUntil = now + graceMs(lateMs);
     const sorted = this.#sorted;
@@ -144,8 +144,6 @@ class SharedDeadlineTimers implements DeadlineTimers {
 class RequestDeadlineTimers implements DeadlineTimers {
   readonly #clock: Clock;
   readonly #stalls = new Stalls();
-  /** Stalls are counted up to here: the timers of several requests are late together. */
-  #countedTo = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -153,7 +151,11 @@ class RequestDeadlineTimers implements DeadlineTimers {
 
   set(entry: Entry, dueAt: number, now: number): void {
     entry.dueAt = dueAt;
-    this.#arm(entry, Math.max(0, dueAt - now), now);
+    const onPiece = (firedAt: number, armedFor: number): number => {
+      this.#stalls.add(firedAt, armedFor);
+      return dueAt - firedAt;
+    };
+    entry.timer = afterAwake(this.#clock, Math.max(0, dueAt - now), () => entry.wake(), onPiece);
   }
 
   awake(now: number): number {
@@ -162,31 +164,6 @@ class RequestDeadlineTimers implements DeadlineTimers {
 
   blockedMs(since: number): number {
     return this.#stalls.since(since);
-  }
-
-  /**
-   * Waits in pieces that count as their own length: with a clock that stands still, this must not
-   * loop.
-   */
-  #arm(entry: Entry, leftMs: number, now: number): void {
-    const pieceMs = Math.min(PIECE_MS, leftMs);
-    entry.timer = this.#clock.after(
-      pieceMs,
-      () => this.#onTimer(entry, leftMs - pieceMs, now + pieceMs),
-    );
-  }
-
-  #onTimer(entry: Entry, leftMs: number, armedFor: number): void {
-    const now = this.#clock.now();
-    const lastMs = graceMs(now - armedFor);
-    if (lastMs > 0) {
-      this.#stalls.add(now, now - Math.max(armedFor + STALL_MS, this.#countedTo));
-      this.#countedTo = now;
-    }
-    const stillMs = Math.min(leftMs, entry.dueAt - now);
-    if (stillMs > 0) this.#arm(entry, stillMs, now);
-    else if (lastMs > 0) entry.timer = this.#clock.after(lastMs, () => entry.wake());
-    else entry.wake();
   }
 
   remove(entry: Entry): void {

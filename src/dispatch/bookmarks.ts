@@ -9,11 +9,12 @@ import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
 import { checkBookmark, verify, writtenBy } from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
 import { query } from "../call/query.ts";
-import { type WaitLimit, withDeadline } from "../call/with-deadline.ts";
+import { wait } from "../async/wait.ts";
 import {
   AbortedError,
   BookmarkError,
   ClosedError,
+  DeadlineError,
   UnavailableError,
   UsageError,
 } from "../errors.ts";
@@ -21,6 +22,12 @@ import { availablePrimary } from "../failover/waiting/primary-availability.ts";
 import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "../options/bookmark.ts";
 import type { Signer } from "../ports/signer.ts";
 import type { ClientState, ScopeSource } from "../client/client-state.ts";
+
+/** How long a call waits for the primary's position at most, and what ends the wait. */
+export interface WaitLimit {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
 
 /** How often a primary may answer a call and then not report its position (our choice). */
 const MAX_WAITS = 3;
@@ -89,6 +96,23 @@ export class Bookmarks {
     return await this.own.check();
   }
 
+  /** Settles as `asked` does, or throws the call's error at the limit; nothing was sent then. */
+  async within<T>({ timeoutMs, signal }: WaitLimit, asked: Promise<T>): Promise<T> {
+    const how = await wait(this.#source.current(), signal, timeoutMs, asked);
+    if (how === "done") return await asked;
+    if (how === "closed") {
+      throw new ClosedError("This holdfast was closed before the call could begin");
+    }
+    if (how === "aborted") {
+      const message = "The signal fired while the primary was asked for its replication position";
+      throw new AbortedError(message, { cause: signal?.reason });
+    }
+    throw new DeadlineError(
+      `The primary did not report its replication position within ${timeoutMs} ms, which a bookmark needs`,
+      timeoutMs,
+    );
+  }
+
   /** Runs `ask` within the limit, and again after waiting for a primary if it found none. */
   async awaitingPrimary<T>({ timeoutMs, signal }: WaitLimit, ask: () => Promise<T>): Promise<T> {
     const scope = this.#source.current();
@@ -97,11 +121,7 @@ export class Bookmarks {
     const left = (): number => Math.max(1, Math.round(deadlineAt - clock.now()));
     for (let waits = 0;; waits++) {
       try {
-        return await withDeadline(
-          scope,
-          { timeoutMs: waits === 0 ? timeoutMs : left(), signal },
-          ask(),
-        );
+        return await this.within({ timeoutMs: waits === 0 ? timeoutMs : left(), signal }, ask());
       } catch (error) {
         // A primary that is older than the caller's bookmark is sent nothing.
         const isOlder = !this.isReady && availablePrimary(scope.client) !== undefined;

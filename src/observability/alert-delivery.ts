@@ -8,7 +8,7 @@
 import type { AlertChange } from "./rules/alerts.ts";
 import type { AlertSink } from "../ports/observer.ts";
 import type { Clock } from "../ports/runtime.ts";
-import { afterAwake } from "../time/awake.ts";
+import { beginWait, cancelAll, type CancelSet } from "../async/wait.ts";
 import { Queue } from "../async/queue.ts";
 
 /**
@@ -55,7 +55,7 @@ export class AlertDelivery {
   readonly #clock: Clock;
   readonly #waiting = new Queue<QueuedAlert>();
   #running: Promise<void> | undefined;
-  #cut: (() => void) | undefined;
+  readonly #cancels: CancelSet = new Set();
   /**
    * The number of the present run through the queue. A run that lost its request does not end a
    * later one.
@@ -113,7 +113,7 @@ export class AlertDelivery {
   /** Cancels the delivery under way and drops the queue. */
   cut(): void {
     this.#dropped += this.#waiting.clear().length;
-    this.#cut?.();
+    cancelAll(this.#cancels);
   }
 
   async #run(turn: number): Promise<void> {
@@ -137,27 +137,25 @@ export class AlertDelivery {
     this.#startedAt = this.#clock.now();
     return new Promise((resolve) => {
       const controller = new AbortController();
-      const end = (why?: string): void => {
-        timer.cancel();
-        this.#cut = undefined;
-        resolve(why);
+      const clock = {
+        now: () => this.#clock.now(),
+        after: this.#clock.background.bind(this.#clock),
       };
-      const giveUp = (why: string): void => {
-        end(why);
+      // The wait of a request that was cut off never ends.
+      this.#cancels.clear();
+      const end = beginWait({ clock, limitMs: DELIVERY_MS, cancels: this.#cancels }, (how) => {
+        if (how === "done") return;
+        resolve(
+          how === "late" ? `it took longer than ${DELIVERY_MS} ms` : "it was cut off by close()",
+        );
         controller.abort();
-      };
-      const late = `it took longer than ${DELIVERY_MS} ms`;
-      const clock = this.#clock;
-      const inBackground = {
-        now: () => clock.now(),
-        after: clock.background.bind(clock),
-      };
-      const timer = afterAwake(inBackground, DELIVERY_MS, () => giveUp(late));
-      this.#cut = () => giveUp("it was cut off by close()");
+      });
       // An async function turns a synchronous throw of the sink into a rejection.
       const delivery = async (): Promise<void> =>
         await this.#sink({ ...change, agoMs: this.#clock.now() - at }, controller.signal);
-      delivery().then(() => end(), (reason: unknown) => end(describeFailure(reason)));
+      void delivery().then(() => undefined, describeFailure).then((why) =>
+        end("done") && resolve(why)
+      );
     });
   }
 }

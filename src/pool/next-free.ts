@@ -6,30 +6,25 @@
 
 import type { Lease, Waiter } from "./lease.ts";
 import type { Pool } from "./pool.ts";
-import type { Bound } from "../async/with-timeout.ts";
+import { beginWait, type Bound } from "../async/wait.ts";
 
 /**
  * The next connection that is returned, after a wait in the callers' queue; `undefined`: none
  * within the limit.
  */
-export function nextFree(
-  pool: Pool,
-  { clock, limitMs, cancels }: Bound,
-): Promise<Lease | undefined> {
+export function nextFree(pool: Pool, bound: Bound): Promise<Lease | undefined> {
   return new Promise((resolve) => {
-    const end = (lease?: Lease): void => {
-      timer.cancel();
-      cancels.delete(late);
+    const end = beginWait(bound, (how) => {
+      if (how === "done") return;
+      pool.forget(waiter);
+      resolve(undefined);
+    });
+    const granted = (lease?: Lease): void => {
+      end("done");
       resolve(lease);
     };
-    const waiter: Waiter = { waitsSince: 0, granted: end, refused: () => end() };
-    const late = (): void => {
-      pool.forget(waiter);
-      end();
-    };
-    const timer = clock.after(limitMs, late);
-    cancels.add(late);
-    const lease = pool.acquire(waiter, clock.now());
-    if (lease !== undefined) end(lease);
+    const waiter: Waiter = { waitsSince: 0, granted, refused: () => granted() };
+    const lease = pool.acquire(waiter, bound.clock.now());
+    if (lease !== undefined) granted(lease);
   });
 }

@@ -36,50 +36,30 @@ export function graceMs(lateMs: number): number {
 
 /**
  * Calls `wake` once the event loop was free for `limitMs`. It uses one platform timer at a time,
- * and only one for a short wait.
+ * and only one for a short wait. With a clock that stands still (Workers) it ends all the same.
+ *
+ * @param onPiece hears when a piece ended and when it was due, and returns the most that is left
  */
 export function afterAwake(
   clock: Pick<Clock, "now" | "after">,
   limitMs: number,
   wake: () => void,
+  onPiece?: (now: number, dueAt: number) => number,
 ): Timer {
-  return new AwakeTimer(clock, limitMs, wake);
-}
-
-class AwakeTimer implements Timer {
-  readonly #clock: Pick<Clock, "now" | "after">;
-  readonly #wake: () => void;
-  #leftMs: number;
-  #dueAt = 0;
-  #timer: Timer;
-
-  constructor(clock: Pick<Clock, "now" | "after">, limitMs: number, wake: () => void) {
-    this.#clock = clock;
-    this.#wake = wake;
-    this.#leftMs = limitMs;
-    this.#timer = this.#next();
-  }
-
-  cancel(): void {
-    this.#timer.cancel();
-  }
-
-  #next(): Timer {
-    const pieceMs = Math.min(this.#leftMs, PIECE_MS);
-    this.#leftMs -= pieceMs;
-    this.#dueAt = this.#clock.now() + pieceMs;
-    return this.#clock.after(pieceMs, this.#onTimer);
-  }
-
-  readonly #onTimer = (): void => {
-    if (this.#leftMs > 0) {
-      this.#timer = this.#next();
-      return;
-    }
-    const lastMs = graceMs(this.#clock.now() - this.#dueAt);
-    if (lastMs === 0) this.#wake();
-    else this.#timer = this.#clock.after(lastMs, this.#wake);
+  let timer: Timer;
+  const next = (leftMs: number, from: number): void => {
+    const pieceMs = Math.min(leftMs, PIECE_MS);
+    timer = clock.after(pieceMs, () => {
+      const now = clock.now();
+      const stillMs = Math.min(leftMs - pieceMs, onPiece?.(now, from + pieceMs) ?? Infinity);
+      const lastMs = graceMs(now - from - pieceMs);
+      if (stillMs > 0) next(stillMs, now);
+      else if (lastMs > 0) timer = clock.after(lastMs, wake);
+      else wake();
+    });
   };
+  next(limitMs, clock.now());
+  return { cancel: () => timer.cancel() };
 }
 
 /** The number of stalls that are remembered: a busy start rarely has more (our choice). */
@@ -91,7 +71,9 @@ export class Stalls {
   totalMs = 0;
   readonly #last: { readonly endedAt: number; readonly ms: number }[] = [];
 
-  add(endedAt: number, ms: number): void {
+  /** Records a timer that fired at `endedAt`. Timers that are late together count once. */
+  add(endedAt: number, dueAt: number): void {
+    const ms = endedAt - Math.max(dueAt + STALL_MS, this.#last.at(-1)?.endedAt ?? -Infinity);
     if (ms <= 0) return;
     this.totalMs += ms;
     this.#last.push({ endedAt, ms });

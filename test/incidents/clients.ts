@@ -18,8 +18,11 @@ export interface Client {
 }
 
 /** The primary's URL comes first. */
-export const CLIENTS = { pg: overPg, holdfast: overHoldfast };
-export type ClientName = keyof typeof CLIENTS;
+export const CLIENTS: Record<ClientName, (urls: readonly string[]) => Client> = {
+  pg: overPg,
+  holdfast: overHoldfast,
+};
+export type ClientName = "pg" | "holdfast";
 
 function overHoldfast(urls: readonly string[]): Client {
   const db = connect(urls);

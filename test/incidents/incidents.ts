@@ -13,7 +13,7 @@ export interface Incident {
   play(run: Run): Promise<void>;
 }
 
-export const INCIDENTS = {
+export const INCIDENTS: Readonly<Record<string, Incident>> = {
   "overload": { title: "Three times the pool's capacity, for 2 minutes", play: overload },
   "slow-logins": { title: "Logins take 3 s", play: slowLogins },
   "killed-read": { title: "A read is killed for memory", replicas: 2, play: killedRead },
@@ -23,7 +23,7 @@ export const INCIDENTS = {
   "stall": { title: "The server stalls for 3 s, then for 5 s", play: stall },
   "lock": { title: "A migration locks a table for 40 s", play: migrationLock },
   "slow-queries": { title: "A storm of slow queries, for 30 s", play: slowQueries },
-} satisfies Record<string, Incident>;
+};
 
 /** In turn: a write to a table, a read of it, and two reads of another table. */
 function mixed(client: Client): Work {

@@ -10,7 +10,7 @@ import { type Incident, INCIDENTS } from "./incidents.ts";
 import { faultsOf, type Figures } from "./judge.ts";
 import { Run } from "./run.ts";
 
-const NAMES = Object.keys(INCIDENTS) as (keyof typeof INCIDENTS)[];
+const NAMES = Object.keys(INCIDENTS);
 
 const HELP = `Usage: npm run test:incidents -- [options]
 
@@ -39,7 +39,7 @@ function readOptions(): { incidents: readonly Incident[]; update: boolean } {
     if (update && incident) {
       throw new Error("--update writes the whole table: leave out --incident");
     }
-    const incidents = chosen("incident", incident, NAMES).map((name) => INCIDENTS[name]);
+    const incidents = chosen("incident", incident, NAMES).flatMap((name) => INCIDENTS[name] ?? []);
     if (!help) return { incidents, update };
     console.log(HELP);
     process.exit(0);

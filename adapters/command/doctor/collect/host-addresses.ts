@@ -5,12 +5,17 @@
  */
 
 import { lookup } from "node:dns/promises";
-import { withTimeout } from "./queries.ts";
+import { withTimeout } from "../../../../src/async/wait.ts";
+import { queryBound } from "./queries.ts";
 
 /** The host's IP addresses; empty for a Unix socket, or if the lookup fails or times out. Never rejects. */
 export async function addressesOf(host: string): Promise<readonly string[]> {
   if (host.startsWith("/")) return [];
-  const found = await withTimeout(lookup(host, { all: true }), () => {}).catch(() => []);
+  const found = await withTimeout(
+    lookup(host, { all: true }),
+    queryBound(),
+    (how) => new Error(how),
+  ).catch(() => []);
   return found.map(({ address }) => address);
 }
 

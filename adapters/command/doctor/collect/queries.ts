@@ -5,6 +5,8 @@
  */
 
 import { type Connection, Failure } from "../../../../mod.ts";
+import { type Bound, withTimeout } from "../../../../src/async/wait.ts";
+import { createWebClock } from "../../../runtimes/web-clock.ts";
 
 /** The timeout of each query. */
 export const QUERY_TIMEOUT_MS = 3_000;
@@ -24,30 +26,15 @@ export function scalarQueryOn(connection: Connection): ScalarQuery {
 
 /** Awaits an operation on the connection, and destroys the connection if the operation times out. */
 export function awaitOrDestroy<T>(connection: Connection, work: Promise<T>): Promise<T> {
-  return withTimeout(work, () => connection.destroy());
+  return withTimeout(work, queryBound(), () => {
+    connection.destroy();
+    const message = `no response within ${QUERY_TIMEOUT_MS / 1_000} s`;
+    return new Failure({ origin: "network", phase: "sent", message, connection: "broken" });
+  });
 }
 
-/** Awaits `work` for up to {@link QUERY_TIMEOUT_MS}, then calls `abort` and rejects. */
-export async function withTimeout<T>(work: Promise<T>, abort: () => void): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      abort();
-      reject(
-        new Failure({
-          origin: "network",
-          phase: "sent",
-          message: `no response within ${QUERY_TIMEOUT_MS / 1_000} s`,
-          connection: "broken",
-        }),
-      );
-    }, QUERY_TIMEOUT_MS);
-  });
-  try {
-    return await Promise.race([work, timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
+export function queryBound(): Bound {
+  return { clock: createWebClock(), limitMs: QUERY_TIMEOUT_MS, cancels: new Set() };
 }
 
 /**
