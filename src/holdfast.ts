@@ -4,6 +4,7 @@
  * @module
  */
 
+import { checkHealth, type HealthQuestion } from "./client/check-health.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import type { EventOf } from "./observability/event-bus.ts";
 import type { IsolationCommand, IsolationResult } from "./sharing/operator-isolation.ts";
@@ -306,6 +307,11 @@ export class Holdfast implements AsyncDisposable {
   tick(): Promise<TickResult> {
     if (this.#client.closed) return Promise.resolve({ nextInMs: Infinity });
     return inScope(this.#client, tick);
+  }
+
+  /** @internal For the HTTP API: renews old results of health checks. Resolves to whether a primary can serve a call. */
+  checkHealth(question: HealthQuestion, keep: (work: Promise<unknown>) => void): Promise<boolean> {
+    return checkHealth(this.#client, question, keep);
   }
 
   /** Adds an endpoint while the client runs. */

@@ -17,9 +17,10 @@ import {
 /** The body of `GET /stats`. The type is approximate: JSON omits `undefined` fields, and sends `Infinity` as `null`. */
 export type StatsResponse = Stats;
 
-/** Whether `status` exits with 0: there is a primary, and every endpoint is available. */
-export function isHealthy({ primary, total }: StatsResponse): boolean {
-  return primary !== undefined && total.available === total.endpoints;
+/** Whether `status` exits with 0: there is a primary, and every endpoint is available and replicates. */
+export function isHealthy({ primary, total, endpoints }: StatsResponse): boolean {
+  return primary !== undefined && total.available === total.endpoints &&
+    !endpoints.some((one) => one.replicationStopped);
 }
 
 /** A summary line, the firing alerts, and a table of the endpoints. */
@@ -80,10 +81,12 @@ function stateOf(endpoint: EndpointStats): { readonly label: string; readonly co
     return { label: endpoint.role, colour: "red" };
   }
   if (endpoint.circuit === "isolated") return { label: "isolated", colour: "yellow" };
+  if (endpoint.loginError !== undefined) return { label: "login failed", colour: "red" };
   if (endpoint.health === "down") return { label: "down", colour: "red" };
   if (endpoint.circuit === "open") return { label: "open", colour: "red" };
   if (endpoint.circuit === "halfOpen") return { label: "half-open", colour: "yellow" };
   if (endpoint.draining) return { label: "draining", colour: "yellow" };
+  if (endpoint.replicationStopped) return { label: "not replicating", colour: "yellow" };
   if (endpoint.ejected) return { label: "ejected", colour: "yellow" };
   if (endpoint.health === "suspect") return { label: "suspect", colour: "yellow" };
   return endpoint.share < 1

@@ -16,11 +16,13 @@ export interface StatusLabel {
 export function statusOf(endpoint: EndpointStats): StatusLabel {
   if (endpoint.draining) return { tone: "manual", label: "Draining" };
   if (endpoint.circuit === "isolated") return { tone: "manual", label: "Isolated" };
+  if (endpoint.loginError !== undefined) return { tone: "down", label: "Refusing logins" };
   if (endpoint.health === "down") return { tone: "down", label: "Down" };
   if (endpoint.role === "foreign") return { tone: "down", label: "Foreign" };
   if (endpoint.role === "outdated") return { tone: "warning", label: "Outdated" };
   if (endpoint.circuit === "open") return { tone: "down", label: "Unavailable" };
   if (endpoint.circuit === "halfOpen") return { tone: "warning", label: "Half-open" };
+  if (endpoint.replicationStopped) return { tone: "warning", label: "Not replicating" };
   if (endpoint.ejected) return { tone: "warning", label: "Ejected" };
   if (endpoint.health === "suspect") return { tone: "warning", label: "Suspect" };
   if (endpoint.share < 1) {

@@ -35,6 +35,13 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
   }
   const isServed = endpoints.some((endpoint) => endpoint.id === primary && isInRotation(endpoint));
   if (!isServed) {
+    const refusing = endpoints.filter(({ loginError }) => loginError !== undefined);
+    if (
+      refusing.some(({ id, role }) => primary === undefined ? role === "unknown" : id === primary)
+    ) {
+      const text = `Logins fail at ${list(refusing.map(({ id }) => id))}`;
+      return { tone: "down", text, impact: describeRouting(stats, "a login succeeds") };
+    }
     const text = primary === undefined
       ? "There is no primary"
       : `The primary, ${primary}, is unavailable`;
@@ -70,14 +77,19 @@ function phraseOf(label: string): string {
   return label.startsWith("Slow start") ? "in slow start" : label.toLowerCase();
 }
 
-function describeRouting({ endpoints, primary, buffer }: Stats): string {
+function describeRouting(
+  { endpoints, primary, buffer }: Stats,
+  until = "there is a primary",
+): string {
   const serving = endpoints.filter(isInRotation);
   const writes = serving.some((endpoint) => endpoint.id === primary)
     ? `Writes go to ${primary}`
     : buffer.phase === "buffering"
     ? `${count(buffer.waiting, "call")} waiting for a primary`
-    : "Writes fail until there is a primary";
-  const replicas = serving.filter((endpoint) => endpoint.id !== primary).map(({ id }) => id);
+    : `Writes fail until ${until}`;
+  const others = serving.filter((endpoint) => endpoint.id !== primary);
+  const current = others.filter((endpoint) => !endpoint.replicationStopped);
+  const replicas = (current.length > 0 ? current : others).map(({ id }) => id);
   const reads = replicas.length === 0
     ? "no replica serves reads"
     : `${list(replicas)} can serve reads`;

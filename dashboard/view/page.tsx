@@ -97,8 +97,6 @@ export function Page({ caller, api, onSignOut }: PageProps): JSX.Element {
   );
 }
 
-const DEBOUNCE_MS = 1_500;
-
 interface HeadlineProps {
   readonly state: DashboardState;
   readonly stats: Stats;
@@ -106,14 +104,7 @@ interface HeadlineProps {
 
 /** The status headline. Screen readers announce each change, so it changes only when the cluster's state does. */
 function Headline({ state: { failover, rules }, stats }: HeadlineProps): JSX.Element {
-  const summary = summarise(stats, failover);
-  const [settled, settle] = useState(summary);
-  useEffect(() => {
-    // An outage shows at once. Other changes are debounced, so that brief ones never show.
-    const timer = setTimeout(() => settle(summary), summary.tone === "down" ? 0 : DEBOUNCE_MS);
-    return () => clearTimeout(timer);
-  }, [summary.text, summary.impact]);
-  const { tone, text, impact } = settled;
+  const { tone, text, impact } = summarise(stats, failover);
   useEffect(() => {
     document.title = `${text} · holdfast`;
   }, [text]);

@@ -6,6 +6,7 @@
  * @module
  */
 
+import { compareLag, COMPARISON_MS } from "../health/replication-lag.ts";
 import { wait } from "../async/abortable-wait.ts";
 import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
 import { probe } from "../health/probe.ts";
@@ -137,10 +138,12 @@ class Measurements {
 
   /** When the endpoint counts as silent, by the rule for a read's own connect. */
   #silentAt(
-    { roleCheck, connector, connectMs, answeredAt }: HealthEndpoint,
+    { lagReading, roleCheck, connector, connectMs, answeredAt }: HealthEndpoint,
     hasPeer: boolean,
   ): number {
-    return Math.max(this.#since, roleCheck.stageAt) + patienceMs({
+    // It has answered, and the primary is being asked.
+    const comparedAt = (lagReading?.at ?? -Infinity) + COMPARISON_MS;
+    return Math.max(this.#since, roleCheck.stageAt, comparedAt) + patienceMs({
       on: "connect",
       hasPeer,
       isReported: false,
@@ -173,11 +176,15 @@ async function measure(
   const isFull = score || maxLagMs !== undefined;
   const before = endpoint.measuredAt;
   const found = await probe(scope, endpoint, isFull ? "full" : "quick");
+  // A check that ended with its request says nothing against the endpoint.
+  if (scope.over) return;
   if (!found.alive || found.report === undefined) {
     endpoint.measurementFailedAt = scope.runtime.clock.now();
     return;
   }
   // It may have joined a quick probe.
   const isWanted = score || found.report.role === "replica";
-  if (isFull && isWanted && endpoint.measuredAt === before) await probe(scope, endpoint, "full");
+  if (!isFull || !isWanted) return;
+  if (endpoint.measuredAt === before && !endpoint.lagReading) await probe(scope, endpoint, "full");
+  await compareLag(scope, endpoint, probe);
 }

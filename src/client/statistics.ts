@@ -4,6 +4,7 @@
  * @module
  */
 
+import { refusedLogin, saidOf } from "../health/unavailable-reason.ts";
 import { share } from "../health/rules/slow-start.ts";
 import { quantiles } from "../observability/rules/latency.ts";
 import { isAvailable } from "../observability/rules/alert-metrics.ts";
@@ -74,7 +75,12 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
   const { member, vitals } = endpoint;
   const { endpoint: declared, load } = member;
   const [p50Ms = 0, p95Ms = 0, p99Ms = 0] = quantiles([endpoint.latencySketch], QUANTILES, now);
-  const signs = scoreInput(endpoint, now);
+  const refused = refusedLogin(endpoint);
+  const { sqlState, networkCode } = saidOf(refused);
+  const code = sqlState ?? networkCode ?? refused?.kind;
+  // Only the server's words are shown: those of an application's password function may hold a secret.
+  const refusal = sqlState === undefined ? code : `${sqlState}, ${refused?.message}`;
+  const signs = { ...scoreInput(endpoint, now), refusal };
   const { windowMs } = client.settings.circuit;
   return {
     id: declared.host?.name ?? endpoint.id,
@@ -85,7 +91,11 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     circuit: signs.phase,
     score: score(signs),
     because: because(signs),
-    health: endpoint.health.state === "alive" && isSuspect(client, endpoint)
+    ...(code !== undefined && { loginError: code }),
+    ...(signs.hasStopped === true && { replicationStopped: true }),
+    health: refused !== undefined
+      ? "down"
+      : endpoint.health.state === "alive" && isSuspect(client, endpoint)
       ? "suspect"
       : endpoint.health.state,
     ejected: now < endpoint.ejectedUntil,

@@ -35,8 +35,12 @@ export interface EndpointStats {
    * the score is 0.
    */
   readonly because: readonly string[];
-  /** Whether the endpoint is alive, as far as is known. */
+  /** Whether the endpoint is alive, as far as is known. With a `loginError` it is `down`. */
   readonly health: HealthState;
+  /** The error code, such as `28P01` or `53300`, while logins are refused and no connection is open. */
+  readonly loginError?: string;
+  /** Present while a replica lacks changes and applies none. */
+  readonly replicationStopped?: boolean;
   /** Whether outlier detection has ejected the endpoint. */
   readonly ejected: boolean;
   /**
@@ -99,7 +103,7 @@ export interface EndpointStats {
 export interface TotalStats {
   /** The number of endpoints. */
   readonly endpoints: number;
-  /** Endpoints that have a closed circuit and are not ejected, being removed, `outdated` or `foreign`. */
+  /** Endpoints that have a closed circuit and no `loginError`, and are not ejected, being removed, `outdated` or `foreign`. */
   readonly available: number;
   /** Successful attempts since the start. */
   readonly answered: number;

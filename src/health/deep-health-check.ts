@@ -8,6 +8,7 @@
  * @module
  */
 
+import { settleLag } from "./replication-lag.ts";
 import type { Check } from "../model/event.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Connection, Inspection, Vitals } from "../ports/connector.ts";
@@ -35,15 +36,14 @@ export async function runDeepHealthCheck(
   const failedMeasurement = await readVitals(endpoint, connection, bound, known);
   const { lagMs, position } = endpoint.vitals;
   const { load } = endpoint.member;
-  endpoint.measuredAt = client.runtime.clock.now();
+  const at = client.runtime.clock.now();
   const isKept = isMonitored(client, endpoint) || endpoint.measurementAskedAt !== undefined;
+  endpoint.lagReading = undefined;
   if (known.role !== "replica" || !isKept) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
-  else if (failedMeasurement === undefined) {
-    load.lagMs = lagMs;
-    endpoint.shared.lagAt = client.runtime.clock.now();
-    endpoint.shared.ownLag = true;
-  }
+  else if (failedMeasurement === undefined) endpoint.lagReading = { report: known, lagMs, at };
+  if (endpoint.lagReading === undefined) endpoint.measuredAt = at;
+  else settleLag(client, endpoint);
   if (!isKept) {
     // The endpoint will not be measured again: the present values would count against it for ever.
     endpoint.vitals = position === undefined ? UNKNOWN : { position };

@@ -9,6 +9,7 @@
  * @module
  */
 
+import { compareLag } from "./replication-lag.ts";
 import { takesTurn } from "./hosts.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Check } from "../model/event.ts";
@@ -77,6 +78,7 @@ export function probe(
     : shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how));
   const shared = probing.finally(() => {
     probes.delete(endpoint);
+    if (how === "full" && endpoint.lagReading) scope.keep(compareLag(scope, endpoint, probe));
     endRoundIfHeard(scope, endpoint, probes);
   });
   probes.set(endpoint, shared);

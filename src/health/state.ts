@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { LagReading, ReplicationProgress } from "./rules/replication-lag.ts";
 import type { DeadlineTimers } from "../async/deadline-timers.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Check, VitalSign } from "../model/event.ts";
@@ -224,6 +225,9 @@ export interface HealthEndpoint extends TopologyEndpoint {
   vitals: Vitals;
   /** When it last answered a full probe. */
   measuredAt?: number;
+  /** A measurement of its lag that has yet to be compared with the primary (`replication-lag.ts`). */
+  lagReading?: LagReading | undefined;
+  replication?: ReplicationProgress;
   /** When a read last had it measured (`call/await-measurements.ts`). */
   measurementAskedAt?: number;
   /** When that last brought no report. */

@@ -29,6 +29,8 @@ export interface Load {
   replay?: { readonly dataAt: number; readonly since: number };
   /** @internal Until when it counts as having stopped replicating. */
   stoppedUntil?: number;
+  /** @internal Whether the only figure of its lag so far is the store's. */
+  isLagInherited?: boolean;
   /** The current weight of smooth weighted round robin (nginx). */
   credit: number;
   /** @internal Whether round robin has had it as a candidate. */

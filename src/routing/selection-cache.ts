@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasStopped } from "../health/rules/replication-lag.ts";
+import { mayHaveStopped } from "../health/rules/replication-lag.ts";
 import { stoppedLast } from "./rules/tiers.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { Member } from "../model/topology.ts";
@@ -87,7 +87,7 @@ function byLagAge(
 function byReplication(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
   const tiers = usualTiers(client, need);
   for (const { load } of client.topology.members) {
-    if (hasStopped(load, need.now)) return stoppedLast(tiers, need.now);
+    if (mayHaveStopped(load, need.now)) return stoppedLast(tiers, need.now);
   }
   return tiers;
 }

@@ -194,7 +194,7 @@ function applyLag(
 ): void {
   const { member, shared } = endpoint;
   if (lag !== undefined && lag.at > shared.lagAt && member.role === "replica") {
-    recordLag(member.load, lag.lagMs, lag.at);
+    recordLag(member.load, lag.lagMs, lag.at, true);
     shared.lagAt = lag.at;
     shared.ownLag = false;
     rescore(endpoint, client.runtime.clock.now());

@@ -61,12 +61,16 @@ describe("health state", () => {
     expect(told(s, "health").at(-1)).toBe("a suspect alive it answers again");
   });
 
-  test("a refusal at max_connections does not change the health state", async () => {
+  test("a refusal at max_connections shows in the statistics, and leaves the endpoint in use", async () => {
     const s = await watched();
     s.b.cut();
     s.b.otherConnections = s.b.maxConnections;
     await s.clock.advance(20_000);
-    expect(statsOf(s, "b")).toMatchObject({ health: "alive", circuit: "closed" });
+    expect(statsOf(s, "b")).toMatchObject({
+      health: "down",
+      loginError: "53300",
+      circuit: "closed",
+    });
     expect(told(s, "probe").filter((words) => words.startsWith("b false"))).toEqual([]);
     s.b.die();
     await s.clock.advance(5_000);

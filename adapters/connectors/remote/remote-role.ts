@@ -31,7 +31,8 @@ export class RemoteRole {
       throw invalidResponse("The response is not in holdfast's format");
     }
     const now = performance.now();
-    if (json.primary === true) this.#hadPrimaryAt = now;
+    // Calls still go to an API whose logins are refused, and get its error at once.
+    if (json.primary === true || "loginError" in json) this.#hadPrimaryAt = now;
     return { role: now - this.#hadPrimaryAt < FAILOVER_GRACE_MS ? "primary" : "replica" };
   }
 

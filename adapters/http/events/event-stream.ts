@@ -4,6 +4,7 @@
  * @module
  */
 
+import { freshStats } from "../fresh-health.ts";
 import { type SSEStreamingApi, streamSSE } from "hono/streaming";
 import type { HttpApi, RouteContext } from "../http-api.ts";
 import { statsText } from "../stats-text.ts";
@@ -41,7 +42,7 @@ export function openEventStream(
     // A separate timer renews the slot even while a write is blocked by a subscriber that does not read.
     const renewTimer = setInterval(() => slot.renew(Date.now()), RENEW_MS);
     try {
-      await sendEvents(api, stream, options);
+      await sendEvents(api, c, stream, options);
     } finally {
       clearInterval(renewTimer);
       slot.release();
@@ -51,6 +52,7 @@ export function openEventStream(
 
 async function sendEvents(
   { db, hub }: HttpApi,
+  c: RouteContext,
   stream: SSEStreamingApi,
   { after, statsMs = Infinity, until }: EventStreamOptions,
 ): Promise<void> {
@@ -64,7 +66,7 @@ async function sendEvents(
       last = id;
     }
     if (now >= statsAt) {
-      const stats = `{"at":${now},"stats":${statsText(db.stats())}}`;
+      const stats = `{"at":${now},"stats":${statsText(await freshStats(db, c))}}`;
       await stream.writeSSE({ event: "stats", data: stats });
       statsAt = now + statsMs;
     }

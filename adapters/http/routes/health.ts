@@ -14,13 +14,29 @@ const readySchema = z.object({
   primary: z.boolean(),
   available: z.int(),
   endpoints: z.int(),
+  reason: z.string().optional().openapi({ description: "Why it is not ready" }),
+  loginError: z.string().optional().openapi({ description: "The code of a refused login" }),
 }).openapi("Readiness");
+
+/** The route may be public, and the server's own message names the role, the database and the client's address. */
+const LOGIN_ERRORS: Readonly<Record<string, string>> = {
+  "28P01": "the password is wrong, or the role does not exist",
+  "28000": "the role does not exist or may not log in, or pg_hba.conf rejects it",
+  "3D000": "the database does not exist",
+  "42501": "the role may not connect to the database",
+  "53300": "there are too many connections",
+};
+
+function reasonOf(loginError: string | undefined): string {
+  if (loginError === undefined) return "No primary is available";
+  const why = LOGIN_ERRORS[loginError] ?? "check the credentials, TLS and the connection limits";
+  return `The login failed (${loginError}): ${why}`;
+}
 
 /** Adds `GET /health` and `GET /ready`. */
 export function addHealth(app: RouteApp, api: HttpApi): void {
   const { db, options } = api;
   const scope = options.health === "everybody" ? "nothing" : "stats";
-  let hasDiscovered = false;
   serve(app, api, {
     method: "get",
     path: "/health",
@@ -44,18 +60,22 @@ export function addHealth(app: RouteApp, api: HttpApi): void {
     },
     refusals: [503],
   }, async ({ c }) => {
-    // The first request queries each server's role, because the roles in the configuration may be wrong. After that,
-    // periodic health checks update the roles. Workers run no timers between requests, so in a Worker this route starts
-    // the health checks with `db.tick()`.
-    if (hasDiscovered) contextOf(c).ctx?.waitUntil(db.tick());
-    else await db.discover();
-    hasDiscovered = true;
+    const { ctx } = contextOf(c);
+    const canServe = await db.checkHealth("readiness", (work) => ctx?.waitUntil(work));
+    // Workers run no timers between requests.
+    ctx?.waitUntil(db.tick());
     const { endpoints, total } = db.stats();
-    const primary = endpoints.some(({ role, circuit, health }) =>
-      role === "primary" && circuit === "closed" && health !== "down"
+    const primaries = endpoints.filter(({ role }) => role === "primary");
+    const primary = canServe && primaries.length > 0;
+    const counts = { primary, available: total.available, endpoints: total.endpoints };
+    if (primary) return c.json({ status: "ready", ...counts });
+    const likely = primaries.length > 0
+      ? primaries
+      : endpoints.filter(({ role }) => role === "unknown");
+    const loginError = likely.find((one) => one.loginError)?.loginError;
+    return c.json(
+      { status: "not ready", ...counts, reason: reasonOf(loginError), loginError },
+      503,
     );
-    const { available } = total;
-    const status = primary ? "ready" : "not ready";
-    return c.json({ status, primary, available, endpoints: total.endpoints }, primary ? 200 : 503);
   });
 }

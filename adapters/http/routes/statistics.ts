@@ -4,6 +4,7 @@
  * @module
  */
 
+import { freshStats } from "../fresh-health.ts";
 import { z } from "@hono/zod-openapi";
 import { PROMETHEUS_TYPE, prometheusText } from "../../telemetry/prometheus/mod.ts";
 import { SCOPES } from "../access/scope.ts";
@@ -23,17 +24,24 @@ export function addStatistics(app: RouteApp, api: HttpApi): void {
     scope: "stats",
     summary: "All statistics",
     response: { description: "The result of db.stats(), with a timestamp", schema: statsSchema },
-  }, ({ c }) => {
-    const text = `{"at":${Date.now()},${statsText(db.stats()).slice(1)}`;
+  }, async ({ c }) => {
+    const stats = await freshStats(db, c);
+    const text = `{"at":${Date.now()},${statsText(stats).slice(1)}`;
     return c.body(text, 200, JSON_TYPE);
   });
-  serve(app, api, {
-    method: "get",
-    path: "/metrics",
-    scope: "stats",
-    summary: "The statistics as Prometheus metrics",
-    response: { description: "Prometheus text format 0.0.4", type: PROMETHEUS_TYPE },
-  }, ({ c }) => c.body(prometheusText(db.stats()), 200, { "Content-Type": PROMETHEUS_TYPE }));
+  serve(
+    app,
+    api,
+    {
+      method: "get",
+      path: "/metrics",
+      scope: "stats",
+      summary: "The statistics as Prometheus metrics",
+      response: { description: "Prometheus text format 0.0.4", type: PROMETHEUS_TYPE },
+    },
+    async ({ c }) =>
+      c.body(prometheusText(await freshStats(db, c)), 200, { "Content-Type": PROMETHEUS_TYPE }),
+  );
   serve(app, api, {
     method: "get",
     path: "/endpoints",
@@ -43,7 +51,7 @@ export function addStatistics(app: RouteApp, api: HttpApi): void {
       description: "All endpoints",
       schema: z.object({ endpoints: z.array(endpointStatsSchema) }),
     },
-  }, ({ c }) => c.json({ endpoints: db.stats().endpoints }));
+  }, async ({ c }) => c.json({ endpoints: (await freshStats(db, c)).endpoints }));
   serve(app, api, {
     method: "get",
     path: "/whoami",

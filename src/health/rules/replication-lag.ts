@@ -17,7 +17,7 @@ export const STOPPED_AFTER_MS = 5_000;
 /** Figures of a lag vary by less than this: MySQL counts in seconds. */
 export const PRECISION_MS = 1_000;
 
-/** A first figure has none to be compared with. This much is more than a recovery conflict causes (`max_standby_streaming_delay`). */
+/** More lag than a recovery conflict causes (`max_standby_streaming_delay`). */
 const FAR_BEHIND_MS = 30_000;
 
 /** Without a new figure a replica counts as stopped for this long: two checks of an idle client. */
@@ -71,13 +71,18 @@ export function committedAt({ report }: LagReading, source: LastRoleReport): num
  * Records a figure of this process or of another one. A replica has stopped if its lag grows as
  * fast as time passes.
  */
-export function recordLag(load: Load, lagMs: number | undefined, at: number): void {
-  const isFirst = load.lagMs === undefined;
+export function recordLag(
+  load: Load,
+  lagMs: number | undefined,
+  at: number,
+  isStored = false,
+): void {
+  load.isLagInherited = isStored && load.lagMs === undefined;
   load.lagMs = lagMs;
   if (lagMs === undefined) return;
   const dataAt = at - lagMs;
   if (load.replay === undefined || Math.abs(dataAt - load.replay.dataAt) > PRECISION_MS) {
-    load.replay = { dataAt, since: isFirst && lagMs > FAR_BEHIND_MS ? dataAt : at };
+    load.replay = { dataAt, since: at };
   }
   load.stoppedUntil = at - load.replay.since >= STOPPED_AFTER_MS ? at + STOPPED_VALID_MS : 0;
 }
@@ -85,4 +90,10 @@ export function recordLag(load: Load, lagMs: number | undefined, at: number): vo
 /** Whether the replica has stopped replicating. */
 export function hasStopped({ lagMs, stoppedUntil = 0 }: Load, now: number): boolean {
   return now < stoppedUntil && lagMs !== undefined;
+}
+
+/** Whether it may have: a new client has one figure, from its store, and none to compare it with. */
+export function mayHaveStopped(load: Load, now: number): boolean {
+  return hasStopped(load, now) ||
+    (load.isLagInherited === true && (load.lagMs ?? 0) > FAR_BEHIND_MS);
 }

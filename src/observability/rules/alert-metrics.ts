@@ -11,7 +11,7 @@ import { isBarred, type ObservedRole } from "../../model/role-event.ts";
 export interface AlertMetrics {
   /** Endpoints declared or added, including those that are being removed. */
   readonly totalEndpoints: number;
-  /** Endpoints that have a closed circuit and are not ejected, being removed, `outdated` or `foreign`. */
+  /** Endpoints that have a closed circuit and no `loginError`, and are not ejected, being removed, `outdated` or `foreign`. */
   readonly availableEndpoints: number;
   /** The share of available endpoints, 0 to 1; absent: there is no endpoint. */
   readonly availableRatio?: number;
@@ -32,6 +32,8 @@ export interface AlertMetrics {
   readonly lowestScore?: number;
   /** The longest replication lag when last measured; absent: none is known. */
   readonly highestLagMs?: number;
+  /** Replicas that have stopped replicating. */
+  readonly stoppedReplicas?: number;
   /** Connections open in this process. */
   readonly totalConnections: number;
   /** Callers waiting for a connection. */
@@ -63,6 +65,7 @@ const EVERY_NAME: Readonly<Record<AlertMetricName, true>> = {
   avgScore: true,
   lowestScore: true,
   highestLagMs: true,
+  stoppedReplicas: true,
   totalConnections: true,
   waitingCallers: true,
   runningCalls: true,
@@ -83,6 +86,7 @@ export interface Standing {
   readonly circuit: CircuitPhase;
   /** Out of use, because it did worse than its peers (outlier detection). */
   readonly ejected: boolean;
+  readonly loginError?: string;
 }
 
 /**
@@ -90,14 +94,15 @@ export interface Standing {
  * one that is down has that after each pause. So an endpoint counts again when its circuit has
  * closed.
  */
-export function isAvailable({ draining, role, circuit, ejected }: Standing): boolean {
-  return circuit === "closed" && !ejected && !draining && !isBarred(role);
+export function isAvailable({ draining, role, circuit, ejected, loginError }: Standing): boolean {
+  return circuit === "closed" && !ejected && !draining && !isBarred(role) && !loginError;
 }
 
 /** What the metrics need of an endpoint's statistics. */
 export interface Observed extends Standing {
   readonly score: number;
   readonly lagMs: number | undefined;
+  readonly replicationStopped?: boolean;
   /** Smoothed answer time; 0: none yet. */
   readonly latencyMs: number;
   /** Median of the last 10 to 20 seconds; 0: no answer in them. */
@@ -125,6 +130,7 @@ export function alertMetricsOf(
   const answering = available.filter((e) => e.p50Ms > 0);
   const calls = sum(endpoints.map((e) => e.window.calls));
   const lags = endpoints.map((e) => e.lagMs).filter((lagMs) => lagMs !== undefined);
+  const stoppedReplicas = endpoints.filter((e) => e.replicationStopped).length;
   const some = endpoints.length > 0;
   return {
     totalEndpoints: endpoints.length,
@@ -137,6 +143,7 @@ export function alertMetricsOf(
     ...(some ? { avgScore: mean(endpoints.map((e) => e.score)) } : {}),
     ...(some ? { lowestScore: Math.min(...endpoints.map((e) => e.score)) } : {}),
     ...(lags.length > 0 ? { highestLagMs: Math.max(...lags) } : {}),
+    stoppedReplicas,
     totalConnections: sum(endpoints.map((e) => e.pool.size)),
     waitingCallers: sum(endpoints.map((e) => e.pool.waiting)),
     runningCalls: running,

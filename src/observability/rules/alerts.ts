@@ -44,7 +44,7 @@ export const ALERT_DEFAULTS: Readonly<Required<Pick<AlertRule, "forMs" | "clearF
   ALERT_RULE_NUMBERS;
 
 /**
- * The default rules: the three of the availability guide, and three more. To add yours:
+ * The default rules: the three of the availability guide, and four more. To add yours:
  * `[...DEFAULT_ALERTS, mine]`.
  */
 export const DEFAULT_ALERTS: readonly AlertRule[] = [
@@ -95,6 +95,13 @@ export const DEFAULT_ALERTS: readonly AlertRule[] = [
     when: "above",
     threshold: 0,
     forMs: 0,
+  },
+  {
+    name: "replicationStopped",
+    says: "a replica has stopped replicating",
+    of: "stoppedReplicas",
+    when: "above",
+    threshold: 0,
   },
 ];
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasStopped } from "../../health/rules/replication-lag.ts";
+import { mayHaveStopped } from "../../health/rules/replication-lag.ts";
 import type { Tags } from "../../model/endpoint.ts";
 import type { Member } from "../../model/topology.ts";
 
@@ -63,7 +63,7 @@ export function stoppedLast(
   tiers: readonly (readonly Member[])[],
   now: number,
 ): readonly (readonly Member[])[] {
-  const isStopped = (m: Member): boolean => hasStopped(m.load, now);
+  const isStopped = (m: Member): boolean => mayHaveStopped(m.load, now);
   const end = 1 +
     tiers.findLastIndex((tier) => tier.some((m) => m.role === "replica" && !isStopped(m)));
   const first = tiers.slice(0, end);

@@ -48,6 +48,7 @@ describe("alertMetricsOf()", () => {
     const primary: Observed = { ...WELL, role: "primary", latencyMs: 40 };
     const failing: Observed = { ...OUT, window: { calls: 10, failures: 6 } };
     expect(read(primary, WELL, { ...failing, pool: { size: 0, waiting: 5 } })).toEqual({
+      stoppedReplicas: 0,
       totalEndpoints: 3,
       availableEndpoints: 2,
       availableRatio: 2 / 3,

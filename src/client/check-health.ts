@@ -1,0 +1,95 @@
+/**
+ * Health checks on request. A new or idle client knows nothing recent about its endpoints, and
+ * would report them as healthy.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import { awaitContest } from "../failover/waiting/find-primary.ts";
+import { runDueProbes } from "../health/monitor.ts";
+import { probe } from "../health/probe.ts";
+import { blockingError } from "../health/unavailable-reason.ts";
+import { startBackgroundTasks } from "./background-tasks.ts";
+import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
+import { inCallerScope } from "./open-scope.ts";
+
+/** Readiness rests on a result of at most this age: the shortest period of a Kubernetes probe. */
+const READY_MS = 1_000;
+/** How long a slow check is waited for if a recent result exists: `remote()` gives its own check 500 ms. */
+const PATIENCE_MS = 300;
+/** A result is recent for two checks at the default interval, with their jitter. */
+const RECENT_MS = 22_000;
+
+/** What the result is for. */
+export type HealthQuestion = "readiness" | "statistics";
+
+/**
+ * Checks the endpoints whose last result is too old. Resolves to whether a primary can serve a call.
+ * `keep` gets the checks, which may go on after that.
+ */
+export async function checkHealth(
+  client: ClientState,
+  question: HealthQuestion,
+  keep: (work: Promise<unknown>) => void,
+): Promise<boolean> {
+  const all = [...client.endpoints.values()];
+  const due = all.filter((one) => ageMs(client, one) > maxAgeMs(client, one, question));
+  if (due.length > 0 && !client.closed) {
+    startBackgroundTasks(client);
+    await new Promise((resolve, reject) => {
+      keep(inCallerScope(client, (scope) => check(scope, due, resolve)).catch(reject));
+    });
+  }
+  return !client.closed && all.some(canServeWrites);
+}
+
+async function check(
+  scope: IoScope,
+  due: readonly EndpointState[],
+  answer: (value: unknown) => void,
+): Promise<void> {
+  const { client } = scope;
+  const isKnown = [...client.endpoints.values()].some((one) =>
+    mayBePrimary(one) && ageMs(client, one) < RECENT_MS
+  );
+  let resolve: (contest: unknown) => void;
+  const found = new Promise((settle) => resolve = settle);
+  const probing = Promise.all(due.map(async (one) => {
+    // The monitor joins this check, and moves the circuit by it.
+    one.probes.requestedAt = client.runtime.clock.now();
+    await probe(scope, one, "full");
+    if (canServeWrites(one)) resolve(awaitContest(scope));
+  }));
+  const checks = Promise.all([probing, runDueProbes(scope)]);
+  if (!isKnown) await Promise.race([found, checks]);
+  answer(await wait(scope, undefined, PATIENCE_MS, checks));
+  await checks;
+}
+
+function ageMs({ runtime }: ClientState, { answeredAt, roleCheck }: EndpointState): number {
+  return runtime.clock.now() - Math.max(answeredAt, roleCheck.checkedAt);
+}
+
+function maxAgeMs(client: ClientState, endpoint: EndpointState, question: HealthQuestion): number {
+  const { connector, lastError, member } = endpoint;
+  const isForReadiness = question === "readiness";
+  // Declared roles may be wrong, and calls do not always show that.
+  if (isForReadiness && endpoint.roleCheck.checkedAt === -Infinity) return -1;
+  // A database that scales to zero is left asleep.
+  if (connector.scalesToZero === true && !(isForReadiness && lastError)) return Infinity;
+  if (isForReadiness && mayBePrimary(endpoint)) return READY_MS;
+  if (member.draining || client.sharedMonitoring?.isMonitoredElsewhere(endpoint)) return Infinity;
+  // Longer than an interval with its jitter, so that the periodic checks come first.
+  return 1.2 * client.settings.probe.intervalMs || Infinity;
+}
+
+function mayBePrimary({ member: { role } }: EndpointState): boolean {
+  return role === "primary" || role === "unknown";
+}
+
+function canServeWrites(endpoint: EndpointState): boolean {
+  const { member, circuit, health } = endpoint;
+  return member.role === "primary" && circuit.phase === "closed" && health.state !== "down" &&
+    blockingError(endpoint) === undefined;
+}

@@ -1,0 +1,184 @@
+/**
+ * Turns a replica's reading into its replication lag (`rules/replication-lag.ts`), and asks the
+ * servers for what that needs.
+ *
+ * @module
+ */
+
+import { wait } from "../async/abortable-wait.ts";
+import { isBarred } from "../model/role-event.ts";
+import type { LastRoleReport } from "../model/topology.ts";
+import { rescore } from "./circuit-breaker.ts";
+import { emitWarnings } from "./health-warnings.ts";
+import { isMonitored } from "./is-monitored.ts";
+import {
+  committedAt,
+  isBehind,
+  type LagReading,
+  needsNoComparison,
+  positionOf,
+  PRECISION_MS,
+  recordLag,
+  STOPPED_AFTER_MS,
+  TRANSIT_MS,
+} from "./rules/replication-lag.ts";
+import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
+import { saidOf } from "./unavailable-reason.ts";
+
+/** How long the primary's position is waited for: the default of `probe.timeoutMs`. */
+const PRIMARY_MS = 1_000;
+
+/** How long a comparison takes at most, if the replica answers. */
+export const COMPARISON_MS: number = PRIMARY_MS + 2 * TRANSIT_MS;
+
+/** A replica that was current this shortly before its primary stopped has all there is: three checks by default. */
+const LAST_CHECK_MS = 30_000;
+
+type Probe = (scope: HealthScope, endpoint: HealthEndpoint, depth?: "full") => Promise<unknown>;
+
+/** Settles an open reading: asks the primary, and the replica again if WAL may have been in transit. Never rejects. */
+export async function compareLag(
+  scope: HealthScope,
+  endpoint: HealthEndpoint,
+  probe: Probe,
+): Promise<void> {
+  const { client } = scope;
+  if (settleLag(client, endpoint)) return;
+  if (endpoint.replication?.lacks === undefined) {
+    const asking = Promise.all(primariesToAsk(client, endpoint).map((one) => probe(scope, one)));
+    scope.keep(asking);
+    await wait(scope, undefined, PRIMARY_MS, asking);
+    if (scope.over || settleLag(client, endpoint, "primary")) return;
+  }
+  await wait(scope, undefined, TRANSIT_MS);
+  if (scope.over || endpoint.lagReading === undefined) return;
+  await probe(scope, endpoint, "full");
+  if (!scope.over) settleLag(client, endpoint, "both");
+}
+
+/** Records the lag, unless a server has to be asked first. Returns whether no reading is open any more. */
+export function settleLag(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  asked?: "primary" | "both",
+): boolean {
+  const { lagReading: reading, member: { load, role }, shared, probes } = endpoint;
+  if (reading === undefined) return true;
+  const lagMs = judge(client, endpoint, reading, asked);
+  if (lagMs === "open") {
+    if (reading.lagMs !== 0 || load.lagMs || endpoint.replication?.lacks || isLagNeeded(client)) {
+      return false;
+    }
+    // The primary's next check shows a stall. The figure keeps its age, so that no read relies on it.
+    endpoint.lagReading = undefined;
+    load.lagMs ??= 0;
+    return true;
+  }
+  const now = client.runtime.clock.now();
+  endpoint.lagReading = undefined;
+  endpoint.measuredAt = now;
+  // It was promoted meanwhile.
+  if (role === "primary" && asked !== undefined) return true;
+  // The next figure shows whether it has stopped.
+  const hasBegun = (lagMs ?? 0) > PRECISION_MS && (load.lagMs ?? 0) <= PRECISION_MS;
+  if (hasBegun && isMonitored(client, endpoint)) {
+    probes.requestedAt = Math.min(probes.requestedAt, now + STOPPED_AFTER_MS);
+  }
+  recordLag(load, lagMs, reading.at);
+  shared.lagAt = reading.at;
+  shared.ownLag = true;
+  rescore(endpoint, now);
+  emitWarnings(client, endpoint);
+  return true;
+}
+
+/** Whether the figure is worth a question to the primary: an idle client would log in for it. */
+function isLagNeeded(
+  { endpoints, running, runtime, settings, sharedMonitoring }: HealthClient,
+): boolean {
+  const since = runtime.clock.now() -
+    Math.min(settings.probe.intervalMs, settings.pool.idleTimeoutMs);
+  return running > 0 || sharedMonitoring !== undefined ||
+    [...endpoints.values()].some(({ wantedAt }) => wantedAt > since);
+}
+
+function judge(
+  client: HealthClient,
+  endpoint: HealthEndpoint,
+  reading: LagReading,
+  asked: "primary" | "both" | undefined,
+): number | undefined | "open" {
+  const { at, lagMs, report: { server, receiving } } = reading;
+  const { epoch } = client.topology;
+  let known = endpoint.replication;
+  if (known?.epoch !== epoch || known.server !== server) {
+    known = endpoint.replication = { epoch, server, currentAt: -Infinity };
+  }
+  if (known.lacks !== undefined && !isBehind(reading, known.lacks)) {
+    known.currentAt = known.lacks.at;
+    known.lacks = undefined;
+    if (at - known.currentAt < COMPARISON_MS) return lagMs;
+  }
+  const recentMs = Math.min(PRECISION_MS, (client.settings.probe.intervalMs || PRECISION_MS) / 2);
+  if (needsNoComparison(reading, recentMs) || isBarred(endpoint.member.role)) {
+    known.currentAt = at - (lagMs ?? Infinity);
+    return lagMs;
+  }
+  const sources = sourcesOf(client, endpoint, reading);
+  const primary = sources.find((one) => one.report.role === "primary");
+  const stoppedAt = primaryStoppedAt(client);
+  const lacks = known.lacks ??= sources.find((one) => isBehind(reading, one));
+  if (lacks !== undefined) {
+    if (at - lacks.at < TRANSIT_MS && receiving !== false && asked !== "both") return "open";
+    const dataAt = Math.max(known.currentAt, committedAt(reading, lacks));
+    return Math.max(0, Math.min(at, stoppedAt) - dataAt);
+  }
+  known.currentAt = Math.max(known.currentAt, primary?.at ?? -Infinity);
+  if (primary !== undefined && at - primary.at < recentMs) {
+    return positionOf(primary) === positionOf(reading) ? 0 : lagMs;
+  }
+  if (asked === undefined && primariesToAsk(client, endpoint).length > 0) return "open";
+  return stoppedAt - known.currentAt < LAST_CHECK_MS ? 0 : lagMs;
+}
+
+/** The last reports of the other servers of the replica's database. */
+function sourcesOf(
+  { topology }: HealthClient,
+  { member }: HealthEndpoint,
+  { report }: LagReading,
+): LastRoleReport[] {
+  const all = topology.members.flatMap((one) =>
+    one !== member && one.said?.report.role === one.role && one.said.report.system === report.system
+      ? [one.said]
+      : []
+  );
+  // Beside a primary that answers, a replica that is further on may have another history.
+  const isLed = topology.members.some((one) => one.role === "primary" && one.said && !one.absence);
+  return all.filter((one) => !isLed || one.report.role === "primary");
+}
+
+/** Those that may be the primary. One that is in trouble or asleep is left alone. */
+function primariesToAsk(client: HealthClient, replica: HealthEndpoint): HealthEndpoint[] {
+  const others = [...client.endpoints.values()].filter((one) => one !== replica);
+  const role = others.some(({ member }) => member.role === "primary") ? "primary" : "unknown";
+  return others.filter(({ member, lastError, circuit, connector }) =>
+    member.role === role && lastError === undefined && circuit.phase === "closed" &&
+    connector.scalesToZero !== true && !(member.said && member.said.report.position === undefined)
+  );
+}
+
+/** Since when the primary is known not to run. One that is only silent may still take the writes of others. */
+function primaryStoppedAt({ endpoints }: HealthClient): number {
+  for (const { member, lastError, health, healthSince } of endpoints.values()) {
+    const { networkCode, sqlState } = saidOf(lastError);
+    const isOff = networkCode === "ECONNREFUSED" || sqlState === "57P03";
+    if (member.role !== "primary" || health.state === "alive" || !isOff) continue;
+    const isFollowed = [...endpoints.values()].some(({ member: { said } }) =>
+      said?.report.receiving === true && (said.report.reportedAt ?? NaN) -
+            (said.report.replicatedAt ?? NaN) < said.at - healthSince
+    );
+    // A commit since then shows that only the way from here is closed.
+    if (!isFollowed) return healthSince;
+  }
+  return Infinity;
+}
