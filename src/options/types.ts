@@ -183,8 +183,7 @@ export interface PoolOptions {
    */
   readonly acquireTimeoutMs?: number;
   /**
-   * How long a connection may be idle before it is closed (pg-pool); 0: as long as the client is in use. One
-   * connection stays for health checks.
+   * How long a connection may be idle before it is closed (pg-pool); 0: as long as the client is in use.
    * @default {10_000}
    * @range {0 to 2_147_483_647} ms
    */

@@ -39,16 +39,6 @@ const ASSIGN_XID = [
 const NO_WRITES = ["25006", "54000", "53100"];
 
 /**
- * The query lists for the test transaction, tried in order until the server supports a list. A server that supports
- * neither query counts as writable.
- */
-const TEST_QUERIES: readonly (readonly string[])[] = [
-  ...ASSIGN_XID.map((query) => [READ_WRITE_QUERY, query]),
-  [READ_WRITE_QUERY],
-  [],
-];
-
-/**
  * Returns whether the server accepts writes, by running a test transaction and rolling it back. Rejects with a
  * `Failure` on a transient error.
  */
@@ -66,7 +56,9 @@ export async function checkWrites(
   if (transactionBlocks.areRefused) {
     return (await refusals.row(connection.runQuery, READ_WRITE_QUERY))?.[0] !== "false";
   }
-  for (const queries of TEST_QUERIES) {
+  const assignXid = ASSIGN_XID.filter((text) => refusals.allows(text)).slice(0, 1);
+  // The lists are tried until the server supports one. A server that supports neither query counts as writable.
+  for (const queries of [[READ_WRITE_QUERY, ...assignXid], [READ_WRITE_QUERY], []]) {
     const text = ["begin", ...queries].join("; ");
     const work = (): Promise<boolean> => runTestTransaction(connection, transactionBlocks, queries);
     const writable = await refusals.attempt(connection.runQuery, text, work);

@@ -35,7 +35,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "pool.acquireTimeoutMs":
     "How long a call waits for a connection before it tries another endpoint. Unless you set this, a call waits until its deadline if there is no other endpoint or the queue moves fast enough.",
   "pool.idleTimeoutMs":
-    "How long a connection may be idle before it is closed (pg-pool); 0: as long as the client is in use. One connection stays for health checks.",
+    "How long a connection may be idle before it is closed (pg-pool); 0: as long as the client is in use.",
   "pool.maxLifetimeMs":
     "A connection is replaced at an age between half of this time and all of it (postgres.js); 0: never.",
   "pool.validateAfterIdleMs":

@@ -53,7 +53,7 @@ function server(
 const ABLE = ["as able", one("true")] as const;
 
 describe("rehearse()", () => {
-  test("rehearse() requests a transaction id on a writable server, then rolls back", async () => {
+  test("rehearse() tests a writable server for wraparound, then rolls back", async () => {
     const { account, asked } = server([ABLE]);
     expect(await account.rehearse()).toEqual({ writable: true });
     expect(asked.map((text) => /begin|able|txid|rollback/.exec(text)?.[0])).toEqual([
