@@ -16,6 +16,8 @@ import { toError } from "./to-error.ts";
 import { remainingMs } from "./operation.ts";
 import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { lastingCause } from "../outcomes/lasting.ts";
+import { saidBy } from "../outcomes/error-details.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
 const MAX_REROUTES = 3;
@@ -48,7 +50,9 @@ export function decideRetry(
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
     return { action: "fail", because: "an earlier attempt may have run" };
   }
+  const isLasting = lastingCause(saidBy(failed.failure, [])) !== undefined;
   const decision = decide({
+    isLasting,
     outcome,
     attempt: operation.attempts - operation.reroutes - operation.waits,
     maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
@@ -64,7 +68,7 @@ export function decideRetry(
   const because = isLast ? decision.because : "no primary was found";
   // To wait for the primary would hold up the calls that have credentials.
   const isOfCaller = outcome.scope === "client" && failed.failure?.code === CREDENTIALS_FAILED;
-  const until = isElsewhere || isOfCaller
+  const until = isElsewhere || isOfCaller || isLasting
     ? undefined
     : client.hooks.afterFailure(client, operation, {
       ...failed,

@@ -184,6 +184,10 @@ export interface WaitQueue {
   readonly overtaking: { lastSeen: Promise<unknown> | undefined; isUnderWay: boolean };
   /** When the last round of probes began. */
   roundAt: number;
+  /** The rounds' backoff for each endpoint that is full. */
+  fullProbes?: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
+  /** When a call last began to wait that had made no attempt. */
+  untriedAt?: number;
   nextRoundTimer: Timer | undefined;
   readonly counts: WaitQueueCounts;
 }

@@ -57,7 +57,7 @@ function byOrigin(failure: Failure, dialect: Dialect): Outcome {
  * PostgreSQL's `too_many_connections` (for the server, a role or a database), and MySQL's codes for the server
  * and for a user.
  */
-const FULL_CODES: ReadonlySet<string> = new Set(["53300", "1040", "1203"]);
+const FULL_CODES: ReadonlySet<string> = new Set(["53300", "1040", "1203", "1226"]);
 
 /**
  * Whether the server refused a login because all its connections are in use. It is healthy, and has room again

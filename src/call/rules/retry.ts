@@ -25,6 +25,8 @@ export interface Situation {
   readonly delayMs: number;
   /** Whether the retry budget has something left. */
   readonly budget: boolean;
+  /** The same server would refuse the statement again (`outcomes/lasting.ts`). */
+  readonly isLasting?: boolean;
 }
 
 /** What comes next. */
@@ -47,6 +49,7 @@ const ELSEWHERE: Decision = { action: "retry", where: "elsewhere", delayMs: 0 };
  * - An endpoint not tried yet comes first and at once. Those already tried come after a delay: the retry strategy's, or
  *   `retryAfterMs` of the server if that is longer.
  * - An endpoint that is another holdfast (`remote`) has made its own retries: it is not tried again.
+ * - After a lasting error one other endpoint is tried: if that refuses too, the statement is the likely cause.
  * - No attempt begins at or after the deadline, beyond `maxAttempts`, or without retry budget. A reroute is not a retry:
  *   it adds no load to an overloaded endpoint, and uses up neither attempts nor budget.
  */
@@ -62,6 +65,9 @@ export function decide(situation: Situation): Decision {
   // `!(… > 0)` and not `<= 0`: NaN has to fail as well.
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
   if (reach === "primary") return REROUTE;
+  if (situation.isLasting === true && (!situation.elsewhere || situation.attempt > 1)) {
+    return fail("it would meet the same error");
+  }
   if (situation.attempt >= situation.maxAttempts) return fail("all attempts are used up");
   if (!situation.budget) return fail("the retry budget is empty");
   if (situation.elsewhere) return ELSEWHERE;

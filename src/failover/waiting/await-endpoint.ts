@@ -51,6 +51,7 @@ export function awaitEndpoint(
     needsPrimary && buffer.phase === "buffering" ? endsAt(buffer, limits) : Infinity,
   );
   if (!(operation.now < until) || (client.closed && policy.failsWith === "cause")) return undefined;
+  if (operation.attempts === 0) waitQueue.untriedAt = operation.now;
   const call = joinQueue(client, operation, how, until);
   if (call !== undefined) return waitInQueue(client, call, cause);
   if (policy.failsWith === "cause") return undefined;

@@ -26,6 +26,11 @@ import { admitWaiting, applyBufferingEvent, releaseSlowTickets } from "./wait-qu
 import type { FailoverClient, FailoverEndpoint, FailoverScope, WaitingCall } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
 import { outagePauseMs, ROUND_MS } from "../../health/rules/probe-schedule.ts";
+import { backoffMs } from "../../time/backoff.ts";
+import { answeredAt } from "../../topology/split-brain.ts";
+
+/** Each refused login costs a full server a process and a line in its log. Room is still found within a second (our choice). */
+const FULL_PAUSES = { firstMs: ROUND_MS, maxMs: 1_000 };
 
 /** Begins the search for the primary at once. Without background timers the waiting calls search instead. */
 export function startSearch(client: FailoverClient): void {
@@ -131,6 +136,7 @@ function round(scope: FailoverScope, now: number): void {
   // A failover in this process queries all servers itself.
   if (client.runningFailover !== undefined) return;
   for (const endpoint of endpointsToProbe(scope, now)) {
+    if (!takesProbe(scope, endpoint, now)) continue;
     const heard = (found: ProbeResult): void => {
       if (found.alive && found.report !== undefined) admitNews(client, endpoint);
     };
@@ -139,6 +145,26 @@ function round(scope: FailoverScope, now: number): void {
     const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
     if (overtaking !== undefined) scope.keep(overtaking.then(heard));
   }
+}
+
+/** Counts a probe, unless the endpoint is full and its pause is not over. A new call shortens the pause. */
+function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number): boolean {
+  const { waitQueue, runtime } = scope.client;
+  if (endpoint.lastError?.kind !== "overloaded" || scope.poolOf(endpoint).hasIdle) return true;
+  waitQueue.fullProbes ??= new WeakMap();
+  const { fullProbes, untriedAt = -Infinity } = waitQueue;
+  const last = fullProbes.get(endpoint);
+  let count = 1;
+  if (last !== undefined && answeredAt(endpoint) < last.askedAt) {
+    const pauseMs = untriedAt >= last.askedAt
+      ? Math.min(last.pauseMs, 1.5 * ROUND_MS)
+      : last.pauseMs;
+    if (now < last.askedAt + pauseMs) return false;
+    count += last.count;
+  }
+  const pauseMs = backoffMs(count, runtime.random(), FULL_PAUSES);
+  fullProbes.set(endpoint, { count, askedAt: now, pauseMs });
+  return true;
 }
 
 function endpointsToProbe({ client, pending }: FailoverScope, now: number): FailoverEndpoint[] {
@@ -150,9 +176,11 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
     (isWaitedFor || endpoint.connector.scalesToZero !== true)
   );
   if (searchingSince === undefined || availablePrimary(client) !== undefined) {
+    // A full primary is asked rarely, so its successor has to show a failover.
+    const mayBeReplaced = all.some((one) => isKnownPrimary(one) && !hasAnswered(client, one));
     return all.filter((endpoint) =>
       others.size > 0 && !pending.probes.has(endpoint) &&
-      (endpoint.circuit.phase !== "closed" || !hasAnswered(client, endpoint) ||
+      (mayBeReplaced || endpoint.circuit.phase !== "closed" || !hasAnswered(client, endpoint) ||
         isRejoining(endpoint, now))
     );
   }
