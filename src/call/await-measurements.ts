@@ -138,7 +138,7 @@ class Measurements {
 
   /** When the endpoint counts as silent, by the rule for a read's own connect. */
   #silentAt(
-    { lagReading, roleCheck, connector, connectMs, answeredAt }: HealthEndpoint,
+    { lagReading, roleCheck, connector, pool, answeredAt }: HealthEndpoint,
     hasPeer: boolean,
   ): number {
     // It has answered, and the primary is being asked.
@@ -148,7 +148,7 @@ class Measurements {
       hasPeer,
       isReported: false,
       isWholeConnect: roleCheck.stage === "loggingIn" || connector.transport === "http",
-      usualMs: connectMs ?? (this.#servableAt ?? this.#since) - this.#since,
+      usualMs: pool.counts.connectMs ?? (this.#servableAt ?? this.#since) - this.#since,
       unusedMs: connector.scalesToZero === true ? this.#since - answeredAt : 0,
     });
   }

@@ -193,18 +193,15 @@ export interface HealthEndpoint extends TopologyEndpoint {
   lacksCredentials?: boolean;
   readonly window: CallWindow;
   readonly latencySketch: LatencySketch;
-  /** Its 95th percentile, for hedged reads. */
-  readonly tailLatency: TailLatency;
+  /** The number of its answers when a hedged read last overtook it. */
+  answeredWhenOvertaken: number;
   /** The number of attempts that were answered, and of those that failed for any reason. */
   answered: number;
   failed: number;
-  /**
-   * How long connects take, with slow ones remembered for a while; `undefined`: none has ever
-   * succeeded.
-   */
-  connectMs: number | undefined;
-  /** When a probe last forgot `connectMs`, and its value then. */
-  forgottenConnectTime: { readonly at: number; readonly connectMs: number } | undefined;
+  /** From when a slow connect may be measured again (`connect-time.ts`). */
+  measuresConnectAt: number;
+  /** Since when its probes fail although its server may be running (`stall.ts`). */
+  stalledSince: number | undefined;
   lastFailure: OutcomeKind | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
   unavailableReason: LastError | undefined;
@@ -262,17 +259,6 @@ export interface HealthEndpoint extends TopologyEndpoint {
   lastToldRole: Role | undefined;
   readonly probes: ProbeHistory;
   readonly shared: ProbeTimes;
-}
-
-/**
- * The 95th percentile of an endpoint's answer times, as last read. Plain numbers, written in place.
- */
-export interface TailLatency {
-  p95Ms: number;
-  /** When it was read from the sketch. */
-  readAt: number;
-  /** The number of answers when the endpoint was last overtaken by a hedged read. */
-  answered: number;
 }
 
 /** What this process knows of an endpoint's probes, and reports to others. */
