@@ -60,6 +60,7 @@ export interface OutlierSettings extends OutlierOptions {
 export interface HealthSettings extends TopologySettings {
   readonly readPreference: ReadPreference;
   readonly circuit: CircuitOptions;
+  readonly buffer: { readonly waitsForRecovery: boolean };
   readonly probe: ProbeSettings;
   readonly outlier: OutlierSettings;
   readonly recovery: LadderOptions & TopologySettings["recovery"];

@@ -4,6 +4,8 @@ import { describe, expect, test } from "vitest";
 import { silentFailure } from "../../adapters/connectors/scripted/condition.ts";
 import type { ScriptedConnector } from "../../adapters/connectors/scripted/mod.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
+import { RequestPlatform } from "../request-platform.ts";
+import { all, requests, requestStage } from "../stage/request.ts";
 import { soloStage, stage, told } from "../stage/mod.ts";
 
 const DEFAULTS = { probe: {} };
@@ -81,6 +83,19 @@ describe.each([["one endpoint", soloStage], ["three endpoints", stage]])("%s", (
     });
   });
 
+  test.each([40_000, 90_000, 300_000])(
+    "calls succeed right after a stall of %i ms",
+    async (stallMs) => {
+      const { db, clock, server } = await used();
+      server.frozenUntil = clock.now() + stallMs;
+      while (clock.now() <= server.frozenUntil) {
+        db.execute(INSERT).catch(() => {});
+        await clock.advance(250);
+      }
+      expect((await clock.runUntil(db.execute(INSERT))).elapsedMs).toBeLessThan(20);
+    },
+  );
+
   test("a listener keeps its connection through a stall", async () => {
     const { db, clock, server, runs } = await used();
     await clock.runUntil(db.listen("jobs", () => {}));
@@ -89,17 +104,20 @@ describe.each([["one endpoint", soloStage], ["three endpoints", stage]])("%s", (
     expect(runs('listen "jobs"')).toBe(1);
   });
 
-  test.each(["slow", "hanging", "refused"])("%s logins end no read, and a call takes its connection", async (how) => {
-    const { db, a, clock, server, runs } = await used();
-    if (how === "refused") a.condition = "refusing";
-    else server.loginMs = how === "slow" ? 3_000 : Infinity;
-    const startedAt = clock.now();
-    const reads = Array.from({ length: a.open }, () => db.query("select slow", [], PRIMARY));
-    await clock.advance(6_000);
-    await clock.runUntil(Promise.all([...reads, db.execute(INSERT)]));
-    expect(clock.now() - startedAt).toBeLessThan(8_020);
-    expect(runs("select slow")).toBe(reads.length);
-  });
+  test.each(["slow", "hanging", "refused"])(
+    "%s logins end no read, and a call takes its connection",
+    async (how) => {
+      const { db, a, clock, server, runs } = await used();
+      if (how === "refused") a.condition = "refusing";
+      else server.loginMs = how === "slow" ? 3_000 : Infinity;
+      const startedAt = clock.now();
+      const reads = Array.from({ length: a.open }, () => db.query("select slow", [], PRIMARY));
+      await clock.advance(6_000);
+      await clock.runUntil(Promise.all([...reads, db.execute(INSERT)]));
+      expect(clock.now() - startedAt).toBeLessThan(8_020);
+      expect(runs("select slow")).toBe(reads.length);
+    },
+  );
 
   test("a read follows its address to another server on the same timeline", async () => {
     const { db, clock, server } = await used();
@@ -111,15 +129,34 @@ describe.each([["one endpoint", soloStage], ["three endpoints", stage]])("%s", (
   });
 });
 
-test.each([3_000, 4_800])("a login of %i ms serves its call, and takes no endpoint down", async (loginMs) => {
-  const s = soloStage(DEFAULTS);
-  const server = control(s.a);
-  await s.clock.runUntil(s.db.execute(INSERT));
-  await s.clock.advance(100);
-  s.a.cut();
-  server.loginMs = loginMs;
-  expect((await s.clock.runUntil(s.db.execute(INSERT))).elapsedMs).toBeLessThan(loginMs + 20);
-  expect(told(s, "circuit")).toEqual([]);
+test.each([3_000, 4_800])(
+  "a login of %i ms serves its call, and takes no endpoint down",
+  async (loginMs) => {
+    const s = soloStage(DEFAULTS);
+    const server = control(s.a);
+    await s.clock.runUntil(s.db.execute(INSERT));
+    await s.clock.advance(100);
+    s.a.cut();
+    server.loginMs = loginMs;
+    expect((await s.clock.runUntil(s.db.execute(INSERT))).elapsedMs).toBeLessThan(loginMs + 20);
+    expect(told(s, "circuit")).toEqual([]);
+  },
+);
+
+test("the first transaction of an isolate goes on after a stall", async () => {
+  const place = new RequestPlatform();
+  const { db, a, clock } = requestStage(place);
+  const server = control(a);
+  await all(
+    place,
+    requests(place, db, 1, (session) =>
+      session.transaction(async (tx) => {
+        await tx.execute(INSERT);
+        server.frozenUntil = clock.now() + 8_000;
+        await tx.execute(INSERT);
+      })),
+  );
+  expect(clock.now() - server.frozenUntil).toBeLessThan(20);
 });
 
 test("without timers, a read on a frozen primary finds the next primary by itself", async () => {
@@ -134,14 +171,17 @@ test("without timers, a read on a frozen primary finds the next primary by itsel
   expect(elapsedMs).toBeLessThan(5_500);
 });
 
-test.each([1, 2])("a transaction with %i attempts leaves a stalled replica only if it may run again", async (attempts) => {
-  const { db, b, clock } = stage({ ...DEFAULTS, balance: ([first]) => first! });
-  const server = control(b);
-  await clock.runUntil(db.discover());
-  const { servedBy } = await clock.runUntil(db.transaction(async (tx) => {
-    await tx.query("select 1");
-    server.frozenUntil ||= clock.now() + 5_000;
-    return await tx.query("select 2");
-  }, { readOnly: true, readPreference: "secondary", attempts }));
-  expect(servedBy).toBe(attempts === 1 ? "b" : "c");
-});
+test.each([1, 2])(
+  "a transaction with %i attempts leaves a stalled replica only if it may run again",
+  async (attempts) => {
+    const { db, b, clock } = stage({ ...DEFAULTS, balance: ([first]) => first! });
+    const server = control(b);
+    await clock.runUntil(db.discover());
+    const { servedBy } = await clock.runUntil(db.transaction(async (tx) => {
+      await tx.query("select 1");
+      server.frozenUntil ||= clock.now() + 5_000;
+      return await tx.query("select 2");
+    }, { readOnly: true, readPreference: "secondary", attempts }));
+    expect(servedBy).toBe(attempts === 1 ? "b" : "c");
+  },
+);

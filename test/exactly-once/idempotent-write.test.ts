@@ -259,12 +259,11 @@ describe("an exactlyOnce transaction", () => {
       return "mine";
     });
     await s.clock.advance(3_000);
-    expect(told(s, "connection").join()).toContain("abandoned");
-    // Its lines are dead as well: what was sent into the silence is never answered.
-    s.a.die();
+    expect(told(s, "connection").join()).not.toContain("abandoned");
+    // The endpoint answers again, but never what was sent into the silence.
     s.a.revive();
     expect(await s.clock.runUntil(running)).toBe("mine");
-    expect(s.clock.now()).toBeLessThan(5_000);
+    expect(s.clock.now()).toBeLessThan(6_000);
   });
 
   test("with attempts: 1 stays ambiguous if its token is absent", async () => {
