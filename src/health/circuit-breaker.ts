@@ -81,7 +81,7 @@ export function scoreInput(endpoint: HealthEndpoint, now: number): ScoreInput {
       ? undefined
       : connectionsUsed / connectionsMax,
     lagMs: endpoint.member.load.lagMs,
-    hasStopped: hasStopped(endpoint.member.load, now),
+    hasStopped: hasStopped(endpoint.member.load),
     canTransact: endpoint.canTransact,
   };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Lag } from "../../adapters/postgres/admin/replication-lag.ts";
 import { stage, type StageOptions } from "../stage/mod.ts";
+import { read, sharedStage } from "../stage/shared.ts";
 import { readFor, statsOf } from "../stage/watch.ts";
 
 type Fault = "stalled" | "disconnected" | "paused";
@@ -82,9 +83,8 @@ describe.each<Fault>(["stalled", "disconnected", "paused"])("a replica that is %
   });
 
   test("is noticed by an idle client, and serves if no other replica does", async () => {
-    const s = cluster();
+    const s = cluster({ alerts: { deliver: () => {} } });
     await s.servers(1_000);
-    s.db.on("alert", () => {});
     await s.clock.advance(100_000);
     s.stop(s.b, fault);
     s.write();
@@ -114,6 +114,22 @@ test("lag does not grow while the primary is dead", async () => {
   s.a.die();
   expect(await s.servers(120_000)).toEqual(["b", "c"]);
   expect(statsOf(s, "b")).toMatchObject({ lagMs: 0, score: 100 });
+});
+
+test("a stopped replica still yields after the primary has died", async () => {
+  const s = cluster();
+  s.stop(s.b, "stalled");
+  s.write();
+  await s.servers(20_000);
+  s.a.die();
+  expect(await s.servers(60_000)).toEqual(["c"]);
+});
+
+test("a new client avoids a replica that its store knows to be far behind", async () => {
+  const s = sharedStage();
+  s.store.hear("other", { id: "b", lag: { lagMs: 60_000, agoMs: 0 } });
+  const db = s.isolate();
+  for (let n = 0; n < 4; n++) expect(await read(s, db)).toBe("c");
 });
 
 test("lag grows while the primary is cut off, since others may write there", async () => {

@@ -20,7 +20,7 @@ export const PRECISION_MS = 1_000;
 /** More lag than a recovery conflict causes (`max_standby_streaming_delay`). */
 const FAR_BEHIND_MS = 30_000;
 
-/** Without a new figure a replica counts as stopped for this long: two checks of an idle client. */
+/** Without a new figure reads avoid a stopped replica for this long: two checks of an idle client. */
 const STOPPED_VALID_MS = 120_000;
 
 /** A replica's report, with the lag that it measured itself. */
@@ -69,7 +69,7 @@ export function committedAt({ report }: LagReading, source: LastRoleReport): num
 
 /**
  * Records a figure of this process or of another one. A replica has stopped if its lag grows as
- * fast as time passes.
+ * fast as time passes, and counts so until its lag falls.
  */
 export function recordLag(
   load: Load,
@@ -78,22 +78,25 @@ export function recordLag(
   isStored = false,
 ): void {
   load.isLagInherited = isStored && load.lagMs === undefined;
+  const stays = hasStopped(load) && (lagMs ?? 0) >= (load.lagMs ?? 0);
   load.lagMs = lagMs;
   if (lagMs === undefined) return;
   const dataAt = at - lagMs;
   if (load.replay === undefined || Math.abs(dataAt - load.replay.dataAt) > PRECISION_MS) {
     load.replay = { dataAt, since: at };
   }
-  load.stoppedUntil = at - load.replay.since >= STOPPED_AFTER_MS ? at + STOPPED_VALID_MS : 0;
+  load.stoppedUntil = stays || at - load.replay.since >= STOPPED_AFTER_MS
+    ? at + STOPPED_VALID_MS
+    : 0;
 }
 
 /** Whether the replica has stopped replicating. */
-export function hasStopped({ lagMs, stoppedUntil = 0 }: Load, now: number): boolean {
-  return now < stoppedUntil && lagMs !== undefined;
+export function hasStopped({ lagMs, stoppedUntil = 0 }: Load): boolean {
+  return stoppedUntil > 0 && lagMs !== undefined;
 }
 
-/** Whether it may have: a new client has one figure, from its store, and none to compare it with. */
+/** Whether reads avoid it. A new client has one figure, from its store, and none to compare it with. */
 export function mayHaveStopped(load: Load, now: number): boolean {
-  return hasStopped(load, now) ||
+  return (hasStopped(load) && now < (load.stoppedUntil ?? 0)) ||
     (load.isLagInherited === true && (load.lagMs ?? 0) > FAR_BEHIND_MS);
 }
