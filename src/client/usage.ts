@@ -94,7 +94,7 @@ function lastUse({ endpoints }: ClientState, usage: Usage): number {
 function keyOf(client: ClientState): string {
   // Only plain data: the application's own objects may hold secrets or cycles.
   const { pool, probe, circuit, buffer, readPreference, execution } = client.settings;
-  const settings = [pool, probe, circuit, buffer, readPreference, execution.timeoutMs];
+  const settings = [pool, probe, circuit, buffer, readPreference, execution.timeout];
   const places = [...client.endpoints.values()].map((
     { id, connector: { name, followAt, serverAddress } },
   ) => [

@@ -20,10 +20,10 @@ const READ_WRITE_QUERY =
 const NEAR_LIMIT = "> 2100000000";
 
 /** Columns that show in most cases whether a server accepts writes, without a transaction or a transaction ID. */
-export const WRITE_COLUMNS = {
+export const WRITE_COLUMNS: Readonly<Record<"readWrite" | "nearWraparound", string>> = {
   readWrite: "current_setting('transaction_read_only') = 'off'",
   nearWraparound: `(select age(oldest_xid) ${NEAR_LIMIT} from pg_control_checkpoint())`,
-} as const;
+};
 
 /**
  * Near wraparound a server looks writable, but may refuse to assign a transaction ID (SQLSTATE 54000). Only there is one
