@@ -26,6 +26,7 @@ import {
   probeDueAt,
   type ProbeFacts,
 } from "./rules/probe-schedule.ts";
+import { isBackAtOnce } from "./stall.ts";
 import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
 import { checksSuspects } from "./suspicion.ts";
 import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
@@ -151,7 +152,10 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
       duty,
       intervalMs: settings.probe.intervalMs || PROBE_NUMBERS.intervalMs,
       health,
-      healthSince,
+      // Calls fail until a check finds the end of the stall, so checks become rare only without calls.
+      healthSince: isBackAtOnce(client, endpoint)
+        ? Math.max(healthSince, endpoint.wantedAt)
+        : healthSince,
       circuit,
       isRoleSure: member.role === "primary" || member.role === "replica",
       rejoinLateMs: duty === "all"

@@ -185,7 +185,8 @@ export function reportBrokenConnection(
 
 /** Records that an endpoint with an open circuit answered a probe. */
 export function reportAnswered(client: HealthClient, endpoint: HealthEndpoint): void {
-  if (client.running > 0 && isBackAtOnce(client, endpoint)) {
+  const isWanted = client.running > 0 || endpoint.wantedAt > endpoint.probes.endedAt;
+  if (isWanted && isBackAtOnce(client, endpoint)) {
     reportRecovered(client, endpoint, ANSWERS);
   } else moveCircuit(client, endpoint, { type: "answered" }, ANSWERS);
 }

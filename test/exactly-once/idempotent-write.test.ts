@@ -258,12 +258,12 @@ describe("an exactlyOnce transaction", () => {
       if (++runs === 1) s.a.condition = "silent";
       return "mine";
     });
-    await s.clock.advance(3_000);
+    await s.clock.advance(2_100);
     expect(told(s, "connection").join()).not.toContain("abandoned");
     // The endpoint answers again, but never what was sent into the silence.
     s.a.revive();
     expect(await s.clock.runUntil(running)).toBe("mine");
-    expect(s.clock.now()).toBeLessThan(6_000);
+    expect(s.clock.now()).toBeLessThan(5_000);
   });
 
   test("with attempts: 1 stays ambiguous if its token is absent", async () => {

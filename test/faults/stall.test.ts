@@ -1,6 +1,7 @@
 /** A real server is frozen until holdfast has found it down. All work that was running goes on. */
 
 import { expect, test } from "vitest";
+import { copyFrom } from "../../adapters/copy/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { startCluster, until, whyNoCluster } from "../cluster/mod.ts";
@@ -23,7 +24,7 @@ test.skipIf(whyNoCluster())(
       db.batch([read, "insert into t values (2)"]),
       db.transaction((tx) => tx.query("select 1").then(() => tx.query(read))),
       Array.fromAsync(db.stream(read)),
-      db.copyFrom("copy t from stdin", ["3\n"]),
+      copyFrom(db, "copy t from stdin", ["3\n"]),
     ]);
     const waiting = () => primary.query("select pid from pg_locks where not granted order by 1");
     await until(async () => (await waiting()).length === 5, { what: "five waits for the lock" });
