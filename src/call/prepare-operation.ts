@@ -35,7 +35,9 @@ export interface Call {
   readonly params: readonly unknown[];
   /** What the statement does, according to the caller. It replaces the classification. */
   readonly intent?: Intent | undefined;
-  /** Never send it to a replica, whatever it is. */
+  /** Whether a server that refuses writes may get it. @default {whether it is a read} */
+  readonly mayOnlyRead?: boolean;
+  /** It is routed as a write, whatever it is. */
   readonly onPrimary?: boolean;
   readonly idempotent?: boolean;
   readonly bulk?: boolean;
@@ -150,6 +152,7 @@ class CallOperation implements Operation {
   work: Operation["work"];
   safety: Operation["safety"];
   readonly mayWrite;
+  mayOnlyRead;
   readonly preference;
   readonly bookmark;
   readonly startedAt;
@@ -204,6 +207,10 @@ class CallOperation implements Operation {
     this.safety = isRead ? "read" : call.idempotent === true ? "idempotent" : "write";
     this.mayWrite = isRead && call.intent === undefined && call.idempotent !== true &&
       plan.classification.callsUnknown === true;
+    const pinned = call.pinnedConnection;
+    this.mayOnlyRead = pinned === undefined
+      ? call.mayOnlyRead ?? isRead
+      : pinned.lease === undefined && pinned.writes !== true;
     this.preference = call.preference ?? client.settings.readPreference;
     this.bookmark = call.bookmark;
     this.startedAt = this.now = client.runtime.clock.now();

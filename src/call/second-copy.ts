@@ -43,6 +43,7 @@ export function rememberWrite(client: CallClient, { plan }: Operation): void {
 
 /** The same, for a call that goes on. */
 export function treatAsWrite(client: CallClient, operation: Operation): void {
+  operation.mayOnlyRead = false;
   if (operation.work !== "read" && !operation.isSecondCopy) return;
   operation.work = "write";
   operation.safety = "write";

@@ -104,6 +104,8 @@ export interface PinnedConnection {
   tainted: boolean;
   /** It was taken for writes: no statement counts once its server is replaced as the primary. */
   readonly needsPrimary: boolean;
+  /** It is known to write, so it waits for a server that takes writes. */
+  writes?: boolean | undefined;
   /** The call only takes a connection, and sends nothing. */
   isOpening?: boolean;
   /** While it is opening: is given a connection that is still logging in, on which it may begin a transaction. */
@@ -170,6 +172,8 @@ export interface Operation {
   safety: Safety;
   /** A read that calls an unknown function, which may write. Only on a replica is it certainly a read. */
   readonly mayWrite: boolean;
+  /** It is not known to write, such as a BEGIN: a server that refuses writes may get it. */
+  mayOnlyRead: boolean;
   readonly preference: ReadPreference;
   /** The position that a replica has to have replayed for this read. */
   readonly bookmark: Bookmark | undefined;

@@ -15,6 +15,8 @@ import type { CallScope, PinnedConnection } from "./state.ts";
 export interface ReserveTerms {
   /** Whether it has to be on the primary. Otherwise `preference` and `bookmark` decide, as for a read. */
   readonly onPrimary: boolean;
+  /** It is known to write. */
+  readonly writes?: boolean;
   readonly preference: ReadPreference | undefined;
   readonly bookmark: Bookmark | undefined;
   /** The timeout for taking the connection, and for each statement on it. */

@@ -27,6 +27,9 @@ export function toResult<R>(
     endpoint.member.load.wroteAt = operation.startedAt;
     endpoint.member.load.acknowledgedAt = operation.now;
   }
+  if (operation.safety !== "read" && mayHaveWritten(endpoint, operation)) {
+    endpoint.member.load.committedAt = operation.now;
+  }
   const { lastInsertId, command = commandOf(operation.statement.classification) } = answer;
   const result: { -readonly [Key in keyof Result<R>]: Result<R>[Key] } = {
     kind: answer.fields.length > 0 ? "rows" : "command",
@@ -60,4 +63,15 @@ const COMMANDS: { readonly [Type in QueryType]?: string } = {
 export function asArrays<R>({ rows, fields }: Answer<R>): R[] {
   if (fields.length === 0 || Array.isArray(rows[0])) return rows;
   return rows.map((row) => fields.map(({ name }) => (row as Row)[name]) as R);
+}
+
+/** For `routing/rules/lone-replica.ts`. While the role is unknown, only a text that writes counts. */
+function mayHaveWritten(
+  { member: { role, load, said }, lastToldRole }: HealthEndpoint,
+  { plan: { classification: { intent } }, mayOnlyRead, pinnedConnection }: Operation,
+): boolean {
+  if (role === "replica" || (mayOnlyRead && pinnedConnection !== undefined)) return false;
+  if (load.committedAt !== undefined) return true;
+  if (intent === "read" || mayOnlyRead) return (said?.report.role ?? lastToldRole) === "primary";
+  return intent !== "transaction" && intent !== "session";
 }

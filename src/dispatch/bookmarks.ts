@@ -66,6 +66,11 @@ export class Bookmarks {
     return other.#given === undefined || other.#given.text === this.#given?.text;
   }
 
+  /** Whether the caller gave a bookmark. */
+  get hasGiven(): boolean {
+    return this.#given !== undefined;
+  }
+
   /** What a read needs that a replica may serve. */
   need(): ReadNeed {
     return this.own.need();
@@ -128,7 +133,7 @@ export class Bookmarks {
         if (!(error instanceof UnavailableError) || isOlder || waits === MAX_WAITS) throw error;
         // A call, so that it waits by the same options and in the same queue as the others.
         const call = { text: "select 1", params: [], onPrimary: true, timeoutMs: left(), signal };
-        await query(scope, call).catch((cause: unknown) => {
+        await query(scope, { ...call, mayOnlyRead: false }).catch((cause: unknown) => {
           throw cause instanceof AbortedError || cause instanceof ClosedError ? cause : error;
         });
       }

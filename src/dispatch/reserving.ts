@@ -11,7 +11,7 @@ import { ClosedError } from "../errors.ts";
 import type { SessionTerms } from "../options/call.ts";
 import { readReserve, type ReserveOptions } from "../options/reserve.ts";
 import { MAX_MS } from "../options/row.ts";
-import type { SessionReads } from "./session-reads.ts";
+import { AFTER_BOOKMARK, type SessionReads } from "./session-reads.ts";
 import { settingsGuard } from "../sessions/session-context.ts";
 import type { ClientState, IoScope } from "../client/client-state.ts";
 
@@ -23,12 +23,12 @@ export function reserveTerms(
   options: ReserveOptions,
 ): ReserveTerms {
   const given = readReserve(options);
-  const where = reads.where(
-    given.readPreference ?? (given.readOnly === true ? undefined : "primary"),
-  );
+  const mayWrite = given.readPreference === undefined && given.readOnly !== true;
+  const where = mayWrite ? reads.onPrimary() : reads.where(given.readPreference);
   return {
     ...where,
-    onPrimary: where.preference?.mode === "primary",
+    onPrimary: mayWrite ||
+      (where.preference?.mode === "primary" && where.preference !== AFTER_BOOKMARK),
     timeoutMs: given.timeoutMs ?? defaults.timeoutMs ?? client.settings.execution.timeout.queryMs,
     idleTimeoutMs: given.idleTimeoutMs,
     maxDurationMs: given.maxDurationMs ?? Infinity,

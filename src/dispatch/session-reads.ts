@@ -17,6 +17,9 @@ export interface ReadTerms {
   readonly bookmark: Bookmark | undefined;
 }
 
+/** The preference `primary` of a session that has not asked for it itself, but was given a bookmark. */
+export const AFTER_BOOKMARK: ReadPreference = { ...FROM_PRIMARY };
+
 /** The reads of one session. */
 export class SessionReads {
   readonly #client: ClientState;
@@ -48,10 +51,20 @@ export class SessionReads {
   where(given: QueryOptions["readPreference"]): ReadTerms {
     const preference = this.#preference(given);
     const { mode } = preference ?? this.#client.settings.readPreference;
-    const need = mode === "primary" ? undefined : this.#bookmarks?.need();
+    if (mode === "primary") return this.onPrimary(preference);
+    const need = this.#bookmarks?.need();
     return need === "primary"
       ? { preference: FROM_PRIMARY, bookmark: undefined }
       : { preference, bookmark: need };
+  }
+
+  /** The terms of a call for the primary. A lone replica may lack the writes of the caller's bookmark. */
+  onPrimary(preference?: ReadPreference): ReadTerms {
+    const isStrict = this.#bookmarks?.hasGiven === true;
+    return {
+      preference: preference ?? (isStrict ? AFTER_BOOKMARK : undefined),
+      bookmark: undefined,
+    };
   }
 
   /** A call's own read preference, completed by the session's. */

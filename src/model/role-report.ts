@@ -18,6 +18,8 @@ export interface RoleReport {
   readonly generation?: number;
   /** On a primary: whether new transactions are read-only by default, as during a switchover. */
   readonly refusesWrites?: boolean;
+  /** @internal On a primary: the same by a setting of the database or the role, as of this session's login. */
+  readonly isReadOnly?: boolean;
   /**
    * The database's id (PostgreSQL: the system identifier). Servers with different ids are never the same
    * database.

@@ -40,6 +40,8 @@ export interface Load {
   /** When the last statement that changed rows began, and when the endpoint acknowledged it; 0: never. */
   wroteAt?: number;
   acknowledgedAt?: number;
+  /** @internal When it last answered a statement that may have committed a write. */
+  committedAt?: number | undefined;
   /** The last position that it told a session as the primary, and the `server` that did. */
   reached?: { readonly server: string; readonly position: number } | undefined;
 }
@@ -56,6 +58,7 @@ export function freshLoad(): Load {
     credit: 0,
     wroteAt: 0,
     acknowledgedAt: 0,
+    committedAt: undefined,
     reached: undefined,
   };
 }
@@ -80,6 +83,8 @@ export interface PrimaryClaim {
   readonly forkedAt: number | undefined;
   /** Whether the server had newer transactions as a replica than now. If so, it was restored from a backup since. */
   readonly hadMore: boolean;
+  /** @internal It was the primary and took writes, and then another server got that role. */
+  readonly isReplaced?: boolean;
 }
 
 /** An unanswered probe: the server did not answer when it was last asked. */

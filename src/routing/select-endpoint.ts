@@ -23,7 +23,7 @@ import {
   UNTRIED_AND_EVEN,
 } from "./eligible.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
-import { lacksLag, tiersFor } from "./selection-cache.ts";
+import { lacksLag, takesLoneReplica, tiersFor } from "./selection-cache.ts";
 import { takeTrial } from "../health/record-attempt.ts";
 import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
@@ -148,9 +148,8 @@ export function whyNoLonger(
   if (operation.work === "read" && operation.preference.mode !== "primary") {
     return mayStillRead(client, endpoint, operation) ? undefined : "unavailable";
   }
-  return told !== "replica" && mayStillBePrimary(client, endpoint, operation)
-    ? undefined
-    : "readOnly";
+  if (told !== "replica" && mayStillBePrimary(client, endpoint, operation)) return undefined;
+  return takesLoneReplica(client, operation) ? undefined : "readOnly";
 }
 
 /** Whether it may still be the primary. An endpoint of unknown role may, until a newer primary is known. */

@@ -17,6 +17,7 @@ import {
   missedRecently,
 } from "../topology/replication-positions.ts";
 import type { Routes, RoutingClient } from "./state.ts";
+import { isSwitchingOver, loneReplica } from "./rules/lone-replica.ts";
 
 /** An empty cache. */
 export function createRoutes(): Routes {
@@ -29,12 +30,14 @@ export interface RoutingRequest extends Need {
   readonly laggingReplicas: readonly string[];
   readonly now: number;
   readonly lagsAsOf?: number;
+  readonly mayOnlyRead?: boolean;
 }
 
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
   const { bookmark, laggingReplicas, work } = need;
   const tiers = byLagAge(client, need, byReplication(client, need));
+  if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
   return bookmarked(tiers, client.topology.members, ({ endpoint: { id } }) => {
@@ -45,6 +48,18 @@ export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly 
     if (mayHaveReplayed(client, endpoint, bookmark)) return "has";
     return missedRecently(endpoint, bookmark, now) ? "late" : "may";
   });
+}
+
+/** Whether a lone replica serves the call in the primary's place. Not if the call or its session asks for the primary. */
+export function takesLoneReplica(
+  { topology, settings }: RoutingClient,
+  { work, preference, bookmark, mayOnlyRead, now }: RoutingRequest,
+): boolean {
+  if (bookmark !== undefined || loneReplica(topology) === undefined) return false;
+  const isForPrimary = preference.mode === "primary";
+  if (isForPrimary && preference !== settings.readPreference) return false;
+  if (preference.maxLagMs !== undefined) return false;
+  return work === "read" ? isForPrimary : mayOnlyRead === true && !isSwitchingOver(topology, now);
 }
 
 /** Whether the read has a `maxLagMs`, and the member has yet to be asked for its lag. */
@@ -101,7 +116,9 @@ function usualTiers(client: RoutingClient, need: Need): readonly Tier[] {
   }
   const { members } = topology;
   if (need.work === "write") return routes.writes ??= route(members, need);
-  const isDefault = need.preference === client.settings.readPreference;
+  const usual = client.settings.readPreference;
+  const isDefault = need.preference === usual ||
+    (need.preference.mode === "primary" && usual.mode === "primary");
   // `nearest` and `maxLagMs` depend on measured latencies and lags, which change without the topology.
   const isMeasured = need.preference.mode === "nearest" || need.preference.maxLagMs !== undefined;
   if (!isDefault || isMeasured) return route(members, need);

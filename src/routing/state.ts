@@ -57,6 +57,8 @@ export interface RoutingOperation extends HealthOperation {
   safety: Safety;
   /** A read that calls an unknown function, which may write. Only on a replica is it certainly a read. */
   readonly mayWrite: boolean;
+  /** It is routed as a write, but is not known to be one, such as a BEGIN. */
+  mayOnlyRead: boolean;
   /** Replicas that were asked and have not replayed the bookmark yet. */
   laggingReplicas: readonly string[];
   attempts: number;

@@ -17,6 +17,7 @@ import { askAnyPrimary, askPrimary } from "./ask-primary.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { stateOfWrites, worse, type WritesState, type Written } from "./rules/lost-writes.ts";
+import { loneReplica } from "../routing/rules/lone-replica.ts";
 
 /** What a read of the session needs: an endpoint that has replayed this bookmark, the primary, or any endpoint. */
 export type ReadNeed = Bookmark | "primary" | undefined;
@@ -91,6 +92,8 @@ export class OwnWrites {
    * would not cover that, so the session reads from the primary for a while as well.
    */
   note(isDoubtful: boolean, usual: ReadPreference): void {
+    // What a replica has committed was no write.
+    if (!isDoubtful && loneReplica(this.#client.topology) !== undefined) return;
     this.#followCluster();
     this.#written++;
     this.#noteUncovered();

@@ -50,7 +50,12 @@ export async function runOnOwnConnection<T>(
     });
     const scope = host.owner.current();
     const mayStartAgain = (): boolean => !activity.hasBegun && attempt < retry.maxAttempts;
-    const reservation = await reserve(scope, { ...terms, onPrimary: !readOnly, mayStartAgain });
+    const reservation = await reserve(scope, {
+      ...terms,
+      onPrimary: !readOnly,
+      writes: !readOnly,
+      mayStartAgain,
+    });
     try {
       return await runOnce(reservation, call, cancel);
     } catch (error) {

@@ -60,7 +60,17 @@ export async function runBatch(
   // Any other COMMIT goes alone: a connection that is lost before it has certainly kept nothing.
   const isCommitSentAlong = safety !== "write" && call.onResult === undefined && hasSteps;
   const work = runEach(texts, call, isCommitSentAlong);
-  return await runTransaction(scope, { ...call, attempts, safety }, work);
+  return await runTransaction(
+    scope,
+    { ...call, attempts, safety, writes: hasWrite(statements) },
+    work,
+  );
+}
+
+function hasWrite(statements: readonly Statement[]): boolean {
+  return statements.some(({ classification: { intent } }) =>
+    intent !== "read" && intent !== "session"
+  );
 }
 
 /** How safe it is to commit a batch twice. Its texts are only asked where that saves a round trip. */
@@ -134,6 +144,7 @@ async function runInOneMessage(
     batch,
     // The database itself refuses writes in a read-only transaction.
     intent: readOnly ? "read" : "write",
+    mayOnlyRead: !hasWrite(statements),
     idempotent: call.idempotent === true,
     timeoutMs,
     signal,

@@ -7,13 +7,19 @@
 import { wait } from "../async/abortable-wait.ts";
 import type { PinnedConnection } from "../call/state.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
-import { isRefusing, primaryPolicy } from "../failover/waiting/primary-availability.ts";
+import {
+  isHandingOver,
+  isRefusing,
+  primaryPolicy,
+} from "../failover/waiting/primary-availability.ts";
 import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
 import { probe } from "../health/probe.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { SessionScope } from "../sessions/state.ts";
+import { isBarred } from "../model/role-event.ts";
+import { loneReplica } from "../routing/rules/lone-replica.ts";
 
 /** The statements that begin a transaction, in order, on one connection. */
 export function beginTexts(
@@ -57,20 +63,25 @@ export function mayBeOnReadOnly(
 /**
  * Whether the transaction has to begin again, on another connection or endpoint. PostgreSQL accepts a BEGIN also where it
  * will refuse all writes, and after the caller has seen a result it is too late to change the endpoint. A probe shows
- * whether only this session is read-only, or the whole server: then the call waits for another primary.
+ * whether only this session is read-only, or the whole server: then a transaction that is known to write waits for another
+ * primary. For any other see `movable-transaction.ts`.
  */
 export async function isBegunOnReadOnly(
   scope: SessionScope,
   call: { readonly readOnly: boolean; readonly signal: AbortSignal | undefined },
-  { endpoint, lease }: PinnedConnection,
+  { endpoint, lease, writes }: PinnedConnection,
   leftMs: number,
 ): Promise<boolean> {
   const { client } = scope;
   if (endpoint === undefined || lease === undefined || !mayBeOnReadOnly(call, lease)) return false;
+  if (endpoint.member.role === "replica" && loneReplica(client.topology)) return false;
+  const waits = (): boolean => writes === true || isHandingOver(client, endpoint);
   const asked = takesWritesOnNewSession(scope, endpoint);
   if ((await wait(scope, call.signal, leftMs, asked)) === "done" && await asked) return true;
-  const isOld = endpoint.refusesWritesSince !== undefined && !isRefusing(client, endpoint);
-  if (lease.onlyReads || isOld || primaryPolicy(client) === undefined) return false;
+  if (isBarred(endpoint.member.role)) return true;
+  const isSettled = endpoint.refusesWritesSince !== undefined &&
+    !(isRefusing(client, endpoint) && waits());
+  if (lease.onlyReads || isSettled || primaryPolicy(client) === undefined) return false;
   const isJoined = scope.pending.probes.has(endpoint);
   // A probe that was already running may have asked before the server became read-only.
   const probed = probe(scope, endpoint)
@@ -82,5 +93,5 @@ export async function isBegunOnReadOnly(
     lease.onlyReads = endpoint.shared.probedAt > askedAt;
     return false;
   }
-  return beginPrimarySearch(client, endpoint);
+  return waits() && beginPrimarySearch(client, endpoint);
 }

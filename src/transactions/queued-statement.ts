@@ -30,6 +30,8 @@ export interface TransactionCall extends TransactionTerms {
   readonly attempts: number;
   /** It carries an idempotency key: whether it was committed can be found out later. */
   readonly hasIdempotencyKey?: boolean;
+  /** It is known to write. */
+  readonly writes?: boolean;
   /** How safe it is to commit it twice. @default {"write"} */
   readonly safety?: Safety;
   /** It is taken for a read, and may have been committed before: the database has to refuse it if it writes. */

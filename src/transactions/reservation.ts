@@ -20,22 +20,18 @@ import { tellQuietly } from "../observability/event-bus.ts";
 import { findPrimaryAgain, isReplacedPrimary, type PinnedResult } from "./pinned-statement.ts";
 import type { Lease } from "../pool/lease.ts";
 import { SessionChanges } from "./restore-session.ts";
-import { lendingOf } from "../health/detect-pooler.ts";
-import { leftToOthers } from "../statement/session/left-to-others.ts";
-import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { planFor } from "../statement/statement-cache.ts";
 import type { Pool } from "../pool/pool.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
 import { isBegunOnReadOnly, plainBeginCommand } from "./begin.ts";
-import { isStep, mayDeferBegin, runsSteps } from "./steps.ts";
+import { mayDeferBegin, runsSteps } from "./steps.ts";
 import { ReserveLimits } from "./reserve-limits.ts";
 import {
   cannotHold,
   diedIdle,
-  lent,
   type Loss,
   LOST,
   noLongerPrimary,
-  perhapsLent,
   RELEASED,
   wroteAfterAll,
 } from "./reserve-loss.ts";
@@ -48,6 +44,8 @@ import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
+import { loneReplica } from "../routing/rules/lone-replica.ts";
 
 /** How often the first statement may get another connection (our choice). */
 const MAX_EXCHANGES = 3;
@@ -105,13 +103,14 @@ export class Reservation {
   #isRunning = false;
   #isSendingBegin = false;
   #isDispensable = false;
+  #movable: MovableTransaction | undefined;
   #lastStatement: Promise<unknown> = Promise.resolve();
 
   constructor(scope: SessionScope, terms: ReserveTerms) {
     this.client = scope.client;
     this.#scope = scope;
     this.#terms = terms;
-    const needsPrimary = terms.onPrimary;
+    const { onPrimary: needsPrimary, writes } = terms;
     const mayStartAgain = terms.mayStartAgain ??
       (() =>
         this.#isUnused &&
@@ -121,6 +120,7 @@ export class Reservation {
       lease: undefined,
       tainted: false,
       needsPrimary,
+      writes,
       mayStartAgain,
     };
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
@@ -238,7 +238,7 @@ export class Reservation {
     const { endpoint, lease } = this.#pinned;
     if (call.mayDefer !== true || endpoint === undefined || lease === undefined) return undefined;
     const { onPrimary } = this.#terms;
-    const command = plainBeginCommand(call.text, onPrimary);
+    const command = plainBeginCommand(call.text, onPrimary && endpoint.member.role !== "replica");
     const mayMove = call.mayMove ?? this.#isUnused;
     const mayDefer = command !== undefined && mayMove && call.params.length === 0 &&
       this.transactionState === "idle" && call.signal?.aborted !== true &&
@@ -278,7 +278,7 @@ export class Reservation {
     const { timeoutMs, signal } = given;
     // Nothing is sent for a statement whose signal has fired, so the BEGIN goes on waiting.
     const takesBegin = signal?.aborted !== true;
-    if (takesBegin && this.#statements.begin !== undefined && !this.#isStep(given)) {
+    if (takesBegin && this.#statements.begin !== undefined && !this.#statements.isStep(given)) {
       await this.#sendBegin({ timeoutMs, signal });
     }
     const begin = takesBegin ? this.#statements.begin : undefined;
@@ -293,10 +293,18 @@ export class Reservation {
     // If the connection is lost during a statement, the statement's own error reports it.
     if (this.#pinned.lease !== undefined) this.#pinned.lease.connection.onLost = undefined;
     try {
+      const send = () => this.#runOnce<R>({ ...call, timeoutMs: left() });
+      if (this.#movable?.canMove) return await this.#movable.run(call, left, send);
+      const mayBegin = this.#isUnused && (begin !== undefined || this.transactionState === "idle");
+      if (mayBegin) this.#pinned.writes = this.#terms.writes ?? asksToWrite((begin ?? call).text);
       for (let exchanges = 0;; exchanges++) {
         try {
-          const result = await this.#runOnce<R>({ ...call, timeoutMs: left() });
-          if (!this.#isUnused || !(await this.#isBegunOnReadOnly(left()))) return result;
+          const result = await send();
+          if (!this.#isUnused || !(await this.#isBegunOnReadOnly(left()))) {
+            const isMovable = mayBegin && mayHaveToMove(this.#scope, this.#pinned);
+            if (isMovable) await this.#makeMovable(begin ? [begin, call] : [call], left);
+            return result;
+          }
           await this.#runOnce({ text: "rollback", params: [], timeoutMs: left() });
         } catch (error) {
           if (isBehind(error) && exchanges < MAX_EXCHANGES) {
@@ -306,6 +314,7 @@ export class Reservation {
           if (!isHoldfastError(error)) throw error;
           if (lost !== undefined && error.kind === "readOnly") throw wroteAfterAll(lost);
           if (exchanges === MAX_EXCHANGES) throw error;
+          this.#pinned.writes ||= error.kind === "readOnly";
           // After its BEGIN was answered, a statement moves only for a reason that BEGIN would have found.
           const mayReplace = begin !== undefined && this.#statements.begin === undefined
             ? await this.#isBegunOnReadOnly(left())
@@ -332,11 +341,14 @@ export class Reservation {
     }
   }
 
-  /** Whether the statement can be sent together with a BEGIN. A simple query takes a round trip of its own. */
-  #isStep({ text, isScript, native }: ReservedCall): boolean {
-    const { client } = this;
-    return isScript !== true && native?.protocol !== "simple" &&
-      isStep(planFor(client.plans, text, client.dialect));
+  async #makeMovable(calls: readonly ReservedCall[], left: () => number): Promise<void> {
+    if (this.transactionState !== "open") return;
+    this.#movable = new MovableTransaction(this.#scope, this.#pinned, {
+      terms: this.#terms,
+      exchange: (leftMs) => this.#replaceConnection(leftMs),
+      lose: (error) => this.#loseBy(error),
+    });
+    for (const call of calls) if (this.#movable.canMove) await this.#movable.note(call, left);
   }
 
   /** The connection is lost, and a statement's own error has said so. */
@@ -355,16 +367,7 @@ export class Reservation {
     const isOver = this.#loss !== undefined || this.#isDestroyed;
     if (endpoint === undefined || lease === undefined || isOver) throw this.#lostError();
     const plan = planFor(client.plans, call.text, client.dialect);
-    const isLost = this.transactionState === "idle" && plan.loss !== undefined &&
-      !(call.native !== undefined && endsWithItself(plan));
-    const loss = isLost ? plan.loss : undefined;
-    if (loss !== undefined) {
-      const lending = await lendingOf(this.#scope, endpoint, lease.connection);
-      if (lending !== "kept") {
-        const message = lending === "lent" ? lent(endpoint, loss) : perhapsLent(endpoint, loss);
-        throw new UsageError(message, { endpoint: endpoint.id });
-      }
-    }
+    if (plan.loss) await this.#statements.refuseLoss(endpoint, lease, plan, call);
     this.#changes.note(plan);
     // A view or trigger may leave state. Callers with `native` ask the catalog; a lone transaction is as `db.transaction`.
     const isOutside = this.transactionState === "idle" &&
@@ -398,9 +401,11 @@ export class Reservation {
   /** Whether the statement may run on another connection instead: nothing was done on this one, or it is a read. */
   #mayReplaceConnection(error: HoldfastError): boolean {
     if (!this.#isUnused || this.#isDestroyed || this.#loss !== undefined) return false;
+    const { topology } = this.client;
     // A write that may have run is an `AmbiguousWriteError`.
     return error.kind === "readOnly"
-      ? this.#terms.onPrimary && error.executed === "no"
+      ? this.#terms.onPrimary && error.executed === "no" &&
+        (!loneReplica(topology) || topology.lastPrimary !== undefined)
       : error.code === "UNAVAILABLE" && this.#pinned.lease === undefined;
   }
 
@@ -476,11 +481,6 @@ export class Reservation {
     lease.connection.onNotification = undefined;
     lease.connection.onNotice = undefined;
   }
-}
-
-/** Such as a lone `set local`: with `pg` it has no effect, and is no error. */
-function endsWithItself({ text, session = [] }: Plan): boolean {
-  return leftToOthers(text) === undefined && session.every(({ reads }) => reads === undefined);
 }
 
 function noop(): void {}

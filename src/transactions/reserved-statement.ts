@@ -5,13 +5,13 @@
  * @module
  */
 
-import { DeadlineError, isHoldfastError } from "../errors.ts";
+import { DeadlineError, isHoldfastError, UsageError } from "../errors.ts";
 import { isDuplicate } from "../outcomes/duplicate.ts";
 import type { TransactionState } from "../ports/connector.ts";
 import { commitsItself, commitsOpen } from "../statement/implicit-commit.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import { type PinnedCall, type PinnedResult, transactionLost } from "./pinned-statement.ts";
-import { Steps } from "./steps.ts";
+import { isStep, Steps } from "./steps.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { beginTrace, endTrace, statementOf } from "../observability/trace.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
@@ -19,6 +19,10 @@ import type { PinnedConnection } from "../call/state.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { lendingOf } from "../health/detect-pooler.ts";
+import type { Lease } from "../pool/lease.ts";
+import { leftToOthers } from "../statement/session/left-to-others.ts";
+import { lent, perhapsLent } from "./reserve-loss.ts";
 
 /** A statement for a reserved connection. */
 export type ReservedCall = Omit<InsideCall, "isControl"> & {
@@ -62,6 +66,32 @@ export class ReservedRun {
     const { dialect, transport } = endpoint.connector;
     if (dialect !== "postgres" || transport !== "http" || BEGINS.test(text)) return;
     await this.run(endpoint, { text: OPENS_SESSION, params: [], timeoutMs, signal });
+  }
+
+  /** Whether the statement can be sent together with a BEGIN. A simple query takes a round trip of its own. */
+  isStep({ text, isScript, native }: ReservedCall): boolean {
+    const { client } = this.#scope;
+    return isScript !== true && native?.protocol !== "simple" &&
+      isStep(planFor(client.plans, text, client.dialect));
+  }
+
+  /** Throws if a pooler would not keep the session state that the statement leaves. */
+  async refuseLoss(
+    endpoint: HealthEndpoint,
+    lease: Lease,
+    plan: Plan,
+    call: ReservedCall,
+  ): Promise<void> {
+    const isLost = this.state === "idle" && plan.loss !== undefined &&
+      !(call.native !== undefined && endsWithItself(plan));
+    const loss = isLost ? plan.loss : undefined;
+    if (loss !== undefined) {
+      const lending = await lendingOf(this.#scope, endpoint, lease.connection);
+      if (lending !== "kept") {
+        const message = lending === "lent" ? lent(endpoint, loss) : perhapsLent(endpoint, loss);
+        throw new UsageError(message, { endpoint: endpoint.id });
+      }
+    }
   }
 
   /** Runs a statement. Rejects with the caller's error; `pinnedConnection.lease` is `undefined` then if the connection is lost. */
@@ -147,6 +177,11 @@ export class ReservedRun {
     this.#hasWritten = false;
     if (command !== "ROLLBACK") this.#terms.written(false);
   }
+}
+
+/** Such as a lone `set local`: with `pg` it has no effect, and is no error. */
+function endsWithItself({ text, session = [] }: Plan): boolean {
+  return leftToOthers(text) === undefined && session.every(({ reads }) => reads === undefined);
 }
 
 /** Whether a text may commit what a transaction has done so far. In doubt it may. */

@@ -50,6 +50,7 @@ export async function runTransaction<T>(
         const isRepeatable = (call.safety ?? "write") !== "write" && error.code === "UNAVAILABLE";
         if (run >= call.attempts || !(isRepeatable || nothingKept(error, call))) throw error;
         if (error.executed !== "no") doubt ??= error;
+        if (error.kind === "readOnly") call = { ...call, writes: true };
         delayMs = Math.max(
           delayBefore(client.settings.execution.retry, run, delayMs, random),
           error.retryAfterMs ?? 0,

@@ -58,9 +58,12 @@ export function runsSteps({ client }: SessionScope): boolean {
  * Whether a BEGIN may wait for the first statement. Where there is a doubt about the endpoint or the session, BEGIN goes
  * first and settles it.
  */
-export function mayDeferBegin({ circuit }: HealthEndpoint, connection: Connection): boolean {
+export function mayDeferBegin(
+  { circuit, refusesWritesSince }: HealthEndpoint,
+  connection: Connection,
+): boolean {
   return connection.runSteps !== undefined && connection.usable &&
-    connection.onlyReads !== true && circuit.phase === "closed";
+    connection.onlyReads !== true && refusesWritesSince === undefined && circuit.phase === "closed";
 }
 
 /** Whether a text may be sent together with others. Session state is checked, and cleared, for one statement at a time. */

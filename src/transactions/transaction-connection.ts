@@ -46,6 +46,7 @@ import {
   type SentAhead,
   Steps,
 } from "./steps.ts";
+import { mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 
 /** One for each run of a transaction. */
 export class TransactionConnection {
@@ -64,6 +65,7 @@ export class TransactionConnection {
   readonly #isTraced: boolean;
   /** The BEGIN that was not sent yet. */
   #begin: QueuedStatement | undefined;
+  #movable: MovableTransaction | undefined;
   /** It was sent, and has no answer yet. */
   #isBeginning = false;
 
@@ -77,6 +79,7 @@ export class TransactionConnection {
       lease: undefined,
       tainted: false,
       needsPrimary: !call.readOnly,
+      writes: call.writes ?? call.hasIdempotencyKey,
       isOpening: false,
       onLogin: undefined,
       routedAs: undefined,
@@ -159,7 +162,9 @@ export class TransactionConnection {
       if (this.#isTraced) this.#trace(group);
       let judged: JudgedSteps | undefined;
       try {
-        if (this.#begin === undefined) {
+        if (this.#movable?.canMove && group[0]) {
+          judged = await this.#runMovable(this.#movable, group[0]);
+        } else if (this.#begin === undefined) {
           const steps = new Steps(this.#scope, this.#endpointOrThrow(), this.#callsOf(group));
           await steps.send();
           judged = steps.judge();
@@ -172,6 +177,26 @@ export class TransactionConnection {
       }
       if (judged !== undefined) this.#deliver(queue, judged);
     }
+  }
+
+  /** Sends a statement by itself. */
+  #runMovable(movable: MovableTransaction, statement: QueuedStatement): Promise<JudgedSteps> {
+    return movable.run(statement.call, () => this.#remainingMs(), async () => {
+      const steps = new Steps(this.#scope, this.#endpointOrThrow(), this.#callsOf([statement]));
+      await steps.send();
+      return steps.judge();
+    }, ({ failed }) => failed?.error);
+  }
+
+  /** After BEGIN. Returns whether the transaction may have to move. */
+  #noteBegun(): boolean {
+    if (!mayHaveToMove(this.#scope, this.pinned)) return false;
+    this.#movable = new MovableTransaction(this.#scope, this.pinned, {
+      terms: this.#call,
+      exchange: () => this.#beginElsewhere().then(() => this.refuseIfLost()),
+      lose: () => this.destroy(),
+    });
+    return true;
   }
 
   /** As `run`, but the statements after one that fails are dropped. */
@@ -372,6 +397,7 @@ export class TransactionConnection {
 
   async #leaveIfReadOnly(): Promise<void> {
     if (await this.#isOnReadOnly()) await this.#beginElsewhere();
+    else this.#noteBegun();
   }
 
   /** Leaves a transaction that was begun on a read-only session, and begins another one. */
@@ -394,6 +420,7 @@ export class TransactionConnection {
     }
     this.#giveBack("release");
     await this.#beginAnew();
+    this.#noteBegun();
   }
 
   /**
@@ -424,7 +451,10 @@ export class TransactionConnection {
         );
       }
       const isOver = along[(failed?.at ?? operations.length - 1) - 1]?.isCommit === true;
-      if (!isOver && mayBeOnReadOnly(this.#call, this.pinned.lease) && await this.#isOnReadOnly()) {
+      const leaves = !isOver && mayBeOnReadOnly(this.#call, this.pinned.lease) &&
+        await this.#isOnReadOnly();
+      // A movable transaction has to see each of its statements.
+      if (leaves || (!isOver && this.#noteBegun() && along.length > 0)) {
         endStatement(begin);
         await this.#beginElsewhere();
         return undefined;

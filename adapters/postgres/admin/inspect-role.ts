@@ -27,15 +27,17 @@ export const PRIMARY_TIMELINE =
 export const NEWEST_FILE = `select max(('x' || substr(name, 1, 8))::bit(32)::int)
   from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`;
 /**
- * Whether the whole server is set read-only, for example by a switchover or by a managed database with a full disk. A
- * read-only default of one user or session does not count. `pg_show_all_settings()` is scanned for the setting's source
+ * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, or
+ * for the `login` (its database or role). A session's own setting does not count.
+ * `pg_show_all_settings()` is scanned for the setting's source
  * only if the setting is on.
  */
 const REFUSES_WRITES =
-  `not standby and current_setting('default_transaction_read_only') = 'on' and exists (
-    select from pg_show_all_settings()
-    where name = 'default_transaction_read_only' and source in ('configuration file', 'command line')
-  )`;
+  `case when not standby and current_setting('default_transaction_read_only') = 'on' then (
+    select case when source in ('configuration file', 'command line') then 'server'
+      when source in ('global', 'database', 'user', 'database user') then 'login' end
+    from pg_show_all_settings() where name = 'default_transaction_read_only'
+  ) end`;
 /**
  * A FROM clause for the WAL receiver's row. It avoids the view `pg_stat_wal_receiver`, whose privileges are separate
  * from the function's. Without `pg_read_all_stats` only `pid` is visible.
@@ -281,7 +283,8 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       role: "primary",
       ...identity,
       ...numericField("generation", reported.generation),
-      ...(reported.refuses === true ? { refusesWrites: true } : {}),
+      ...(reported.refuses === "server" ? { refusesWrites: true } : {}),
+      ...(reported.refuses === "login" ? { isReadOnly: true } : {}),
       ...numericField("followers", reported.followers),
       ...numericField("position", reported.position),
       ...numericField("forkedAt", reported.forkedAt),

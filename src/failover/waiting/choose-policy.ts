@@ -22,7 +22,7 @@ import {
   isJustLost,
   isKnownPrimary,
   primaryPolicy,
-  refusingPrimary,
+  readerFor,
 } from "./primary-availability.ts";
 import { admitToPrimary } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait } from "../state.ts";
@@ -170,7 +170,7 @@ function isServedByPrimary({ work, preference, bookmark }: FailoverOperation): b
 }
 
 /** Whether only a primary that takes writes can serve the call. One that refuses them still serves reads. */
-function needsPrimary(client: FailoverClient, { work, preference }: FailoverOperation): boolean {
-  return work === "write" ||
-    (preference.mode === "primary" && refusingPrimary(client) === undefined);
+function needsPrimary(client: FailoverClient, operation: FailoverOperation): boolean {
+  return (operation.work === "write" || operation.preference.mode === "primary") &&
+    readerFor(client, operation) === undefined;
 }

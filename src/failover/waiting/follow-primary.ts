@@ -48,7 +48,7 @@ export function watchPrimary(client: FailoverClient): void {
   bus.on("role", ({ endpoint: id, from, to }) => {
     const isCounted = from === "primary" || to === "primary" ||
       (from === "unknown" && isOnlyWriter(client, id));
-    if (isCounted) noteLostPrimary(client, id);
+    if (isCounted) noteLostPrimary(client, id, from === "primary");
     const endpoint = client.endpoints.get(id);
     const isSought = waitQueue.searchingSince !== undefined || waitQueue.buffer.phase !== "idle";
     if (endpoint === undefined || to !== "primary" || !isSought) return admitWaiting(client);
@@ -71,7 +71,7 @@ export function watchPrimary(client: FailoverClient): void {
  * Notes a primary that became a replica. It is probed on new sessions, because its address may lead back to the primary
  * while the open sessions still lead to the replica.
  */
-function noteLostPrimary(client: FailoverClient, id: string): void {
+function noteLostPrimary(client: FailoverClient, id: string, hadRole: boolean): void {
   const { waitQueue, endpoints, topology } = client;
   const endpoint = endpoints.get(id);
   if ([...endpoints.values()].some(({ member }) => member.role === "primary")) {
@@ -80,9 +80,12 @@ function noteLostPrimary(client: FailoverClient, id: string): void {
     endpoint?.member.role === "replica" && endpoint.member.endpoint.access !== "readOnly"
   ) {
     // A declaration alone does not show that the endpoint ever was the primary.
-    const wasThere = topology.epoch > 0 || endpoint.answeredAt > -Infinity;
+    const wasThere = topology.epoch > 0 ||
+      (hadRole ? endpoint.answeredAt > -Infinity : endpoint.member.load.committedAt !== undefined);
     if (!wasThere) return;
     waitQueue.lostPrimary = { endpoint, since: client.runtime.clock.now(), askedAt: -Infinity };
+    // Reads go on there, so no call may come that looks for the primary.
+    if (endpoints.size === 1) beginPrimarySearch(client);
   }
 }
 

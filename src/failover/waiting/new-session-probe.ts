@@ -84,19 +84,26 @@ export function overtakeProbe(
 }
 
 function needsNewSession(
-  { waitQueue, runtime }: FailoverClient,
+  client: FailoverClient,
   endpoint: HealthEndpoint,
 ): boolean {
+  const { waitQueue, runtime, endpoints } = client;
   const now = runtime.clock.now();
   const { lostPrimary } = waitQueue;
   if (lostPrimary?.endpoint === endpoint && loginDueInMs(lostPrimary, now, MIN_INTERVAL_MS) === 0) {
     lostPrimary.askedAt = now;
     return true;
   }
-  const refusals = waitQueue.refusals.get(endpoint);
+  // Open sessions do not show that a lone replica's address, or a rival of the primary, takes writes by now.
+  const { role, said, absence } = endpoint.member;
+  const mayBeOld = absence === undefined &&
+    (endpoints.size === 1
+      ? role === "replica" && lostPrimary === undefined
+      : role !== "primary" && said?.report.isReadOnly === true);
+  const refusals = mayBeOld ? noteWriteRefusal(client, endpoint) : waitQueue.refusals.get(endpoint);
   if (refusals === undefined) return false;
   // The address may move on while the read-only server stays up (blue/green).
-  const mayMove = endpoint.refusesWritesSince !== undefined &&
+  const mayMove = (mayBeOld || endpoint.refusesWritesSince !== undefined) &&
     loginDueInMs(refusals, now, MIN_INTERVAL_MS) === 0;
   if (!refusals.isOpen && !mayMove) return false;
   refusals.isOpen = false;

@@ -10,8 +10,9 @@ import { FAILOVER, RECOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
 import { isFenced } from "../../routing/eligible.ts";
 import { isReached } from "../../pool/reached.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
-import type { FailoverClient, FailoverEndpoint } from "../state.ts";
+import type { FailoverClient, FailoverEndpoint, FailoverOperation } from "../state.ts";
 import type { HealthEndpoint, Outage } from "../../health/state.ts";
+import { takesLoneReplica } from "../../routing/selection-cache.ts";
 
 /** How calls wait while there is no primary; `undefined`: none is expected, so waiting would not help. */
 export function primaryPolicy(client: FailoverClient): WaitPolicy | undefined {
@@ -53,7 +54,8 @@ function tookWrites(
   { topology: { lastPrimary } }: FailoverClient,
   { member }: HealthEndpoint,
 ): boolean {
-  return (member.load.wroteAt ?? 0) > 0 || (lastPrimary?.writableAt ?? -Infinity) > -Infinity;
+  return member.load.committedAt !== undefined ||
+    (lastPrimary?.writableAt ?? -Infinity) > -Infinity;
 }
 
 function wasReached(endpoint: HealthEndpoint): boolean {
@@ -134,10 +136,32 @@ export function isRefusing(
 }
 
 /** The primary that refuses writes just now: a switchover is under way, or it will take writes again. */
-export function refusingPrimary(client: FailoverClient): HealthEndpoint | undefined {
+export function refusingPrimary(client: FailoverClient): FailoverEndpoint | undefined {
   return [...client.endpoints.values()].find((endpoint) =>
     isRefusing(client, endpoint) && isKnownPrimary(endpoint)
   );
+}
+
+/** A switchover to a replica that has caught up is usually over by then (our choice). */
+const HANDOVER_MS = 1_000;
+
+/** Whether another endpoint may be about to take over from this read-only primary. Transactions wait that moment. */
+export function isHandingOver(client: FailoverClient, endpoint: HealthEndpoint): boolean {
+  return client.endpoints.size > 1 && tookWrites(client, endpoint) &&
+    client.runtime.clock.now() - (endpoint.refusesWritesSince ?? -Infinity) < HANDOVER_MS;
+}
+
+/** The endpoint that serves a call for the primary although it takes no writes: in read-only mode, or a lone replica. */
+export function readerFor(
+  client: FailoverClient,
+  operation: FailoverOperation,
+): FailoverEndpoint | undefined {
+  const isRead = operation.work === "read";
+  if (!isRead && !operation.mayOnlyRead) return undefined;
+  if (takesLoneReplica(client, operation)) return [...client.endpoints.values()][0];
+  const refusing = refusingPrimary(client);
+  if (refusing === undefined || isRead) return refusing;
+  return isFenced(client, refusing) || isHandingOver(client, refusing) ? undefined : refusing;
 }
 
 /** Whether the topology has the endpoint as a primary that takes writes. */

@@ -19,7 +19,7 @@ import type {
 import { AbortListeners } from "../../async/abort-listeners.ts";
 import { Queue } from "../../async/queue.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
-import { availablePrimary, isAvailable, primaryPolicy } from "./primary-availability.ts";
+import { availablePrimary, isAvailable, primaryPolicy, readerFor } from "./primary-availability.ts";
 
 /** After so long an admitted call no longer delays the next one (our choice): a slow statement is no slow primary. */
 const SLOW_MS = 100;
@@ -146,7 +146,19 @@ function endWait(client: FailoverClient, call: WaitingCall, state: "admitted" | 
 /** Admits the calls that may go on. */
 export function admitWaiting(client: FailoverClient): void {
   admitToPrimary(client);
+  admitReaders(client);
   admitOthers(client);
+}
+
+/** Calls that may only read need not wait for a primary that takes writes. */
+function admitReaders(client: FailoverClient): void {
+  const { forPrimary, buffer } = client.waitQueue;
+  if (buffer.phase !== "buffering") return;
+  for (const call of forPrimary.clear()) {
+    const reader = readerFor(client, call.operation);
+    if (reader !== undefined && isAvailable(client, reader)) endWait(client, call, "admitted");
+    else forPrimary.add(call);
+  }
 }
 
 function admitOthers(client: FailoverClient): void {
@@ -166,7 +178,7 @@ function admitOthers(client: FailoverClient): void {
 function isSameWait(one: WaitingCall, other: WaitingCall): boolean {
   const [a, b] = [one.operation, other.operation];
   return one.policy === other.policy && a.scope === b.scope && a.work === b.work &&
-    a.preference === b.preference && a.bookmark === b.bookmark;
+    a.preference === b.preference && a.bookmark === b.bookmark && a.mayOnlyRead === b.mayOnlyRead;
 }
 
 /** Whether what a call waits for has come, if that is not a primary. */

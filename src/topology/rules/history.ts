@@ -8,7 +8,14 @@
 import type { HistoryEventRecord } from "../../model/role-event.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import type { LastPrimary, Member, StandIn, Topology } from "../../model/topology.ts";
-import { findMember, isAlike, isSameServer, writersOf } from "./members.ts";
+import {
+  findMember,
+  isAlike,
+  isInReadOnlyMode,
+  isSameServer,
+  updateMember,
+  writersOf,
+} from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
 import { areSeenTogether, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
@@ -28,7 +35,19 @@ export function withLastPrimary(topology: Topology, now: number): Topology {
   const lastPrimary = lastPrimaryOf(leader, topology.lastPrimary);
   if (vacantSince === topology.vacantSince && lastPrimary === topology.lastPrimary) return topology;
   const standIn = topology.standIn?.id === lastPrimary?.id ? topology.standIn : undefined;
-  return { ...topology, vacantSince, lastPrimary, standIn };
+  return { ...withReplaced(topology, lastPrimary), vacantSince, lastPrimary, standIn };
+}
+
+/** Marks the last primary if another server has taken its place. In the first round none has had a write. */
+function withReplaced(topology: Topology, next: LastPrimary | undefined): Topology {
+  const { lastPrimary: last, firstRoundUntil } = topology;
+  if (last === undefined || last.id === next?.id || last.writableAt === -Infinity) return topology;
+  if (firstRoundUntil === Infinity || isSameServer(last.report, next?.report)) return topology;
+  return updateMember(
+    topology,
+    last.id,
+    (m) => ({ ...m, claim: m.claim && { ...m.claim, isReplaced: true } }),
+  );
 }
 
 function lastPrimaryOf(
@@ -37,7 +56,7 @@ function lastPrimaryOf(
 ): LastPrimary | undefined {
   if (leader?.said?.report.role !== "primary") return last;
   const { report, at } = leader.said;
-  const writableAt = report.refusesWrites === true ? last?.writableAt ?? -Infinity : at;
+  const writableAt = isInReadOnlyMode(report) ? last?.writableAt ?? -Infinity : at;
   const next = { id: leader.endpoint.id, report, at, writableAt };
   return last?.at === at && isAlike(last, next) ? last : next;
 }
@@ -104,7 +123,7 @@ export function historyChange(
     absence === undefined && !known.includes(endpoint.id)
   );
   const written = losers.find(({ load, said }) =>
-    (load.wroteAt ?? 0) > 0 && said?.report.refusesWrites !== true
+    (load.wroteAt ?? 0) > 0 && !isInReadOnlyMode(said?.report)
   );
   const from = written?.endpoint.id;
   const endpoint = after.lastPrimary?.id;

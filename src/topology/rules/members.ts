@@ -18,6 +18,11 @@ export function isSameServer(one: RoleReport | undefined, other: RoleReport | un
   return one?.server !== undefined && one.server === other?.server && one.system === other.system;
 }
 
+/** Whether a primary is in read-only mode for this client: by a setting of the server, the database or the role. */
+export function isInReadOnlyMode(report: RoleReport | undefined): boolean {
+  return report?.refusesWrites === true || report?.isReadOnly === true;
+}
+
 /** The endpoints that can be the primary: `readOnly` ones only if there are no others. */
 export function writersOf({ members }: Topology): readonly Member[] {
   const staying = members.filter(({ draining }) => !draining);

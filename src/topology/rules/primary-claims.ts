@@ -7,7 +7,13 @@
 
 import { isBarred } from "../../model/role-event.ts";
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
-import { areSeenTogether, contestOf, decideContest, unanswered } from "./primary-contest.ts";
+import {
+  areSeenTogether,
+  contestOf,
+  decideContest,
+  takesOver,
+  unanswered,
+} from "./primary-contest.ts";
 import { isBehind } from "./lineage.ts";
 import {
   areRivals,
@@ -94,8 +100,9 @@ function isOlderGenerationRight(
   if (said.at !== now || said.report.followers === undefined) return false;
   if (topology.generations !== true || generation >= topology.epoch) return false;
   if (leader !== undefined) {
+    const contest = contestOf(topology, leader, member);
     return leader.absence === undefined && areSeenTogether(leader, member, now) &&
-      decideContest(contestOf(topology, leader, member), now) === "older";
+      !takesOver(contest) && decideContest(contest, now) === "older";
   }
   const others = topology.members.filter((m) => m !== member && m.role !== "foreign");
   const words = others.map((m) => m.said?.report);

@@ -25,6 +25,7 @@
  */
 
 import type { Member, Topology } from "../../model/topology.ts";
+import { isInReadOnlyMode, isSameServer } from "./members.ts";
 
 /** Two servers that claim to be the primary. */
 export interface Contest {
@@ -127,8 +128,23 @@ export function unanswered(contest: Contest): readonly Member[] {
 export function isRightful(contest: Contest): boolean {
   const { newer, older } = contest;
   if (older === undefined || newer.generation !== older.generation) return false;
-  const isRefusing = ({ said }: Member): boolean => said?.report.refusesWrites === true;
-  return isRefusing(older) && !isRefusing(newer) && !lacksAny(contest);
+  return takesOver(contest) && !lacksAny(contest);
+}
+
+/**
+ * Whether the newer one gets the writes because the older one is in read-only mode. A full disk or a
+ * switchover to a replica must not send them to a replaced primary, a backup or a stray copy.
+ */
+export function takesOver(contest: Contest): boolean {
+  const { newer, older, replicas } = contest;
+  const [own, other] = [newer.said?.report, older?.said?.report];
+  if (!isInReadOnlyMode(other) || isInReadOnlyMode(own) || isSameServer(own, other)) return false;
+  if (newer.claim?.isReplaced === true) return false;
+  if (own?.system !== other?.system) return replicas.length === 0 || (own?.followers ?? 0) > 0;
+  const lead = (newer.generation ?? 0) - (older?.generation ?? 0);
+  if (lead < 0) return false;
+  const isInDoubt = replicas.length > 0 || isRestored(newer) || newer.claim?.wasReplica === true;
+  return !isInDoubt || !lacksAny(contest);
 }
 
 /**

@@ -18,8 +18,8 @@
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { adoptHistory } from "./history.ts";
-import { isSameServer, writersOf } from "./members.ts";
-import { RECENT_MS } from "./primary-contest.ts";
+import { isInReadOnlyMode, isSameServer, writersOf } from "./members.ts";
+import { CONFIRMED_MS, contestOf, RECENT_MS, takesOver } from "./primary-contest.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
 /** The options that decide whether, and how soon, the only living primary is followed. */
@@ -54,8 +54,10 @@ export function followSolePrimary(
   const primaries = writers.filter(({ role }) => role === "primary");
   const leader = primaries.find(({ absence }) => absence === undefined);
   if (leader !== undefined) {
+    const mayFollow = policy.onHistoryChange === "follow" && policy.failover === "manual";
     const next = claimants.find((m) =>
-      replacesStandIn(topology, m, leader, now) || replacesFenced(topology, m, policy)
+      replacesStandIn(topology, m, leader, now) ||
+      (mayFollow && replacesFenced(topology, m, leader, now))
     );
     return next === undefined ? topology : adoptHistory(topology, next, undefined);
   }
@@ -193,13 +195,20 @@ function replacesStandIn(
   return own.system !== other.system || transactionsOf(member) > transactionsOf(leader);
 }
 
-/** Whether the platform made the primary read-only, and then promoted this replica. */
-function replacesFenced(topology: Topology, member: Member, policy: PrimaryPolicy): boolean {
-  const { lastPrimary } = topology;
-  return policy.onHistoryChange === "follow" && policy.failover === "manual" &&
-    lastPrimary?.report.refusesWrites === true && reportOf(member).refusesWrites !== true &&
-    lastPrimary.at >= (member.claim?.since ?? Infinity) && rankOf(topology, member) === PROMOTED &&
-    (member.generation ?? 0) > topology.epoch;
+/** Whether the primary is in read-only mode, and this server was promoted since, or takes writes in its place. */
+function replacesFenced(topology: Topology, member: Member, leader: Member, now: number): boolean {
+  const { lastPrimary, members, epoch } = topology;
+  if (!lastPrimary || !isInReadOnlyMode(lastPrimary.report) || isInReadOnlyMode(reportOf(member))) {
+    return false;
+  }
+  if (rankOf(topology, member) === PROMOTED && (member.generation ?? 0) > epoch) {
+    return lastPrimary.at >= (member.claim?.since ?? Infinity);
+  }
+  const isCurrent = now - lastPrimary.at <= RECENT_MS &&
+    now - (member.said?.at ?? 0) <= CONFIRMED_MS &&
+    members.every((m) => (m.said ?? m.absence) !== undefined || m.endpoint.access === "readOnly");
+  return isCurrent && mayTakeWrites(topology, member) &&
+    takesOver(contestOf(topology, member, leader));
 }
 
 /** The replicas of the present database that answer. */

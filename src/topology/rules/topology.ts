@@ -48,7 +48,13 @@ import { isBarred } from "../../model/role-event.ts";
 import type { Member, PrimaryClaim, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
-import { areSeenTogether, contestOf, decideContest, isRightful } from "./primary-contest.ts";
+import {
+  areSeenTogether,
+  contestOf,
+  decideContest,
+  isRightful,
+  takesOver,
+} from "./primary-contest.ts";
 import { asReplica, newestOf } from "./lineage.ts";
 import {
   isForeign,
@@ -249,7 +255,9 @@ function claimOf(
  * decides for it, and if both were met together or it is the only one that takes writes.
  */
 function winsContest(topology: Topology, newcomer: Member, rival: Member, now: number): boolean {
-  if (newcomer.generation === undefined) return false;
+  if (newcomer.generation === undefined || takesOver(contestOf(topology, rival, newcomer))) {
+    return false;
+  }
   const contest = contestOf(topology, newcomer, rival);
   return (areSeenTogether(newcomer, rival, now) || isRightful(contest)) &&
     decideContest(contest, now) === "newer";

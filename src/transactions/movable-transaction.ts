@@ -1,0 +1,143 @@
+/**
+ * A transaction on a primary that has just entered read-only mode: for a switchover, or for hours. It reads there at once.
+ * At its first write it waits as any write does, and begins again on the server that takes writes. That is only done while
+ * it holds nothing: under READ COMMITTED each read has a snapshot of its own, and settings and savepoints are made again.
+ *
+ * @module
+ */
+
+import type { InsideCall } from "../call/prepare-operation.ts";
+import type { PinnedConnection } from "../call/state.ts";
+import {
+  isRefusing,
+  primaryPolicy,
+  refusingPrimary,
+} from "../failover/waiting/primary-availability.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import type { SessionScope } from "../sessions/state.ts";
+import { planFor } from "../statement/statement-cache.ts";
+import { isReplacedPrimary, type PinnedCall } from "./pinned-statement.ts";
+import { Steps } from "./steps.ts";
+import { isHoldfastError } from "../errors.ts";
+import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
+
+const SETUP =
+  /^\s*(?:begin|start|savepoint|release|set\s+(?:local|transaction|constraints)|select\s+set_config\([^()]*,\s*true(?=\)[\s;]*$))\b/i;
+const READ_WRITE = /^\s*(?:begin|start|set)\b.*(?:read\s+write|transaction_read_only)/is;
+const KEEPS_SNAPSHOT = /repeatable|serializable/i;
+/** More than an ORM sends before its first write (our choice). */
+const MAX_SETUP = 32;
+
+/** Whether the statement overrides read-only mode. A switchover would lose what is written after it. */
+export function asksToWrite(text: string): boolean {
+  return READ_WRITE.test(text);
+}
+
+/** Whether a transaction that has just begun is on such a primary, and a write would wait. */
+export function mayHaveToMove(
+  { client }: SessionScope,
+  { needsPrimary, writes, endpoint }: PinnedConnection,
+): boolean {
+  return needsPrimary && writes !== true && endpoint !== undefined &&
+    isRefusing(client, endpoint) &&
+    primaryPolicy(client) !== undefined;
+}
+
+/** What holds the transaction's connection. */
+interface Holder {
+  readonly terms: Pick<PinnedCall, "signal" | "settings">;
+  /** Puts another connection in the place of the pinned one. */
+  readonly exchange: (leftMs: () => number) => Promise<void>;
+  /** The move has failed: no statement may run any more. */
+  readonly lose: (error: unknown) => void;
+}
+
+export class MovableTransaction {
+  canMove = true;
+  readonly #scope: SessionScope;
+  readonly #pinned: PinnedConnection;
+  readonly #holder: Holder;
+  readonly #setup: InsideCall[] = [];
+  #keepsSnapshot: boolean | undefined;
+
+  constructor(scope: SessionScope, pinned: PinnedConnection, holder: Holder) {
+    this.#scope = scope;
+    this.#pinned = pinned;
+    this.#holder = holder;
+  }
+
+  /** Runs a statement by `send`, and once more after a move. `errorIn` finds a failure that `send` does not throw. */
+  async run<T>(
+    call: InsideCall,
+    leftMs: () => number,
+    send: () => Promise<T>,
+    errorIn?: (sent: T) => unknown,
+  ): Promise<T> {
+    const { client } = this.#scope;
+    const { endpoint, lease } = this.#pinned;
+    const { classification, control } = planFor(client.plans, call.text, client.dialect);
+    this.canMove = false;
+    if (endpoint === undefined || lease === undefined) return await send();
+    const isRefusal = (error: unknown): boolean =>
+      isHoldfastError(error) && error.kind === "readOnly" && error.executed === "no" &&
+      call.transfer === undefined && control?.movesBoundary !== true;
+    // The rows of a COPY cannot be sent twice.
+    const isCopyIn = call.transfer !== undefined && classification.intent === "write";
+    if (!isCopyIn && !asksToWrite(call.text) && !isReplacedPrimary(client, endpoint)) {
+      try {
+        const sent = await send();
+        const error = errorIn?.(sent);
+        if (error === undefined) await this.note(call, leftMs);
+        if (!isRefusal(error)) return sent;
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+      }
+    }
+    this.#pinned.writes = true;
+    if (refusingPrimary(client) === endpoint) beginPrimarySearch(client, endpoint);
+    try {
+      await this.#holder.exchange(leftMs);
+      for (const setup of this.#setup) await this.#send(setup, leftMs);
+    } catch (error) {
+      this.#holder.lose(error);
+      throw error;
+    }
+    return await send();
+  }
+
+  /** Notes a statement that has succeeded. */
+  async note(call: InsideCall, leftMs: () => number): Promise<void> {
+    const { plans, dialect } = this.#scope.client;
+    const { intent, callsUnknown, leavesState, statements, queryType } =
+      planFor(plans, call.text, dialect).classification;
+    this.canMove = false;
+    if (statements !== 1 || call.transfer !== undefined) return;
+    if (SETUP.test(call.text)) {
+      this.canMove = !/read\s+only|snapshot/i.test(call.text) &&
+        this.#setup.push(call) <= MAX_SETUP;
+    } else if (intent === "read" && queryType === "select" && !callsUnknown && !leavesState) {
+      // The level may be a default of the role or the server, and cannot change after the first read.
+      const show = { text: "show transaction_isolation", params: [], settings: call.settings };
+      this.#keepsSnapshot ??= KEEPS_SNAPSHOT.test(JSON.stringify(await this.#send(show, leftMs)));
+      this.canMove = !this.#keepsSnapshot;
+    }
+  }
+
+  async #send(call: InsideCall, leftMs: () => number): Promise<unknown> {
+    const steps = new Steps(this.#scope, this.#pinned.endpoint as HealthEndpoint, [{
+      ...call,
+      timeoutMs: leftMs(),
+      signal: this.#holder.terms.signal,
+      settings: call.settings ?? this.#holder.terms.settings,
+      pinnedConnection: this.#pinned,
+      isControl: true,
+      idempotent: true,
+      readOnly: false,
+      because: "it belongs to a transaction",
+    }]);
+    await steps.send();
+    const { results, failed } = steps.judge();
+    if (failed !== undefined) throw failed.error;
+    return results[0]?.rows;
+  }
+}
