@@ -78,7 +78,8 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
   if (isForReadiness && endpoint.roleCheck.checkedAt === -Infinity) return -1;
   // A database that scales to zero is left asleep.
   if (connector.scalesToZero === true && !(isForReadiness && lastError)) return Infinity;
-  if (isForReadiness && mayBePrimary(endpoint)) return READY_MS;
+  const isSought = mayBePrimary(endpoint) || ![...client.endpoints.values()].some(canServeWrites);
+  if (isForReadiness && isSought) return READY_MS;
   if (member.draining || client.sharedMonitoring?.isMonitoredElsewhere(endpoint)) return Infinity;
   // Longer than an interval with its jitter, so that the periodic checks come first.
   return 1.2 * client.settings.probe.intervalMs || Infinity;

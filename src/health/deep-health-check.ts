@@ -13,7 +13,7 @@ import type { Check } from "../model/event.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Connection, Inspection, Vitals } from "../ports/connector.ts";
 import { rescore } from "./circuit-breaker.ts";
-import { emitWarnings } from "./health-warnings.ts";
+import { emitWarnings } from "./health-state.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { isMonitored } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../async/with-timeout.ts";

@@ -1,14 +1,16 @@
 /**
  * The health state of an endpoint: applies the results of probes and queries, and acts on the
- * changes.
+ * changes. Warns of what a full probe finds wrong with an endpoint that answers.
  *
  * @module
  */
 
+import type { VitalSign } from "../model/event.ts";
+import { because as deductions, type ScoreInput } from "./rules/score.ts";
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
 import { forget } from "./rules/load.ts";
 import { type HealthEvent, reason, stepHealth } from "./rules/health-state.ts";
-import { circuitInput, moveCircuit, rescore } from "./circuit-breaker.ts";
+import { circuitInput, moveCircuit, rescore, scoreInput } from "./circuit-breaker.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
 /** Applies one result. An answer of an endpoint that is alive allocates nothing. */
@@ -56,3 +58,34 @@ export const ANSWERED_QUERY: HealthEvent = { type: "answered", by: "query" };
 export const FAILED_QUERY: HealthEvent = { type: "failed", by: "query" };
 export const ANSWERED_PROBE: HealthEvent = { type: "answered", by: "probe" };
 export const FAILED_PROBE: HealthEvent = { type: "failed", by: "probe" };
+
+/**
+ * An endpoint with nothing wrong: with one sign replaced, the reasons are those of that sign alone.
+ */
+const WELL: ScoreInput = {
+  phase: "closed",
+  window: { calls: 0, failures: 0, slow: 0 },
+  suspicion: "alive",
+  slowness: 0,
+  usedRatio: undefined,
+  lagMs: undefined,
+  canTransact: undefined,
+};
+
+/** Emits an event if the set of warnings changed. */
+export function emitWarnings(client: HealthClient, endpoint: HealthEndpoint): void {
+  const { usedRatio, lagMs, canTransact } = scoreInput(endpoint, client.runtime.clock.now());
+  const { maxLagMs = Infinity } = client.settings.readPreference;
+  const told: Record<VitalSign, readonly string[]> = {
+    connections: deductions({ ...WELL, usedRatio }),
+    lag: deductions({ ...WELL, lagMs }),
+    transaction: deductions({ ...WELL, canTransact }),
+  };
+  const isLate = lagMs !== undefined && lagMs > maxLagMs;
+  const signs = (Object.keys(told) as VitalSign[]) // its own keys
+    .filter((sign) => told[sign].length > 0 || (sign === "lag" && isLate));
+  if (signs.join() === endpoint.warnings.join()) return;
+  endpoint.warnings = signs;
+  const words = signs.flatMap((sign) => told[sign]);
+  client.bus.emit({ type: "vitals", endpoint: endpoint.id, signs, because: words });
+}

@@ -9,7 +9,7 @@ import { wait } from "../async/abortable-wait.ts";
 import { isBarred } from "../model/role-event.ts";
 import type { LastRoleReport } from "../model/topology.ts";
 import { rescore } from "./circuit-breaker.ts";
-import { emitWarnings } from "./health-warnings.ts";
+import { emitWarnings } from "./health-state.ts";
 import { isMonitored } from "./is-monitored.ts";
 import {
   committedAt,

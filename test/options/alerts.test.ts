@@ -44,6 +44,7 @@ describe("HoldfastOptions.alerts", () => {
       "noPrimary",
       "secondPrimary",
       "historyChanged",
+      "replicationStopped",
     ]);
     expect({ deliver, intervalMs }).toEqual({ deliver: [], intervalMs: 5_000 });
   });

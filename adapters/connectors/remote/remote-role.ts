@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Failure } from "../../../src/model/failure.ts";
+import { Failure } from "../../../src/model/failure.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
 import { invalidResponse } from "../http-shared/no-response.ts";
 
@@ -30,8 +30,11 @@ export class RemoteRole {
     if (typeof json !== "object" || json === null || !("primary" in json)) {
       throw invalidResponse("The response is not in holdfast's format");
     }
+    if ("loginError" in json && "available" in json && json.available === 0) {
+      throw loginFailure(String(json.loginError));
+    }
     const now = performance.now();
-    // Calls still go to an API whose logins are refused, and get its error at once.
+    // Calls still go to an API whose primary refuses its logins, and get its error at once.
     if (json.primary === true || "loginError" in json) this.#hadPrimaryAt = now;
     return { role: now - this.#hadPrimaryAt < FAILOVER_GRACE_MS ? "primary" : "replica" };
   }
@@ -45,4 +48,15 @@ export class RemoteRole {
     if (failure.judged === undefined || failure.judged.scope === "endpoint") throw failure;
     return { role: "primary" };
   }
+}
+
+/** The remote client can log in nowhere, so this endpoint serves no call either. */
+function loginFailure(code: string): Failure {
+  return new Failure({
+    origin: /^\d/.test(code) ? "server" : "network",
+    phase: "connecting",
+    code,
+    message: `The HTTP API cannot log in to its database (${code}): its /stats has the reason`,
+    connection: "usable",
+  });
 }
