@@ -58,6 +58,7 @@ import { isKeptByCaller, runStatement, type StatementStart } from "./run-stateme
 import { recordLoadFailure } from "./attribute-failure.ts";
 import { PipelineCopy, recordLostCopy } from "./second-copy.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { noteBreak } from "./retry/crashes.ts";
 
 /**
  * Runs the call's statement on the endpoint. Rejects with a `Failure` (of the connector, still to be classified), a
@@ -225,6 +226,7 @@ export class Attempt<R>
   requeue(lost?: Failure): void {
     const { runtime, deadlineTimers } = this.#client;
     const now = runtime.clock.now();
+    if (lost && this.#pipeline?.isCoalesced) noteBreak(this, lost, this.ranMs(now));
     if (lost !== undefined) this.#recordLost(pipelineBroke(lost));
     this.#copy?.cancel();
     this.#copy = undefined;
@@ -425,13 +427,13 @@ export class Attempt<R>
 
   #fail(reason: AttemptError): void {
     if (this.isSettled) return;
-    this.operation.now = this.#client.runtime.clock.now();
+    const now = this.operation.now = this.#client.runtime.clock.now();
     // A server that refuses a login runs nothing of what came with it.
     const isRefused = "origin" in reason && reason.origin === "server";
     if (this.lease === undefined && !isRefused) this.#dropEarly();
     this.#settle();
     const sent = this.lease !== undefined;
-    const { now } = this.operation;
+    if ("origin" in reason) noteBreak(this, reason, this.ranMs(now));
     if (sent) recordFailedCost(this.operation, this.#pool, this.#runAt, this.ranMs(now));
     recordLoadFailure(this.endpoint.member.load, reason, {
       sent,

@@ -27,6 +27,16 @@ export type NextStep =
   /** The call waits for `until`, such as a new primary. */
   | { readonly action: "await"; readonly until: Promise<void> };
 
+/** A call that can go elsewhere does not wait for the next login at a full server: this throws the last refusal. */
+export function passFullServer(endpoint: HealthEndpoint, operation: Operation): void {
+  const { scope, now, tried } = operation;
+  const { counts: { fullPause }, leases } = scope.poolOf(endpoint);
+  if (fullPause === undefined || now >= fullPause.until || leases.size > 0) return;
+  if (elsewhere(scope.client, { ...operation, tried: [...tried, endpoint.id] })) {
+    throw fullPause.failure;
+  }
+}
+
 /** What follows a failed attempt. */
 export function decideRetry(
   client: CallClient,

@@ -26,6 +26,7 @@ import { recordLostCopy, rememberWrite } from "./second-copy.ts";
 import { type Silence, SilenceWatch } from "./silence.ts";
 import type { CallClient, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { MAX_CRASHES, suspectedCrashes } from "./retry/crashes.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
@@ -88,8 +89,9 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
       [current, new SilenceWatch(current, this.#wasSuspect)],
     ]);
     const tried = [...operation.tried, ...[...running.keys()].map(({ endpoint }) => endpoint.id)];
+    const crashes = suspectedCrashes(operation.breaks ??= []);
     const view: Operation = { ...operation, now, tried };
-    const mayCopy = !this.#isWrite && mayRunTwice(operation);
+    const mayCopy = !this.#isWrite && mayRunTwice(operation) && crashes < MAX_CRASHES;
     const decision = decideHedge({
       dueAt,
       now,
@@ -112,7 +114,7 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
       const isSent = mayCopy && this.#send(view, afterMs, true);
       if (!isSent && running.size === 1) moveIfUnsent(current, watch.silence);
     } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
-    else if (operation.safety === "read") this.#send(view, delayMs, false);
+    else if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
     this.#delayMs = undefined;
     return lookAt;
   }

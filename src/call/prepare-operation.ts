@@ -28,6 +28,7 @@ import type {
   PinnedConnection,
 } from "./state.ts";
 import { refuseSessionState } from "./refuse-session-state.ts";
+import type { Break } from "./retry/crashes.ts";
 
 /** A call with its options, after these were checked. */
 export interface Call {
@@ -41,6 +42,8 @@ export interface Call {
   readonly onPrimary?: boolean;
   readonly idempotent?: boolean;
   readonly bulk?: boolean;
+  /** Of earlier calls with the same work. */
+  readonly breaks?: Break[];
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly preference?: ReadPreference | undefined;
@@ -185,6 +188,7 @@ class CallOperation implements Operation {
   reroutes = 0;
   waits = 0;
   lostAttempts = 0;
+  breaks;
   ticket = undefined;
   searched = false;
   tried = NONE;
@@ -219,6 +223,7 @@ class CallOperation implements Operation {
     this.signal = call.signal;
     this.trace = call.trace;
     this.pinnedConnection = call.pinnedConnection;
+    this.breaks = call.breaks ?? call.pinnedConnection?.breaks;
     this.raw = call.raw === true;
     this.rowMode = call.rowMode;
     this.mayDecode = call.mayDecode;

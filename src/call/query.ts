@@ -16,14 +16,15 @@ import { type Call, closedUnderway, prepareOperation } from "./prepare-operation
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
 import { awaitConfirmation } from "./confirm-primary.ts";
-import { decideRetry } from "./decide-retry.ts";
+import { decideRetry, passFullServer } from "./decide-retry.ts";
 import { pause } from "./retry-pause.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
 import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";
 import { classifyAttempt } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { CallClient, CallScope, Operation } from "./state.ts";
+import type { CallClient, CallScope, ClassifiedFailure, Operation } from "./state.ts";
+import { refuseAfterCrashes } from "./retry/crashes.ts";
 
 /** Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline. */
 export function query<R = Row>(scope: CallScope, call: Call): Promise<Result<R>> {
@@ -113,6 +114,26 @@ function retryOrThrow(
   if (client.hooks.passesBy?.(client, endpoint, operation, thrown) === true) return undefined;
   const failed = classifyAttempt(thrown, endpoint, operation); // judge
   attributeFailure(client, endpoint, operation, failed); // report
+  const checked = refuseAfterCrashes(
+    operation.scope,
+    operation,
+    () => toError(endpoint, operation, failed, "it could crash another server"),
+  );
+  if (checked === undefined) return nextStep(endpoint, operation, failed);
+  const until = checked.then(async () => {
+    operation.now = client.runtime.clock.now();
+    const retry = nextStep(endpoint, operation, failed);
+    if (await retry.until === false) retry.fail?.();
+  });
+  return { until };
+}
+
+function nextStep(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  failed: ClassifiedFailure,
+): Retry {
+  const { client } = operation.scope;
   const next = decideRetry(client, endpoint, operation, failed); // decide
   if (next.action === "fail") {
     const first = failed.outcome.kind === "readOnly" ? operation.firstCopy : undefined;
@@ -151,6 +172,7 @@ function attemptOnce<R>(
 ): Promise<Answer<R>> {
   operation.attempts++;
   operation.endpoint = endpoint;
+  if (endpoint.pool.counts.fullPause !== undefined) passFullServer(endpoint, operation);
   const isHedged = mayHedge(client, operation);
   if (isHedged ? hasHttp(client) : endpoint.connector.transport === "http") {
     operation.context ??= callerContext();

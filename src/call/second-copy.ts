@@ -19,6 +19,7 @@ import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
 import { isAnswerInDoubt } from "./replaced-primary.ts";
 import { isOnlyReplica } from "../model/topology.ts";
 import { runStatement } from "./run-statement.ts";
+import { noteBreak } from "./retry/crashes.ts";
 
 /** How long a quick read that has lost the race may go on: to close its connection at once would cost more (our choice). */
 const LOSER_MS = 100;
@@ -71,6 +72,7 @@ export class PipelineCopy<R> implements Waiter {
     this.#endpoint = endpoint;
     this.#pool = first.scope.poolOf(endpoint);
     const { native } = first;
+    first.breaks ??= [];
     this.#operation = {
       ...first,
       isSecondCopy: true,
@@ -94,7 +96,10 @@ export class PipelineCopy<R> implements Waiter {
       if (isAnswerInDoubt(this.#endpoint, this.#operation, lease, now)) return;
       this.#onAnswer?.(answer, now - sentAt);
     }, (thrown: unknown) => {
-      const { kind } = classifyFailure(asFailure(thrown), client.dialect);
+      const failure = asFailure(thrown);
+      const copy = { endpoint: this.#endpoint, operation: this.#operation, lease };
+      noteBreak(copy, failure, clock.now() - sentAt);
+      const { kind } = classifyFailure(failure, client.dialect);
       this.isWrite = kind === "readOnly";
       if (this.isWrite) rememberWrite(client, this.#operation);
       this.#end(lease);

@@ -26,6 +26,7 @@ import type { Connection, PipelineReceiver, RunOptions } from "../ports/connecto
 import type { Plan } from "../statement/statement-cache.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
+import type { Break } from "./retry/crashes.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings {
@@ -112,6 +113,8 @@ export interface PinnedConnection {
   onLogin?: ((endpoint: HealthEndpoint, connection: Connection) => void) | undefined;
   /** The statement may commit by itself: no transaction is open, or the text ends it. */
   commits?: boolean;
+  /** For the `breaks` of its statements. */
+  breaks?: Break[] | undefined;
   /** The call that took the connection: it says which endpoints are suitable. */
   routedAs?: Operation | undefined;
   /** Whether its holder would start again on another connection, if this one were lost now. */
@@ -227,6 +230,8 @@ export interface Operation {
   waits: number;
   /** The attempts that failed after the statement was sent. */
   lostAttempts: number;
+  /** The connections that broke under the call, or under the transaction that it belongs to. */
+  breaks: Break[] | undefined;
   /** The ticket with which the last wait for a primary ended, until it is returned. */
   ticket: AdmissionTicket | undefined;
   /** Whether the call has already searched all endpoints for a primary. */

@@ -10,11 +10,14 @@ import type { ReadPreference } from "../model/read-preference.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import { query } from "./query.ts";
 import type { CallScope, PinnedConnection } from "./state.ts";
+import type { Break } from "./retry/crashes.ts";
 
 /** What a reserved connection is asked for, after its options were checked. */
 export interface ReserveTerms {
   /** Whether it has to be on the primary. Otherwise `preference` and `bookmark` decide, as for a read. */
   readonly onPrimary: boolean;
+  /** The connections that broke under earlier attempts of its holder. */
+  readonly breaks?: Break[];
   /** It is known to write. */
   readonly writes?: boolean;
   readonly preference: ReadPreference | undefined;

@@ -25,6 +25,7 @@ import { explained, isInDoubt, isTaken } from "./token-error.ts";
 import type { OpenTransaction, TransactionCall } from "../transactions/transaction.ts";
 import type { QueuedStatement } from "../transactions/queued-statement.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
+import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** What is stored with the key, and how to read it back. */
 export interface Keeping<T> {
@@ -56,7 +57,8 @@ export async function runTransactionOnce<T>(
   work: (open: OpenTransaction) => Promise<T>,
 ): Promise<Once<T>> {
   const { client } = scope;
-  const call = { ...given, hasIdempotencyKey: true };
+  const breaks: Break[] = [];
+  const call = { ...given, breaks, hasIdempotencyKey: true };
   const { clock } = client.runtime;
   const bounds = {
     deadlineAt: clock.now() + call.timeoutMs,
@@ -107,12 +109,18 @@ export async function runTransactionOnce<T>(
         if (found !== "absent") return { value: valueOf(keeping, sent, found), found };
         if (run >= call.attempts) throw unresolved(token, doubted ?? doubt);
         failed = doubt;
-      } else if (run >= call.attempts || !nothingKept(failed, call)) throw failed;
+      } else {
+        // A run in doubt may still hold the lock on the key.
+        const terms = doubted === undefined ? call : { ...call, retriesLocks: true };
+        if (run >= call.attempts || !nothingKept(failed, terms)) throw failed;
+      }
       // The run counts against the retry budget, but an empty budget does not stop it: this is one
       // call, and it has a deadline.
       withdraw(client.budget, clock.now());
       const before = clock.now();
       if (!isHoldfastError(failed)) throw failed;
+      const error = failed;
+      await refuseAfterCrashes(scope, { ...bounds, breaks }, () => doubted ?? error);
       if (!(await pauseAfter(scope, bounds, run, failed.retryAfterMs))) throw failed;
       tellRerun(client, failed, run, clock.now() - before);
     }

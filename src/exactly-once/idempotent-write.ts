@@ -41,6 +41,7 @@ import {
   reworded,
 } from "./token-error.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
+import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** A call with an idempotency key. */
 export type MarkedCall = Call & GivenStatement & { readonly token: Token };
@@ -143,6 +144,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
   const own = bind(plan.placeholders, call.params);
   const params = [...own, token.id, token.kind === "chosen" ? print : null];
   let doubt: HoldfastError | undefined;
+  const breaks: Break[] = [];
   for (let run = 1;; run++) {
     const timeoutMs = Math.max(0, once.deadlineAt - client.runtime.clock.now());
     let answer: Result<unknown>;
@@ -153,6 +155,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
         params,
         intent: "write",
         idempotent: true,
+        breaks,
         timeoutMs,
       });
     } catch (error) {
@@ -172,6 +175,12 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       if (isQueryError(error) && !isTakenBeside(client, error)) {
         throw doubt === undefined ? told : unresolved(token, doubt);
       }
+      const { message, attempts, endpoint, kind } = doubt ?? error;
+      await refuseAfterCrashes(
+        scope,
+        { ...once, breaks },
+        () => withToken(new AmbiguousWriteError(message, { attempts, endpoint, kind }), token),
+      );
       if (!(await pauseAfter(scope, once, run, error.retryAfterMs))) {
         throw unresolved(token, doubt ?? error);
       }

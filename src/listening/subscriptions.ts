@@ -14,10 +14,10 @@ import { isLasting, listenError } from "./listen-errors.ts";
 import { ListeningConnection, selectPrimary } from "./listening-connection.ts";
 import type { ListeningScope, SubscriptionSet } from "./state.ts";
 import type { Subscriber } from "./subscriber.ts";
+import { backoffMs } from "../time/backoff.ts";
 
 /** Exponential backoff between reconnects, of which one half is jitter (our choice). */
-const FIRST_DELAY_MS = 50;
-const MAX_DELAY_MS = 5_000;
+const RECONNECTS = { firstMs: 50, maxMs: 5_000 };
 /** How often the connection is compared with the topology: not every change is an event here (our choice). */
 const CHECK_MS = 1_000;
 /** A client that has never seen a primary has probably a wrong address: `listen()` fails after so many attempts. */
@@ -93,8 +93,7 @@ export class Subscriptions implements SubscriptionSet {
     const isCounted = await connectionBudget?.take(this.#scope, CHECK_MS);
     while (!this.over) {
       await this.#connectAndServe();
-      const delayMs = Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#failures - 1));
-      await this.#pause(delayMs * (1 + this.runtime.random()) / 2);
+      await this.#pause(backoffMs(this.#failures, this.runtime.random(), RECONNECTS));
     }
     for (const stop of stops) stop();
     if (usage !== undefined) usage.listens--;

@@ -19,9 +19,14 @@ import type { PoolCounts } from "./pool-counts.ts";
 import type { PoolWatch } from "./pool-limits.ts";
 import type { Queue } from "../async/queue.ts";
 import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
+import { type Backoff, backoffMs, nthDraw } from "../time/backoff.ts";
 
-/** The pause after a refused connection, if others are open; as long as a circuit's first pause. */
-const REFUSED_PAUSE_MS = 1_000;
+/** The pauses after refused connections, if others are open; the first is as long as a circuit's. */
+const REFUSED_PAUSES = { firstMs: 1_000, maxMs: 10_000, jitterRatio: 0.1 };
+/** Callers that wait cut them short, so that the pool soon grows again (our choice). */
+const WANTED_PAUSES = { firstMs: 1_000, maxMs: 1_500, jitterRatio: 0.1 };
+/** At a full server, new callers that no open connection serves share one login after these pauses (our choice). */
+const FULL_PAUSES = { firstMs: 10, maxMs: 200 };
 /**
  * Callers wait for the time of a connect before one is begun for them, but no longer than this: to a distant server a
  * connect takes long, and so does every answer.
@@ -52,6 +57,8 @@ export interface FactoryHost {
   readonly waiters: Queue<Waiter>;
   readonly clock: Clock;
   readonly keeps: boolean;
+  /** A uniform draw from [0, 1), for jitter. */
+  readonly offset?: number;
   readonly closer: GracefulClose;
   readonly isClosed: boolean;
   /** Rises when connections that are being opened are not wanted any more. */
@@ -83,8 +90,13 @@ export class ConnectionFactory {
   readonly #cancels: CancelSet = new Set();
   /** Whether to keep the minimum open. */
   #isWarm = false;
-  /** The end of the pause after a refused connection. */
-  #pausedUntil = 0;
+  /** The connects that were refused in a row, the time of the last one, and `counts.created` then. */
+  #refusals = 0;
+  #refusedAt = -Infinity;
+  #createdThen = 0;
+  /** When a caller last got a connection from the queue. */
+  #servedAt = -Infinity;
+  #growAt = 0;
   /** How often the connects under way were cancelled for lack of callers. */
   #cancelled = 0;
   #growTimer: Timer | undefined;
@@ -127,9 +139,41 @@ export class ConnectionFactory {
     return hasRoom ? this.#connect(because) : undefined;
   }
 
+  /** The end of the pause after a refused connection. Any new connection ends it, also that of a probe. */
+  get #pausedUntil(): number {
+    const { counts, permits } = this.#host;
+    if (counts.created !== this.#createdThen) return 0;
+    return this.#refusedAt +
+      this.#pauseMs(this.#refusals, permits.waiting > 0 ? WANTED_PAUSES : REFUSED_PAUSES);
+  }
+
+  #pauseMs(refusals: number, backoff: Backoff): number {
+    return backoffMs(refusals, nthDraw(this.#host.offset ?? 0.5, refusals), backoff);
+  }
+
+  /** One login at a time. Without an open connection, its refusal is that of all callers that waited for it. */
+  #growAtFullServer(pause: NonNullable<PoolCounts["fullPause"]>, now: number): void {
+    const { permits, leases, waiters } = this.#host;
+    if (permits.connecting > 0) return;
+    const isCold = !isAnyUsable(leases);
+    if (isCold) this.#refuseAll(pause.failure, pause.at);
+    const newest = waiters.at(permits.waiting - 1);
+    if (newest === undefined) return;
+    const isUrgent = isCold || newest.waitsSince > pause.at && this.#servedAt < pause.at;
+    const dueAt = isUrgent ? pause.until : this.#pausedUntil;
+    if (now < dueAt) return this.#growLater(now, dueAt);
+    if (this.#host.room?.() === 0) return;
+    // The pools of other requests wait for this login.
+    pause.until = now + this.#pauseMs(pause.count, FULL_PAUSES);
+    void this.#connect(this.#reason());
+  }
+
   #growNow(): void {
-    const { permits, leases } = this.#host;
+    const { permits, leases, counts: { fullPause } } = this.#host;
     const now = this.#host.clock.now();
+    if (fullPause !== undefined && permits.waiting > 0) {
+      return this.#growAtFullServer(fullPause, now);
+    }
     const isPausing = now < this.#pausedUntil;
     if (!(isPausing && leases.size > 0)) {
       const isForCallers = this.#watch.isPaused?.() === true;
@@ -143,7 +187,7 @@ export class ConnectionFactory {
       }
     }
     if (permits.waiting > permits.connecting && mayGrow(permits, this.#limits)) {
-      this.#growLater(now);
+      this.#growLater(now, this.#pausedUntil);
     }
   }
 
@@ -164,6 +208,7 @@ export class ConnectionFactory {
    * enough to open a connection.
    */
   served(waitedMs: number, now: number): void {
+    this.#servedAt = now;
     // The first caller has waited for a whole connect, which is no reason for a second one.
     if (this.#host.counts.waited === 1) return;
     if (now - this.#waitedSince >= WAITS_SPAN_MS) {
@@ -187,7 +232,7 @@ export class ConnectionFactory {
    */
   restart(connector: Connector): void {
     this.#connector = connector;
-    this.#pausedUntil = 0;
+    this.#refusedAt = -Infinity;
     cancelAll(this.#cancels);
   }
 
@@ -213,10 +258,12 @@ export class ConnectionFactory {
     return waiter.waitsSince + Math.min(this.#host.counts.connectMs ?? Infinity, MAX_WAIT_MS) - now;
   }
 
-  #growLater(now: number): void {
-    if (this.#growTimer !== undefined) return;
+  #growLater(now: number, dueAt: number): void {
+    if (this.#growTimer !== undefined && this.#growAt <= dueAt) return;
+    this.#growTimer?.cancel();
+    this.#growAt = dueAt;
     const { clock, permits } = this.#host;
-    const delayMs = Math.max(this.#waitLeftMs(permits.connecting, now), this.#pausedUntil - now);
+    const delayMs = Math.max(this.#waitLeftMs(permits.connecting, now), dueAt - now);
     // At least a moment, so that this does not loop: a caller that could be served at once was.
     this.#growTimer = clock.background(Math.max(1, delayMs), () => {
       this.#growTimer = undefined;
@@ -246,7 +293,7 @@ export class ConnectionFactory {
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);
       early?.end();
       permits.connecting--;
-      counts.refusal = undefined;
+      counts.refusal = counts.fullPause = undefined;
       counts.connectMs = clock.now() - askedAt;
       if (host.isClosed || generation !== host.generation) host.closer.close(connection);
       else host.add(connection, askedAt, because);
@@ -269,21 +316,30 @@ export class ConnectionFactory {
   #refused(failure: Failure): void {
     const { permits, waiters, clock, leases, counts } = this.#host;
     counts.refusal = failure;
-    counts.isFull = classifyFailure(failure, this.#connector.dialect).kind === "overloaded";
+    const { kind, isThere } = classifyFailure(failure, this.#connector.dialect);
+    const at = clock.now();
+    const count = (counts.fullPause?.count ?? 0) + 1;
+    counts.isFull = kind === "overloaded";
+    counts.fullPause = counts.isFull && isThere
+      ? { failure, count, at, until: at + this.#pauseMs(count, FULL_PAUSES) }
+      : undefined;
     if (permits.waiting > 0 && !isAnyUsable(leases)) {
       permits.waiting--;
       return waiters.take()?.refused(failure);
     }
-    this.#pausedUntil = clock.now() + REFUSED_PAUSE_MS;
+    this.#refusals = counts.created === this.#createdThen ? this.#refusals + 1 : 1;
+    this.#refusedAt = at;
+    this.#createdThen = counts.created;
     if (permits.waiting === 0 || failure.origin === "server") return;
     this.#watch.refused?.(failure, () => this.#refuseAll(failure));
   }
 
-  /** Refuses all callers that wait: the open connections do not answer either. */
-  #refuseAll(failure: Failure): void {
+  /** Refuses the callers that wait, if they began to `before` then. */
+  #refuseAll(failure: Failure, before = Infinity): void {
     const { permits, waiters } = this.#host;
     // A caller that comes back at once is a new one.
     for (let count = permits.waiting; count > 0 && permits.waiting > 0; count--) {
+      if ((waiters.at(0)?.waitsSince ?? before) >= before) return;
       permits.waiting--;
       waiters.take()?.refused(failure);
     }

@@ -72,6 +72,13 @@ export interface PoolCounts {
   refusal: Failure | undefined;
   /** Whether it failed because the server has too many connections. */
   isFull: boolean;
+  /** If so: how many did in a row, when the last one did, and until when not even a new caller may log in. */
+  fullPause: {
+    readonly failure: Failure;
+    readonly count: number;
+    readonly at: number;
+    until: number;
+  } | undefined;
   /** Whether the last failed connect, a probe's included, reached the server (`reached.ts`). */
   wasReached: boolean;
   /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
@@ -88,6 +95,7 @@ export function createCounts(now: number): PoolCounts {
     connectMs: undefined,
     refusal: undefined,
     isFull: false,
+    fullPause: undefined,
     wasReached: false,
     hasFullReport: false,
   };

@@ -13,6 +13,8 @@ import { reportGivenUp } from "../health/record-attempt.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import { tellRerun } from "../transactions/retry-transaction.ts";
 import { isPlainRead, refuseConnector, type SessionHost, type TransferCall } from "./host.ts";
+import { lastingCause } from "../outcomes/lasting.ts";
+import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** The kinds of failure that another attempt may not meet. */
 const TRANSIENT = /^(?:unavailable|disconnected|overloaded|conflict)$/;
@@ -37,6 +39,7 @@ export async function runOnOwnConnection<T>(
   const cancel = (): void => controller.abort();
   let readOnly = (intent ?? plan.classification.intent) === "read";
   let delayMs = 0;
+  const breaks: Break[] = [];
   activity.onStop.add(() => activity.reason && cancel());
   deposit(client.budget, clock.now());
   for (let attempt = 1;; attempt++) {
@@ -48,10 +51,15 @@ export async function runOnOwnConnection<T>(
       ...(timeoutMs !== undefined && { timeoutMs }),
       ...(readOnly && readPreference !== undefined && { readPreference }),
     });
+    const giveUp = (error: Error): Error => {
+      reportGivenUp(client, attempt, error);
+      return Object.assign(error, { attempts: attempt });
+    };
     const scope = host.owner.current();
     const mayStartAgain = (): boolean => !activity.hasBegun && attempt < retry.maxAttempts;
     const reservation = await reserve(scope, {
       ...terms,
+      breaks,
       onPrimary: !readOnly,
       writes: !readOnly,
       mayStartAgain,
@@ -64,11 +72,10 @@ export async function runOnOwnConnection<T>(
       const isWrite = readOnly && error.kind === "readOnly";
       const mayRetry = !activity.hasBegun && error.executed === "no" &&
         (isWrite || TRANSIENT.test(error.kind ?? "") && attempt < retry.maxAttempts &&
-            withdraw(client.budget, clock.now()));
-      if (!mayRetry) {
-        reportGivenUp(client, attempt, error);
-        throw Object.assign(error, { attempts: attempt });
-      }
+            lastingCause(error) === undefined && withdraw(client.budget, clock.now()));
+      if (!mayRetry) throw giveUp(error);
+      const deadlineAt = clock.now() + terms.timeoutMs;
+      await refuseAfterCrashes(scope, { breaks, signal, deadlineAt }, () => giveUp(error));
       if (isWrite) readOnly = false;
       delayMs = isWrite ? 0 : delayBefore(retry, attempt, delayMs, random);
       tellRerun(client, error, attempt, delayMs);

@@ -15,6 +15,7 @@ import type { Trace } from "../ports/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import { endTrace } from "../observability/trace.ts";
 import type { PinnedCall, PinnedResult } from "./pinned-statement.ts";
+import type { Break } from "../call/retry/crashes.ts";
 
 /** The options of a transaction, after they were checked. */
 export interface TransactionCall extends TransactionTerms {
@@ -28,6 +29,10 @@ export interface TransactionCall extends TransactionTerms {
   readonly isolate?: Isolate | undefined;
   /** How often the caller's function may run. */
   readonly attempts: number;
+  /** The caller has chosen `attempts`: they are also for a lock that was not available. */
+  readonly retriesLocks?: boolean;
+  /** The connections that broke under its runs. */
+  readonly breaks?: Break[];
   /** It carries an idempotency key: whether it was committed can be found out later. */
   readonly hasIdempotencyKey?: boolean;
   /** It is known to write. */

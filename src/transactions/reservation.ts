@@ -46,6 +46,7 @@ import { FROM_PRIMARY } from "../topology/replication-positions.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 import { loneReplica } from "../routing/rules/lone-replica.ts";
+import { refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** How often the first statement may get another connection (our choice). */
 const MAX_EXCHANGES = 3;
@@ -290,6 +291,7 @@ export class Reservation {
     const deadlineAt = clock.now() + (call.timeoutMs ?? this.#terms.timeoutMs);
     const left = (): number => Math.max(0, deadlineAt - clock.now());
     this.#limits.setBusy(deadlineAt);
+    const breaks = this.#pinned.breaks = this.#terms.breaks ?? [];
     // If the connection is lost during a statement, the statement's own error reports it.
     if (this.#pinned.lease !== undefined) this.#pinned.lease.connection.onLost = undefined;
     try {
@@ -320,6 +322,7 @@ export class Reservation {
             ? await this.#isBegunOnReadOnly(left())
             : this.#mayReplaceConnection(error);
           if (!mayReplace) throw error;
+          await refuseAfterCrashes(this.#scope, { ...call, breaks, deadlineAt }, () => error);
           if (error.executed !== "no") {
             lost = error;
             call = { ...call, isSecondCopy: true };

@@ -17,6 +17,8 @@ import { OpenTransaction, type TransactionCall } from "./transaction.ts";
 import { TransactionConnection } from "./transaction-connection.ts";
 import { wait } from "../async/abortable-wait.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import { lastingCause } from "../outcomes/lasting.ts";
+import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 
 /** Runs `work` in a transaction and commits it, or rolls back and throws what `work` threw. */
 export async function runTransaction<T>(
@@ -28,6 +30,8 @@ export async function runTransaction<T>(
   const { clock, random } = client.runtime;
   const deadlineAt = clock.now() + call.timeoutMs;
   let delayMs = 0;
+  const breaks: Break[] = [];
+  if (call.attempts > 1) call = { ...call, breaks };
   /** The error of the first run that may have been committed. */
   let doubt: HoldfastError | undefined;
   deposit(client.budget, clock.now());
@@ -47,10 +51,12 @@ export async function runTransaction<T>(
         if (doubt !== undefined && call.safety === "read" && error.kind === "readOnly") {
           throw wroteAfterAll(doubt);
         }
-        const isRepeatable = (call.safety ?? "write") !== "write" && error.code === "UNAVAILABLE";
+        const isRepeatable = (call.safety ?? "write") !== "write" && error.code === "UNAVAILABLE" &&
+          lastingCause(error) === undefined;
         if (run >= call.attempts || !(isRepeatable || nothingKept(error, call))) throw error;
         if (error.executed !== "no") doubt ??= error;
         if (error.kind === "readOnly") call = { ...call, writes: true };
+        await refuseAfterCrashes(scope, { ...call, breaks, deadlineAt }, () => error);
         delayMs = Math.max(
           delayBefore(client.settings.execution.retry, run, delayMs, random),
           error.retryAfterMs ?? 0,
@@ -92,6 +98,8 @@ export function nothingKept(error: unknown, call: TransactionCall): error is Hol
   if (!isLocalError(error) || error.executed !== "no") return false;
   // It had begun on a replica, or on a former primary: the next run begins on the primary.
   if (error.kind === "readOnly") return !call.readOnly;
+  const lasting = lastingCause(error);
+  if (lasting !== undefined) return lasting === "lock" && call.retriesLocks === true;
   return error.code === "CONFLICT" || error.code === "UNAVAILABLE";
 }
 

@@ -82,6 +82,7 @@ export class TransactionConnection {
       writes: call.writes ?? call.hasIdempotencyKey,
       isOpening: false,
       onLogin: undefined,
+      breaks: call.breaks,
       routedAs: undefined,
       mayStartAgain: () => this.#isBeginning || call.attempts > 1,
     };

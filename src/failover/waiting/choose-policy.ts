@@ -85,9 +85,11 @@ export function waitAfterFailure(
   const isUrgent = isOfPrimary &&
     (kind === "unavailable" || client.waitQueue.buffer.phase === "buffering" ||
       client.runningFailover !== undefined || client.settings.recovery.failover === "automatic");
-  if (!isLast && !isUrgent) return undefined;
+  // Calls that wait for a full server share one probe, while each retry would log in.
+  const skipsRetries = isLast || kind === "overloaded";
+  if (!skipsRetries && !isUrgent) return undefined;
   const forPrimary = isOfPrimary ? waitForPrimary(client, operation, endpoint) : undefined;
-  if (forPrimary === undefined && !isLast) return undefined;
+  if (forPrimary === undefined && !skipsRetries) return undefined;
   for (const id of operation.tried) noteFailure(client, client.endpoints.get(id));
   if (forPrimary !== undefined) return forPrimary;
   if (!isOfPrimary || !needsPrimary(client, operation)) {
