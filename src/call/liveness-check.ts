@@ -78,7 +78,9 @@ export class LivenessCheck {
     const { scope } = this.#operation;
     const { lease } = this.#attempt;
     const isBusy = answeredRecently(scope.client, this.#endpoint, this.#operation, now);
-    if (!isBusy || lease !== undefined) {
+    const isProbed =
+      now - this.#endpoint.shared.probedAt < scope.client.settings.probe.doubtAfterMs;
+    if (lease !== undefined || !(isBusy || isProbed)) {
       const asked = isBusy ? Promise.resolve(true) : isAlive(scope, this.#endpoint);
       scope.keep(asked.then((alive) => alive ? this.#checkConnection() : this.#onSilence()));
     }

@@ -159,6 +159,18 @@ test("the first transaction of an isolate goes on after a stall", async () => {
   expect(clock.now() - server.frozenUntil).toBeLessThan(20);
 });
 
+test("calls in a pool's queue share one health check a second", async () => {
+  const s = soloStage({ pool: { max: 1 } });
+  control(s.a);
+  const calls: Promise<unknown>[] = [s.db.query("select slow")];
+  for (let n = 0; n < 100; n++) {
+    calls.push(s.db.execute(INSERT));
+    await s.clock.advance(10);
+  }
+  await s.clock.runUntil(Promise.all(calls));
+  expect(told(s, "probe").length).toBeLessThan(10);
+});
+
 test("without timers, a read on a frozen primary finds the next primary by itself", async () => {
   const { db, a, b, clock } = stage({}, { background: false });
   await clock.runUntil(db.discover());
