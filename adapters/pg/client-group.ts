@@ -10,7 +10,11 @@ import type { QueryOptions } from "../../src/options/call.ts";
 import type { Session } from "../../src/session.ts";
 import { MAX_TIMEOUT_MS, sessionOf } from "../query-builders/session.ts";
 import { IdleHolders } from "./idle-holders.ts";
-import { NativeSession, type RequestScope } from "../../src/entries/native-session.ts";
+import {
+  AbortListeners,
+  NativeSession,
+  type RequestScope,
+} from "../../src/entries/native-session.ts";
 import { cancelledProcess, repeatCancel, type RunningStatements } from "./repeat-cancel.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";
 
@@ -90,6 +94,7 @@ export class ClientGroup {
   readonly usage: ConnectionUsage;
   readonly catalog: Catalog;
   readonly idleHolders: IdleHolders = new IdleHolders();
+  readonly abortListeners: AbortListeners = new AbortListeners();
   readonly allowExitOnIdle: boolean;
   /** The `query_timeout` option, or else the longest possible timeout, because `pg` has no default limit. */
   readonly timeoutMs: number;
@@ -136,6 +141,11 @@ export class ClientGroup {
     let native = this.#callers.get(session);
     if (native === undefined) this.#callers.set(session, native = this.#nativeOf(session));
     return native;
+  }
+
+  /** The timeout of the caller's session, unless `query_timeout` replaces it. */
+  timeoutOf(caller: NativeSession): number | undefined {
+    return caller === this.session || this.options.query_timeout ? undefined : caller.timeoutMs;
   }
 
   /** Returns the current Workers request. Requires `spansRequests`. Throws a `UsageError` in global scope. */

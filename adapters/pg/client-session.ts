@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
-import type { Notice, Notification, TransactionState } from "../../src/ports/connector.ts";
+import type { TransactionState } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
@@ -26,30 +26,15 @@ import {
 } from "../../src/entries/native-session.ts";
 import { OwnConnection } from "./own-connection.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
-import { SessionLoss } from "./session-loss.ts";
+import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
 import type { SessionNeeds } from "./state/needs.ts";
 import { hasEffects } from "./state/keywords.ts";
 import { type BoundStatement, StatementOptions } from "./statement-options.ts";
+import { withinLimits } from "./waiting/caller-limits.ts";
 import { isTimeout, toFatalError, toPgError, toQueryTimeout } from "./to-pg-error.ts";
-
-/** Receives the asynchronous events of a client's connection: notifications, notices and connection loss. */
-export interface SessionListener {
-  notified(notification: Notification): void;
-  noticed(notice: Notice): void;
-  /** Whether the application listens for notices. */
-  wantsNotices(): boolean;
-  /** Called when the server session is lost. `fatal` is the server's error, if it arrived between statements. */
-  lost(fatal: Error | undefined): void;
-}
 
 /** The result of a single statement, or one result for each statement of a script. */
 export type RunResult = Result<RawRow> | readonly RawStatementResult[];
-
-/**
- * What the pool does with a released client: it keeps the client (`keep`), removes it (`remove`), or removes it and
- * emits an `error` event (`lost`).
- */
-export type ReleaseAction = "keep" | "remove" | "lost";
 
 /**
  * The longest wait for a connection that is reserved only in case the application reads `client.processID`, the
@@ -101,6 +86,10 @@ export class ClientSession implements IdleHolder, StatementListener {
     return this.#own?.reservation.transactionState ?? "idle";
   }
 
+  get isOver(): boolean {
+    return this.#loss?.isFinal === true;
+  }
+
   /** Whether the SQL text is a single `select`, for which a cursor can be declared. */
   isQuery(text: string): boolean {
     const { queryType, statements } = this.#group.session.planOf(text).classification;
@@ -109,6 +98,8 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** Implements `client.connect()`. Rejects if the database is unreachable. */
   async connect(): Promise<void> {
+    // The database has been reached then. The first statement waits instead, within its caller's limits.
+    if (this.#group.session.isPrimaryBusy) return;
     await this.#group.checkReachable();
     if (!this.#group.connectsEagerly) return;
     // The `processID` getter is synchronous, so it can only take a connection that is already open. Grow the pool to
@@ -201,7 +192,11 @@ export class ClientSession implements IdleHolder, StatementListener {
     this.#isRunning = true;
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     if (limiting !== session) this.#cancel.follow(limiting.signal);
-    const outcome = updated?.then(() => this.#send(plan, bound)) ?? this.#send(plan, bound);
+    const ready = updated && withinLimits(this.#group, limiting, updated);
+    const outcome = ready?.then(() => this.#send(plan, bound), (error: Error) => {
+      if (this.#isPrerequisite(plan)) this.#loseWith(plan, error);
+      throw error;
+    }) ?? this.#send(plan, bound);
     return outcome.then(this.#onResult, this.#onError);
   }
 
@@ -339,14 +334,11 @@ export class ClientSession implements IdleHolder, StatementListener {
     if (loss !== undefined && (this.#own === undefined || loss.rethrowsFor(bound.text))) {
       throw loss.error;
     }
-    const movesBoundary = plan.control?.movesBoundary === true;
-    // If a `begin` or `set` is lost with its connection, the statements queued behind it must not run.
-    const isPrerequisite = movesBoundary || hasEffects(needs.effects);
     let own = this.#own;
     try {
       own ??= await this.#reserve(plan);
       const limiting = this.#limitingSession(plan);
-      const ready = limiting.ready();
+      const ready = plan.classification.intent === "transaction" ? undefined : limiting.ready();
       if (ready !== undefined) await ready;
       const options = this.#options.of(bound, plan, limiting);
       const settings = own.settingsFor(plan, this.#caller.settings);
@@ -360,30 +352,39 @@ export class ClientSession implements IdleHolder, StatementListener {
       const isLost = isAborted ||
         (own?.reservation.isLost ?? !(isHoldfastError(error) && error.code === "USAGE"));
       if (isLost && this.#loss === undefined) {
-        const endsTransaction = movesBoundary || own?.isInTransaction === true;
-        if (isPrerequisite || own?.isNeeded === true) this.#lose(error as Error, endsTransaction);
+        if (this.#isPrerequisite(plan) || own?.isNeeded) this.#loseWith(plan, error as Error);
         else this.#releaseOwn();
       }
       throw error;
     }
   }
 
-  /**
-   * Returns the session whose signal, timeout and bookmark (read-your-writes position) apply to a statement.
-   * Transaction control uses the group's session, so that the caller's abort or timeout cannot fail a `begin`: Drizzle
-   * 0.45 never releases a client whose `begin` has failed.
-   */
-  #limitingSession({ classification: { intent } }: Plan): NativeSession {
-    return intent === "transaction" ? this.#group.session : this.#caller;
+  /** If a `begin` or `set` is lost, the statements queued behind it must not run. */
+  #isPrerequisite(plan: Plan): boolean {
+    return plan.control?.movesBoundary || hasEffects(this.#group.catalog.needsOf(plan).effects);
+  }
+
+  #loseWith({ control }: Plan, error: Error): void {
+    const wasOpen = this.#own?.isInTransaction === true;
+    if (this.#isSpare) this.#releaseOwn();
+    this.#lose(error, wasOpen || control?.movesBoundary === true);
+    if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
+  }
+
+  /** Returns the session whose signal and timeout apply. The caller's must not fail a `commit` or a `rollback`. */
+  #limitingSession({ classification: { intent }, control }: Plan): NativeSession {
+    return intent === "transaction" && !control?.leavesOpen ? this.#group.session : this.#caller;
   }
 
   async #reserve(plan: Plan): Promise<OwnConnection> {
     const { intent } = plan.classification;
     const { session, options, timeoutMs, request } = this.#group;
     request?.join(this);
-    const reservation = await this.#limitingSession(plan).reserve({
+    const limiting = this.#limitingSession(plan);
+    const limitMs = options.query_timeout ? timeoutMs : limiting.timeoutMs;
+    const reservation = await (intent === "transaction" ? session : limiting).reserve({
       signal: this.#signal,
-      ...(options.query_timeout ? { timeoutMs } : {}),
+      ...(limitMs === undefined ? {} : { timeoutMs: limitMs }),
       ...(intent === "read" && session.hasOnlyReplicas ? { readPreference: "nearest" } : {}),
     }, this);
     if (this.#own === undefined && !this.#signal.aborted) return this.#take(reservation);

@@ -12,12 +12,8 @@ import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
 import { captureContext, type QueuedCall, runInCallerContext } from "./caller-context.ts";
 import type { ClientGroup } from "./client-group.ts";
-import {
-  ClientSession,
-  type ReleaseAction,
-  type RunResult,
-  type SessionListener,
-} from "./client-session.ts";
+import { ClientSession, type RunResult } from "./client-session.ts";
+import type { ReleaseAction, SessionListener } from "./session-loss.ts";
 import { ClientSocket } from "./client-socket.ts";
 import { isCopyStream, runCopyStream } from "./copy-stream.ts";
 import { KeepAlive } from "./keep-alive.ts";
@@ -45,6 +41,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   activeQuery: () => object | null | undefined = () => undefined;
   /** Removes the idle client from its pool. The pool assigns this function. */
   leavePool: () => void = noop;
+  /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
+  freePlace: (() => void) | undefined;
   readonly #group: ClientGroup;
   readonly #session: ClientSession;
   #keepAlive: KeepAlive | undefined;
@@ -217,6 +215,16 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     else setImmediate(() => this.end());
   }
 
+  /** Drizzle 0.45 never releases a client whose `begin` has failed, so the client gives up all that it holds. */
+  beginFailed(): void {
+    if (this.freePlace === undefined || this.#isEnded || this.#keepAlive === undefined) return;
+    this.#keepAlive.stop();
+    this.#keepAlive = undefined;
+    this.#group.count("clients", -1);
+    void this.#session.end();
+    nextTick(this.freePlace);
+  }
+
   get #isBusy(): boolean {
     return this.#isRunning || this.#chunkReader !== undefined;
   }
@@ -263,6 +271,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     emitSafely(emit);
     this.#isRunning = false;
     this.#ready();
+    // A library that pools clients itself must learn of the end before the caller returns the client to it.
+    if (this.freePlace === undefined && this.#session.isOver && !this.#isEnded) {
+      this.end();
+      this.emit("end");
+    }
   }
 
   #ready(): void {

@@ -9,12 +9,12 @@ import { setImmediate } from "node:timers";
 import pg, { type PoolClient, type PoolConfig } from "pg";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "./caller-context.ts";
 import { clientClass } from "./client.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import { ClientConnection } from "./connection.ts";
 import { RequestPools } from "./request-pools.ts";
 import { warnOfIgnored } from "./ignored-options.ts";
+import { Checkouts } from "./waiting/checkouts.ts";
 import { followSuspension } from "./suspension.ts";
 
 /** The options of {@link Pool}. The address and credentials are configured on the holdfast client instead. */
@@ -75,6 +75,7 @@ export interface PoolOptions extends
 export class Pool extends pg.Pool {
   /** The per-request pools in Workers. `undefined` in other runtimes, or if this pool belongs to a single request. */
   readonly #requests: RequestPools | undefined;
+  readonly #checkouts: Checkouts | undefined;
   /** Whether the caller has a current session that differs from the session in which the pool was created. */
   readonly #isInOtherSession: () => boolean;
 
@@ -111,17 +112,20 @@ export class Pool extends pg.Pool {
       });
       return;
     }
-    preserveCallerContexts(this as unknown as PgCheckoutQueue);
+    const checkouts = this.#checkouts = new Checkouts(this, group);
     this.on("connect", (client) => {
       const connection = connectionOf(client);
+      if (connection === undefined) return;
+      connection.freePlace = () => checkouts.freePlace(client);
       // A client's last statement may finish after the client's release, too late for the `release` listener below to
       // remove the client. `leavePool` lets the client remove itself.
-      if (connection !== undefined) connection.leavePool = () => remove(this, client);
+      connection.leavePool = () => remove(this, client);
     });
     group.hasConnectHook = () =>
       this.listenerCount("connect") > 1 || options.onConnect !== undefined;
     this.on("acquire", (client) => connectionOf(client)?.acquire());
     this.on("release", (error, client) => {
+      checkouts.released(client);
       const action = error ? "remove" : connectionOf(client)?.release() ?? "keep";
       // `pg.Pool` removes a released client that has `_ending` set.
       if (action !== "keep") Object.assign(client, { _ending: true });
@@ -142,6 +146,7 @@ export class Pool extends pg.Pool {
   ): void;
   override connect(callback?: Parameters<Pool["connect"]>[0]): Promise<PoolClient> | void {
     if (this.#requests !== undefined) return connectInRequest(this.#requests, callback);
+    const { waitingCount } = this;
     const connected = callback === undefined
       ? super.connect().then(whenConnected)
       : super.connect((error, client, done) => {
@@ -149,7 +154,7 @@ export class Pool extends pg.Pool {
         if (connecting === undefined) callback(error, client, done);
         else void connecting.then(() => nextTick(callback, error, client, done));
       });
-    captureContext((this as unknown as PgCheckoutQueue)._pendingQueue.at(-1));
+    if (this.waitingCount > waitingCount) this.#checkouts?.added();
     return connected;
   }
 
@@ -168,21 +173,6 @@ export class Pool extends pg.Pool {
     const ended = this.#requests?.end() ?? Promise.resolve();
     return callback === undefined ? ended : void ended.then(() => nextTick(callback));
   }
-}
-
-/** The private queue of pending checkouts in a `pg.Pool`. */
-interface PgCheckoutQueue {
-  readonly _pendingQueue: readonly QueuedCall[];
-  _pulseQueue(): void;
-}
-
-/**
- * Runs `_pulseQueue` in the context of the first waiting caller, because that method invokes the caller's callback and
- * the `connect` and `acquire` listeners.
- */
-function preserveCallerContexts(pool: PgCheckoutQueue): void {
-  const pulse = pool._pulseQueue.bind(pool);
-  pool._pulseQueue = () => runInCallerContext(pool._pendingQueue[0], pulse);
 }
 
 function connectInRequest(

@@ -6,6 +6,8 @@
  */
 
 import { setImmediate } from "node:timers";
+import { isHoldfastError } from "../../src/errors.ts";
+import type { Notice, Notification } from "../../src/ports/connector.ts";
 import type { RawStatementResult } from "./messages.ts";
 import { isTimeout } from "./to-pg-error.ts";
 
@@ -18,11 +20,29 @@ const ROLLED_BACK: RawStatementResult = {
   command: "ROLLBACK",
 };
 
+/** Receives the asynchronous events of a client's connection: notifications, notices and connection loss. */
+export interface SessionListener {
+  notified(notification: Notification): void;
+  noticed(notice: Notice): void;
+  /** Whether the application listens for notices. */
+  wantsNotices(): boolean;
+  /** Called when the server session is lost. `fatal` is the server's error, if it arrived between statements. */
+  lost(fatal: Error | undefined): void;
+  /** Called when the session is lost with its BEGIN. */
+  beginFailed(): void;
+}
+
+/**
+ * What the pool does with a released client: it keeps the client (`keep`), removes it (`remove`), or removes it and
+ * emits an `error` event (`lost`).
+ */
+export type ReleaseAction = "keep" | "remove" | "lost";
+
 /** Records why a server session was lost, and decides when to report the loss to the client. */
 export class SessionLoss {
   readonly error: Error;
   /**
-   * Whether a timeout or abort caused the loss. The pool then emits no `error` event, because applications may exit on
+   * Whether a timeout, an abort or a full pool caused the loss. The pool then emits no `error` event, because applications may exit on
    * that event.
    */
   readonly isCancel: boolean;
@@ -36,10 +56,16 @@ export class SessionLoss {
   /** `report` notifies the client of the loss. As with `pg`, it is called after the running statement has failed. */
   constructor(error: Error, endsTransaction: boolean, isAbort: boolean, report: () => void) {
     this.error = error;
-    this.isCancel = isAbort || isTimeout(error);
+    this.isCancel = isAbort || isTimeout(error) ||
+      isHoldfastError(error) && error.code === "EXHAUSTED";
     this.#awaitsRollback = this.isCancel && endsTransaction;
     this.#report = report;
     if (!this.#awaitsRollback) setImmediate(report);
+  }
+
+  /** Whether the client can answer no further statement. */
+  get isFinal(): boolean {
+    return !this.#awaitsRollback;
   }
 
   /** Returns a successful result if `text` is the expected `rollback`, and schedules the report of the loss. */

@@ -36,8 +36,7 @@ export class StatementOptions {
   }
 
   of({ protocol }: BoundStatement, { classification }: Plan, caller: NativeSession): NativeOptions {
-    const { options: { readPreference, prepare, query_timeout: limitMs }, timeoutMs, session } =
-      this.#group;
+    const { options: { readPreference, prepare }, timeoutMs, session } = this.#group;
     const isPrepared = (protocol === "named" || prepare === true) &&
       classification.statements === 1;
     const sentAs = isPrepared ? "named" : protocol === "simple" ? protocol : "unnamed";
@@ -47,7 +46,7 @@ export class StatementOptions {
       signal: this.#signal,
       readPreference,
     };
-    const callerTimeoutMs = caller === session || limitMs ? undefined : caller.timeoutMs;
+    const callerTimeoutMs = this.#group.timeoutOf(caller);
     return callerTimeoutMs === undefined ? cached : { ...cached, timeoutMs: callerTimeoutMs };
   }
 }

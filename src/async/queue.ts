@@ -62,6 +62,11 @@ export class Queue<T extends object> {
     this.take();
   }
 
+  /** Removes and returns the item at a place counted from the end, from 0. */
+  takeFromEnd(place: number): T | undefined {
+    return place < this.size ? this.#places.splice(-1 - place, 1)[0] : undefined;
+  }
+
   /** Adds an item before the first one for which `isLater` is true, or at the end. */
   insert(item: T, isLater: (other: T) => boolean): void {
     const at = this.#places.findIndex((other) => other !== undefined && isLater(other));

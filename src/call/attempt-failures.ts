@@ -6,7 +6,7 @@
  */
 
 import { isCold, type Permits, queued } from "../pool/rules/permits.ts";
-import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
+import { POOL_CLOSED, QUEUE_FULL, QUEUE_TOO_SLOW, usageOf } from "../pool/pool-failure.ts";
 import { redact } from "../outcomes/redact.ts";
 import { isAlive } from "../health/probe.ts";
 import { reportSilence } from "../health/record-attempt.ts";
@@ -17,7 +17,6 @@ import { remainingMs } from "./operation.ts";
 import type { AttemptError } from "./attempt-callbacks.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
-import { isTooLate } from "../health/adaptive-concurrency.ts";
 import type { Lease } from "../pool/lease.ts";
 import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
@@ -78,6 +77,9 @@ export function refusedByPool(
   if (failure.code === POOL_CLOSED) {
     return scope.over ? closedUnderway(operation) : unsent("unavailable", failure.message);
   }
+  if (failure.code === QUEUE_TOO_SLOW) {
+    return unsent("exhausted", `${failure.message} on endpoint "${endpoint.id}"`);
+  }
   if (failure.code !== QUEUE_FULL) return failure;
   const usage = usageOf(scope.poolOf(endpoint).permits);
   return unsent(
@@ -135,11 +137,10 @@ export function whyNotUsable(
   const pool = operation.scope.poolOf(endpoint);
   const kind = whyNoLonger(client, endpoint, operation, lease.connection.toldRole);
   if (kind === undefined) {
-    if (!isTooLate(client, endpoint, operation)) return undefined;
-    pool.release(lease, true, client.runtime.clock.now());
+    if (!pool.takeBackIfLate(lease, operation)) return undefined;
     return unsent(
       "exhausted",
-      `Endpoint "${endpoint.id}" would not answer in what is left of the deadline`,
+      `Endpoint "${endpoint.id}" would not answer in what is left of the deadline after the wait for a connection`,
     );
   }
   if (kind === "unavailable") pool.release(lease, true, client.runtime.clock.now());
@@ -163,7 +164,7 @@ export function mayJoin(
   { connection }: Lease,
 ): boolean {
   return whyNoLonger(client, endpoint, operation, connection.toldRole) === undefined &&
-    !isTooLate(client, endpoint, operation);
+    !operation.scope.poolOf(endpoint).waiters.isLate(operation, client.runtime.clock.now());
 }
 
 /** A write lost its connection behind another statement, whose failure has counted for the endpoint already. */

@@ -24,6 +24,8 @@ import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { Reservation, reserve } from "../transactions/reservation.ts";
 
 export type { RequestScope, Reservation };
+export { AbortListeners } from "../async/abort-listeners.ts";
+export { type Queued, WaitQueue } from "../pool/rules/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";
 export { suspensionOf } from "../client/suspension.ts";
 
@@ -212,6 +214,11 @@ export class NativeSession {
     if (primary === undefined) return "queue";
     const { hasIdle, permits } = this.#parts.scope.poolOf(primary);
     return permits.inUse >= permits.allowed ? "queue" : hasIdle ? "idle" : "new";
+  }
+
+  /** Whether all connections that the primary may have are in use. */
+  get isPrimaryBusy(): boolean {
+    return this.#primary !== undefined && this.primaryConnection === "queue";
   }
 
   /** Opens one more connection to the primary if there are fewer than `size`. Never rejects. */

@@ -98,26 +98,6 @@ export function closeWindowIfDue(
 }
 
 /**
- * Whether a call that waited for a connection has less time left than its text takes there at
- * present. Under overload a first-come queue serves callers that have nearly used up their time:
- * each would be cut halfway, and a busy database would finish nothing. A call that did not wait may
- * try.
- */
-export function isTooLate(
-  client: HealthClient,
-  endpoint: HealthEndpoint,
-  operation: HealthOperation,
-): boolean {
-  const { usual, samples } = operation.plan.pace;
-  if (samples < ENOUGH) return false;
-  const now = client.runtime.clock.now();
-  // The limit allows answers to become this slow. Statements that were cut would have taken even
-  // longer.
-  const slow = Math.max(slowness(endpoint.pace, now), client.settings.pool.latencyTolerance, 1);
-  return operation.deadlineAt - now < usual * slow;
-}
-
-/**
  * Lowers the limit because the server reported that it is full; `open`: the number of open
  * connections to start from, if that is below the limit.
  */

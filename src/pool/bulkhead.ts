@@ -6,7 +6,7 @@
  * @module
  */
 
-import { Queue } from "../async/queue.ts";
+import { WaitQueue } from "./rules/wait-queue.ts";
 import type { Waiter } from "./lease.ts";
 import type { Permits } from "./rules/permits.ts";
 import type { Clock } from "../ports/runtime.ts";
@@ -29,21 +29,22 @@ export class Bulkhead {
   readonly #pool: BulkheadPool;
   /** The slow statements that have a connection, or a place in the pool's queue. */
   readonly #admitted = new Set<Waiter>();
-  readonly #heldBack = new Queue<Waiter>();
+  readonly heldBack: WaitQueue<Waiter>;
   #isTimerSet = false;
 
   constructor(pool: BulkheadPool) {
     this.#pool = pool;
+    this.heldBack = new WaitQueue(pool.permits);
   }
 
   /** Whether a slow statement may ask for a connection now. If not, it is put into the pool's queue later. */
   admits(waiter: Waiter, now: number): boolean {
-    if (this.#heldBack.size === 0 && this.#hasRoom(now)) {
+    if (this.heldBack.size === 0 && this.#hasRoom(now)) {
       this.#admitted.add(waiter);
       return true;
     }
     waiter.waitsSince = now;
-    this.#heldBack.add(waiter);
+    this.heldBack.add(waiter);
     this.#pool.permits.heldBack++;
     this.#admitLater();
     return false;
@@ -52,13 +53,13 @@ export class Bulkhead {
   /** A slow statement has ended, or its caller no longer waits. */
   leave(waiter: Waiter): void {
     if (this.#admitted.delete(waiter)) this.#admitHeldBack();
-    else if (this.#heldBack.delete(waiter)) this.#pool.permits.heldBack--;
+    else if (this.heldBack.delete(waiter)) this.#pool.permits.heldBack--;
   }
 
   /** Removes and returns the calls that are held back. */
   clear(): readonly Waiter[] {
     this.#pool.permits.heldBack = 0;
-    return this.#heldBack.clear();
+    return this.heldBack.clear();
   }
 
   #hasRoom(now: number): boolean {
@@ -69,7 +70,7 @@ export class Bulkhead {
 
   #admitHeldBack(): void {
     while (this.#hasRoom(this.#pool.clock.now())) {
-      const waiter = this.#heldBack.take();
+      const waiter = this.heldBack.next(this.#pool.clock.now());
       if (waiter === undefined) return;
       this.#pool.permits.heldBack--;
       this.#admitted.add(waiter);
@@ -78,7 +79,7 @@ export class Bulkhead {
   }
 
   #admitLater(): void {
-    if (this.#isTimerSet || this.#heldBack.size === 0) return;
+    if (this.#isTimerSet || this.heldBack.size === 0) return;
     this.#isTimerSet = true;
     this.#pool.clock.background(KEPT_MS, () => {
       this.#isTimerSet = false;

@@ -5,6 +5,7 @@
  */
 
 import { type Permits, sizeOf } from "./rules/permits.ts";
+import type { Queued } from "./rules/wait-queue.ts";
 import type { Lane } from "./pipelining/rules/limits.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 import type { CloseReason } from "../model/connection-event.ts";
@@ -16,6 +17,9 @@ import type { Clock } from "../ports/runtime.ts";
 export interface Lease {
   readonly connection: Connection;
   state: "idle" | "checking" | "inUse" | "gone";
+  /** The caller that uses it, and since when. */
+  holder: Waiter | undefined;
+  heldAt: number;
   /** Since when it has been idle. */
   idleSince: number;
   /** When it last answered the health monitor; `-Infinity`: never. */
@@ -48,9 +52,7 @@ export interface Lease {
  * A caller that waits for a connection. Exactly one of the two functions is called, once, unless
  * the waiter is removed.
  */
-export interface Waiter {
-  /** When it began to wait; the pool sets it. */
-  waitsSince: number;
+export interface Waiter extends Queued {
   /** Absent: it needs a connection of its own. */
   readonly lane?: Lane;
   granted(lease: Lease): void;
@@ -64,6 +66,8 @@ export function createLease(connection: Connection, now: number, lifeMs: number)
   return {
     connection,
     state: "inUse",
+    holder: undefined,
+    heldAt: now,
     idleSince: now,
     heardAt: -Infinity,
     isRef: true,
@@ -75,6 +79,13 @@ export function createLease(connection: Connection, now: number, lifeMs: number)
     onlyReads: false,
     expiresAt: now + lifeMs,
   };
+}
+
+/** Notes who gets the connection. */
+export function heldBy(lease: Lease, holder: Waiter, now: number): Lease {
+  lease.holder = holder;
+  lease.heldAt = now;
+  return lease;
 }
 
 /** A statement is about to be sent on the connection. */

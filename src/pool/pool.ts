@@ -1,6 +1,6 @@
 /**
  * The connection pool of one endpoint. It has a limit and opens connections when they are needed.
- * Callers get the connection used last (LIFO) and wait in the order of their arrival (FIFO).
+ * Callers get the connection used last (LIFO) and wait in a queue (`rules/wait-queue.ts`).
  * Connections that are old, broken or of an earlier generation are closed.
  *
  * `rules/permits.ts` decides which caller may have a connection, `idle-connections.ts` keeps the
@@ -27,7 +27,7 @@ import type { Clock } from "../ports/runtime.ts";
 import { Bulkhead } from "./bulkhead.ts";
 import { Pipelines } from "./pipelining/pipelines.ts";
 import { GracefulClose } from "./graceful-close.ts";
-import { createLease, type Lease, type Waiter, whyNotKept } from "./lease.ts";
+import { createLease, heldBy, type Lease, type Waiter, whyNotKept } from "./lease.ts";
 import { ConnectionFactory } from "./connection-factory.ts";
 import {
   countClosed,
@@ -37,10 +37,10 @@ import {
   type PoolStats,
   poolStats,
 } from "./pool-counts.ts";
-import { poolClosed, queueFull } from "./pool-failure.ts";
+import { clientFailure, poolClosed, QUEUE_TOO_SLOW, queueFull } from "./pool-failure.ts";
 import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
-import { Queue } from "../async/queue.ts";
+import { type QueuedOperation, WaitQueue } from "./rules/wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { SerialExecutor } from "../async/serial-executor.ts";
 import { Validation } from "./connection-validation.ts";
@@ -53,10 +53,10 @@ export class Pool {
   readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
-  readonly waiters: Queue<Waiter> = new Queue();
+  readonly waiters: WaitQueue<Waiter>;
   readonly clock: Clock;
   readonly keeps: boolean;
-  readonly #offset: number;
+  readonly offset: number;
   readonly #limits: PoolLimits;
   readonly #watch: PoolWatch;
   readonly counts: PoolCounts;
@@ -67,7 +67,7 @@ export class Pool {
   readonly #validation: Validation;
   readonly closer: GracefulClose;
   readonly pipelines: Pipelines;
-  readonly bulkhead: Bulkhead = new Bulkhead(this);
+  readonly bulkhead: Bulkhead;
   /** For the calls that use the pool, or wait for it. */
   readonly abortListeners: AbortListeners = new AbortListeners();
   readonly #placements: SerialExecutor<Lease> = new SerialExecutor(
@@ -83,10 +83,12 @@ export class Pool {
   constructor(connector: Connector, place: PoolEnvironment, limits: PoolLimits, watch: PoolWatch) {
     this.clock = place.clock;
     this.keeps = place.keeps;
-    this.#offset = place.offset;
+    this.offset = place.offset;
     this.#limits = limits;
     this.#watch = watch;
     this.permits = freshPermits(limits);
+    this.waiters = new WaitQueue(this.permits);
+    this.bulkhead = new Bulkhead(this);
     this.counts = place.counts ?? createCounts(place.clock.now());
     this.closer = new GracefulClose(place.clock, () => this.size === 0);
     this.#idle = new IdleConnections(limits, this, watch);
@@ -122,7 +124,7 @@ export class Pool {
     if (waiter.lane === "slow" && mayWait && !this.bulkhead.admits(waiter, now)) return undefined;
     if (admitted === "now") {
       const idle = this.#takeValidated(now);
-      if (idle !== undefined) return idle;
+      if (idle !== undefined) return heldBy(idle, waiter, now);
     }
     if (this.isClosed) waiter.refused(poolClosed());
     else if (admitted === "refuse") waiter.refused(queueFull(this.permits));
@@ -186,11 +188,23 @@ export class Pool {
    */
   release(lease: Lease, reuse: boolean, now: number): void {
     if (lease.state !== "inUse") return;
+    this.#endHold(lease, "finished", now);
     this.permits.inUse--;
     if (!lease.connection.usable) this.left(lease, "broken");
     else if (!this.keeps) this.left(lease, "used once");
     else if (reuse) this.makeAvailable(lease, now);
     else this.left(lease, "carries session state");
+  }
+
+  /** Takes back a connection that was just granted, if the wait has left its caller too little time. */
+  takeBackIfLate(lease: Lease, operation: QueuedOperation): boolean {
+    const now = this.clock.now();
+    if (!this.waiters.isLate(operation, now)) return false;
+    this.waiters.refused();
+    if (lease.holder?.lane === "slow") this.bulkhead.heldBack.refused();
+    lease.holder = undefined;
+    this.release(lease, true, now);
+    return true;
   }
 
   /**
@@ -206,6 +220,9 @@ export class Pool {
   /** Cuts a connection at once and removes it. */
   destroy(lease: Lease, because: CloseReason): void {
     if (lease.state !== "inUse") return;
+    if (because === "abandoned" || because === "transaction lost") {
+      this.#endHold(lease, "cutOff", this.clock.now());
+    }
     this.permits.inUse--;
     this.#cut(lease, because);
   }
@@ -320,7 +337,7 @@ export class Pool {
   add(connection: Connection, askedAt: number, because: ConnectReason): void {
     const now = this.clock.now();
     const { maxLifetimeMs } = this.#limits;
-    const lifeMs = lifetimeMs(maxLifetimeMs || Infinity, this.counts.created++, this.#offset);
+    const lifeMs = lifetimeMs(maxLifetimeMs || Infinity, this.counts.created++, this.offset);
     const lease = createLease(connection, now, lifeMs);
     this.leases.add(lease);
     this.pipelines.connected(lease, now - askedAt);
@@ -393,21 +410,21 @@ export class Pool {
   }
 
   /**
-   * Gives the connection to the caller that has waited longest, else keeps it idle, else closes it.
+   * Gives the connection to the next caller, else keeps it idle, else closes it.
    */
   #placeNow(lease: Lease): void {
     const now = this.#now;
     const because = this.isClosed ? "closing" : whyNotKept(lease, this, now);
     if (because !== undefined) return this.left(lease, because);
     const { permits } = this;
-    const next = permits.inUse < permits.allowed ? this.waiters.take() : undefined;
+    const next = permits.inUse < permits.allowed ? this.waiters.next(now) : undefined;
     if (next !== undefined) {
       permits.waiting--;
       lease.state = "inUse";
       countUse(permits);
       countWait(this.counts, now - next.waitsSince, now);
       this.#factory.served(now - next.waitsSince, now);
-      return next.granted(lease);
+      return next.granted(heldBy(lease, next, now));
     }
     if (!this.keeps) this.left(lease, "used once"); // Its caller no longer waits.
     else if (this.#watch.isPaused?.() === true) this.left(lease, "idle");
@@ -423,6 +440,23 @@ export class Pool {
     if (lease === undefined || !this.#validation.isDue(lease, now)) return lease;
     void this.#validation.begin(lease);
     return undefined;
+  }
+
+  #endHold(lease: Lease, how: "finished" | "cutOff", now: number): void {
+    const { holder, heldAt } = lease;
+    if (holder === undefined) return;
+    lease.holder = undefined;
+    if (this.permits.waiting + this.permits.heldBack === 0) return;
+    for (const count of ["waiting", "heldBack"] as const) {
+      if (count === "heldBack" && holder.lane !== "slow") return;
+      const queue = count === "waiting" ? this.waiters : this.bulkhead.heldBack;
+      queue[how](holder, heldAt, now);
+      const shed = queue.shed(now - heldAt, now);
+      if (shed === undefined) continue;
+      this.permits[count] -= shed.length;
+      const failure = clientFailure(QUEUE_TOO_SLOW, "More calls came than the pool could run");
+      for (const waiter of shed) waiter.refused(failure);
+    }
   }
 
   #cut(lease: Lease, because: CloseReason): void {

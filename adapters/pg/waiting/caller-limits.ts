@@ -1,0 +1,52 @@
+/**
+ * Applies a session's timeout and signal to a wait that comes before its statement.
+ *
+ * @module
+ */
+
+import type { NativeSession } from "../../../src/entries/native-session.ts";
+import { AbortedError, DeadlineError } from "../../../src/errors.ts";
+import type { ClientGroup } from "../client-group.ts";
+
+/** Calls `fail` when the caller may wait no longer, possibly at once. The returned function ends the watch. */
+export function watchLimits(
+  group: ClientGroup,
+  caller: NativeSession,
+  fail: (error: Error) => void,
+): () => void {
+  const { signal, client } = caller;
+  const timeoutMs = group.timeoutOf(caller);
+  const timer = timeoutMs === undefined ? undefined : client.runtime.clock.after(timeoutMs, () => {
+    stop();
+    const message =
+      `No connection came free within the session's ${timeoutMs} ms; nothing was sent. ` +
+      "Allow more connections (max), or send less at once";
+    fail(new DeadlineError(message, timeoutMs, { kind: "timeout", executed: "no" }));
+  });
+  const listener = {
+    abort(): void {
+      stop();
+      const message =
+        "The caller's signal fired during the wait for a connection; nothing was sent";
+      fail(new AbortedError(message, { kind: "aborted", executed: "no", cause: signal?.reason }));
+    },
+  };
+  function stop(): void {
+    timer?.cancel();
+    if (signal !== undefined) group.abortListeners.delete(signal, listener);
+  }
+  if (signal?.aborted === true) listener.abort();
+  else if (signal !== undefined) group.abortListeners.add(signal, listener);
+  return stop;
+}
+
+/** Waits within the caller's limits for work that never rejects, and that goes on for other callers. */
+export function withinLimits(
+  group: ClientGroup,
+  caller: NativeSession,
+  work: Promise<void>,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    void work.then(watchLimits(group, caller, reject)).then(resolve);
+  });
+}

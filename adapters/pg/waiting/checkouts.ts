@@ -1,0 +1,141 @@
+/**
+ * The callers that wait for a client of a `pg.Pool`. Each is served in its own asynchronous context. Those whose session
+ * has a timeout or a signal wait no longer than that, and in the order of holdfast's own queue.
+ *
+ * @module
+ */
+
+import type pg from "pg";
+import { type Queued, WaitQueue } from "../../../src/entries/native-session.ts";
+import { ExhaustedError } from "../../../src/errors.ts";
+import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
+import { captureContext, type QueuedCall, runInCallerContext } from "../caller-context.ts";
+import type { ClientGroup } from "../client-group.ts";
+import { watchLimits } from "./caller-limits.ts";
+
+/** A pending checkout of `pg.Pool`. */
+interface PendingItem extends QueuedCall {
+  callback(error: Error | undefined, client?: pg.PoolClient, done?: () => void): void;
+  checkout?: Checkout;
+}
+
+interface Checkout extends Queued {
+  readonly item: PendingItem;
+  readonly signal: AbortSignal | undefined;
+  /** When it left the queue. */
+  heldAt?: number;
+  /** Ends the watch of its limits. */
+  stop?: () => void;
+}
+
+/** The private members of a `pg.Pool`. */
+interface PgPool extends pg.Pool {
+  readonly _pendingQueue: PendingItem[];
+  _clients: pg.PoolClient[];
+  _pulseQueue(): void;
+  _isFull(): boolean;
+}
+
+export class Checkouts {
+  readonly #pool: PgPool;
+  readonly #group: ClientGroup;
+  readonly #queue: WaitQueue<Checkout>;
+  readonly #holders = new WeakMap<pg.PoolClient, Checkout>();
+
+  constructor(given: pg.Pool, group: ClientGroup) {
+    const pool = this.#pool = given as PgPool;
+    this.#group = group;
+    this.#queue = new WaitQueue({ most: pool.options.max });
+    const pulse = pool._pulseQueue.bind(pool);
+    // This method calls the first caller's callback, and the `connect` and `acquire` listeners.
+    pool._pulseQueue = () => runInCallerContext(this.#putNextFirst(), pulse);
+  }
+
+  /** The present caller has just joined the pool's queue. */
+  added(): void {
+    const { _pendingQueue: pending, idleCount } = this.#pool;
+    const item = pending.at(-1) as PendingItem;
+    captureContext(item);
+    if (pending.length <= idleCount) return;
+    const caller = this.#group.caller();
+    const timeoutMs = this.#group.timeoutOf(caller) ?? MAX_TIMEOUT_MS;
+    const { signal } = caller;
+    if (timeoutMs === MAX_TIMEOUT_MS && signal === undefined) return;
+    const waitsSince = this.#now;
+    const operation = { timeoutMs, deadlineAt: waitsSince + timeoutMs };
+    const checkout: Checkout = item.checkout = { item, signal, waitsSince, operation };
+    this.#queue.add(checkout);
+    checkout.stop = watchLimits(this.#group, caller, (error) => {
+      this.#queue.delete(checkout);
+      this.#refuse(checkout, error);
+    });
+    // `pg` sets this when `connectionTimeoutMillis` has passed, and has removed the checkout then.
+    if (this.#pool.options.connectionTimeoutMillis) {
+      Object.defineProperty(item, "timedOut", {
+        configurable: true,
+        set: (value) => {
+          Object.defineProperty(item, "timedOut", { value });
+          this.#queue.delete(checkout);
+          checkout.stop?.();
+        },
+      });
+    }
+  }
+
+  /** Tells the queue how the work of a caller that waited has ended. */
+  released(client: pg.PoolClient): void {
+    const checkout = this.#holders.get(client);
+    if (checkout?.heldAt === undefined) return;
+    this.#holders.delete(client);
+    if (checkout.signal?.aborted === true) this.#queue.cutOff(checkout, checkout.heldAt, this.#now);
+    for (const shed of this.#queue.shed(this.#now - checkout.heldAt, this.#now) ?? []) {
+      const message =
+        "More callers came than the pool could serve; nothing was sent. Raise max, or send less at once";
+      this.#refuse(shed, new ExhaustedError(message, { kind: "exhausted", executed: "no" }));
+    }
+  }
+
+  /** Gives the place of a client that is still checked out to the next caller. */
+  freePlace(client: pg.PoolClient): void {
+    const pool = this.#pool;
+    pool._clients = pool._clients.filter((other) => other !== client);
+    pool._pulseQueue();
+  }
+
+  get #now(): number {
+    return this.#group.session.client.runtime.clock.now();
+  }
+
+  #putNextFirst(): PendingItem | undefined {
+    const pool = this.#pool;
+    const pending = pool._pendingQueue;
+    const first = pending[0];
+    if (first?.checkout === undefined || pool.ending) return first;
+    if (pool.idleCount === 0 && pool._isFull()) return first;
+    const now = this.#now;
+    const checkout = this.#queue.next(now) ?? first.checkout;
+    const { item } = checkout;
+    if (item !== first && this.#remove(item)) pending.unshift(item);
+    checkout.stop?.();
+    checkout.heldAt = now;
+    const { callback } = item;
+    item.callback = (error, client, done) => {
+      if (client !== undefined) this.#holders.set(client, checkout);
+      callback(error, client, done);
+    };
+    return item;
+  }
+
+  #refuse({ item, stop }: Checkout, error: Error): void {
+    stop?.();
+    if (!this.#remove(item)) return;
+    queueMicrotask(() => runInCallerContext(item, () => item.callback(error, undefined, () => {})));
+  }
+
+  #remove(item: PendingItem): boolean {
+    const pending = this.#pool._pendingQueue;
+    const place = pending.indexOf(item);
+    if (place >= 0) pending.splice(place, 1);
+    return place >= 0;
+  }
+}
