@@ -57,6 +57,15 @@ describe.each([[1, 0], [2, 0], [1, 2]])(
   },
 );
 
+test("a few calls a second cause hardly more logins than one each", async () => {
+  const s = await full(1);
+  for (let n = 0; n < 60; n++) {
+    void s.write();
+    await s.clock.advance(250);
+  }
+  expect(s.a.connects).toBeLessThan(66);
+});
+
 test("a call that waits in vain reports the server's refusal", async () => {
   const s = await full(1);
   const error = await errorOf(s, s.db.query(INSERT));

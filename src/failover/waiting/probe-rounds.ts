@@ -159,7 +159,9 @@ function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number)
     const pauseMs = untriedAt >= last.askedAt
       ? Math.min(last.pauseMs, 1.5 * ROUND_MS)
       : last.pauseMs;
-    if (now < last.askedAt + pauseMs) return false;
+    // The login of a new call has asked the same.
+    const refusedAt = endpoint.pool.counts.fullPause?.at ?? -Infinity;
+    if (now < Math.max(last.askedAt, refusedAt) + pauseMs) return false;
     count += last.count;
   }
   const pauseMs = backoffMs(count, runtime.random(), FULL_PAUSES);
