@@ -4,6 +4,7 @@
  * @module
  */
 
+import { LISTED } from "../../src/model/endpoint.ts";
 import { createHoldfast } from "../../src/entries/create-holdfast.ts";
 import { OptionError, UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
@@ -74,7 +75,7 @@ export function connect(
  * failover, each new isolate would begin a transaction on a replica.
  */
 function listed(connector: Connector, index: number): EndpointOptions {
-  const endpoint = { id: `db${index + 1}`, connector };
+  const endpoint = { id: `db${index + 1}`, connector, [LISTED]: true };
   if (index > 0) return { ...endpoint, role: "replica" };
   return connector.runsSteps === true ? { ...endpoint, role: "primary" } : endpoint;
 }

@@ -41,7 +41,12 @@ export interface Endpoint {
   readonly pooler?: "session";
   /** @internal Set if this is one of the hosts of a declared endpoint. */
   readonly host?: Host;
+  /** @internal Its role comes from its place in a list of URLs, not from a declaration. */
+  readonly isListed?: boolean;
 }
+
+/** @internal The key in an endpoint's options that sets `isListed`. */
+export const LISTED: unique symbol = Symbol("listed");
 
 /** @internal One of an endpoint's several hosts. */
 export interface Host {

@@ -20,6 +20,8 @@ export interface RoleReport {
   readonly refusesWrites?: boolean;
   /** @internal On a primary: the same by a setting of the database or the role, as of this session's login. */
   readonly isReadOnly?: boolean;
+  /** @internal On a primary: whether it has a subscription of logical replication, enabled or not. */
+  readonly isSubscriber?: boolean;
   /**
    * The database's id (PostgreSQL: the system identifier). Servers with different ids are never the same
    * database.

@@ -85,6 +85,8 @@ export interface PrimaryClaim {
   readonly hadMore: boolean;
   /** @internal It was the primary and took writes, and then another server got that role. */
   readonly isReplaced?: boolean;
+  /** @internal It was in read-only mode then. */
+  readonly wasFenced?: boolean;
 }
 
 /** An unanswered probe: the server did not answer when it was last asked. */

@@ -4,7 +4,14 @@
  * @module
  */
 
-import { declaredId, type Endpoint, parseRole, ROLE_WORDS, type Tags } from "../model/endpoint.ts";
+import {
+  declaredId,
+  type Endpoint,
+  LISTED,
+  parseRole,
+  ROLE_WORDS,
+  type Tags,
+} from "../model/endpoint.ts";
 import type { Connector, ConnectorProblem } from "../ports/connector.ts";
 import type { ConfiguredEndpoint } from "../client/settings.ts";
 import type { Dialect } from "../model/statement.ts";
@@ -48,6 +55,7 @@ export function readEndpoint(
       tags: readTags(inspector, `${path}.tags`, given["tags"]),
       promotable: readFlag(inspector, `${path}.promotable`, given["promotable"]),
       ...readPooler(inspector, `${path}.pooler`, given["pooler"]),
+      ...(LISTED in given && { isListed: true }),
     },
     connector: readConnector(inspector, `${path}.connector`, given["connector"]),
     maxConnections: inspector.number(

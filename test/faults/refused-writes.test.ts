@@ -5,14 +5,18 @@ import { connect, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { createHoldfast, type Holdfast, type HoldfastOptions } from "../../mod.ts";
-import { postgres } from "../../adapters/postgres/mod.ts";
+import { connect as connectTo, postgres } from "../../adapters/postgres/mod.ts";
 import {
   type Cluster,
   type ClusterNode,
   startCluster,
+  startPooler,
   until,
   whyNoCluster,
+  whyNoPooler,
 } from "../cluster/mod.ts";
+import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
+import { Pool } from "../../adapters/pg/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -135,6 +139,69 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
     expect(db.stats().endpoints[0]?.pool.closed).toMatchObject({
       "only reads": expect.any(Number),
     });
+  });
+
+  async function setReadOnly(value: "on" | "off"): Promise<void> {
+    await primary.query(`alter system set default_transaction_read_only = ${value}`);
+    await primary.query("select pg_reload_conf()");
+    const shown = "select current_setting('default_transaction_read_only') as value";
+    await until(async () => (await primary.query(shown))[0]?.["value"] === value, { what: value });
+  }
+
+  test.for(["own driver", "postgres.js", "PgBouncer"])(
+    "a lone replica serves all that reads: %s",
+    async (way, { skip }) => {
+      skip(way === "PgBouncer" && whyNoPooler() !== undefined);
+      await using pooler = way === "PgBouncer"
+        ? await startPooler(cluster, { mode: "transaction", node: replica })
+        : undefined;
+      const url = replica.url().replace(`:${replica.port}`, `:${pooler?.port ?? replica.port}`);
+      await using db = connectTo(way === "postgres.js" ? postgresJs(url) : url);
+      const session = db.session();
+      for (let round = 0; round < 2; round++) {
+        await session.transaction((tx) => tx.query("table t"));
+        await session.query("table t");
+        await session.batch(["table t"]);
+        await session.reserve((connection) => connection.query("table t"));
+        await expect(write(db)).rejects.toMatchObject({ code: "NO_ENDPOINT", executed: "no" });
+      }
+    },
+  );
+
+  test("a pg transaction reads in read-only mode, and waits at its first write", async () => {
+    await using db = connectTo(primary.url());
+    await write(db);
+    await setReadOnly("on");
+    const client = await new Pool(db).connect();
+    for (const text of ["begin", "set local work_mem = '5MB'", "savepoint s", "select from t"]) {
+      await client.query(text);
+    }
+    const written = client.query(
+      "insert into t default values returning current_setting('work_mem') as size",
+    );
+    await until(() => db.stats().buffer.waiting === 1, { what: "the write to wait" });
+    await setReadOnly("off");
+    expect((await written).rows).toEqual([{ size: "5MB" }]);
+    for (const text of ["rollback to s", "commit"]) await client.query(text);
+    client.release();
+    expect(await primary.query("select count(*)::int as n from t")).toEqual([{ n: 1 }]);
+  });
+
+  test("another cluster gets a read-only primary's writes, unless it subscribes or is declared a replica", async () => {
+    await using green = await startCluster({ replicas: 0 });
+    await green.primary.query("create table t (at timestamptz)");
+    await green.primary.query(
+      `create subscription s connection 'host=127.0.0.1 port=${primary.port}' publication p with (connect = false, slot_name = none)`,
+    );
+    await setReadOnly("on");
+    const urls = [primary.url(), green.primary.url()];
+    await using listed = connectTo(urls, { buffer: { windowMs: 0 } });
+    await expect(write(listed)).rejects.toMatchObject({ sqlState: "25006" });
+    await green.primary.query("drop subscription s");
+    await listed.discover();
+    expect(await write(listed)).toBe("db2");
+    await using declared = open(urls, { buffer: { windowMs: 0 } });
+    await expect(write(declared)).rejects.toMatchObject({ sqlState: "25006" });
   });
 
   test("a manually promoted standby gets the next write while the old primary is read-only", async () => {

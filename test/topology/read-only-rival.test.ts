@@ -61,6 +61,18 @@ describe.each(CASES)(
       },
     );
 
+    test("a primary that has just been replaced does not win by its transactions", async () => {
+      const { p, blue, green, create, fence } = pair({});
+      fence(green);
+      const db = create();
+      await p.write(db);
+      fence(blue);
+      expect((await p.write(db)).by).toBe("green");
+      blue.facts[mode] = false;
+      await p.clock.runUntil(db.discover());
+      expect((await p.write(db)).by).toBe("green");
+    });
+
     test("a fresh client sends no write to an older timeline", async () => {
       const { p, blue, green, create, fence } = pair({ generation: 2 });
       blue.facts.followers = 0;

@@ -103,6 +103,7 @@ const ROLE_PARTS = {
   flushed: FLUSHED,
   receivedPosition: RECEIVED_POSITION,
   replayedPosition: REPLAYED_POSITION,
+  subscribes: "exists (select from pg_subscription)",
 } as const;
 
 /** With those of a full check. */
@@ -285,6 +286,7 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       ...numericField("generation", reported.generation),
       ...(reported.refuses === "server" ? { refusesWrites: true } : {}),
       ...(reported.refuses === "login" ? { isReadOnly: true } : {}),
+      ...(typeof reported.subscribes === "boolean" ? { isSubscriber: reported.subscribes } : {}),
       ...numericField("followers", reported.followers),
       ...numericField("position", reported.position),
       ...numericField("forkedAt", reported.forkedAt),

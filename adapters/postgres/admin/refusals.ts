@@ -45,6 +45,9 @@ const FUNCTIONS = [
   "txid_snapshot_xmax",
 ];
 
+/** With a table, of which only an error tells that it is refused. */
+const NAMES = [...FUNCTIONS, "pg_subscription"];
+
 /** A FROM clause whose column `denied` lists the functions that the role cannot call. */
 const CATALOG = `from (select array(
     select name from unnest('{${FUNCTIONS.join()}}'::text[]) as name
@@ -206,7 +209,7 @@ export function withStandbyTest(text: string, refusals: Refusals): string {
 }
 
 function functionsIn(text: string): readonly string[] {
-  return FUNCTIONS.filter((name) => text.includes(`${name}(`));
+  return NAMES.filter((name) => text.includes(`${name}(`) || text.includes(`from ${name})`));
 }
 
 /** Whether the error comes from the server, is not transient, and has left the connection usable. */

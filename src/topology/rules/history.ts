@@ -46,7 +46,10 @@ function withReplaced(topology: Topology, next: LastPrimary | undefined): Topolo
   return updateMember(
     topology,
     last.id,
-    (m) => ({ ...m, claim: m.claim && { ...m.claim, isReplaced: true } }),
+    (m) => ({
+      ...m,
+      claim: m.claim && { ...m.claim, isReplaced: true, wasFenced: isInReadOnlyMode(last.report) },
+    }),
   );
 }
 

@@ -133,14 +133,16 @@ export function isRightful(contest: Contest): boolean {
 
 /**
  * Whether the newer one gets the writes because the older one is in read-only mode. A full disk or a
- * switchover to a replica must not send them to a replaced primary, a backup or a stray copy.
+ * switchover to a replica must not send them to a replaced primary, a backup or a subscriber.
  */
 export function takesOver(contest: Contest): boolean {
   const { newer, older, replicas } = contest;
   const [own, other] = [newer.said?.report, older?.said?.report];
   if (!isInReadOnlyMode(other) || isInReadOnlyMode(own) || isSameServer(own, other)) return false;
   if (newer.claim?.isReplaced === true) return false;
-  if (own?.system !== other?.system) return replicas.length === 0 || (own?.followers ?? 0) > 0;
+  if (own?.system !== other?.system) {
+    return own?.isSubscriber !== true && (replicas.length === 0 || (own?.followers ?? 0) > 0);
+  }
   const lead = (newer.generation ?? 0) - (older?.generation ?? 0);
   if (lead < 0) return false;
   const isInDoubt = replicas.length > 0 || isRestored(newer) || newer.claim?.wasReplica === true;
@@ -157,6 +159,7 @@ export function areSeenTogether(
   now: number,
 ): boolean {
   if (one === undefined || other === undefined || one.wasReplica || other.wasReplica) return false;
+  if (one.wasFenced === true || other.wasFenced === true) return false;
   return now - Math.min(one.since, other.since) < TOGETHER_MS;
 }
 

@@ -207,7 +207,8 @@ function replacesFenced(topology: Topology, member: Member, leader: Member, now:
   const isCurrent = now - lastPrimary.at <= RECENT_MS &&
     now - (member.said?.at ?? 0) <= CONFIRMED_MS &&
     members.every((m) => (m.said ?? m.absence) !== undefined || m.endpoint.access === "readOnly");
-  return isCurrent && mayTakeWrites(topology, member) &&
+  const isListed = member.endpoint.isListed === true && reportOf(member).isSubscriber === false;
+  return isCurrent && (isListed || mayTakeWrites(topology, member)) &&
     takesOver(contestOf(topology, member, leader));
 }
 

@@ -92,6 +92,7 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     const head = await (await connect(cluster.primary)).inspect();
     expect(head).toEqual({
       role: "primary",
+      isSubscriber: false,
       generation: 1,
       system: head.system,
       followers: 1,

@@ -53,7 +53,9 @@ describe.skipIf(missing)(`the first call ${missing ?? ""}`, () => {
 
   test("a read for the primary rejects with NO_ENDPOINT if the server is a replica", async () => {
     const { session, role } = await request(cluster.replicas[0] ?? cluster.primary);
-    await expect(session.query("select 1")).rejects.toMatchObject({ code: "NO_ENDPOINT" });
+    await expect(session.query("select 1", [], { readPreference: "primary" }))
+      .rejects.toMatchObject({ code: "NO_ENDPOINT" });
+    expect((await session.query("select 1 as n")).rows).toEqual([{ n: 1 }]);
     expect(role()).toBe("replica");
   });
 
