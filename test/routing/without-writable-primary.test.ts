@@ -77,7 +77,7 @@ describe("a primary in read-only mode, while a write waits", () => {
       text.startsWith("show") ? rows({ isolation }) : answer(text, params);
     await s.p.write(s.db);
     s.node.facts.refusesWrites = true;
-    await s.p.write(s.db, 500);
+    expect(await s.p.write(s.db, 500)).toMatchObject({ ms: expect.closeTo(500, -2) });
     return s;
   }
 

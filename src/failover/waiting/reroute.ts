@@ -31,7 +31,7 @@ export async function reroute(
   operation: FailoverOperation,
   refused: HealthEndpoint,
 ): Promise<boolean> {
-  if (refused.member.role === "primary") {
+  if (refused.member.role === "primary" || refused.member.role === "unknown") {
     await waitFor(client, operation, probe(operation.scope, refused));
   }
   if (refused.member.role !== "primary") return selectAnew(client, operation);
