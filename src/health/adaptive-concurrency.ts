@@ -25,10 +25,12 @@ const WINDOW_MS = 500;
  * then the limit is at its maximum.
  */
 const MOST_MISSED = 600;
+/** An answer within this many times the usual time of its text is not slowed (Gradient2's tolerance). */
+const USUAL_FACTOR = 1.5;
 
 /** The counters of an endpoint that has not answered yet. */
 export function createServiceTimes(limits: LimitOptions, now: number): ServiceTimes {
-  return { limits, learns: true, windowAt: now, calls: 0, onWindow: undefined };
+  return { limits, learns: true, windowAt: now, calls: 0, usualCalls: 0, onWindow: undefined };
 }
 
 /**
@@ -48,6 +50,7 @@ export function recordServiceTime(
   sweep.calls++;
   sweep.elapsedMs += serviceMs;
   endpoint.serviceTimes.calls++;
+  if (serviceMs < USUAL_FACTOR * plan.pace.usual) endpoint.serviceTimes.usualCalls++;
   closeWindowIfDue(client, endpoint, now);
 }
 
@@ -114,13 +117,17 @@ function closeWindow(client: HealthClient, endpoint: HealthEndpoint, now: number
   const { peakInUse } = permits;
   moveLimit(client, endpoint, {
     type: "window",
-    slowness: slowness(pace, now),
+    // Load slows all statements. A lock or a bad plan slows some, and a lower limit would only hold up the others.
+    slowness: Math.min(
+      slowness(pace, now),
+      own.usualCalls > own.calls / 2 ? USUAL_FACTOR : Infinity,
+    ),
     calls: own.calls,
     peakInUse,
     wanted: Math.max(peakInUse, wantedNow(permits)),
   }, missed);
   own.windowAt = now;
-  own.calls = 0;
+  own.calls = own.usualCalls = 0;
   permits.peakInUse = permits.inUse;
   rescore(endpoint, now);
   own.onWindow?.(now);

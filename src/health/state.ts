@@ -307,6 +307,8 @@ export interface ServiceTimes {
   learns: boolean;
   windowAt: number;
   calls: number;
+  /** Those of them that took about the usual time of their text. */
+  usualCalls: number;
   /** Called when a window has closed. */
   onWindow: ((now: number) => void) | undefined;
 }

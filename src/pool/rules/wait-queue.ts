@@ -140,6 +140,8 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
       const { recent, usual, samples } = plan.pace;
       neededMs = Math.min(recent, Math.max(neededMs, samples < ENOUGH ? 0 : MAX_SLOWNESS * usual));
     }
+    // Calls were cut off all the same: their times vary, and only the shorter ones were measured.
+    if (this.#wastedMs > neededMs) neededMs = Math.min(2 * neededMs, (neededMs + timeoutMs) / 2);
     return leftMs < Math.max(MARGIN_FACTOR * neededMs, MIN_LEFT_RATIO * timeoutMs);
   }
 
