@@ -11,9 +11,10 @@
 import { lowerLimit } from "./adaptive-concurrency.ts";
 import { probe } from "./probe.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { backoffMs } from "../time/backoff.ts";
 
 /**
- * The least time between two tries at a full server: within seconds each process is to have a share
+ * The time between two tries at a full server: within seconds each process is to have a share
  * (our choice).
  */
 const TRY_MS = 2_000;
@@ -33,21 +34,21 @@ export function watchFullServer(client: HealthClient, endpoint: HealthEndpoint):
   // Where I/O belongs to a request, no connection outlives it.
   if (!client.runtime.persistentIO || endpoint.connector.transport !== "socket") return;
   let tryAt = 0;
-  let tryMs = TRY_MS;
+  let tries = 0;
   let crowdedUntil = 0;
   endpoint.serviceTimes.onWindow = (now) => {
     const { pool } = endpoint;
     if (pool.counts.hasFullReport) {
       pool.counts.hasFullReport = false;
-      tryMs = TRY_MS;
+      tries = 0;
       crowdedUntil = now + CROWDED_MS;
       if (pool.size > 1) lowerLimit(client, endpoint, pool.size);
     }
     if (now < crowdedUntil) closeSpare(endpoint);
     const { waiting, allowed } = pool.permits;
     if (waiting === 0 || pool.size < Math.max(2, allowed) || now < tryAt) return;
-    tryAt = now + tryMs;
-    tryMs = Math.min(2 * tryMs, MOST_TRY_MS);
+    const backoff = { firstMs: TRY_MS, maxMs: MOST_TRY_MS, jitterRatio: 0.1 };
+    tryAt = now + backoffMs(++tries, pool.offset, backoff);
     // With all connections in use, a probe opens one of its own.
     client.scope.keep(probe(client.scope, endpoint));
   };

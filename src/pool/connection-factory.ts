@@ -58,7 +58,7 @@ export interface FactoryHost {
   readonly clock: Clock;
   readonly keeps: boolean;
   /** A uniform draw from [0, 1), for jitter. */
-  readonly offset?: number;
+  readonly offset: number;
   readonly closer: GracefulClose;
   readonly isClosed: boolean;
   /** Rises when connections that are being opened are not wanted any more. */
@@ -148,7 +148,7 @@ export class ConnectionFactory {
   }
 
   #pauseMs(refusals: number, backoff: Backoff): number {
-    return backoffMs(refusals, nthDraw(this.#host.offset ?? 0.5, refusals), backoff);
+    return backoffMs(refusals, nthDraw(this.#host.offset, refusals), backoff);
   }
 
   /** One login at a time. Without an open connection, its refusal is that of all callers that waited for it. */
