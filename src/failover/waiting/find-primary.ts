@@ -44,7 +44,10 @@ export function connectDuringSearch(scope: FailoverScope): void {
 /** Waits for the probes without which the topology cannot decide between two primaries. Never rejects. */
 export function awaitContest({ client, pending }: FailoverScope): Promise<unknown> {
   const undecided = [...client.endpoints.keys()].flatMap((id) => undecidedBy(client.topology, id));
-  const asked = [...pending.probes].filter(([{ id }]) => undecided.includes(id));
+  const asked = [...pending.probes].filter(([{ id, member: { said, absence } }]) =>
+    // A rival may have left read-only mode.
+    undecided.includes(id) || (said?.report.isReadOnly === true && absence === undefined)
+  );
   return Promise.all(asked.map(([, answer]) => answer));
 }
 
