@@ -323,6 +323,8 @@ const config: OxlintConfig = {
           "**/src/*/**",
           "!**/src/model",
           "!**/src/model/**",
+          "!**/src/time",
+          "!**/src/time/**",
           "!**/src/sharing",
           "!**/src/sharing/rules",
           "!**/src/sharing/rules/**",
@@ -331,7 +333,7 @@ const config: OxlintConfig = {
           "!**/src/errors.ts",
         ],
         message:
-          "A store imports model/, ports/, errors.ts and sharing/rules/ (src/README.md, law 8).",
+          "A store imports model/, time/, ports/, errors.ts and sharing/rules/ (src/README.md, law 8).",
       },
       {
         group: ["../mod.ts", "**/../mod.ts"],

@@ -175,11 +175,16 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       if (isQueryError(error) && !isTakenBeside(client, error)) {
         throw doubt === undefined ? told : unresolved(token, doubt);
       }
-      const { message, attempts, endpoint, kind } = doubt ?? error;
+      const { message, attempts, endpoint } = doubt ?? error;
+      const facts = {
+        attempts,
+        kind: "disconnected",
+        ...(endpoint !== undefined && { endpoint }),
+      } as const;
       await refuseAfterCrashes(
         scope,
         { ...once, breaks },
-        () => withToken(new AmbiguousWriteError(message, { attempts, endpoint, kind }), token),
+        () => withToken(new AmbiguousWriteError(message, facts), token),
       );
       if (!(await pauseAfter(scope, once, run, error.retryAfterMs))) {
         throw unresolved(token, doubt ?? error);

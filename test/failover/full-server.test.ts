@@ -25,7 +25,7 @@ describe.each([[1, 0], [2, 0], [1, 2]])(
   (urls, held) => {
     test.each([1, 1_000])("%d waiting calls cause few logins", async (length) => {
       const s = await full(urls, held);
-      Array.from({ length }, s.write);
+      for (let n = 0; n < length; n++) void s.write();
       await s.clock.advance(15_000);
       expect(s.a.connects).toBeLessThanOrEqual(33);
     });
