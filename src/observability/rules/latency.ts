@@ -22,6 +22,9 @@ export interface LatencySketch {
   count: number;
   totalMs: number;
   rotatedAt: number;
+  /** `count` when each half began. */
+  currentFrom: number;
+  previousFrom: number;
   current: Uint32Array;
   previous: Uint32Array;
 }
@@ -33,6 +36,8 @@ export function createSketch(spanMs: number, now: number): LatencySketch {
     count: 0,
     totalMs: 0,
     rotatedAt: now,
+    currentFrom: 0,
+    previousFrom: 0,
     current: new Uint32Array(BUCKETS),
     previous: new Uint32Array(BUCKETS),
   };
@@ -61,11 +66,11 @@ export function quantiles(
 
 /** How many answer times the quantiles are based on. */
 export function noted(sketches: readonly LatencySketch[], now: number): number {
+  let total = 0;
   for (const sketch of sketches) {
     if (now - sketch.rotatedAt >= sketch.spanMs) rotate(sketch, now);
+    total += sketch.count - sketch.previousFrom;
   }
-  let total = 0;
-  for (let i = 0; i < BUCKETS; i++) total += countAt(sketches, i);
   return total;
 }
 
@@ -94,5 +99,7 @@ function rotate(sketch: LatencySketch, now: number): void {
   sketch.current = stale ? sketch.current : spare;
   sketch.current.fill(0);
   if (stale) sketch.previous.fill(0);
+  sketch.previousFrom = stale ? sketch.count : sketch.currentFrom;
+  sketch.currentFrom = sketch.count;
   sketch.rotatedAt = now;
 }
