@@ -9,7 +9,7 @@ import pg, { type ClientConfig } from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "./caller-context.ts";
+import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import { ClientConnection } from "./connection.ts";
 import { warnOfIgnored } from "./ignored-options.ts";

@@ -10,7 +10,7 @@ import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "./caller-context.ts";
+import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
 import type { ClientGroup } from "./client-group.ts";
 import { ClientSession, type RunResult } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";

@@ -25,7 +25,7 @@ import { Reservation, reserve } from "../transactions/reservation.ts";
 
 export type { RequestScope, Reservation };
 export { AbortListeners } from "../async/abort-listeners.ts";
-export { type Queued, WaitQueue } from "../pool/rules/wait-queue.ts";
+export { type Queued, WaitQueue } from "../pool/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";
 export { suspensionOf } from "../client/suspension.ts";
 

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { WaitQueue } from "./rules/wait-queue.ts";
+import { WaitQueue } from "./wait-queue.ts";
 import type { Waiter } from "./lease.ts";
 import type { Permits } from "./rules/permits.ts";
 import type { Clock } from "../ports/runtime.ts";

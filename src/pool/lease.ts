@@ -5,7 +5,7 @@
  */
 
 import { type Permits, sizeOf } from "./rules/permits.ts";
-import type { Queued } from "./rules/wait-queue.ts";
+import type { Queued } from "./wait-queue.ts";
 import type { Lane } from "./pipelining/rules/limits.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 import type { CloseReason } from "../model/connection-event.ts";

@@ -1,6 +1,6 @@
 /**
  * The connection pool of one endpoint. It has a limit and opens connections when they are needed.
- * Callers get the connection used last (LIFO) and wait in a queue (`rules/wait-queue.ts`).
+ * Callers get the connection used last (LIFO) and wait in a queue (`wait-queue.ts`).
  * Connections that are old, broken or of an earlier generation are closed.
  *
  * `rules/permits.ts` decides which caller may have a connection, `idle-connections.ts` keeps the
@@ -40,7 +40,7 @@ import {
 import { clientFailure, poolClosed, QUEUE_TOO_SLOW, queueFull } from "./pool-failure.ts";
 import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
-import { type QueuedOperation, WaitQueue } from "./rules/wait-queue.ts";
+import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { SerialExecutor } from "../async/serial-executor.ts";
 import { Validation } from "./connection-validation.ts";

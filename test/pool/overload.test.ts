@@ -150,7 +150,7 @@ test("two overloaded replicas keep their rate, and neither is taken out", async 
   await clock.advance(125_000);
   expect.soft(rate(during, 10, 70)).toBeGreaterThan(19);
   expect.soft(slowestMs(after, 76)).toBeLessThan(3_000);
-  expect(events.filter(({ type }) => type === "circuit" || type === "outlier")).toEqual([]);
+  expect(events.filter(({ type }) => type === "circuit" || type === "ejection")).toEqual([]);
 });
 
 test("a lock of 40 s on two replicas takes neither out", async () => {
@@ -160,5 +160,5 @@ test("a lock of 40 s on two replicas takes neither out", async () => {
   await clock.advance(90_000);
   expect.soft(rate(calls, 0, 80)).toBeGreaterThan(18);
   expect.soft(slowestMs(calls, 51)).toBeLessThan(20);
-  expect(events.filter(({ type }) => type === "circuit" || type === "outlier")).toEqual([]);
+  expect(events.filter(({ type }) => type === "circuit" || type === "ejection")).toEqual([]);
 });

@@ -15,12 +15,12 @@ export interface TrafficStage extends Pick<Stage, "db" | "clock" | "events"> {
   /** The table `locked` answers from this time on. */
   readonly lock: { until: number };
   /** Schedules calls between two seconds. The list fills as they end. */
-  send(
+  readonly send: (
     perSecond: number,
     seconds: [number, number],
     call: (n: number) => Promise<unknown>,
-  ): Ended[];
-  logins(): number | undefined;
+  ) => Ended[];
+  readonly logins: () => number | undefined;
 }
 
 /** `sleep(n)` in a text takes n ms, as does a first parameter n. Connections take pipelines. */

@@ -4,13 +4,20 @@
  * @module
  */
 
-import type { NativeSession } from "../../../src/entries/native-session.ts";
+import type { AbortListeners, NativeSession } from "../../../src/entries/native-session.ts";
 import { AbortedError, DeadlineError } from "../../../src/errors.ts";
-import type { ClientGroup } from "../client-group.ts";
+
+/** The parts of a `ClientGroup` that a wait uses. */
+export interface CallerGroup {
+  readonly session: NativeSession;
+  readonly abortListeners: AbortListeners;
+  caller(): NativeSession;
+  timeoutOf(caller: NativeSession): number | undefined;
+}
 
 /** Calls `fail` when the caller may wait no longer, possibly at once. The returned function ends the watch. */
 export function watchLimits(
-  group: ClientGroup,
+  group: CallerGroup,
   caller: NativeSession,
   fail: (error: Error) => void,
 ): () => void {
@@ -42,7 +49,7 @@ export function watchLimits(
 
 /** Waits within the caller's limits for work that never rejects, and that goes on for other callers. */
 export function withinLimits(
-  group: ClientGroup,
+  group: CallerGroup,
   caller: NativeSession,
   work: Promise<void>,
 ): Promise<void> {

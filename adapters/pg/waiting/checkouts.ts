@@ -9,13 +9,12 @@ import type pg from "pg";
 import { type Queued, WaitQueue } from "../../../src/entries/native-session.ts";
 import { ExhaustedError } from "../../../src/errors.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "../caller-context.ts";
-import type { ClientGroup } from "../client-group.ts";
-import { watchLimits } from "./caller-limits.ts";
+import { captureContext, type QueuedCall, runInCallerContext } from "./caller-context.ts";
+import { type CallerGroup, watchLimits } from "./caller-limits.ts";
 
 /** A pending checkout of `pg.Pool`. */
 interface PendingItem extends QueuedCall {
-  callback(error: Error | undefined, client?: pg.PoolClient, done?: () => void): void;
+  callback: (error: Error | undefined, client?: pg.PoolClient, done?: () => void) => void;
   checkout?: Checkout;
 }
 
@@ -38,11 +37,11 @@ interface PgPool extends pg.Pool {
 
 export class Checkouts {
   readonly #pool: PgPool;
-  readonly #group: ClientGroup;
+  readonly #group: CallerGroup;
   readonly #queue: WaitQueue<Checkout>;
   readonly #holders = new WeakMap<pg.PoolClient, Checkout>();
 
-  constructor(given: pg.Pool, group: ClientGroup) {
+  constructor(given: pg.Pool, group: CallerGroup) {
     const pool = this.#pool = given as PgPool;
     this.#group = group;
     this.#queue = new WaitQueue({ most: pool.options.max });

@@ -10,8 +10,8 @@
  * @module
  */
 
-import { Queue } from "../../async/queue.ts";
-import { ENOUGH, type Pace } from "../../time/pace.ts";
+import { Queue } from "../async/queue.ts";
+import { ENOUGH, type Pace } from "../time/pace.ts";
 
 /** The target delay as a share of the timeout (CoDel: 5 ms of 100). */
 const TARGET_RATIO = 0.05;
