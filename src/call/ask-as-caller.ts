@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { probe } from "../health/probe.ts";
 import { remainingMs } from "./operation.ts";
 import type { Operation } from "./state.ts";

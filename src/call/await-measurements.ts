@@ -7,7 +7,7 @@
  */
 
 import { compareLag, COMPARISON_MS } from "../health/replication-lag.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
 import { probe } from "../health/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";

@@ -26,7 +26,7 @@ import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
 import { isCold } from "../pool/rules/permits.ts";
 import { isUnverified } from "../health/suspicion.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;

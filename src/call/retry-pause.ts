@@ -6,7 +6,7 @@
 
 import { AbortedError } from "../errors.ts";
 import { closedUnderway } from "./prepare-operation.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { CallClient, Operation } from "./state.ts";
 
 /** Waits for `delayMs`, or until `work` settles. Rejects when the caller's signal fires or the client is closed. */

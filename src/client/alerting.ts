@@ -11,7 +11,7 @@ import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.t
 import { POLL_MS } from "../health/cross-request-probe.ts";
 import { deliveriesDone, isDelivering } from "../observability/alert-state.ts";
 import { readStats } from "./statistics.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { ClientState } from "./client-state.ts";
 
 /**

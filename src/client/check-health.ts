@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { awaitContest } from "../failover/waiting/find-primary.ts";
 import { runDueProbes } from "../health/monitor.ts";
 import { probe } from "../health/probe.ts";

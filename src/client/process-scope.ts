@@ -7,7 +7,7 @@
 
 import type { Runtime } from "../ports/runtime.ts";
 import type { Pool } from "../pool/pool.ts";
-import type { CancelSet } from "../async/with-timeout.ts";
+import type { CancelSet } from "../async/wait.ts";
 import type { ClientState, EndpointState, IoScope, ScopeSource } from "./client-state.ts";
 import { suspensionOf } from "./suspension.ts";
 import type { WaitUntil } from "../pool/state.ts";

@@ -14,8 +14,7 @@ import { handleHandshake, isAlive } from "../health/probe.ts";
 import { RequestPool } from "../pool/request-pool.ts";
 import { keepAlive, nothingPending } from "./process-scope.ts";
 import { limitsOf, watchPool } from "./create-pool.ts";
-import { wait } from "../async/abortable-wait.ts";
-import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
+import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import type { ClientState, EndpointState, IoScope } from "./client-state.ts";
 import type { WaitUntil } from "../pool/state.ts";
 

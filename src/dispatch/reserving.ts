@@ -6,7 +6,7 @@
 
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { ClosedError } from "../errors.ts";
 import type { SessionTerms } from "../options/call.ts";
 import { readReserve, type ReserveOptions } from "../options/reserve.ts";

@@ -22,7 +22,7 @@ import { Unkeepable } from "./rules/codec.ts";
 import { FORM_V1 } from "./rules/fingerprint-v1.ts";
 import { query } from "../call/query.ts";
 import { explained, isQueryError, isTaken } from "./token-error.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { backoffMs } from "../time/backoff.ts";
 

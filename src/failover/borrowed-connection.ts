@@ -8,7 +8,7 @@
 import type { Connection } from "../ports/connector.ts";
 import type { Lease } from "../pool/lease.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** One connection, borrowed from its endpoint's pool or opened for the failover. */

@@ -6,7 +6,7 @@
  */
 
 import { probe } from "../health/probe.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
 /**

@@ -21,7 +21,7 @@ import { nextFailoverStep } from "./rules/plan.ts";
 import { newPrimaryIn } from "./rules/new-primary.ts";
 import { computeQuorum, countVoters } from "./rules/quorum.ts";
 import { FENCED } from "../model/server-view.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { executeFailover, type FailoverResult } from "./execute-failover.ts";
 import { runExclusively } from "./run-exclusively.ts";
 import { ServerSessions } from "./server-sessions.ts";

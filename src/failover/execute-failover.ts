@@ -9,7 +9,7 @@ import { FailoverError } from "../errors.ts";
 import { Failure } from "../model/failure.ts";
 import { newPrimaryIn } from "./rules/new-primary.ts";
 import type { FailoverState, FailoverStep } from "./rules/state.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { adoptNewPrimary } from "./adopt-new-primary.ts";
 import { FailoverLease } from "./failover-lease.ts";
 import type { ServerSessions } from "./server-sessions.ts";

@@ -6,7 +6,7 @@
  */
 
 import { drawReporter, isLeasing } from "../sharing/shared-state.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 
 const NAME = "failover";

@@ -16,8 +16,7 @@ import { openConnection } from "../pool/open-connection.ts";
 import { isReplicated } from "./server-sessions.ts";
 import { probe } from "../health/probe.ts";
 import { reportRecovered } from "../health/record-attempt.ts";
-import { wait } from "../async/abortable-wait.ts";
-import { type Bound, cancelAll, type CancelSet, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, cancelAll, type CancelSet, wait, withTimeout } from "../async/wait.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts";
 

@@ -10,8 +10,7 @@
  */
 
 import type { ServerSessions } from "./server-sessions.ts";
-import { wait } from "../async/abortable-wait.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { wait, withTimeout } from "../async/wait.ts";
 import type { FailoverClient, PromoteHook, PromoteTerms } from "./state.ts";
 
 /** Half of an automatic failover's timeout: a call that was lost is repeated within the same failover. */

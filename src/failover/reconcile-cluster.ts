@@ -17,7 +17,7 @@ import { promote } from "./promote.ts";
 import { searchPrimary } from "./waiting/find-primary.ts";
 import { describeStep } from "./describe-step.ts";
 import { emitFailoverFailed, emitReconciliationStep } from "./failover-events.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 

@@ -8,7 +8,7 @@
 
 import type { ServerSession } from "./server-session.ts";
 import type { ServerSessions } from "./server-sessions.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";

@@ -13,7 +13,7 @@ import { connectPatienceMs } from "../health/connect-time.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { BorrowedConnection, borrowIdleConnection } from "./borrowed-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 

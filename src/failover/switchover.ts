@@ -18,7 +18,7 @@ import {
   emitFailoverStarted,
   emitManualStep,
 } from "./failover-events.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { withTimeout } from "../async/wait.ts";
 import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
 import type { FailoverClient, FailoverScope } from "./state.ts";

@@ -8,7 +8,7 @@ import type { Connection } from "../ports/connector.ts";
 import { connectPatienceMs } from "./connect-time.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 
 /**

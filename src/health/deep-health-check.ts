@@ -16,7 +16,7 @@ import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-state.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { isMonitored } from "./is-monitored.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
 /**

@@ -21,8 +21,7 @@ import type { RawRow } from "../model/result.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { wait } from "../async/abortable-wait.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, wait, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 
 /** `unknown`: neither could be proven. */

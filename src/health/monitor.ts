@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { isBarred } from "../model/role-event.ts";
 import { isInDoubt } from "../topology/rules/lineage.ts";
 import { isInUse } from "./hosts.ts";

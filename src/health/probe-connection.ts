@@ -22,7 +22,7 @@ import { nextFree } from "../pool/next-free.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { isRemoved } from "./is-monitored.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 import { saidBy } from "../outcomes/error-details.ts";
 import { followLogin, noteStage } from "../topology/first-round.ts";
 import { recordError } from "./unavailable-reason.ts";

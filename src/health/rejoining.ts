@@ -5,7 +5,7 @@
  */
 
 import { REJOIN_EXPECTED_MS } from "../topology/rules/rejoin-status.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { comparedWith, IN_TRANSIT_MS, isInDoubt } from "../topology/rules/lineage.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 

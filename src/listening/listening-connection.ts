@@ -4,8 +4,7 @@
  * @module
  */
 
-import { wait, type Waiting } from "../async/abortable-wait.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, wait, type Waiting, withTimeout } from "../async/wait.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { lendingOf } from "../health/detect-pooler.ts";

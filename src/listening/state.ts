@@ -7,7 +7,7 @@
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import type { HoldfastError } from "../errors.ts";
 import type { Subscriber } from "./subscriber.ts";
-import type { Waiting } from "../async/abortable-wait.ts";
+import type { Waiting } from "../async/wait.ts";
 
 /** The subscriptions of one process or request. */
 export interface SubscriptionSet extends Waiting {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { AbortedError, DeadlineError } from "../errors.ts";
 import type { ListeningScope } from "./state.ts";
 import { Subscriber } from "./subscriber.ts";

@@ -5,8 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
-import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
+import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import { ClosedError, type HoldfastError } from "../errors.ts";
 import type { Notification } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
-import type { CancelSet } from "../async/with-timeout.ts";
+import type { CancelSet } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { Topology } from "../model/topology.ts";
 import type { Trace, Tracer } from "../ports/trace.ts";

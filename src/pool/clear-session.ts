@@ -8,7 +8,7 @@
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import { noResponse } from "./pool-failure.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 
 /**
  * What DISCARD ALL does (PostgreSQL 18's discard.c), without plans and prepared statements, because

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait, type Waiting } from "../async/abortable-wait.ts";
+import { wait, type Waiting } from "../async/wait.ts";
 import type { Permits } from "./rules/permits.ts";
 
 /**

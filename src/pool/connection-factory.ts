@@ -18,7 +18,7 @@ import { openConnection } from "./open-connection.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 import type { PoolWatch } from "./pool-limits.ts";
 import type { Queue } from "../async/queue.ts";
-import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
+import { cancelAll, type CancelSet } from "../async/wait.ts";
 import { type Backoff, backoffMs, nthDraw } from "../time/backoff.ts";
 
 /** The pauses after refused connections, if others are open; the first is as long as a circuit's. */

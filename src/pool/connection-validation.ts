@@ -6,7 +6,7 @@
 
 import type { Connection } from "../ports/connector.ts";
 import type { Clock } from "../ports/runtime.ts";
-import { type Bound, cancelAll, type CancelSet, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, cancelAll, type CancelSet, withTimeout } from "../async/wait.ts";
 import { noResponse } from "./pool-failure.ts";
 import { mayValidate, type Permits } from "./rules/permits.ts";
 import type { Lease } from "./lease.ts";

@@ -14,7 +14,7 @@ import type {
 } from "../ports/connector.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 import { recordFailedConnect } from "./reached.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 
 /** A connect may take this many times as long as the last one (our choice). */
 const SLOWER = 3;

@@ -22,7 +22,7 @@ import {
   noFirstConnection,
   usageOf,
 } from "./pool-failure.ts";
-import { cancelAll, type CancelSet } from "../async/with-timeout.ts";
+import { cancelAll, type CancelSet } from "../async/wait.ts";
 import type { Pool } from "./pool.ts";
 import type { Classification, Dialect } from "../model/statement.ts";
 

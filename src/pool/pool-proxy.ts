@@ -23,7 +23,7 @@ import { Pool } from "./pool.ts";
 import type { PoolStats } from "./pool-counts.ts";
 import type { PoolLimits } from "./pool-limits.ts";
 import { noResponse } from "./pool-failure.ts";
-import { type CancelSet, withTimeout } from "../async/with-timeout.ts";
+import { type CancelSet, withTimeout } from "../async/wait.ts";
 
 /** The limits of the pool proxy. */
 export interface PoolProxyLimits {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import { noResponse } from "./pool-failure.ts";

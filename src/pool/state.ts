@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { CancelSet } from "../async/with-timeout.ts";
+import type { CancelSet } from "../async/wait.ts";
 import type {
   ObservabilityClient,
   ObservabilityEndpoint,

@@ -18,8 +18,7 @@ import {
 } from "../topology/replication-positions.ts";
 import { probe } from "../health/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { wait } from "../async/abortable-wait.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { wait, withTimeout } from "../async/wait.ts";
 import type { PositionAnswer, SessionClient, SessionEndpoint, SessionScope } from "./state.ts";
 
 /** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */

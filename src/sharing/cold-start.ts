@@ -14,7 +14,7 @@
 import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingOperation } from "./state.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;

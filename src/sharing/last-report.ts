@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { POLL_MS } from "../health/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isSyncing } from "./shared-state.ts";

@@ -11,7 +11,7 @@ import { validMs } from "./rules/adopt.ts";
 import { isFresh, isLeasing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { probesByClock } from "../health/is-monitored.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { withTimeout } from "../async/wait.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
 
 /** The name of the lease. */

@@ -12,7 +12,7 @@ import { isFoundDown } from "./build-report.ts";
 import { coldStartWaitMs, isFresh, isSteady, isSyncDue, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { newsDueAt, sync } from "./sync.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";

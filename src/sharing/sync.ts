@@ -21,7 +21,7 @@ import { applySnapshot, forgetOldLag } from "./apply-shared-state.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
 import { noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
-import { withTimeout } from "../async/with-timeout.ts";
+import { withTimeout } from "../async/wait.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */
 const OVERLOADED_MS = 10_000;

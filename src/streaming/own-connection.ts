@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import { deposit, withdraw } from "../call/rules/retry-budget.ts";
 import { delayBefore } from "../call/rules/retry-delay.ts";
 import { isHoldfastError, UsageError } from "../errors.ts";

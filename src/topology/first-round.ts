@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { answerBy, type ProbeStage } from "./rules/confirmation.ts";
 import type { FirstRound, TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { PinnedConnection } from "../call/state.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import {

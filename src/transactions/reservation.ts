@@ -39,7 +39,7 @@ import { type ReserveTerms, takeConnection } from "../call/take-connection.ts";
 import { type ReservedCall, ReservedRun } from "./reserved-statement.ts";
 import { statementOf, traced } from "../observability/trace.ts";
 import type { PinnedConnection } from "../call/state.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";

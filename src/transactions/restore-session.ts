@@ -8,7 +8,7 @@ import { clearSession } from "../pool/clear-session.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { type Bound, withTimeout } from "../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { SessionScope } from "../sessions/state.ts";
 

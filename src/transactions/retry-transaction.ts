@@ -15,7 +15,7 @@ import { beginCall, endCall } from "../call/in-flight.ts";
 import { wroteAfterAll } from "./reserve-loss.ts";
 import { OpenTransaction, type TransactionCall } from "./transaction.ts";
 import { TransactionConnection } from "./transaction-connection.ts";
-import { wait } from "../async/abortable-wait.ts";
+import { wait } from "../async/wait.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { wait } from "../../async/abortable-wait.ts";
+import { wait } from "../../async/wait.ts";
 import type { Failure } from "../../model/failure.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import type { Lease } from "../../pool/lease.ts";

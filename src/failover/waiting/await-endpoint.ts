@@ -5,7 +5,7 @@
  */
 
 import { AbortedError, DeadlineError, type ErrorFacts, NoPrimaryError } from "../../errors.ts";
-import { wait, type WaitEnd } from "../../async/abortable-wait.ts";
+import { wait, type WaitEnd } from "../../async/wait.ts";
 import { closedUnderway } from "../../call/prepare-operation.ts";
 import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
 import { POLL_MS } from "../../health/cross-request-probe.ts";

@@ -5,7 +5,7 @@
  */
 
 import { probeOnNewSession } from "./new-session-probe.ts";
-import { wait } from "../../async/abortable-wait.ts";
+import { wait } from "../../async/wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";

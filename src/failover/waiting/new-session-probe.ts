@@ -13,7 +13,7 @@ import { probe } from "../../health/probe.ts";
 import { applyRoleReport, askRivals } from "../../topology/split-brain.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { isRemoved } from "../../health/is-monitored.ts";
-import { type Bound, withTimeout } from "../../async/with-timeout.ts";
+import { type Bound, withTimeout } from "../../async/wait.ts";
 import type { FailoverClient, FailoverScope, WriteRefusals } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
 import {

@@ -10,7 +10,7 @@
 
 import { noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
 import { probe } from "../../health/probe.ts";
-import { wait } from "../../async/abortable-wait.ts";
+import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";
 import { FAST_INTERVAL_MS, loginDueInMs } from "../../health/rules/probe-schedule.ts";

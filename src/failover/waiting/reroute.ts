@@ -5,7 +5,7 @@
  */
 
 import { AbortedError, DeadlineError } from "../../errors.ts";
-import { wait } from "../../async/abortable-wait.ts";
+import { wait } from "../../async/wait.ts";
 import { remainingMs } from "../../call/operation.ts";
 import { closedUnderway } from "../../call/prepare-operation.ts";
 import { probe } from "../../health/probe.ts";
