@@ -413,8 +413,16 @@ const config: OxlintConfig = {
     }),
     // It asks databases themselves, by the connectors' own questions.
     forbidImports(["adapters/command/doctor/collect/**/*.ts"], {
-      group: ["**/src/**", "**/stores/**", "**/cloudflare/**"],
-      message: "The doctor asks by connectors/, and uses mod.ts for the rest.",
+      group: [
+        "**/src/*",
+        "**/src/*/**",
+        "!**/src/async",
+        "!**/src/async/wait.ts",
+        "**/stores/**",
+        "**/cloudflare/**",
+      ],
+      message:
+        "The doctor asks by connectors/, waits as the core does, and uses mod.ts for the rest.",
     }),
     forbidImports(["adapters/command/doctor/checks/reachability.ts"], {
       group: ["**/src/*", "**/src/*/**", "!**/src/outcomes", "!**/src/outcomes/pooler.ts"],

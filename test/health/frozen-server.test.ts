@@ -23,7 +23,9 @@ test.skipIf(whyNoCluster())(
       db.query(read),
       db.batch([read, "insert into t values (2)"]),
       db.transaction((tx) => tx.query("select 1").then(() => tx.query(read))),
-      Array.fromAsync(db.stream(read)),
+      (async () => {
+        for await (const row of db.stream(read)) expect(row).toHaveProperty("n");
+      })(),
       copyFrom(db, "copy t from stdin", ["3\n"]),
     ]);
     const waiting = () => primary.query("select pid from pg_locks where not granted order by 1");

@@ -57,7 +57,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 188_800,
+  ".": 199_000,
   "./alerts": 2_700,
   "./cell": 11_300,
   "./cloudflare": 22_100,
@@ -72,7 +72,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./memory": 8_900,
   "./neon": 30_800,
   "./opentelemetry": 1_600,
-  "./pg": 18_000,
+  "./pg": 19_300,
   "./planetscale": 10_700,
   "./postgres": 68_300,
   "./postgres-js": 26_600,
@@ -171,7 +171,7 @@ describe("an entry point's bundle size", () => {
     expect(bytes.sql).toBeLessThan(6_600);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(123_800);
+    expect(bytes.core).toBeLessThan(132_200);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",

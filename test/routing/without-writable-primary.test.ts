@@ -83,7 +83,9 @@ describe("a primary in read-only mode, while a write waits", () => {
 
   test.each(READS)("serves a %s at once", async (_, read) => {
     const { p, db } = await fenced();
-    await p.clock.runUntil(read(db), 200);
+    const startedAt = p.clock.now();
+    await p.clock.runUntil(read(db), 30_000);
+    expect(p.clock.now() - startedAt).toBeLessThanOrEqual(200);
   });
 
   test("a transaction moves at its first write, with its settings", async () => {
