@@ -113,14 +113,10 @@ export function deadlinePassed(
  * The endpoint answers no probe. A statement that is safe to repeat is given up and runs elsewhere; a write that was sent
  * waits on (`undefined`), because after giving it up its outcome would be unknown.
  */
-export function endpointSilent(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  isSent: boolean,
-): LocalFailure | undefined {
+export function endpointSilent(operation: Operation, isSent: boolean): LocalFailure | undefined {
   if (isSent && operation.safety === "write" && !operation.hasIdempotencyKey) return undefined;
   const executed = isSent ? "unknown" : "no";
-  const message = `Endpoint "${endpoint.id}" fell silent`;
+  const message = "The server fell silent";
   return new LocalFailure({ kind: "disconnected", scope: "endpoint", executed }, message);
 }
 

@@ -231,7 +231,7 @@ function mayRunTwice({ safety, refusesHedge, batch, isScript, plan }: Operation)
 function moveIfUnsent<R>(attempt: Attempt<R>, silence: Silence | undefined): void {
   const { endpoint, operation, lease } = attempt;
   if (lease !== undefined) return;
-  const observed = silence === "observed" ? endpointSilent(endpoint, operation, false) : undefined;
+  const observed = silence === "observed" ? endpointSilent(operation, false) : undefined;
   attempt.giveUp(observed ?? noLongerServes(endpoint, "unavailable"));
   operation.scope.poolOf(endpoint).cancelUnwantedConnects();
 }

@@ -45,3 +45,15 @@ export function answeredRecently(
 ): boolean {
   return now - endpoint.answeredAt < livenessCheckDelayMs(client, operation);
 }
+
+/**
+ * For how long the result of one check holds for all statements of a pool: a third of the time in which none began or was
+ * answered, as behind a lock. With all connections in use each check costs a login.
+ */
+export function sharedCheckMs(endpoint: HealthEndpoint, { scope }: Operation, now: number): number {
+  const { leases, permits } = scope.poolOf(endpoint);
+  if (permits.inUse < permits.allowed) return 0;
+  let movedAt = endpoint.answeredAt;
+  for (const { heldAt } of leases) movedAt = Math.max(movedAt, heldAt);
+  return Math.min((now - movedAt) / 3, 0.8 * MOST_MS);
+}

@@ -19,6 +19,7 @@ import {
   answeredRecently,
   livenessCheckDelayMs,
   nextLivenessCheckMs,
+  sharedCheckMs,
 } from "./liveness-check-delay.ts";
 import type { LocalFailure } from "./local-failure.ts";
 import { findLost } from "./lost-connection.ts";
@@ -77,9 +78,10 @@ export class LivenessCheck {
   #check(now: number): void {
     const { scope } = this.#operation;
     const { lease } = this.#attempt;
-    const isBusy = answeredRecently(scope.client, this.#endpoint, this.#operation, now);
-    const isProbed =
-      now - this.#endpoint.shared.probedAt < scope.client.settings.probe.doubtAfterMs;
+    const probeAgeMs = now - this.#endpoint.shared.probedAt;
+    const isBusy = answeredRecently(scope.client, this.#endpoint, this.#operation, now) ||
+      probeAgeMs < sharedCheckMs(this.#endpoint, this.#operation, now);
+    const isProbed = probeAgeMs < scope.client.settings.probe.doubtAfterMs;
     if (lease !== undefined || !(isBusy || isProbed)) {
       const asked = isBusy ? Promise.resolve(true) : isAlive(scope, this.#endpoint);
       scope.keep(asked.then((alive) => alive ? this.#checkConnection() : this.#onSilence()));
@@ -144,7 +146,7 @@ export class LivenessCheck {
 
   #leave(): boolean {
     const isSent = this.#attempt.lease !== undefined;
-    const failure = endpointSilent(this.#endpoint, this.#operation, isSent);
+    const failure = endpointSilent(this.#operation, isSent);
     if (failure !== undefined) this.#attempt.giveUp(failure);
     return failure !== undefined;
   }

@@ -13,6 +13,7 @@ import { askOverAny } from "../health/ask-over-any-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { wait } from "../async/wait.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { sharedCheckMs } from "./liveness-check-delay.ts";
 import { LOOK_MS } from "./rules/silence.ts";
 import type { CallScope, IdleQuestion, Operation } from "./state.ts";
 
@@ -50,6 +51,11 @@ export async function findLost(
   const { received } = backend;
   const { clock } = scope.runtime;
   const doubtedAt = clock.now();
+  const sharedMs = sharedCheckMs(endpoint, operation, doubtedAt);
+  // An older answer is enough to see that the server works on the statement, but not that it does not.
+  if (sharedMs > FRESH_MS && !(await isIdle(scope, endpoint, backend, doubtedAt - sharedMs))) {
+    return undefined;
+  }
   if (!(await isIdle(scope, endpoint, backend))) return undefined;
   const apartMs = operation.safety === "write" && !operation.hasIdempotencyKey
     ? WRITE_APART_MS

@@ -36,7 +36,7 @@ export interface Call {
   readonly params: readonly unknown[];
   /** What the statement does, according to the caller. It replaces the classification. */
   readonly intent?: Intent | undefined;
-  /** Whether a server that refuses writes may get it. @default {whether it is a read} */
+  /** Whether a server that refuses writes may get it. @default {whether it is not known to write} */
   readonly mayOnlyRead?: boolean;
   /** It is routed as a write, whatever it is. */
   readonly onPrimary?: boolean;
@@ -213,7 +213,8 @@ class CallOperation implements Operation {
       plan.classification.callsUnknown === true;
     const pinned = call.pinnedConnection;
     this.mayOnlyRead = pinned === undefined
-      ? call.mayOnlyRead ?? isRead
+      ? call.mayOnlyRead ??
+        (isRead || call.intent === undefined && plan.classification.feared === true)
       : pinned.lease === undefined && pinned.writes !== true;
     this.preference = call.preference ?? client.settings.readPreference;
     this.bookmark = call.bookmark;

@@ -69,10 +69,12 @@ export class Bulkhead {
   }
 
   #admitHeldBack(): void {
-    while (this.#hasRoom(this.#pool.clock.now())) {
-      const waiter = this.heldBack.next(this.#pool.clock.now());
+    const { permits, clock } = this.#pool;
+    // No more than can run: the next quick statement would wait behind all that are in the pool's queue.
+    while (this.#admitted.size < permits.allowed && this.#hasRoom(clock.now())) {
+      const waiter = this.heldBack.next(clock.now());
       if (waiter === undefined) return;
-      this.#pool.permits.heldBack--;
+      permits.heldBack--;
       this.#admitted.add(waiter);
       this.#pool.requeue(waiter);
     }

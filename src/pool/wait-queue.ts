@@ -69,6 +69,8 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
   #heldMs = Infinity;
   #heldBeforeMs = 0;
   #holds = 0;
+  /** The transactions and new texts that have finished: known texts say nothing about the time of these. */
+  #unknownHolds = 0;
 
   constructor(pool: { readonly most: number }) {
     super();
@@ -139,7 +141,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     if (plan !== undefined && pinnedConnection === undefined && plan.pace.samples > 0) {
       const { recent, usual, samples } = plan.pace;
       neededMs = Math.min(recent, Math.max(neededMs, samples < ENOUGH ? 0 : MAX_SLOWNESS * usual));
-    }
+    } else if (this.#unknownHolds < EXTRA_SAMPLES) neededMs = 0;
     // Calls were cut off all the same: their times vary, and only the shorter ones were measured.
     if (this.#wastedMs > neededMs) neededMs = Math.min(2 * neededMs, (neededMs + timeoutMs) / 2);
     return leftMs < Math.max(MARGIN_FACTOR * neededMs, MIN_LEFT_RATIO * timeoutMs);
@@ -158,6 +160,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
       this.#restore();
       return this.#reset(now);
     }
+    if (operation?.pinnedConnection || !operation?.plan?.pace.samples) this.#unknownHolds++;
     this.#heldMs = Math.min(this.#heldMs, now - heldAt);
     if (++this.#holds < this.#enough) return;
     this.#heldBeforeMs = this.#heldMs;
@@ -274,6 +277,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
       this.#maxWaitMs =
         0;
     this.#servedQuick = this.#holds = this.#heldBeforeMs = 0;
+    this.#unknownHolds = 0;
     this.#heldMs = Infinity;
     if (this.#blocked.size > 0) this.#blocked.clear();
   }

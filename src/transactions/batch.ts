@@ -68,8 +68,8 @@ export async function runBatch(
 }
 
 function hasWrite(statements: readonly Statement[]): boolean {
-  return statements.some(({ classification: { intent } }) =>
-    intent !== "read" && intent !== "session"
+  return statements.some(({ classification: { intent, feared } }) =>
+    intent !== "read" && intent !== "session" && feared !== true
   );
 }
 

@@ -1,6 +1,6 @@
 /** More calls than the pool can run, a lock, and a storm of slow queries, with default options. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Holdfast } from "../../src/holdfast.ts";
 import { soloStage, stage } from "../stage/mod.ts";
 import { failures, rate, slowestMs, trafficStage } from "../stage/traffic.ts";
@@ -161,4 +161,34 @@ test("a lock of 40 s on two replicas takes neither out", async () => {
   expect.soft(rate(calls, 0, 80)).toBeGreaterThan(18);
   expect.soft(slowestMs(calls, 51)).toBeLessThan(20);
   expect(events.filter(({ type }) => type === "circuit" || type === "ejection")).toEqual([]);
+});
+
+test.each<[string, (db: Holdfast) => Promise<unknown>]>([
+  ["statements", (db) => db.query("select 1")],
+  ["transactions", (db) => db.transaction((tx) => tx.query("select 1"), { timeoutMs: 30_000 })],
+])("the time of one slow text refuses no other %s behind it", async (_, call) => {
+  const { db, clock } = trafficStage();
+  const slow = Array.from({ length: 30 }, () => db.query("select pg_sleep(8000)"));
+  const quick = Array.from({ length: 100 }, () => call(db));
+  expect(await clock.runUntil(Promise.all([...slow, ...quick]), 30_000)).toHaveLength(130);
+});
+
+test("after a pause, quick statements do not wait for all slow ones that were held back", async () => {
+  const { db, clock, send } = trafficStage();
+  send(20, [0, 20], () => db.query("select 1"));
+  send(8, [2, 30], () => db.query("select pg_sleep(2000)"));
+  const later = send(20, [21, 30], () => db.query("select 1"));
+  await clock.advance(70_000);
+  expect(slowestMs(later, 21)).toBeLessThan(2_100);
+});
+
+test("the checks of a pool that waits for a lock become rare", async () => {
+  const s = soloStage();
+  const { db, clock, send, lock } = trafficStage(s);
+  clock.after(5_000, () => lock.until = 33_000);
+  send(4, [0, 33], () => db.query("insert into locked values (1)"));
+  await clock.advance(20_000);
+  const connects = vi.spyOn(s.a, "connect");
+  await clock.advance(12_000);
+  expect(connects.mock.calls.length).toBeLessThanOrEqual(5);
 });

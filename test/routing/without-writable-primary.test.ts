@@ -35,6 +35,15 @@ describe("a lone replica", () => {
     await p.clock.runUntil(read(db), 200);
   });
 
+  test("serves the call of an unknown function", async () => {
+    const { p, db, node } = single("replica");
+    await p.clock.runUntil(db.query("select f()"), 200);
+    await p.clock.runUntil(db.discover());
+    await p.clock.runUntil(db.query("select f()"), 200);
+    await p.clock.runUntil(db.batch(["select f()"]), 200);
+    expect(node.statements.filter((text) => text === "select f()")).toHaveLength(3);
+  });
+
   test("serves no read that asks for the primary", async () => {
     const { p, db } = single("replica");
     await expect(p.clock.runUntil(db.query(SELECT, [], { readPreference: "primary" })))
