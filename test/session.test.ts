@@ -24,8 +24,8 @@ describe("Session in a runtime whose connections outlive a request", () => {
     expect(kept.splice(0)).toHaveLength(1);
     for (const end of [s.b, s.c]) next(end, failure());
     await s.clock.runUntil(session.query("select 1"));
-    // The same again, and each of the two whose line broke is asked whether it lives.
-    expect(await s.clock.runUntil(Promise.all(kept))).toHaveLength(3);
+    // The same again, and each of the two whose line broke is asked whether it lives, and whether it crashed.
+    expect(await s.clock.runUntil(Promise.all(kept))).toHaveLength(5);
   });
 
   test("close() keeps the pooled connections and rejects later calls", async () => {

@@ -144,6 +144,10 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
     } else if (this.#unknownHolds < EXTRA_SAMPLES) neededMs = 0;
     // Calls were cut off all the same: their times vary, and only the shorter ones were measured.
     if (this.#wastedMs > neededMs) neededMs = Math.min(2 * neededMs, (neededMs + timeoutMs) / 2);
+    // Nothing shows a wait for other calls: it was for a login, or for this process.
+    if (neededMs + this.#holds + this.#heldBeforeMs + this.#wastedMs + this.#blocked.size === 0) {
+      return false;
+    }
     return leftMs < Math.max(MARGIN_FACTOR * neededMs, MIN_LEFT_RATIO * timeoutMs);
   }
 

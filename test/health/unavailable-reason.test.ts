@@ -53,7 +53,7 @@ describe("no eligible endpoint, because a role could not be discovered", () => {
     connect.mockRestore();
     s.a.role = "replica";
     await s.clock.advance(1_000);
-    const error = await errorOf(s, s.db.query("select 1"));
+    const error = await errorOf(s, s.db.query("insert into t values (1)"));
     expect(error).toBeInstanceOf(NoEndpointError);
     expect(error.message).toMatch(/known are a \(replica\)\. Add the primary/);
     expect(error.kind).toBeUndefined();

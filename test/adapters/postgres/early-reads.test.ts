@@ -190,15 +190,16 @@ describe.skipIf(missing)(`statements pipelined with the login ${missing ?? ""}`,
       expect([runs, await kept(n)]).toEqual([1, 1]);
     });
 
-    test("rejects without results if a replica is at the primary's address", async () => {
+    test("reads, and cannot write, if a replica is at the only address", async () => {
       const { session, early, gate } = await request();
       gate.treatment = passTo(cluster.replicas[0]?.port ?? 0);
       const seen: unknown[] = [];
-      const work = session.transaction(async (tx) => seen.push(await tx.query("select 1")), {
-        timeoutMs: 2_000,
-      });
-      await expect(work).rejects.toThrow(/primary|wrong place|within/i);
-      expect([seen, early.count]).toEqual([[], 1]);
+      const work = session.transaction(async (tx) => {
+        seen.push((await tx.query("select 1 as n")).rows);
+        await tx.query(insert, [++last]);
+      }, { timeoutMs: 2_000 });
+      await expect(work).rejects.toMatchObject({ sqlState: "25006", executed: "no" });
+      expect([seen, early.count]).toEqual([[[{ n: 1 }]], 1]);
     });
 
     test("that is aborted during the login is not committed by the next call", async () => {
