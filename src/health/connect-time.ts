@@ -35,7 +35,9 @@ export async function measureConnect(scope: HealthScope, endpoint: HealthEndpoin
   if (await connectionBudget?.take(scope, 0) === false) return;
   endpoint.measuresConnectAt = askedAt + MEASURE_EVERY * limitMs;
   try {
+    if (scope.over || pool.isClosed) return;
     const connection = await openConnection(endpoint.connector, { clock, limitMs, cancels });
+    if (pool.isClosed) return connection.destroy();
     // After an answer to a later login, this one is no news, and may lead to a former primary.
     if (endpoint.measuresConnectAt < askedAt) return pool.closer.close(connection);
     noteConnect(client, endpoint, askedAt);
