@@ -19,8 +19,8 @@ export interface Limits {
 /** How far back the retry budget certainly remembers: ten slots, of which the oldest is going. */
 const RETRIES_MS = 9_000;
 const CALLS_MS = 10_000;
-/** Besides the pool: one probe, and one failover. */
-const EXTRA_CONNECTIONS = 2;
+/** Besides the pool: one probe, one failover or second probe, and the measurement of a slow login. */
+const EXTRA_CONNECTIONS = 3;
 
 interface Counts {
   open: number;
