@@ -446,17 +446,27 @@ export class Pool {
     const { holder, heldAt } = lease;
     if (holder === undefined) return;
     lease.holder = undefined;
-    if (this.permits.waiting + this.permits.heldBack === 0) return;
-    for (const count of ["waiting", "heldBack"] as const) {
-      if (count === "heldBack" && holder.lane !== "slow") return;
-      const queue = count === "waiting" ? this.waiters : this.bulkhead.heldBack;
-      queue[how](holder, heldAt, now);
-      const shed = queue.shed(now - heldAt, now);
-      if (shed === undefined) continue;
-      this.permits[count] -= shed.length;
-      const failure = clientFailure(QUEUE_TOO_SLOW, "More calls came than the pool could run");
-      for (const waiter of shed) waiter.refused(failure);
+    const { waiting, heldBack } = this.permits;
+    if (waiting > 0) this.#tellQueue(this.waiters, how, holder, heldAt, now);
+    if (heldBack > 0 && holder.lane === "slow") {
+      this.#tellQueue(this.bulkhead.heldBack, how, holder, heldAt, now);
     }
+  }
+
+  #tellQueue(
+    queue: WaitQueue<Waiter>,
+    how: "finished" | "cutOff",
+    holder: Waiter,
+    heldAt: number,
+    now: number,
+  ): void {
+    if (how === "finished") queue.finished(holder, heldAt, now);
+    else queue.cutOff(holder, heldAt, now);
+    const shed = queue.shed(now - heldAt, now);
+    if (shed === undefined) return;
+    this.permits[queue === this.waiters ? "waiting" : "heldBack"] -= shed.length;
+    const failure = clientFailure(QUEUE_TOO_SLOW, "More calls came than the pool could run");
+    for (const waiter of shed) waiter.refused(failure);
   }
 
   #cut(lease: Lease, because: CloseReason): void {

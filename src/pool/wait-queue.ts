@@ -15,6 +15,8 @@ import { ENOUGH, type Pace } from "../time/pace.ts";
 
 /** The target delay as a share of the timeout (CoDel: 5 ms of 100). */
 const TARGET_RATIO = 0.05;
+/** A shorter wait is usual in a busy pool, and not worth the test for overload (our choice). */
+const CALM_MS = 20;
 /** The overload is over when the delay has fallen to this share of the time that callers can wait (our choice). */
 const OVER_RATIO = 0.3;
 /** It is overload, too, if this share of the connections' time goes to calls that waited and were cut off (our choice). */
@@ -123,8 +125,10 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
       this.#wastedMs /= 2;
       this.#pauseMs = 0;
     }
+    const isCalm = this.#missedMs + this.#blocked.size + this.#deferred.size === 0 &&
+      now - (this.at(0)?.waitsSince ?? now) < CALM_MS;
     // Applications choose a pool of one connection to have their statements run in order.
-    if (this.#pool.most > 1) this.#reorder(now);
+    if (!isCalm && this.#pool.most > 1) this.#reorder(now);
     this.#countIfQuick(0);
     return this.take();
   }
