@@ -446,25 +446,21 @@ export class Pool {
     const { holder, heldAt } = lease;
     if (holder === undefined) return;
     lease.holder = undefined;
-    const { waiting, heldBack } = this.permits;
-    if (waiting > 0) this.#tellQueue(this.waiters, how, holder, heldAt, now);
-    if (heldBack > 0 && holder.lane === "slow") {
-      this.#tellQueue(this.bulkhead.heldBack, how, holder, heldAt, now);
+    const { permits, waiters, bulkhead: { heldBack } } = this;
+    if (permits.waiting > 0) {
+      if (how === "finished") waiters.finished(holder, heldAt, now);
+      else waiters.cutOff(holder, heldAt, now);
+      this.#refuseShed("waiting", waiters.shed(now - heldAt, now));
+    }
+    if (permits.heldBack > 0 && holder.lane === "slow") {
+      heldBack[how](holder, heldAt, now);
+      this.#refuseShed("heldBack", heldBack.shed(now - heldAt, now));
     }
   }
 
-  #tellQueue(
-    queue: WaitQueue<Waiter>,
-    how: "finished" | "cutOff",
-    holder: Waiter,
-    heldAt: number,
-    now: number,
-  ): void {
-    if (how === "finished") queue.finished(holder, heldAt, now);
-    else queue.cutOff(holder, heldAt, now);
-    const shed = queue.shed(now - heldAt, now);
+  #refuseShed(count: "waiting" | "heldBack", shed: readonly Waiter[] | undefined): void {
     if (shed === undefined) return;
-    this.permits[queue === this.waiters ? "waiting" : "heldBack"] -= shed.length;
+    this.permits[count] -= shed.length;
     const failure = clientFailure(QUEUE_TOO_SLOW, "More calls came than the pool could run");
     for (const waiter of shed) waiter.refused(failure);
   }
