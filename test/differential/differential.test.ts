@@ -30,7 +30,9 @@ describe.for(TOPOLOGIES)("%s", (topology) => {
     test.for(SURFACES)("%s", { timeout: 300_000 }, async (surface) => {
       const first = SEED + 1_000 * TOPOLOGIES.indexOf(topology);
       let hedged = 0;
-      for (let seed = first; seed < first + PROGRAMS[topology]; seed++) {
+      // Only a read that takes over a millisecond is hedged, so a fast machine needs more programs for one.
+      const count = () => PROGRAMS[topology] * (topology === "hedged" && hedged === 0 ? 5 : 1);
+      for (let seed = first; seed < first + count(); seed++) {
         const trial = { servers, surface, seed };
         const { differences: [difference], hedges } = await tryProgram(trial);
         expect(difference && await report(trial, difference, SHRINK_MS)).toBeUndefined();
