@@ -4,11 +4,10 @@
  * @module
  */
 
-import { LISTED } from "../../src/model/endpoint.ts";
-import { createHoldfast } from "../../src/entries/create-holdfast.ts";
-import { OptionError, UsageError } from "../../src/errors.ts";
+import { connectWith, isConnector } from "../../src/entries/connect.ts";
+import { OptionError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
-import type { EndpointOptions, HoldfastOptions } from "../../src/options/types.ts";
+import type { HoldfastOptions } from "../../src/options/types.ts";
 import type { Connector } from "../../src/ports/connector.ts";
 import { type HyperdriveBinding, isBinding } from "./config/hyperdrive.ts";
 import type { PostgresOptions } from "./config/options.ts";
@@ -50,105 +49,51 @@ export function connect(
   target: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
   options: ClientOptions = {},
 ): Holdfast {
-  if (typeof options !== "object" || options === null || "endpoints" in options) {
-    throw new UsageError(
-      "connect(url, options) takes the options of createHoldfast without endpoints. " +
-        "Several addresses are a list: connect([primary, replica])",
-    );
-  }
-  refuseMisplaced(options);
-  const { cached, fresh, ...settings } = options;
-  const endpoints: EndpointOptions[] = isList(target)
-    ? target.map((one, index) => {
-      const cache = { cached, fresh: index === 0 ? fresh : undefined };
-      return listed(connectorOf(one, `connect([…])[${index}]`, cache), index);
-    })
-    : [{ id: "db", connector: connectorOf(target, "connect(…)", { cached, fresh }) }];
-  const db = createHoldfast({ ...settings, endpoints });
-  db.isScopedByDefault = true;
-  return db;
+  return connectWith(
+    {
+      dialect: "postgres",
+      connectorOptions: "tls password prepare types timestamp transform",
+      misplaced: {
+        statement_timeout: "connect({ url, statementTimeoutMs })",
+        ssl: "connect({ url, tls })",
+      },
+      ifUnset: IF_UNSET,
+      ownOptions: CACHE_OPTIONS,
+      connectorOf: (one, path, first) =>
+        connectorOf(one, path, {
+          cached: options.cached,
+          fresh: first ? undefined : options.fresh,
+        }),
+    },
+    target,
+    options,
+  );
 }
 
-/**
- * Creates the endpoint for one target of a list. The first target starts as the primary only with holdfast's own driver
- * outside Hyperdrive (`runsSteps`), where the login can reveal a wrong role. Hyperdrive's login cannot: after a
- * failover, each new isolate would begin a transaction on a replica.
- */
-function listed(connector: Connector, index: number): EndpointOptions {
-  const endpoint = { id: `db${index + 1}`, connector, [LISTED]: true };
-  if (index > 0) return { ...endpoint, role: "replica" };
-  return connector.runsSteps === true ? { ...endpoint, role: "primary" } : endpoint;
-}
-
-/** Options of `pg`, postgres.js or `postgres()` that users pass here by mistake, each with its correct form. */
-const MISPLACED: Readonly<Record<string, string>> = {
-  max: "pool: { max }",
-  min: "pool: { min }",
-  idleTimeoutMillis: "pool: { idleTimeoutMs }",
-  idle_timeout: "pool: { idleTimeoutMs }",
-  connectionTimeoutMillis: "pool: { acquireTimeoutMs }",
-  query_timeout: "execution: { timeout: { queryMs } }",
-  timeoutMs: "execution: { timeout: { queryMs } }",
-  statement_timeout: "connect({ url, statementTimeoutMs })",
-  ssl: "connect({ url, tls })",
-  tls: "connect({ url, tls })",
-  password: "connect({ url, password })",
-  prepare: "connect({ url, prepare })",
-  types: "connect({ url, types })",
-  timestamp: "connect({ url, timestamp })",
-  transform: "connect({ url, transform })",
-};
-
-function refuseMisplaced(options: object): void {
-  const problems = Object.keys(options).filter((path) => Object.hasOwn(MISPLACED, path))
-    .map((path) => ({ path, value: "a misplaced option", allowed: MISPLACED[path] ?? "" }));
-  if (problems.length > 0) throw new OptionError(problems);
-}
-
-function isList(target: unknown): target is readonly unknown[] {
-  return Array.isArray(target);
-}
-
-/** Detects two mistaken ways to pass several servers: comma-joined URLs, and `{ primary, replicas }`. */
-function namesSeveral(target: NonNullable<unknown>): boolean {
-  if (typeof target === "string") return /^postgres[^?]*,\s*postgres(?:ql)?:\/\//.test(target);
-  return Object.hasOwn(target, "primary") || Object.hasOwn(target, "replicas");
-}
+const CACHE_OPTIONS = ["cached", "fresh"] as const;
+const IF_UNSET =
+  "a connection string or a Hyperdrive binding: is the variable, or the binding, set here?";
 
 function connectorOf(
-  target: unknown,
+  target: NonNullable<unknown>,
   path: string,
   cache: Record<"cached" | "fresh", unknown>,
 ): Connector {
-  const cacheOption = (["cached", "fresh"] as const).find((name) => cache[name] !== undefined);
-  if (typeof target === "object" && target !== null && "dialect" in target) {
-    // A `pooled()` connector keeps its connections in Durable Objects, which are named after its `endpoint` option.
-    // Only `onCloudflare` supplies a default. The ids from `connect()` (`db`, `db1` …) cannot serve as one, because
-    // clients of different databases would then share the same objects.
-    if ("servedAs" in target && Reflect.get(target, "endpoint") === undefined) {
-      const allowed = "a name for its objects: pooled(connector, { by, endpoint })";
-      throw new OptionError([{ path: `${path}.endpoint`, value: "none", allowed }]);
-    }
-    if (cacheOption === undefined) return target as Connector;
+  const cacheOption = CACHE_OPTIONS.find((name) => cache[name] !== undefined);
+  if (isConnector(target)) {
+    if (cacheOption === undefined) return target;
     const allowed = `nothing: give it to the connector, postgres(binding, { ${cacheOption} })`;
     throw new OptionError([{ path: cacheOption, value: "given beside a connector", allowed }]);
   }
   // With an unset `connectionString`, `postgres()` would fall back to PGHOST and might reach another database.
-  const isUnset = typeof target === "object" && target !== null && !isBinding(target) &&
+  const isUnset = typeof target === "object" && !isBinding(target) &&
     Object.entries(target).some(([name, value]) => name === "connectionString" && !value);
-  if (isUnset) return connectorOf(undefined, `${path}.connectionString`, cache);
-  if (target === undefined || target === null || target === "") {
-    const allowed =
-      "a connection string or a Hyperdrive binding: is the variable, or the binding, set here?";
-    throw new OptionError([{ path, value: target === "" ? '""' : String(target), allowed }]);
-  }
-  if (typeof target === "string" && target.startsWith("mysql:")) {
-    const allowed = 'a PostgreSQL URL, or connect(planetscale(url)) with "holdfast/planetscale"';
-    throw new OptionError([{ path, value: "a MySQL connection string", allowed }]);
-  }
-  if (namesSeveral(target)) {
-    const allowed = "one address, or a list: connect([primary, replica])";
-    throw new OptionError([{ path, value: "several URLs", allowed }]);
+  if (isUnset) {
+    throw new OptionError([{
+      path: `${path}.connectionString`,
+      value: "undefined",
+      allowed: IF_UNSET,
+    }]);
   }
   if (cacheOption === undefined) return postgres(target as PostgresOptions);
   const more = cache as PostgresOptions; // `postgres()` validates the values

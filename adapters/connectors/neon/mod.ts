@@ -3,15 +3,9 @@
  * WebSocket.
  *
  * ```ts
- * import { createHoldfast } from "holdfast";
- * import { neon } from "holdfast/neon";
+ * import { connect } from "holdfast/neon";
  *
- * const db = createHoldfast({
- *   endpoints: [
- *     { id: "main", connector: neon("postgres://app@ep-main.eu-central-1.aws.neon.tech/shop") },
- *     { id: "copy", connector: neon("postgres://app@ep-copy.eu-central-1.aws.neon.tech/shop") },
- *   ],
- * });
+ * const db = connect("postgres://app@ep-main.eu-central-1.aws.neon.tech/shop");
  * ```
  *
  * A single statement is one HTTP request and holds no database connection, so an idle compute can suspend. A
@@ -24,6 +18,8 @@
  * @module
  */
 
+import { type ClientOptions, connectWith, isConnector } from "../../../src/entries/connect.ts";
+import type { Holdfast } from "../../../src/holdfast.ts";
 import type {
   Connection,
   ConnectOptions,
@@ -40,6 +36,35 @@ import { type NeonOptions, type NeonTarget, readOptions } from "./options.ts";
 import { fixedSecrets } from "./secrets.ts";
 
 export type { Fetch, NeonOptions, Password, WebSocketClass, WebSocketLike } from "./options.ts";
+export type { ClientOptions };
+
+/** Where a database is: a connection string, the options of `neon()`, or any connector. */
+export type ConnectTarget = string | URL | NeonOptions | Connector;
+
+/**
+ * Creates a client. It sends nothing before its first use, so `connect` can be called at the top level of a module.
+ *
+ * A single target becomes the endpoint `db`; a list becomes `db1`, `db2` and so on, with the primary first.
+ * `readPreference` decides whether reads go to replicas.
+ *
+ * @throws an `OptionError` that lists every invalid option
+ */
+export function connect(
+  target: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
+  options: ClientOptions = {},
+): Holdfast {
+  return connectWith(
+    {
+      dialect: "postgres",
+      connectorOptions:
+        "password authToken sqlUrl webSocketUrl webSocket fetch types timestamp scalesToZero",
+      connectorOf: (one) =>
+        isConnector(one) ? one : neon(one instanceof URL ? one.href : one as NeonOptions),
+    },
+    target,
+    options,
+  );
+}
 
 /** A connector to one Neon endpoint. */
 export interface NeonConnector extends Connector {

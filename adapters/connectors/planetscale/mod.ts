@@ -3,21 +3,16 @@
  * `@planetscale/database`. It needs only `fetch`, so it runs in Workers, Vercel's edge runtime, Deno, Bun and Node.
  *
  * ```ts
- * import { createHoldfast } from "holdfast";
- * import { planetscale } from "holdfast/planetscale";
+ * import { connect } from "holdfast/planetscale";
  *
- * const url = "mysql://user:password@aws.connect.psdb.cloud/shop";
- * const db = createHoldfast({
- *   endpoints: [
- *     { id: "primary", role: "primary", connector: planetscale(url) },
- *     { id: "replica", role: "replica", connector: planetscale({ url, target: "replica" }) },
- *   ],
- * });
+ * const db = connect("mysql://user:password@aws.connect.psdb.cloud/shop");
  * ```
  *
  * @module
  */
 
+import { type ClientOptions, connectWith, isConnector } from "../../../src/entries/connect.ts";
+import type { Holdfast } from "../../../src/holdfast.ts";
 import type {
   Connection,
   ConnectOptions,
@@ -34,6 +29,43 @@ import { SessionCache } from "./sessions.ts";
 export type { PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
 export type { PlanetscaleCast, PlanetscaleField } from "./values.ts";
+export type { ClientOptions };
+
+/** Where a database is: whatever `planetscale()` takes, or any connector. */
+export type ConnectTarget = Parameters<typeof planetscale>[0] | URL | Connector;
+
+/**
+ * Creates a client. It sends nothing before its first use, so `connect` can be called at the top level of a module.
+ *
+ * A single target becomes the endpoint `db`; a list becomes `db1`, `db2` and so on, with the primary first.
+ * A later target has a password for replicas, or repeats the first one, which then stands for the branch's replicas.
+ * `readPreference` decides whether reads go to replicas.
+ *
+ * @throws an `OptionError` that lists every invalid option
+ */
+export function connect(
+  targets: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
+  options: ClientOptions = {},
+): Holdfast {
+  return connectWith(
+    {
+      dialect: "mysql",
+      connectorOptions: "host username password target fetch cast",
+      connectorOf(one, _path, first) {
+        if (isConnector(one)) return one;
+        const { target, problems } = readOptions(one instanceof URL ? one.href : one);
+        const isRepeated = first?.serverAddress?.database === target.username &&
+          first.serverAddress.hosts[0] === target.base && first.serverAddress.target === undefined;
+        return connectorTo(
+          isRepeated ? { ...target, isReplica: true, setup: ["use @replica"] } : target,
+          problems,
+        );
+      },
+    },
+    targets,
+    options,
+  );
+}
 
 /** A connector to one PlanetScale branch, or to its replicas. */
 export interface PlanetscaleConnector extends Connector {
@@ -92,9 +124,9 @@ function refuse(problems: readonly ConnectorProblem[]): Connect {
 function createConnect(target: PlanetscaleTarget): Connect & ImmediateConnect {
   const sessions = new SessionCache(() => performance.now());
   const healthChecks = new PlanetscaleHealthChecks(target.isReplica);
-  const connect: Connect = ({ signal, waitUntil }) =>
+  const open: Connect = ({ signal, waitUntil }) =>
     signal?.aborted === true
       ? Promise.reject(transportFailure("ABORT_ERR", "connecting"))
       : Promise.resolve(new PlanetscaleConnection({ target, sessions, healthChecks, waitUntil }));
-  return Object.assign(connect, { isImmediate: true });
+  return Object.assign(open, { isImmediate: true });
 }

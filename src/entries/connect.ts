@@ -1,0 +1,124 @@
+/**
+ * What `connect()` of `holdfast/postgres`, `holdfast/neon` and `holdfast/planetscale` have in common.
+ *
+ * @module
+ */
+
+import { OptionError, UsageError } from "../errors.ts";
+import type { Holdfast } from "../holdfast.ts";
+import { LISTED } from "../model/endpoint.ts";
+import type { EndpointOptions, HoldfastOptions } from "../options/types.ts";
+import type { Connector } from "../ports/connector.ts";
+import { createHoldfast } from "./create-holdfast.ts";
+
+/** The options of `connect`: those of `createHoldfast` except `endpoints`. */
+export type ClientOptions = Omit<HoldfastOptions, "endpoints">;
+
+/** What differs between the entries. */
+export interface Driver {
+  readonly dialect: Connector["dialect"];
+  /** The connector's options that users pass as the client's by mistake, separated by spaces. */
+  readonly connectorOptions: string;
+  /** Further mistaken options, each with its correct form. */
+  readonly misplaced?: Readonly<Record<string, string>>;
+  /** What an error asks for if a target is missing. */
+  readonly ifUnset?: string;
+  /** The options beside the client's that `connectorOf` reads. */
+  readonly ownOptions?: readonly string[];
+  /** Makes a target's connector. `first` is that of the first target of a list, for the other targets. */
+  connectorOf(target: NonNullable<unknown>, path: string, first?: Connector): Connector;
+}
+
+/** Creates the client for one target or a list of them. */
+export function connectWith(driver: Driver, target: unknown, options: ClientOptions): Holdfast {
+  if (typeof options !== "object" || options === null || "endpoints" in options) {
+    throw new UsageError(
+      "connect(url, options) takes the options of createHoldfast without endpoints. " +
+        "Several addresses are a list: connect([primary, replica])",
+    );
+  }
+  refuseMisplaced(driver, options);
+  let first: Connector | undefined;
+  const connectorOf = (one: unknown, path: string): Connector => {
+    const connector = driver.connectorOf(checkTarget(driver, one, path), path, first);
+    first ??= connector;
+    return connector;
+  };
+  const endpoints = Array.isArray(target)
+    ? target.map((one, index) => listed(connectorOf(one, `connect([…])[${index}]`), index))
+    : [{ id: "db", connector: connectorOf(target, "connect(…)") }];
+  const all = { ...options, endpoints };
+  for (const name of driver.ownOptions ?? []) Reflect.deleteProperty(all, name);
+  const db = createHoldfast(all);
+  db.isScopedByDefault = true;
+  return db;
+}
+
+/** Whether a target is a connector already. */
+export function isConnector(target: NonNullable<unknown>): target is Connector {
+  return typeof target === "object" && "dialect" in target;
+}
+
+/**
+ * Creates the endpoint for one target of a list. The first target starts as the primary only with holdfast's own driver
+ * outside Hyperdrive (`runsSteps`), where the login can reveal a wrong role. Hyperdrive's login cannot: after a
+ * failover, each new isolate would begin a transaction on a replica.
+ */
+function listed(connector: Connector, index: number): EndpointOptions {
+  const endpoint = { id: `db${index + 1}`, connector, [LISTED]: true };
+  if (index > 0) return { ...endpoint, role: "replica" };
+  return connector.runsSteps === true ? { ...endpoint, role: "primary" } : endpoint;
+}
+
+/** Options of other drivers that users pass by mistake, each with its correct form. */
+const MISPLACED: Readonly<Record<string, string>> = {
+  max: "pool: { max }",
+  min: "pool: { min }",
+  idleTimeoutMillis: "pool: { idleTimeoutMs }",
+  idle_timeout: "pool: { idleTimeoutMs }",
+  connectionTimeoutMillis: "pool: { acquireTimeoutMs }",
+  query_timeout: "execution: { timeout: { queryMs } }",
+  timeoutMs: "execution: { timeout: { queryMs } }",
+};
+
+function refuseMisplaced({ connectorOptions, misplaced }: Driver, options: object): void {
+  const forms = { ...MISPLACED, ...misplaced };
+  for (const name of connectorOptions.split(" ")) forms[name] = `connect({ url, ${name} })`;
+  const problems = Object.keys(options).filter((path) => Object.hasOwn(forms, path))
+    .map((path) => ({ path, value: "a misplaced option", allowed: forms[path] ?? "" }));
+  if (problems.length > 0) throw new OptionError(problems);
+}
+
+/** Returns the target, unless it is one of the usual mistakes. */
+function checkTarget(driver: Driver, target: unknown, path: string): NonNullable<unknown> {
+  const error = (value: string, allowed: string, field = ""): OptionError =>
+    new OptionError([{ path: path + field, value, allowed }]);
+  if (target === undefined || target === null || target === "") {
+    const allowed = driver.ifUnset ?? "a connection string: is the variable set here?";
+    throw error(target === "" ? '""' : String(target), allowed);
+  }
+  if (isConnector(target)) {
+    // A `pooled()` connector keeps its connections in Durable Objects, which are named after its `endpoint` option.
+    // Only `onCloudflare` supplies a default. The ids from `connect()` (`db`, `db1` …) cannot serve as one, because
+    // clients of different databases would then share the same objects.
+    if ("servedAs" in target && Reflect.get(target, "endpoint") === undefined) {
+      const allowed = "a name for its objects: pooled(connector, { by, endpoint })";
+      throw error("none", allowed, ".endpoint");
+    }
+    return target;
+  }
+  const text = typeof target === "string" || target instanceof URL ? String(target) : "";
+  if (driver.dialect === "postgres" && text.startsWith("mysql:")) {
+    const allowed = 'a PostgreSQL URL, or connect(url) of "holdfast/planetscale"';
+    throw error("a MySQL connection string", allowed);
+  }
+  if (driver.dialect === "mysql" && /^postgres(?:ql)?:/.test(text)) {
+    const allowed = 'a MySQL URL, or connect(url) of "holdfast/postgres" or "holdfast/neon"';
+    throw error("a PostgreSQL connection string", allowed);
+  }
+  if (
+    /^(?:postgres|mysql)[^?]*,\s*(?:postgres(?:ql)?|mysql):\/\//.test(text) ||
+    Object.hasOwn(target, "primary") || Object.hasOwn(target, "replicas")
+  ) throw error("several URLs", "one address, or a list: connect([primary, replica])");
+  return target;
+}
