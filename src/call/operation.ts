@@ -6,6 +6,7 @@
 
 import type { Answer } from "../model/result.ts";
 import type { Safety } from "../model/statement.ts";
+import type { RunText } from "../model/transfer.ts";
 import type { Connection, RunOptions } from "../ports/connector.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -38,11 +39,17 @@ export function runOn<R>(
   leased: Connection,
   operation: Operation,
 ): Promise<Answer<R>> {
-  const { statement, batch, pinnedConnection, isScript } = operation;
+  const { statement, batch, pinnedConnection, isScript, transfer } = operation;
   if (pinnedConnection?.isOpening === true) return OPENED as Promise<Answer<R>>;
   const connection = operation.isolate?.(leased, endpoint, operation.plan) ?? leased;
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   if (isScript) return runScriptOn<R>(connection, operation);
+  const { connector } = endpoint;
+  if (transfer && transfer.kind !== "copy" && !connector.streams && !connector.hasPortals) {
+    const how = { ...runOptionsFor(operation), transfer: undefined, isOneOff: true };
+    const run: RunText = (text, params) => connection.run(text, params, how);
+    return transfer.portal.emulate(transfer, statement, run) as Promise<Answer<R>>;
+  }
   return batch === undefined
     ? connection.run<R>(statement.text, statement.params, runOptionsFor(operation))
     : runBatchOn<R>(connection, batch, runOptionsFor(operation));

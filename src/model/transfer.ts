@@ -4,7 +4,8 @@
  * @module
  */
 
-import type { Row } from "./result.ts";
+import type { Answer, Row } from "./result.ts";
+import type { BoundText } from "./transaction.ts";
 
 /** Takes data as it arrives. */
 export interface Sink<T> {
@@ -13,13 +14,20 @@ export interface Sink<T> {
   drained(): Promise<void>;
 }
 
+/** Runs a text on the connection of a stream, with the stream's options. */
+export type RunText = (text: string, params: readonly unknown[]) => Promise<Answer>;
+
 /** A result that the server keeps until its transaction ends. Its fields are the driver's. */
 export interface Portal {
   name?: string;
   source?: unknown;
+  /** The connection cannot stop reading while the sink is full, so each fetch needs a limit. */
+  needsBatches?: boolean;
+  /** Takes the place of `Connection.run` if the connector has no portals. */
+  readonly emulate: (transfer: Transfer, statement: BoundText, run: RunText) => Promise<Answer>;
 }
 
-/** What `Connection.run` does with such a statement. It runs in a transaction, on a connector with `streams`. */
+/** What `Connection.run` does with such a statement. It runs in a transaction. */
 export type Transfer =
   /** Opens a portal, and answers with its first row. */
   | { readonly kind: "open"; readonly portal: Portal }

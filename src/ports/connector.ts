@@ -77,7 +77,7 @@ export interface RunOptions {
   /** @internal The text will probably not come again: nothing of it needs to be looked up or remembered. */
   readonly isOneOff?: boolean;
   /** @internal It is a part of a stream, or a COPY. */
-  readonly transfer?: Transfer;
+  readonly transfer?: Transfer | undefined;
   /** Whether a query cache between the client and the database may answer with an older result. @default {false} */
   readonly mayBeOld?: boolean;
   /**
@@ -386,6 +386,8 @@ export interface Connector {
   readonly batches?: boolean;
   /** @internal Whether its connections heed `RunOptions.transfer`. */
   readonly streams?: boolean;
+  /** @internal As `streams`, but without COPY. */
+  readonly hasPortals?: boolean;
   /** @internal Whether its connections have `runSteps` and `runReadOnly`. */
   readonly runsSteps?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */

@@ -10,6 +10,7 @@ import type { ScopeSource } from "../client/client-state.ts";
 import { UsageError } from "../errors.ts";
 import type { Result } from "../model/result.ts";
 import type { ReserveOptions } from "../options/reserve.ts";
+import type { Connector } from "../ports/connector.ts";
 import type { SessionClient } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { Reservation } from "../transactions/reservation.ts";
@@ -58,15 +59,21 @@ export function isPlainRead(
     classification.callsUnknown !== true;
 }
 
-/** Throws a `UsageError` if the endpoint's connector can neither stream nor copy; without an id, if none can. */
-export function refuseConnector({ endpoints }: SessionClient, id?: string): void {
+/** Whether `stream()` works with the connector: by portals, or else by an SQL cursor. */
+export function canStream({ dialect, transactions }: Connector): boolean {
+  return dialect === "postgres" && transactions;
+}
+
+/** Throws a `UsageError` if the endpoint's connector cannot run the plan, by default a COPY; without an id, if none can. */
+export function refuseConnector({ endpoints }: SessionClient, plan?: Plan, id?: string): void {
   const named = id === undefined ? undefined : endpoints.get(id);
-  const among = named === undefined ? [...endpoints.values()] : [named];
-  if (among[0] === undefined || among.some(({ connector }) => connector.streams)) return;
+  const among = (named ? [named] : [...endpoints.values()]).map(({ connector }) => connector);
+  const isCopy = plan === undefined || plan.classification.queryType === "copy";
+  const [first] = among;
+  if (first === undefined || among.some((one) => isCopy ? one.streams : canStream(one))) return;
+  const lack = canStream(first) ? "no COPY" : "neither streams nor COPY";
   throw new UsageError(
-    `The connector "${
-      among[0].connector.name
-    }" has neither streams nor COPY. Read and write in pages, or reach ` +
+    `The connector "${first.name}" has ${lack}. Read and write in pages, or reach ` +
       'PostgreSQL with postgres() of "holdfast/postgres"',
   );
 }

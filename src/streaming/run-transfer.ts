@@ -6,6 +6,7 @@
 
 import { ClosedError, UsageError } from "../errors.ts";
 import type { ExclusiveUse } from "../model/transfer.ts";
+import type { Plan } from "../statement/statement-cache.ts";
 import { Activity, type ActivityLimits } from "./activity.ts";
 import {
   refuseConnector,
@@ -27,9 +28,10 @@ const IN_STREAM =
 export function activityOn(
   host: TransferHost,
   { signal, idleTimeoutMs }: ActivityLimits,
+  plan?: Plan,
 ): Activity {
   const { client } = host.owner;
-  refuseConnector(client);
+  refuseConnector(client, plan);
   signal ??= host.kind === "session" ? host.signal : undefined;
   return new Activity(client.runtime.clock, { signal, idleTimeoutMs });
 }
@@ -53,7 +55,7 @@ async function runOnPinned<T>(
   const earlier = host.kind === "reserved" && !owner.exclusiveUse && host.owner.flushBegin();
   // A COPY takes the connection before it waits: its source is running already.
   if (earlier && !isCopy) await earlier;
-  refuseConnector(owner.client, owner.endpoint);
+  refuseConnector(owner.client, plan, owner.endpoint);
   if (owner.exclusiveUse !== undefined) throw new UsageError(owner.exclusiveUse.refusal);
   const isIdle = (): boolean => host.kind === "reserved" && host.owner.transactionState === "idle";
   const run: RunInside = (call) => {

@@ -3,7 +3,8 @@
  * it can be retried, and the driver can ask for the types of its columns.
  *
  * On a connection of the stream's own the server then sends all others, and waits whenever the socket is not read. On its
- * caller's connection they are fetched in batches, between which other statements can run.
+ * caller's connection they are fetched in batches, between which other statements can run. Batches also take the place
+ * of backpressure on a connection that cannot stop reading, such as a WebSocket.
  *
  * @module
  */
@@ -18,11 +19,14 @@ import { BufferedIterator } from "./buffered-iterator.ts";
 import { isPlainRead, type RunInside, type TransferHost } from "./host.ts";
 import { readTransferOptions, type StreamOptions } from "./options.ts";
 import { activityOn, runTransfer } from "./run-transfer.ts";
+import { sqlCursor } from "./sql-cursor.ts";
 
 /** A batch is so many times as large as the one before, up to so many rows, or to about so many bytes (our choices). */
 const GROWTH = 8;
 const MAX_BATCH_ROWS = 2_000;
 const MAX_BATCH_BYTES = 1_048_576;
+
+type Fetch = (maxRows: number, sink: Sink<Row>) => Promise<unknown>;
 
 /** Nothing is sent or held before the first `next()`. Throws an `OptionError` or a `UsageError`. */
 export function stream<R>(
@@ -35,7 +39,6 @@ export function stream<R>(
   const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const { text, params: values } = readSql(client, statement, params);
   const call = { text, params: [...values], raw: options.raw === true, rowMode: options.rowMode };
-  const activity = activityOn(host, options);
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;
   if (statements !== 1 || intent === "transaction" || queryType === "copy") {
@@ -43,17 +46,21 @@ export function stream<R>(
       'stream() takes one statement that returns rows. For COPY there is "holdfast/copy"',
     );
   }
+  const activity = activityOn(host, options, plan);
   const work = async (run: RunInside, sink: Sink<Row>): Promise<void> => {
-    const portal: Portal = {};
+    const name = `holdfast_${client.runtime.random().toString(36).slice(2)}`;
+    const portal: Portal = { emulate: sqlCursor(plan, name) };
     const send = (transfer: Transfer) => run({ ...call, transfer });
     const { rows } = await send({ kind: "open", portal });
     for (const row of rows) sink.push(row, 0);
     await sink.drained();
+    const fetch: Fetch = (maxRows, to) =>
+      send({ kind: "fetch", portal, maxRows, sink: to, progress: activity });
     if (host.kind !== "session") {
-      if (rows.length > 0) await fetchBatches(send, portal, sink, activity);
+      if (rows.length > 0) await fetchBatches(wholeBatches(send, portal), sink, activity);
       await send({ kind: "close", portal });
     } else if (rows.length > 0 && !activity.isStopped) {
-      await send({ kind: "fetch", portal, maxRows: 0, sink, progress: activity });
+      await (portal.needsBatches ? fetchBatches(fetch, sink, activity) : fetch(0, sink));
       // A write is committed only if the loop comes to its end.
       if (!isPlainRead(plan, options)) await sink.drained();
     }
@@ -66,30 +73,34 @@ export function stream<R>(
   return rows as AsyncIterableIterator<R>;
 }
 
-/** No batch is read ahead, or handed out before its end: an error would abort the transaction under the loop's statements. */
-async function fetchBatches(
-  send: (transfer: Transfer) => Promise<unknown>,
-  portal: Portal,
-  sink: Sink<Row>,
-  activity: Activity,
-): Promise<void> {
-  for (let maxRows = GROWTH; !activity.isStopped;) {
-    const rows: Row[] = [];
-    let bytes = 0;
-    const push = (row: Row, size: number): boolean => {
-      rows.push(row);
-      bytes += size;
-      return true;
-    };
+/** No batch is handed out before its end: an error would abort the transaction under the loop's statements. */
+function wholeBatches(send: (transfer: Transfer) => Promise<unknown>, portal: Portal): Fetch {
+  return async (maxRows, sink) => {
+    const rows: [Row, number][] = [];
+    const push = (row: Row, bytes: number): boolean => rows.push([row, bytes]) > 0;
     await send({
       kind: "fetch",
       portal,
       maxRows,
       sink: { push, drained: () => Promise.resolve() },
     });
-    for (const row of rows) sink.push(row, 0);
+    for (const [row, bytes] of rows) sink.push(row, bytes);
+  };
+}
+
+/** No batch is read ahead. */
+async function fetchBatches(fetch: Fetch, sink: Sink<Row>, activity: Activity): Promise<void> {
+  for (let maxRows = GROWTH; !activity.isStopped;) {
+    let count = 0;
+    let bytes = 0;
+    const push = (row: Row, size: number): boolean => {
+      count++;
+      bytes += size;
+      return sink.push(row, size);
+    };
+    await fetch(maxRows, { push, drained: () => sink.drained() });
     await sink.drained();
-    if (rows.length < maxRows) return;
+    if (count < maxRows) return;
     maxRows = Math.min(
       MAX_BATCH_ROWS,
       Math.ceil(maxRows * Math.min(GROWTH, MAX_BATCH_BYTES / bytes)),

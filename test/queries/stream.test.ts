@@ -274,8 +274,10 @@ describe.skipIf(whyNoCluster() !== undefined)("a stream", () => {
       ]
     ) {
       await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
-      const refusal = `The connector "${connector.name}" has neither streams nor COPY`;
-      expect(() => db.stream("select 1")).toThrow(refusal);
+      const streams = !["planetscale", "remote"].includes(connector.name);
+      const lack = streams ? "no COPY" : "neither streams nor COPY";
+      const refusal = `The connector "${connector.name}" has ${lack}`;
+      if (!streams) expect(() => db.stream("select 1")).toThrow(refusal);
       expect(() => copyTo(db, "copy t to stdout")).toThrow(refusal);
       await expect(copyFrom(db, "copy t from stdin", "")).rejects.toThrow(refusal);
     }
