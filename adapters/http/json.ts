@@ -6,8 +6,9 @@
 
 import type { Executed, Result } from "../../mod.ts";
 import type { HttpApiLimits } from "./limits/table.ts";
-import { sourceOf } from "../wire/exact-json.ts";
+import { ExactNumber, sourceOf } from "../wire/exact-json.ts";
 import { Refusal } from "./refusal.ts";
+import { hexOf } from "../wire/hex.ts";
 
 type ResultLimits = Pick<HttpApiLimits, "maxRows" | "maxResultBytes">;
 
@@ -94,7 +95,7 @@ export function estimateBytes(row: object): number {
 /** Serializes a row, or any other object, as JSON. */
 export function rowText(row: unknown): string {
   documents.length = 0;
-  const text = JSON.stringify(row, asJson);
+  const text = JSON.stringify(withoutBytes(row), asJson);
   return documents.length === 0
     ? text
     : text.replace(placeholders.all, (_, at: string) => documents[Number(at)] ?? "null");
@@ -124,22 +125,27 @@ const placeholders = {
   },
 };
 
-/**
- * A `JSON.stringify` replacer that writes bytes, bigints and non-finite numbers as strings. It reads the original value
- * from `this`, because `toJSON` has already been applied to `value`.
- */
+/** A `JSON.stringify` replacer that writes bytes, bigints and non-finite numbers as strings, and keeps all digits. */
 function asJson(this: unknown, name: string, value: unknown): unknown {
-  const original = (this as Readonly<Record<string, unknown>>)[name];
-  if (original instanceof Uint8Array) return `\\x${hexOf(original)}`;
-  const source = typeof original === "object" && original !== null ? sourceOf(original) : undefined;
-  if (source !== undefined) return placeholders.add(source);
   if (typeof value === "bigint") return String(value);
   if (typeof value === "number" && !Number.isFinite(value)) return String(value);
-  return value;
+  if (Object.is(value, -0)) return placeholders.add("-0");
+  // `toJSON` has already been applied to `value`.
+  const original = (this as Readonly<Record<string, unknown>>)[name];
+  if (typeof original !== "object" || original === null) return value;
+  const source = original instanceof ExactNumber ? original.text : sourceOf(original);
+  if (source !== undefined) return placeholders.add(source);
+  if (typeof value !== "object" || value === null) return value;
+  // Bytes are replaced in their parent, because a Buffer's `toJSON` would make an array of eight times its size.
+  if (Array.isArray(value)) return value.some(isBytes) ? value.map(withoutBytes) : value;
+  if (!Object.values(value).some(isBytes)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, withoutBytes(one)]));
 }
 
-function hexOf(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
+function isBytes(value: unknown): value is Uint8Array {
+  return value instanceof Uint8Array;
+}
+
+function withoutBytes(value: unknown): unknown {
+  return isBytes(value) ? hexOf(value) : value;
 }

@@ -53,5 +53,7 @@ export function dateText(given: string, isInstant: boolean): string {
 
 function instantText(text: string): string | undefined {
   const date = new Date(text);
-  return Number.isNaN(date.getTime()) ? undefined : writeInstant(date);
+  if (Number.isNaN(date.getTime())) return undefined;
+  const microseconds = /:\d\d\.\d{3}(\d+)/.exec(text)?.[1] ?? "";
+  return writeInstant(date).replace("Z", `${microseconds}Z`);
 }

@@ -5,9 +5,12 @@
  */
 
 import { flawless, hasMethod, jsonOf } from "../../../src/model/parameter-rule.ts";
+import { hexOf } from "../../wire/hex.ts";
 import { writeArray } from "./arrays.ts";
 import { writeInstant } from "./dates.ts";
 import { isDate } from "./is-date.ts";
+
+export { hexOf };
 
 /** Returns a value's text, or `null` for NULL. Throws if the value would not arrive whole. */
 export type Encoder = (value: unknown) => string | null;
@@ -105,12 +108,4 @@ function ownText(value: object): string | undefined {
   // oxlint-disable-next-line typescript/no-base-to-string -- the default result is detected below
   const text = String(value);
   return text.startsWith("[object ") ? undefined : flawless(text);
-}
-
-/** The bytes of any typed array in the hex format of `bytea`. */
-export function hexOf({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
-  const bytes = new Uint8Array(buffer, byteOffset, byteLength);
-  let text = "\\x";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
 }

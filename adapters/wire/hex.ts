@@ -1,0 +1,19 @@
+/**
+ * Bytes as text, in the format of PostgreSQL and of the HTTP API.
+ *
+ * @module
+ */
+
+const UTF8 = /* @__PURE__ */ new TextDecoder();
+
+/** The bytes of any typed array in the hex format of `bytea`. */
+export function hexOf({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
+  const bytes = new Uint8Array(buffer, byteOffset, byteLength);
+  // Appending to a string would keep an object on the heap for each byte.
+  const digits = new Uint8Array(2 * byteLength);
+  for (let i = 0; i < digits.length; i++) {
+    const digit = (bytes[i >> 1] as number) >> (i & 1 ? 0 : 4) & 15;
+    digits[i] = digit + (digit < 10 ? 48 : 87);
+  }
+  return `\\x${UTF8.decode(digits)}`;
+}
