@@ -51,9 +51,12 @@ describe.skipIf(missing)(
       });
     });
 
-    test("a wrong password over HTTP fails with 28P01", async () => {
+    test("a wrong password over HTTP is refused by the proxy, without a code", async () => {
       const wrong = driver(double.options(ORDINARY, "wrong").url);
-      await expect(wrong`select 1`).rejects.toMatchObject({ code: "28P01", severity: "FATAL" });
+      await expect(wrong`select 1`).rejects.toMatchObject({
+        code: "",
+        message: `password authentication failed for user '${ORDINARY}'`,
+      });
     });
 
     test("a transaction runs over a WebSocket", async () => {

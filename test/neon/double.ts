@@ -11,6 +11,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { ORDINARY } from "../cluster/roles.ts";
+import { ANSWERS } from "./proxy/answers.ts";
+import { IdleConnections } from "./proxy/connections.ts";
 import { Relay } from "./relay.ts";
 import { type Answered, runSql } from "./sql.ts";
 
@@ -42,6 +44,9 @@ export class Double extends Relay implements AsyncDisposable {
   readonly bodies: string[] = [];
   /** Cancelled because the client had gone. */
   cancelled = 0;
+  /** Whether requests share connections. As in `proxy/src/binary/proxy.rs`, by default only those that ask for it do. */
+  reusesConnections = false;
+  readonly #idle = new IdleConnections();
   readonly port: number;
   readonly #server: Server;
 
@@ -70,6 +75,7 @@ export class Double extends Relay implements AsyncDisposable {
 
   close(): Promise<void> {
     this.closeRelay();
+    this.#idle.close();
     this.#server.closeAllConnections();
     return new Promise((resolve) => void this.#server.close(() => resolve()));
   }
@@ -85,7 +91,9 @@ export class Double extends Relay implements AsyncDisposable {
     if (fault.kind === "answer" && fault.ran !== true) return send(response, fault);
     // It told so before anybody listened.
     if (response.destroyed) return void this.cancelled++;
-    const job = runSql(this.upstreamPort, request.headers, body);
+    if (request.url?.split("?")[0] !== "/sql") return send(response, ANSWERS.wrongPath);
+    const reuses = this.reusesConnections || request.headers["neon-pool-opt-in"] === "true";
+    const job = runSql(this.upstreamPort, request.headers, body, reuses ? this.#idle : undefined);
     response.on("close", () => {
       if (response.writableFinished || response.headersSent) return;
       this.cancelled++;

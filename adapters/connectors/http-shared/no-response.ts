@@ -11,11 +11,11 @@ import { frameworkSignal } from "./framework-signal.ts";
 import { requestLimit } from "./request-limit.ts";
 
 /**
- * Error codes of Node, Deno, undici and Bun which mean that no connection was established. Certificate errors are
- * included, because they also occur before the first byte of a request is sent.
+ * Error codes of Node, Deno, undici and Bun which mean that no connection was established, or that the TLS handshake
+ * failed. Other errors of TLS, such as a damaged record, may also come after the request.
  */
 const NOT_CONNECTED =
-  /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_INVALID_URL|ERR_TLS_.*|.*CERT.*)$/;
+  /^(ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_.*|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_SOCKET_CONNECTION_TIMEOUT|ERR_INVALID_URL|ERR_TLS_.*|.*CERT.*|UNABLE_TO_VERIFY_LEAF_SIGNATURE|ERR_SSL_.*(HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|UNRECOGNIZED_NAME))$/;
 
 /**
  * Matches the message of a failed socket read or write. An established connection that loses its route or address can
@@ -24,10 +24,11 @@ const NOT_CONNECTED =
 const ON_OPEN_CONNECTION = /\b(?:read|write) E[A-Z]+\b/;
 
 /**
- * Matches two connect errors that have no code: Deno's (from its HTTP library, hyper), and the error for a port that
- * `fetch` blocks.
+ * Matches connect errors whose code does not show the phase, as `ETIMEDOUT` does not: Node's system call and TLS
+ * handshake, Bun's TLS handshake, Deno's connect (from its HTTP library, hyper), and a port that `fetch` blocks.
  */
-const NOT_CONNECTED_MESSAGES = /client error \(Connect\)|bad port/;
+const NOT_CONNECTED_MESSAGES =
+  /\b(?:connect|getaddrinfo) E[A-Z]|before secure TLS connection|TLS handshake failed|client error \(Connect\)|bad port/;
 
 /** Maps runtime-specific error codes to the system error codes that the core classifies. */
 const CODE_ALIASES: Readonly<Record<string, string>> = {
@@ -46,21 +47,19 @@ export function noResponse(error: unknown): Failure {
   if (signal !== undefined) return signal;
   const limit = requestLimit(error);
   if (limit !== undefined) return limit;
-  const found = codeOf(error, MAX_DEPTH);
-  const message = error instanceof Error ? error.message : "";
-  const causeMessage = error instanceof Error && error.cause instanceof Error
-    ? error.cause.message
-    : "";
-  if (found !== undefined) {
-    const isUnsent = NOT_CONNECTED.test(found) &&
-      !ON_OPEN_CONNECTION.test(`${message} ${causeMessage}`);
-    return connectionFailure(CODE_ALIASES[found] ?? found, isUnsent ? "connecting" : "sent");
-  }
+  const errors = withCauses(error, MAX_DEPTH);
+  const code = errors.map((one) => one.code).find(isText);
+  const text = errors.map(({ message, syscall }) => `${message} ${syscall} ${code}`).join("\n");
+  const isUnsent = (NOT_CONNECTED.test(code ?? "") || NOT_CONNECTED_MESSAGES.test(text)) &&
+    !ON_OPEN_CONNECTION.test(text);
+  const phase = isUnsent ? "connecting" : "sent";
+  if (code !== undefined) return connectionFailure(CODE_ALIASES[code] ?? code, phase);
+  const message = errors[0]?.message;
   return new Failure({
     origin: "network",
-    phase: NOT_CONNECTED_MESSAGES.test(`${message} ${causeMessage}`) ? "connecting" : "sent",
+    phase,
     // Some messages quote the URL, which must not appear in errors.
-    message: message === "" || message.includes("://") ? "The request got no response" : message,
+    message: !isText(message) || message.includes("://") ? "The request got no response" : message,
     connection: "broken",
   });
 }
@@ -70,9 +69,30 @@ export function invalidResponse(message: string): Failure {
   return new Failure({ origin: "network", phase: "answering", message, connection: "broken" });
 }
 
-function codeOf(error: unknown, depth: number): string | undefined {
-  if (typeof error !== "object" || error === null || depth === 0) return undefined;
-  if ("code" in error && typeof error.code === "string" && error.code !== "") return error.code;
-  if (error instanceof AggregateError) return codeOf(error.errors[0], depth - 1);
-  return "cause" in error ? codeOf(error.cause, depth - 1) : undefined;
+/**
+ * In Workers a failed connect is a response: refused (521), no route (523), TLS (525, 526), DNS (530). Not 522, which
+ * also stands for a request that was not acknowledged (Cloudflare's manual, "Cloudflare 5xx errors").
+ */
+export function isUnsentStatus(status: number): boolean {
+  return [521, 523, 525, 526, 530].includes(status);
+}
+
+/** Read by its fields: in Vercel's edge runtime and in Jest, the errors of `fetch` belong to another realm. */
+interface FetchError {
+  readonly message?: string;
+  readonly syscall?: string;
+  readonly code?: unknown;
+  readonly cause?: unknown;
+  /** One for each address of the host. */
+  readonly errors?: readonly unknown[];
+}
+
+function withCauses(error: unknown, depth: number): FetchError[] {
+  if (typeof error !== "object" || error === null || depth === 0) return [];
+  const { cause, errors } = error as FetchError;
+  return [error, ...withCauses(errors?.[0] ?? cause, depth - 1)];
+}
+
+function isText(value: unknown): value is string {
+  return typeof value === "string" && value !== "";
 }

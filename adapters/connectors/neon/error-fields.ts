@@ -18,6 +18,12 @@ const NAMES: readonly (readonly [keyof ServerFields, string])[] = [
   ["column_name", "column"],
   ["constraint_name", "constraint"],
   ["routine", "routine"],
+  ["where", "where"],
+  ["data type_name", "dataType"],
+  ["internal_position", "internalPosition"],
+  ["internal_query", "internalQuery"],
+  ["file", "file"],
+  ["line", "line"],
 ];
 
 /** Extracts the fields that are non-empty strings. Neon sends `""` or `null` for an absent field. */

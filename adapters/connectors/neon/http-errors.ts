@@ -13,6 +13,8 @@
 
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { Outcome } from "../../../src/model/outcome.ts";
+import { poolerRefusal } from "../../../src/outcomes/pooler.ts";
+import { isUnsentStatus } from "../http-shared/no-response.ts";
 import { serverFailure } from "../../postgres/protocol/failure.ts";
 import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
 import { fieldsOf } from "./error-fields.ts";
@@ -49,10 +51,19 @@ const AUTH_TIMED_OUT: NeonErrorClass = {
 };
 const TOO_MANY: NeonErrorClass = { origin: "server", phase: "connecting", code: "53300" };
 const OVER_QUOTA: NeonErrorClass = { origin: "server", phase: "connecting", code: "53400" };
-const NO_COMPUTE: NeonErrorClass = { origin: "network", phase: "connecting" };
+/** Neon knows the endpoint, and its compute is not ready. So even a client's first call waits for it. */
+const NOT_READY: Outcome = {
+  kind: "unavailable",
+  scope: "endpoint",
+  executed: "no",
+  isThere: true,
+};
+const NO_COMPUTE: NeonErrorClass = { origin: "network", phase: "connecting", judged: NOT_READY };
+/** The request did not reach the proxy, or only a part of it did. */
+const NOT_RECEIVED: NeonErrorClass = { origin: "network", phase: "connecting" };
 const REQUEST_TOO_LARGE: NeonErrorClass = { origin: "server", phase: "sent", code: "54000" };
-/** The statement ran, but its result is too large to return. This is not a failure of the endpoint. */
-const RESPONSE_TOO_LARGE: NeonErrorClass = { origin: "client", phase: "answering" };
+/** The proxy cannot return the result: it is too large, or that of a COPY. This is not a failure of the endpoint. */
+const NO_RESULT: NeonErrorClass = { origin: "client", phase: "answering" };
 const MALFORMED_REQUEST: NeonErrorClass = { origin: "client", phase: "sent" };
 const INTERRUPTED: NeonErrorClass = { origin: "network", phase: "sent" };
 
@@ -60,9 +71,16 @@ const INTERRUPTED: NeonErrorClass = { origin: "network", phase: "sent" };
 const MESSAGES: readonly (readonly [RegExp, NeonErrorClass])[] = [
   [/connections? attempts|acquire permit|rate limit|too many (requests|connections)/i, TOO_MANY],
   [/^sorry, too many clients|^remaining connection slots/i, TOO_MANY],
-  [/\bquota\b/i, OVER_QUOTA],
-  [/^response is too large/i, RESPONSE_TOO_LARGE],
-  [/^request is too large/i, REQUEST_TOO_LARGE],
+  [/\bquota\b|limit of concurrently active endpoints/i, OVER_QUOTA],
+  [/^response is too large|^unexpected message from server/i, NO_RESULT],
+  [/^request is too large|value too large to transmit$/i, REQUEST_TOO_LARGE],
+  [/^error (encoding message|serializing parameter)/i, MALFORMED_REQUEST],
+  [/^could not read the HTTP request body/i, NOT_RECEIVED],
+  // The answer to any path but `/sql`.
+  [/^query is not supported/i, LOGIN_REFUSED],
+  // With a JWT the proxy passes the request on, and says this also if it loses that connection afterwards.
+  [/^could not establish (h2|HTTP) connection/i, INTERRUPTED],
+  [/^failed to fetch auth rules: control plane request failed:/i, NO_COMPUTE],
   [/^could not parse the HTTP request body|^invalid isolation level/i, MALFORMED_REQUEST],
   [/^could not parse postgres response/i, { origin: "network", phase: "answering" }],
   [/^query (was )?cancelled/i, INTERRUPTED],
@@ -89,7 +107,7 @@ const MESSAGES: readonly (readonly [RegExp, NeonErrorClass])[] = [
     /^error (connecting to server|performing TLS handshake)|^timeout waiting for server/i,
     NO_COMPUTE,
   ],
-  [/^could not establish HTTP connection|^could not set up the JWT/i, NO_COMPUTE],
+  [/^pooled connection closed|^could not set up the JWT|^the database system is/i, NO_COMPUTE],
   [
     /^password authentication failed|authentication credentials|not allowed to connect/i,
     LOGIN_REFUSED,
@@ -103,17 +121,22 @@ const MESSAGES: readonly (readonly [RegExp, NeonErrorClass])[] = [
 /** Classification by status, for unknown messages. `classifyStatus` handles the statuses that are not listed. */
 const STATUSES: ReadonlyMap<number, NeonErrorClass> = new Map([
   [401, LOGIN_REFUSED],
+  [402, OVER_QUOTA],
   [403, LOGIN_REFUSED],
   // The URL does not serve Neon's SQL API.
   [404, { origin: "server", phase: "connecting", code: "HTTP_404" }],
   [405, { origin: "server", phase: "connecting", code: "HTTP_405" }],
   [413, REQUEST_TOO_LARGE],
   [429, TOO_MANY],
-  [507, RESPONSE_TOO_LARGE],
+  [507, NO_RESULT],
 ]);
 
 /** SQLSTATEs that, with severity `FATAL`, mean a refused login and never a failure during a statement. */
 const LOGIN_CODES = /^(28...|3D000|53300|57P03)$/;
+/** With status 500 these do too: the proxy sends a statement's errors with 400. */
+const LOGIN_CODES_OF_500 = /^(22|42|55|0A)/;
+/** A connection may break during the login or under the statement. */
+const LOST = /closed|reset|lost|terminat|communicating|crash/i;
 /** The proxy's message for a statement that it aborted. The accompanying SQLSTATE is not from PostgreSQL. */
 const ABORTED_BY_PROXY = /^query (was )?cancelled, connection was terminated/i;
 
@@ -122,11 +145,19 @@ const INTERNAL_ERROR = "XX000";
 
 /** Converts an HTTP error response to a `Failure`. */
 export function httpFailure({ status, body, retryAfter }: HttpErrorResponse): Failure {
-  const fields = fieldsOf(parse(body));
+  const json = parse(body);
+  const fields = fieldsOf(json);
   const { code = "", message = "" } = fields;
-  if (/^[0-9A-Z]{5}$/.test(code) && !ABORTED_BY_PROXY.test(message)) return postgresFailure(fields);
-  const errorClass = classifyMessage(message) ?? classifyStatus(status, message);
+  if (/^[0-9A-Z]{5}$/.test(code) && !ABORTED_BY_PROXY.test(message)) {
+    return postgresFailure(fields, status);
+  }
+  // Messages of the control plane are passed on with 500, and cannot be listed. The meaning of `neon:retryable` is not
+  // documented, so it alone does not prove that a statement did not run.
+  const isRefusal = status === 500 && json?.["neon:retryable"] === true && !LOST.test(message);
+  const errorClass = classifyMessage(message) ??
+    (isRefusal ? NO_COMPUTE : classifyStatus(status, message));
   const retryAfterMs = parseRetryAfter(retryAfter);
+  const pause = retryAfterMs === undefined ? {} : { retryAfterMs };
   return new Failure({
     origin: errorClass.origin,
     phase: errorClass.phase,
@@ -136,8 +167,8 @@ export function httpFailure({ status, body, retryAfter }: HttpErrorResponse): Fa
     connection: errorClass.phase === "connecting" || errorClass.origin === "network"
       ? "broken"
       : "usable",
-    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
-    ...(errorClass.judged === undefined ? {} : { judged: errorClass.judged }),
+    ...pause,
+    ...(errorClass.judged && { judged: { ...errorClass.judged, ...pause } }),
   });
 }
 
@@ -149,7 +180,7 @@ export function loginRefusal(fields: ServerFields): Failure {
   const { code = INTERNAL_ERROR, message = "" } = fields;
   const errorClass = code === INTERNAL_ERROR ? classifyMessage(message) : undefined;
   if (errorClass === undefined || errorClass.origin === "client") {
-    return serverFailure(fields, "connecting");
+    return postgresRefusal(fields);
   }
   return new Failure({
     origin: errorClass.origin,
@@ -165,10 +196,16 @@ function classifyMessage(message: string): NeonErrorClass | undefined {
   return MESSAGES.find(([text]) => text.test(message))?.[1];
 }
 
-function postgresFailure(fields: ServerFields): Failure {
-  const isFatal = fields.severity === "FATAL" || fields.severity === "PANIC";
-  const isLogin = isFatal && LOGIN_CODES.test(fields.code ?? "");
-  return serverFailure(fields, isLogin ? "connecting" : "answering");
+function postgresFailure(fields: ServerFields, status: number): Failure {
+  const { code = "", severity } = fields;
+  const failure = serverFailure(fields, "answering");
+  const isLogin = LOGIN_CODES.test(code) ||
+    (status === 500 && (LOGIN_CODES_OF_500.test(code) || poolerRefusal(failure) !== undefined));
+  return severity === "FATAL" && isLogin ? postgresRefusal(fields) : failure;
+}
+
+function postgresRefusal(fields: ServerFields): Failure {
+  return serverFailure(fields, "connecting", fields.code === "57P03" ? NOT_READY : undefined);
 }
 
 function classifyStatus(status: number, message: string): NeonErrorClass {
@@ -181,12 +218,14 @@ function classifyStatus(status: number, message: string): NeonErrorClass {
   // A 400 with a message is a proxy error without a SQLSTATE. Anything else may come from an intermediary.
   return status === 400 && message !== ""
     ? { origin: "server", phase: "sent" }
-    : { ...INTERRUPTED, code: `HTTP_${status}` };
+    : { ...(isUnsentStatus(status) ? NOT_RECEIVED : INTERRUPTED), code: `HTTP_${status}` };
 }
 
-function parse(body: string): unknown {
+/** The body may be a JSON string: a message, or with a JWT the JSON of an error, which the proxy encodes twice. */
+function parse(body: string): Readonly<Record<string, unknown>> | null | undefined {
   try {
-    return JSON.parse(body) as unknown;
+    const json = JSON.parse(body) as Record<string, unknown> | string | null;
+    return typeof json === "string" ? parse(json) ?? { message: json } : json;
   } catch {
     return undefined;
   }

@@ -54,8 +54,9 @@ export interface NeonOptions {
    */
   readonly sqlUrl?: string;
   /**
-   * The WebSocket URL for transactions: `wss://`, or `ws://` to a loopback address. If this option is set,
-   * `?address=host:port` is appended, as Neon's `wsproxy` requires.
+   * The WebSocket URL for transactions: `wss://`, or `ws://` to a local proxy. If this option is set,
+   * `?address=host:port` is appended, as Neon's `wsproxy` requires. For a local host with an `http://` `sqlUrl`, the
+   * default is `/v2` on that server.
    * @default {"wss://<host>/v2"}
    */
   readonly webSocketUrl?: string;
@@ -184,15 +185,21 @@ function targetOf(
   };
   checkUrl("sqlUrl", options.sqlUrl, ["https:", "http:"], problems);
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);
+  // A local proxy serves both protocols on one port.
+  const {
+    webSocketUrl = isLocal(host)
+      ? options.sqlUrl?.match(/^http:\/\/[^/?]+/)?.[0].replace("http", "ws").concat("/v2")
+      : undefined,
+  } = options;
   return {
     ...base,
     sqlUrl: options.sqlUrl ??
       `https://${
         host.replace(/^[^.]+\./, options.authToken === undefined ? "api." : "apiauth.")
       }/sql`,
-    webSocketUrl: options.webSocketUrl === undefined
+    webSocketUrl: webSocketUrl === undefined
       ? `wss://${host}/v2`
-      : withAddress(options.webSocketUrl, `${host}:${url.port ?? 5432}`),
+      : withAddress(webSocketUrl, `${host}:${url.port ?? 5432}`),
   };
 }
 
@@ -211,6 +218,18 @@ function startupOf(
   return settings.length === 0 && Object.keys(terms).length === 0 ? undefined : startup;
 }
 
+/**
+ * Hosts that the internet does not route to: a name of one label, as of a Docker service; the reserved domains
+ * (RFC 6761, RFC 6762, and ICANN's `.internal`); private addresses (RFC 1918, RFC 4193); and `localtest.me`, which
+ * resolves to the loopback address and is used by Neon's guide to local development.
+ */
+const LOCAL_HOST =
+  /^[\w-]+$|(^|\.)(local|internal|test|localtest\.me)$|^(10\.\d+|192\.168|172\.(1[6-9]|2\d|3[01]))\.\d+\.\d+$|^\[f[cd]\w\w:/;
+
+function isLocal(host: string): boolean {
+  return isLoopback(host) || LOCAL_HOST.test(host);
+}
+
 function checkUrl(
   path: "sqlUrl" | "webSocketUrl",
   text: string | undefined,
@@ -218,14 +237,14 @@ function checkUrl(
   problems: ConnectorProblem[],
 ): void {
   if (text === undefined) return;
-  const allowed = `a ${secure}// URL, or ${insecure}// to this machine`;
+  const allowed = `a ${secure}// URL, or ${insecure}// to this machine or a private network`;
   const refuse = (value: string): void => void problems.push({ path, value, allowed });
   if (!URL.canParse(text)) return refuse("a text that does not parse");
   const url = new URL(text);
   if (url.protocol === secure) return;
   if (url.protocol !== insecure) return refuse("an unsupported scheme");
-  // Every request carries the password, so an unencrypted URL is allowed only for a loopback address.
-  if (!isLoopback(url.hostname)) refuse("an unencrypted URL to another machine");
+  // Every request carries the password, so an unencrypted URL is allowed only for a local proxy.
+  if (!isLocal(url.hostname)) refuse("an unencrypted URL to a public address");
 }
 
 function withAddress(text: string, address: string): string {
