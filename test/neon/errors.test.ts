@@ -7,7 +7,7 @@ import { type Cluster, ORDINARY, startCluster, whyNoCluster } from "../cluster/m
 import { freePort } from "../cluster/place.ts";
 import { type Double, type Fault, startDouble } from "./double.ts";
 import { failing, failureOf, LIMIT, PREPARE, said, untilRunning } from "./outcome.ts";
-import { refused } from "./sql.ts";
+import { MAX_BYTES, refused } from "./proxy/answers.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -61,6 +61,54 @@ describe.skipIf(missing)(`errors ${missing ?? ""}`, () => {
     });
   });
 
+  test.each(["select 1", "begin"])(
+    "an error in a function keeps all its fields, after %s",
+    async (first) => {
+      const reportOf = async (body: string): Promise<unknown> => {
+        const connection = await connect();
+        await connection.run(first, [], PREPARE);
+        const { report } = await failing(connection, `do $$ begin ${body}; end $$`);
+        await connection.close();
+        return report;
+      };
+      expect(await reportOf("execute 'select nothing_here'")).toMatchObject({
+        where: expect.stringContaining("line 1 at EXECUTE"),
+        internalQuery: "select nothing_here",
+        internalPosition: 8,
+        file: "parse_relation.c",
+        line: expect.any(Number),
+      });
+      expect(await reportOf("raise 'no' using datatype = 'mood'")).toMatchObject({
+        dataType: "mood",
+      });
+    },
+  );
+
+  test.each<readonly [string, string, unknown[], string]>([
+    ["parameters", "select 1", Array.from({ length: 32_768 }, () => 1), "statement statement no"],
+    ["request", "select $1", ["x".repeat(MAX_BYTES)], "statement statement no"],
+    [
+      "response",
+      "select repeat('x', $1) union all select ''",
+      [MAX_BYTES],
+      "statement client unknown",
+    ],
+    ["COPY", "copy (select 1) to stdout", [], "statement client unknown"],
+  ])("a limit of the proxy is no failure of the endpoint: %s", async (_, text, params, outcome) => {
+    expect(said(await failureOf((await connect()).run(text, params, PREPARE)))).toBe(outcome);
+  });
+
+  test("a session that the proxy reuses keeps nothing of the request before", async () => {
+    await using reusing = await startDouble(cluster.primary.port);
+    reusing.reusesConnections = true;
+    const connection = await neon(reusing.options()).connect(LIMIT);
+    const ask = async (value: string) =>
+      (await connection.run(`select pg_backend_pid() as pid, ${value} as tenant`, [], PREPARE))
+        .rows[0];
+    const first = await ask("set_config('app.tenant', '7', false)");
+    expect(await ask("current_setting('app.tenant')")).toEqual({ ...first, tenant: "" });
+  });
+
   test.each([
     ["a wrong password", [ORDINARY, "wrong"], "28P01"],
     ["an unknown user", ["nobody", "pw"], "28P01"],
@@ -68,7 +116,8 @@ describe.skipIf(missing)(`errors ${missing ?? ""}`, () => {
     for (const text of ["select 1", "begin"]) {
       const failure = await failing(await connect(user, password), text);
       expect([failure.code, failure.phase, said(failure)]).toEqual([
-        code,
+        // Over HTTP the proxy checks the password, and sends no code.
+        text === "begin" ? code : "28000",
         "connecting",
         "misconfigured endpoint no",
       ]);

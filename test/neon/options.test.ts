@@ -107,6 +107,51 @@ describe("neon()", () => {
     expect(neon(options).problems).toEqual([]);
   });
 
+  test.each([
+    "db.localtest.me",
+    "neon-proxy",
+    "neon_local",
+    "host.docker.internal",
+    "172.17.0.2",
+    "[fd00::2]",
+  ])(
+    "sends statements and transactions to the local proxy %s",
+    async (host) => {
+      const asked: string[] = [];
+      function refuse(url: string): never {
+        asked.push(url.split("?")[0] ?? "");
+        throw new Error("refused");
+      }
+      const connector = neon({
+        url: "postgres://app:pw@db.localtest.me/shop",
+        sqlUrl: `http://${host}:4444/sql`,
+        fetch: refuse,
+        webSocket: refuse as never,
+      });
+      for (const text of ["select 1", "begin"]) {
+        const connection = await connector.connect({ timeoutMs: 20_000 });
+        await expect(connection.run(text, [], { prepare: true })).rejects.toThrow("refused");
+      }
+      expect(asked).toEqual([`http://${host}:4444/sql`, `ws://${host}:4444/v2`]);
+    },
+  );
+
+  test.each([
+    "api.eu.neon.tech",
+    "notlocaltest.me",
+    "10.0.0.1.example.com",
+    "172.32.0.1",
+    "3221225985",
+    "[2001:db8::1]",
+  ])(
+    "refuses to send the password unencrypted to %s",
+    (host) => {
+      expect(neon({ url: URL, sqlUrl: `http://${host}/sql` }).problems).toMatchObject([{
+        path: "sqlUrl",
+      }]);
+    },
+  );
+
   test("destroy() aborts a custom fetch, and rejects even if the fetch ignores the signal", async () => {
     const signals: (AbortSignal | null | undefined)[] = [];
     const connector = neon({

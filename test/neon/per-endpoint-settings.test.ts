@@ -76,7 +76,8 @@ describe.skipIf(missing)(`two endpoints at once ${missing ?? ""}`, () => {
     const asked = async (): Promise<unknown[]> =>
       (await Promise.all([first, second].map((one) => one.run(text, [], PREPARE))))
         .map((answer) => answer.rows[0]);
-    expect(await asked()).toEqual(rows);
+    // The proxy does not pass the name of an HTTP request on.
+    expect(await asked()).toEqual(rows.map((row) => ({ ...row, application: "" })));
     // Both lines are open at the same time, and opened at the same time.
     await Promise.all([first, second].map((one) => one.run("begin", [], PREPARE)));
     expect([main.open, copy.open]).toEqual([1, 1]);

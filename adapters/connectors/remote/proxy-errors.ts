@@ -5,15 +5,9 @@
  */
 
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
+import { isUnsentStatus } from "../http-shared/no-response.ts";
 
 type ProxyErrorClass = Pick<FailureFacts, "origin" | "phase" | "code">;
-
-/**
- * Cloudflare statuses which prove that the request was not forwarded: the origin refused the connection (521), was
- * unreachable (523), or failed TLS (525, 526). A 502, 503 or 504 from any proxy can follow a forwarded request
- * (developers.cloudflare.com/support/troubleshooting/http-status-codes/cloudflare-5xx-errors).
- */
-const NOT_FORWARDED: ReadonlySet<number> = new Set([521, 523, 525, 526]);
 
 /** Converts a proxy's HTTP status to a `Failure`. The response body is not shown, because it could contain anything. */
 export function toProxyFailure(status: number, retryAfter: string | null): Failure {
@@ -30,7 +24,7 @@ export function toProxyFailure(status: number, retryAfter: string | null): Failu
 
 function classifyStatus(status: number): ProxyErrorClass {
   const code = `HTTP_${status}`;
-  if (NOT_FORWARDED.has(status)) return { origin: "network", phase: "connecting", code };
+  if (isUnsentStatus(status)) return { origin: "network", phase: "connecting", code };
   // A firewall blocked this statement, or the statement is too long. Other statements can still succeed.
   if (status === 403 || status === 413) return { origin: "client", phase: "connecting", code };
   // The URL does not lead to the HTTP API. Redirects are not followed, to protect the token.
