@@ -55,7 +55,10 @@ const config: ViteUserConfig = defineConfig({
         resolve: { alias: { "drizzle-orm": "drizzle-orm-1" } },
         test: {
           name: "drizzle-1",
-          include: ["test/drizzle/{drizzle,planetscale,values}.test.ts", OF_DRIZZLE_1],
+          include: [
+            "test/drizzle/{drizzle,migration-files,planetscale,values}.test.ts",
+            OF_DRIZZLE_1,
+          ],
         },
       },
       {

@@ -13,7 +13,7 @@ export interface DrizzleStatement {
   readonly params: readonly unknown[];
 }
 
-/** Sends a statement and returns its unparsed result. */
+/** Sends a statement and returns its result, with rows as arrays. */
 export type SendStatement = (text: string, params: readonly unknown[]) => Promise<Result<RawRow>>;
 
 interface PendingStatement extends DrizzleStatement {

@@ -39,6 +39,7 @@ export function readArguments<F extends Schema, More>(
 
 /** The constructor arguments that a Drizzle database object shares with its sessions and transactions. */
 export interface DrizzleInternals {
+  readonly client: Holdfast | Session;
   readonly dialect: unknown;
   /** The tables and their relations. */
   readonly schema: unknown;
@@ -56,6 +57,7 @@ type ProxyDriver = (client: undefined, config: DrizzleAdapterConfig) => {
  * installed Drizzle version interprets the options `schema`, `relations`, `casing` and `jit` itself.
  */
 export function createInternals(
+  client: Holdfast | Session,
   driver: unknown,
   config: DrizzleAdapterConfig,
   codecs: () => unknown,
@@ -69,6 +71,7 @@ export function createInternals(
   });
   const logger = config.logger === true ? new DefaultLogger() : config.logger || undefined;
   return {
+    client,
     dialect,
     schema: tables.relations ?? (tables.schema === undefined ? undefined : tables),
     options: { logger, cache, paramsInErrors },

@@ -22,9 +22,7 @@ export async function migrate<F extends Schema>(
   database: HoldfastPgDatabase<F> | HoldfastMySqlDatabase<F>,
   config: MigrationConfig,
 ): Promise<void> {
-  // Imported lazily because the migrator needs the file system, which edge runtimes lack.
-  const { readMigrationFiles } = await import("drizzle-orm/migrator");
   // `session` exists at run time but is missing from Drizzle's public types.
   const { session } = database as unknown as { readonly session: HoldfastSession };
-  await session.migrate(database, readMigrationFiles(config), config);
+  await session.migrate(database, config);
 }

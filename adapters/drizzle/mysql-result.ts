@@ -1,13 +1,12 @@
 /**
- * Converts raw MySQL results to the shapes that Drizzle expects from a driver.
+ * Converts MySQL results to the shapes that Drizzle expects from a driver.
  *
  * @module
  */
 
 import type { MySqlQueryResultHKT } from "drizzle-orm/mysql-core";
-import type { Field, RawRow, Result, Row } from "../../mod.ts";
+import type { Field, Result, Row } from "../../mod.ts";
 import { setColumn } from "../postgres/types/set-column.ts";
-import { readerOf } from "../connectors/remote/mysql-values.ts";
 import type { RawRowOf } from "./release.ts";
 
 /** The first element of a write's result, with the field names of `mysql2`'s `ResultSetHeader`. */
@@ -37,17 +36,9 @@ export interface HoldfastMySqlResultHKT extends MySqlQueryResultHKT {
   readonly type: MySqlRows<RawRowOf<this["row"]>>;
 }
 
-/** Parses each row into an array of values in column order, which Drizzle maps to the selected fields. */
-export function mysqlValues({ fields, rows }: Result<RawRow>): unknown[][] {
-  const readers = fields.map(readerOf);
-  return rows.map((row) =>
-    row.map((text, i) => text === null ? null : (readers[i]?.(text) ?? null))
-  );
-}
-
-export function mysqlRows(result: Result<RawRow>): MySqlRows<Row> {
+export function mysqlRows(result: Result<readonly unknown[]>): MySqlRows<Row> {
   const { fields, rowsAffected, lastInsertId = "0" } = result;
-  const rows = mysqlValues(result).map((values) => {
+  const rows = result.rows.map((values) => {
     const row: Row = {};
     for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
     return row;

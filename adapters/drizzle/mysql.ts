@@ -21,7 +21,7 @@ import {
   withCache,
 } from "./config.ts";
 import { mysqlCodecs } from "./mysql-codecs.ts";
-import { type HoldfastMySqlResultHKT, mysqlRows, mysqlValues } from "./mysql-result.ts";
+import { type HoldfastMySqlResultHKT, mysqlRows } from "./mysql-result.ts";
 import { type ByRelease, type ExportOf, isV1, type NoSchema, type Schema } from "./release.ts";
 import { sessionClass } from "./session.ts";
 
@@ -33,9 +33,10 @@ const MySqlSession = /* @__PURE__ */ sessionClass({
   remoteSession: MySqlRemoteSession,
   transactionNames: ["MySqlTransaction", "MySqlAsyncTransaction"],
   extraTransactionArgs: [MODE],
-  options: { raw: true },
+  // The connector decodes the values, so that its `cast` applies.
+  options: { rowMode: "array" },
   parameters: (params) => params.map((value) => value ?? null),
-  convertResult: (result, method) => method === "all" ? mysqlValues(result) : mysqlRows(result),
+  convertResult: (result, method) => method === "all" ? result.rows : mysqlRows(result),
   rows: ([rows]) => rows,
 });
 
@@ -99,6 +100,7 @@ export function drizzleMySql<F extends Schema = NoSchema>(
     );
   }
   const internals = createInternals(
+    client,
     proxyDrizzle,
     config,
     () => isV1(core) ? mysqlCodecs(core) : undefined,

@@ -8,6 +8,7 @@ import type { BatchItem, BatchResponse } from "drizzle-orm/batch";
 import * as core from "drizzle-orm/pg-core";
 import { drizzle as proxyDrizzle, PgRemoteDatabase, PgRemoteSession } from "drizzle-orm/pg-proxy";
 import { type Holdfast, type Session, UsageError } from "../../mod.ts";
+import { connectorTypes } from "../query-builders/connector-types.ts";
 import { parametersOf, rawOptions } from "../query-builders/pg-rows.ts";
 import { sessionOf } from "../query-builders/session.ts";
 import {
@@ -29,11 +30,11 @@ const PgSession = /* @__PURE__ */ sessionClass({
   extraTransactionArgs: [],
   options: /* @__PURE__ */ rawOptions("exceptDates"),
   parameters: parametersOf,
-  convertResult(result, method, [, mode, , mapper]) {
-    // If Drizzle 1.x does not map the result to declared columns, it expects dates already parsed, as `pg` returns
-    // them.
-    const parsesDates = isV1(core) && (mapper === undefined || mode === "call");
-    const types = parsesDates ? undefined : DATES_AS_TEXT;
+  convertResult(result, method, [, mode, , mapper], client) {
+    // Drizzle's own drivers leave parsing to their client and its `types` only in 1.x, and only for a result that is not
+    // mapped to declared columns.
+    const isUnmapped = isV1(core) && (mapper === undefined || mode === "call");
+    const types = isUnmapped ? connectorTypes(sessionOf(client)) : DATES_AS_TEXT;
     return method === "all" ? pgValues(result, types) : pgRows(result, types);
   },
   rows: (executed) => executed,
@@ -96,6 +97,7 @@ export function drizzle<F extends Schema = NoSchema>(
     throw new UsageError("The client is for MySQL: use drizzleMySql() in place of drizzle()");
   }
   const internals = createInternals(
+    client,
     proxyDrizzle,
     config,
     () => isV1(core) ? pgCodecs(core) : undefined,

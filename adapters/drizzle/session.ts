@@ -7,7 +7,9 @@
  */
 
 import type { Query, SQL } from "drizzle-orm";
+import type { MigrationConfig } from "drizzle-orm/migrator";
 import {
+  type Holdfast,
   type QueryOptions,
   type RawRow,
   type Result,
@@ -18,6 +20,7 @@ import {
 } from "../../mod.ts";
 import { runAsBatch, type SendStatement } from "./batch.ts";
 import type { DrizzleInternals } from "./config.ts";
+import { readMigrations } from "./migration-files.ts";
 import { exportOf, isV1 } from "./release.ts";
 
 /** The result shape that Drizzle requests: rows as arrays of values (`all`), or a full driver result (`execute`). */
@@ -42,14 +45,15 @@ export interface DialectBinding {
   readonly transactionNames: readonly [string, string];
   /** Dialect-specific arguments that are appended to the call of the transaction's constructor. */
   readonly extraTransactionArgs: readonly unknown[];
-  /** The query options for each statement. They must include `raw: true`. */
+  /** The query options for each statement. They must ask for rows as arrays. */
   readonly options: QueryOptions;
   parameters(params: readonly unknown[]): readonly unknown[];
-  /** Converts a raw result to the requested shape. `prepareArgs` are the statement's `prepareQuery` arguments. */
+  /** Converts a result to the requested shape. `prepareArgs` are the statement's `prepareQuery` arguments. */
   convertResult(
     result: Result<RawRow>,
     method: ProxyMethod,
     prepareArgs: readonly unknown[],
+    client: Holdfast | Session,
   ): unknown[];
   /** Extracts the rows from a result that `convertResult` returned for the method `execute`. */
   rows(executed: unknown[]): unknown;
@@ -81,7 +85,7 @@ export interface HoldfastSession {
   /** Sends the queries as one transaction. */
   batch(items: readonly unknown[]): Promise<unknown[]>;
   /** Runs Drizzle's migrator on the primary. `database` is the Drizzle database object that owns this session. */
-  migrate(database: object, migrations: unknown, config: unknown): Promise<void>;
+  migrate(database: object, config: MigrationConfig): Promise<void>;
 }
 
 /**
@@ -169,6 +173,7 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
           await send(text, binding.parameters(params)),
           method,
           prepareArgs,
+          this.#internals.client,
         ),
       });
       return new Remote(client, dialect, schema, options).prepareQuery(...prepareArgs);
@@ -228,9 +233,10 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
       return this.#prepare(send, [query, mode, false, mapper]).execute();
     }
 
-    async migrate(database: object, migrations: unknown, config: unknown): Promise<void> {
+    async migrate(database: object, config: MigrationConfig): Promise<void> {
+      const migrations = await readMigrations(config.migrationsFolder, isV1(core));
       // Read the migrations table on the primary. A lagging replica could miss a migration, which would then run twice.
-      const options: QueryOptions = { raw: true, readPreference: "primary" };
+      const options: QueryOptions = { ...binding.options, readPreference: "primary" };
       const session = new DrizzleSession(this.#getExecutor, this.#internals, options);
       if (isV1(core)) {
         const onPrimary: unknown = Object.create(database, { session: { value: session } });

@@ -27,7 +27,7 @@ import { assertClientOrSession } from "../query-builders/session.ts";
 export interface HoldfastDialectOptions {
   /**
    * Custom type parsers, in the form of `pg`'s `types` option. PostgreSQL only.
-   * @default {the parsers of `pg`}
+   * @default {the connector's `types`, or the parsers of `pg`}
    */
   readonly types?: PgTypes;
 }

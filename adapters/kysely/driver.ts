@@ -13,6 +13,7 @@ import {
 } from "kysely";
 import type { Holdfast, Session } from "../../mod.ts";
 import type { PgTypes } from "../postgres/types/pg-values.ts";
+import { connectorTypes } from "../query-builders/connector-types.ts";
 import { sessionOf } from "../query-builders/session.ts";
 import { HoldfastConnection } from "./connection.ts";
 
@@ -36,7 +37,8 @@ export class HoldfastDriver implements Driver {
 
   /** Returns a lazy connection object. No pooled connection is acquired until a statement runs. */
   acquireConnection(): Promise<HoldfastConnection> {
-    return Promise.resolve(new HoldfastConnection(this.#session, this.#types));
+    const types = this.#types ?? connectorTypes(this.#session());
+    return Promise.resolve(new HoldfastConnection(this.#session, types));
   }
 
   beginTransaction(connection: HoldfastConnection, settings: TransactionSettings): Promise<void> {

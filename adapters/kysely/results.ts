@@ -54,5 +54,7 @@ export function mysqlResult<R>(
  * has already converted are returned unchanged.
  */
 function parseUtcTimestamp(value: unknown): unknown {
-  return typeof value === "string" ? new Date(`${value.replace(" ", "T")}Z`) : value;
+  return typeof value === "string" && /^\d{4}-\d\d-\d\d [\d:.]+$/.test(value)
+    ? new Date(`${value.replace(" ", "T")}Z`)
+    : value;
 }

@@ -85,6 +85,7 @@ function connectorTo(
     transactions: true,
     places: true,
     appliesSettings: true,
+    types: target.types,
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
     maxParams: MAX_PARAMS,

@@ -14,7 +14,8 @@ import { setColumn } from "../postgres/types/set-column.ts";
 /** Parses a column value from PostgreSQL's text format. `undefined` if the column needs no parsing. */
 export type PgColumnParser = ((text: string) => unknown) | undefined;
 
-const PARSERS: Readonly<Record<number, PgColumnParser>> = {
+/** The default parsers of `pg`. */
+export const PARSERS: Readonly<Record<number, PgColumnParser>> = {
   ...PG_PARSERS,
   // `pg` parses the elements of numeric[] as numbers, and applications rely on that.
   1231: (text) => readArray(text, Number, ","),

@@ -392,6 +392,8 @@ export interface Connector {
   readonly runsSteps?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */
   readonly appliesSettings?: boolean;
+  /** @internal Its option `types`, for the query builders, which parse raw rows themselves. */
+  readonly types?: object | undefined;
   /** @internal `false`: it only stands in for a database, and has no system catalog to be asked. */
   readonly hasCatalog?: boolean;
   /** Whether its connections have `place`. @default {false} */

@@ -2,7 +2,7 @@
  * Drizzle over MySQL at PlanetScale: a primary and its replica, beside Drizzle's own driver for it.
  */
 
-import { Client } from "@planetscale/database";
+import { cast, Client } from "@planetscale/database";
 import { eq, sql } from "drizzle-orm";
 import {
   bigint,
@@ -19,7 +19,7 @@ import {
 } from "drizzle-orm/mysql-core";
 import { drizzle as overPlanetscale } from "drizzle-orm/planetscale-serverless";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
+import { connect, planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { drizzleMySql, type HoldfastMySqlDatabase, migrate } from "../../adapters/drizzle/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
@@ -122,6 +122,23 @@ describe.skipIf(missing)(`Drizzle over PlanetScale ${missing ?? ""}`, () => {
     );
     const kept = await orm.select().from(posts).where(eq(posts.author, 9)).orderBy(posts.id);
     expect(kept.map(({ title }) => title)).toEqual(["b", "c"]);
+  });
+
+  test("the connector's cast applies as with Drizzle's own driver, also in a transaction", async () => {
+    const own: typeof cast = (field, value) =>
+      value === null ? "none" : field.type === "INT64" ? BigInt(value) : cast(field, value);
+    const options = { url: ground.double.url(), cast: own };
+    await using client = connect(options);
+    const ours = drizzleMySql(client), theirs = overPlanetscale({ client: new Client(options) });
+    const fields = { n: sql`count(*)`, again: sql`count(*)`, last: sql`max(title)` };
+    const expected = await theirs.select(fields).from(posts).where(sql`false`);
+    expect(expected).toEqual([{ n: 0n, again: 0n, last: "none" }]);
+    expect(await ours.select(fields).from(posts).where(sql`false`)).toEqual(expected);
+    expect(await ours.transaction((tx) => tx.select(fields).from(posts).where(sql`false`))).toEqual(
+      expected,
+    );
+    const count = sql`select count(*) as n from posts`;
+    expect((await ours.execute(count)).rows).toEqual((await theirs.execute(count)).rows);
   });
 
   test("migrations run once although replication is stopped", async () => {

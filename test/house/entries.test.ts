@@ -17,7 +17,6 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./copy": ["node:buffer", "node:timers"],
   "./drizzle": [
     "drizzle-orm",
-    "drizzle-orm/migrator",
     "drizzle-orm/mysql-core",
     "drizzle-orm/mysql-proxy",
     "drizzle-orm/pg-core",

@@ -3,12 +3,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { EdgeVM } from "@edge-runtime/vm";
 import { build } from "esbuild";
 import { convertV4MiniflareOptions, Miniflare, NoOpLog } from "miniflare";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { entries } from "../../scripts/api.ts";
 import { ROOT, run } from "../../scripts/step.ts";
+import { migrationsOf } from "../drizzle/migrations.ts";
+import { bundleForEdge, startEdge } from "../edge-runtime.ts";
 import { NODE_MODULES } from "../workerd/node-modules.ts";
 import { installPacked, type PackedProject, PEERS } from "./packed.ts";
 
@@ -100,14 +101,49 @@ describe("every entry of the packed package", () => {
     }
   });
 
-  test("can be imported in Vercel's edge runtime, unless it needs Node", async () => {
-    const text = await bundled(`${program(WITHOUT_NODE)}\nglobalThis.told = told;`, {
-      format: "iife",
-      conditions: ["edge-light", "worker", "browser", "import"],
-    });
-    const place = new EdgeVM();
-    place.evaluate(text);
-    const others = Object.entries(expected).filter(([name]) => !OF_NODE.includes(name));
-    expect(place.evaluate("JSON.stringify(told)")).toBe(JSON.stringify(Object.fromEntries(others)));
+  test.each([
+    ...WITHOUT_NODE.map((name) => [name, "", {}] as const),
+    ["holdfast/drizzle", " with Drizzle 1", { "drizzle-orm": "drizzle-orm-1" }] as const,
+  ])(
+    "%s%s bundles without Node's modules, and loads in Vercel's edge runtime",
+    async (name, _, alias) => {
+      const code = await bundleForEdge(
+        `${program([name])}\nglobalThis.told = told;`,
+        project.folder,
+        { alias },
+      );
+      expect(startEdge(code).evaluate("Object.values(told)[0]")).toBe(expected[name]);
+    },
+  );
+
+  test("migrate() of holdfast/drizzle reads its files in Node, Deno and Bun, also from a bundle", async () => {
+    using config = migrationsOf(["create table migrated ()"]);
+    const text = `
+      import { createHoldfast } from "holdfast";
+      import { drizzle, migrate } from "holdfast/drizzle";
+      import { scripted } from "holdfast/scripted";
+      const db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector: scripted() }] });
+      globalThis.done = migrate(drizzle(db, { logger: true }), ${
+      JSON.stringify(config)
+    }).finally(() => db.close());`;
+    const code = await bundleForEdge(text, project.folder);
+    writeFileSync(join(project.folder, "migrate.mjs"), text);
+    // No package can be found from this folder. Node before 20.16 lacks the function.
+    const alone = join(config.migrationsFolder, "bundle.mjs");
+    writeFileSync(alone, `delete process.getBuiltinModule;${code}`);
+    for (
+      const [command = "", ...args] of [
+        ["node", "migrate.mjs"],
+        ["deno", "run", "--node-modules-dir=manual", "--allow-read", "--allow-env", "migrate.mjs"],
+        ["bun", "migrate.mjs"],
+        ["node", alone],
+      ]
+    ) {
+      expect(await run(command, args, project.folder)).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining("create table migrated"),
+      });
+    }
+    await expect(startEdge(code).evaluate("done")).rejects.toThrow("no file system");
   });
 });

@@ -5,7 +5,7 @@
 import { type Generated, Kysely, sql } from "kysely";
 import { type Migration, Migrator } from "kysely/migration";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
+import { connect, planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
@@ -48,6 +48,17 @@ describe.skipIf(missing)(`Kysely over PlanetScale ${missing ?? ""}`, () => {
     kysely = new Kysely<Database>({ dialect: new HoldfastDialect(db.session()) });
   });
   afterAll(() => db.close());
+
+  test("the connector's cast applies, also if it rewrites a timestamp as a text", async () => {
+    await using own = connect({
+      url: ground.double.url(),
+      cast: ({ type }, value) =>
+        type === "DATETIME" ? `${value?.replace(" ", "T")}Z` : Number(value),
+    });
+    const { rows } = await sql`select count(*) as n, cast('2026-07-01 10:00' as datetime) as at`
+      .execute(new Kysely({ dialect: new HoldfastDialect(own) }));
+    expect(rows).toEqual([{ n: 1, at: "2026-07-01T10:00:00Z" }]);
+  });
 
   const add = (name: string, on: Kysely<Database> = kysely) =>
     on.insertInto("people").values({ name, at: null }).executeTakeFirstOrThrow();

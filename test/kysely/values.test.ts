@@ -108,7 +108,7 @@ describe.skipIf(missing !== undefined)("Kysely's values over PostgreSQL", () => 
     await ours.transaction().execute(repeat);
   });
 
-  test("Kysely ignores the connector's types, and raw rows of the same query stay strings", async () => {
+  test("Kysely applies the connector's types, and raw rows of the same query stay strings", async () => {
     const types = { int: { to: 23, from: [23], parse: BigInt, serialize: String } };
     const connector = postgres(ground.cluster.primary.url(), { types });
     await using own = createHoldfast({
@@ -119,8 +119,8 @@ describe.skipIf(missing !== undefined)("Kysely's values over PostgreSQL", () => 
     const kysely = new Kysely({ dialect: new HoldfastDialect(own) });
     for (let run = 0; run < 5; run++) {
       expect((await kysely.executeQuery(CompiledQuery.raw(text, [1]))).rows).toEqual([{
-        a_b: 1,
-        c: [2],
+        a_b: 1n,
+        c: [2n],
         d: true,
       }]);
       expect((await own.query(text, [1], { raw: true })).rows).toEqual([["1", "{2}", "t"]]);

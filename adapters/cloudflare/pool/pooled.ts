@@ -89,6 +89,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
     transport: "http",
     transactions: true,
     appliesSettings: connector?.appliesSettings === true,
+    types: connector?.types,
     problems,
     scalesToZero: connector?.scalesToZero ?? false,
     serverAddress: connector?.serverAddress,

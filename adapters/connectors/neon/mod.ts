@@ -97,6 +97,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     transactions: (target.authToken === undefined) as true,
     places: true,
     appliesSettings: true,
+    types: target.types,
     batches: true,
     problems,
     serverAddress: { hosts: [`${host}:${port}`], database, user, options },

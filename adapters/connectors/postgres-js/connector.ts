@@ -38,6 +38,7 @@ export function connectorOver(target: PostgresJsTarget): Connector {
     transactions: true,
     places: true,
     appliesSettings: true,
+    types: target.options.types,
     maxParams: MAX_PARAMS,
     problems,
     serverAddress: problems.length > 0 ? undefined : serverAddressOf(target),

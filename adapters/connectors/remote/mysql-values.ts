@@ -32,7 +32,7 @@ export function decodeMysql(
 }
 
 /** Returns the function that decodes a column's values. */
-export function readerOf({ type, bytes }: Field): (text: string) => unknown {
+function readerOf({ type, bytes }: Field): (text: string) => unknown {
   if (bytes === true) return bytesOf;
   if (NUMBERS.has(type)) return Number;
   return type === JSON_TYPE ? parseDocument : (text) => text;
