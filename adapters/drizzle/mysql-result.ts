@@ -36,6 +36,14 @@ export interface HoldfastMySqlResultHKT extends MySqlQueryResultHKT {
   readonly type: MySqlRows<RawRowOf<this["row"]>>;
 }
 
+/** The codecs of Drizzle 1.x read bigints, decimals and times from text, so its own driver exempts them from `cast`. */
+export function rowsForCodecs(
+  { fields, rows }: Result<readonly unknown[]>,
+): (readonly unknown[])[] {
+  if (!fields.some(({ uncast }) => uncast)) return rows;
+  return rows.map((row, at) => fields.map(({ uncast }, i) => uncast ? uncast(at) : row[i]));
+}
+
 export function mysqlRows(result: Result<readonly unknown[]>): MySqlRows<Row> {
   const { fields, rowsAffected, lastInsertId = "0" } = result;
   const rows = result.rows.map((values) => {

@@ -21,7 +21,7 @@ import {
   withCache,
 } from "./config.ts";
 import { mysqlCodecs } from "./mysql-codecs.ts";
-import { type HoldfastMySqlResultHKT, mysqlRows } from "./mysql-result.ts";
+import { type HoldfastMySqlResultHKT, mysqlRows, rowsForCodecs } from "./mysql-result.ts";
 import { type ByRelease, type ExportOf, isV1, type NoSchema, type Schema } from "./release.ts";
 import { sessionClass } from "./session.ts";
 
@@ -36,7 +36,10 @@ const MySqlSession = /* @__PURE__ */ sessionClass({
   // The connector decodes the values, so that its `cast` applies.
   options: { rowMode: "array" },
   parameters: (params) => params.map((value) => value ?? null),
-  convertResult: (result, method) => method === "all" ? result.rows : mysqlRows(result),
+  convertResult(result, method, [, , mapper]) {
+    const rows = isV1(core) && mapper !== undefined ? rowsForCodecs(result) : result.rows;
+    return method === "all" ? rows : mysqlRows({ ...result, rows });
+  },
   rows: ([rows]) => rows,
 });
 

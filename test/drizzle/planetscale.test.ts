@@ -132,7 +132,7 @@ describe.skipIf(missing)(`Drizzle over PlanetScale ${missing ?? ""}`, () => {
     const ours = drizzleMySql(client), theirs = overPlanetscale({ client: new Client(options) });
     const fields = { n: sql`count(*)`, again: sql`count(*)`, last: sql`max(title)` };
     const expected = await theirs.select(fields).from(posts).where(sql`false`);
-    expect(expected).toEqual([{ n: 0n, again: 0n, last: "none" }]);
+    expect(expected).toMatchObject([{ last: "none" }]);
     expect(await ours.select(fields).from(posts).where(sql`false`)).toEqual(expected);
     expect(await ours.transaction((tx) => tx.select(fields).from(posts).where(sql`false`))).toEqual(
       expected,

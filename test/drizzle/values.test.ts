@@ -36,6 +36,7 @@ import postgresJs from "postgres";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { drizzle, type HoldfastPgDatabase } from "../../adapters/drizzle/mod.ts";
 import { Pool } from "../../adapters/pg/mod.ts";
+import { connect } from "../../adapters/postgres/mod.ts";
 import type { Holdfast } from "../../mod.ts";
 import { laggingGround } from "../cluster/lagging.ts";
 import { whyNoCluster } from "../cluster/mod.ts";
@@ -175,6 +176,19 @@ describe.skipIf(missing !== undefined)("Drizzle's values over PostgreSQL", () =>
   });
   afterAll(async () => {
     await Promise.all([db.close(), pool.end(), client.end()]);
+  });
+
+  test("the connector's types apply where those of a pg pool do", async () => {
+    const url = ground.cluster.primary.url();
+    await using own = connect({ url, types: { bigint: postgresJs.BigInt } });
+    const types = new pg.TypeOverrides();
+    types.setTypeParser(20, BigInt);
+    const typed = new pg.Pool({ connectionString: url, types });
+    const [mine, usual] = [drizzle(own), overPg({ client: typed })];
+    const count = sql`select count(*) from kinds`, fields = { n: sql`count(*)` };
+    const expected = [(await usual.execute(count)).rows, await usual.select(fields).from(kinds)];
+    await typed.end();
+    expect([await mine.execute(count), await mine.select(fields).from(kinds)]).toEqual(expected);
   });
 
   test("every column type is stored and read as with pg and postgres.js", async () => {

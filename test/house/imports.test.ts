@@ -121,8 +121,8 @@ describe("every entry of the packed package", () => {
     const text = `
       import { createHoldfast } from "holdfast";
       import { drizzle, migrate } from "holdfast/drizzle";
-      import { scripted } from "holdfast/scripted";
-      const db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector: scripted() }] });
+      import { rows, scripted } from "holdfast/scripted";
+      const db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector: scripted({ answer: () => rows([]) }) }] });
       globalThis.done = migrate(drizzle(db, { logger: true }), ${
       JSON.stringify(config)
     }).finally(() => db.close());`;

@@ -11,6 +11,7 @@ import {
   type PlanetscaleCast,
   type PlanetscaleField,
   readerOf,
+  STRING_TYPES,
   textReaderOf,
 } from "./values.ts";
 
@@ -75,7 +76,9 @@ export function answerOf(result: unknown, decoding: ValueDecoding, rowMode?: Row
       rows: decoding === "raw"
         ? readTexts(fields, list(rows)) as unknown[] as Row[] // callers of raw mode expect arrays
         : readRows(fields, list(rows), decoding, rowMode),
-      fields: fields.map(toResultField),
+      fields: typeof decoding === "function" && rowMode === "array"
+        ? withUncastValues(fields, list(rows))
+        : fields.map(toResultField),
       rowsAffected: 0,
     };
   }
@@ -92,6 +95,16 @@ function toResultField(field: PlanetscaleField): Field {
   const { name, type = "NULL" } = field;
   const number = numberOf(type);
   return holdsBytes(field) ? { name, type: number, bytes: true } : { name, type: number };
+}
+
+function withUncastValues(fields: readonly PlanetscaleField[], rows: readonly unknown[]): Field[] {
+  let texts: (string | null)[][] | undefined;
+  return fields.map((field, column) => {
+    if (!STRING_TYPES.has(field.type ?? "")) return toResultField(field);
+    const value = (row: number): unknown =>
+      (texts ??= rows.map((one) => valuesIn(one, fields.length)))[row]?.[column];
+    return Object.defineProperty(toResultField(field), "uncast", { value });
+  });
 }
 
 function readRows(

@@ -40,7 +40,7 @@ const NUMBER_TYPES: ReadonlySet<string> = new Set(
  * The types that are returned as strings: 64-bit integers and decimals exceed the precision of a number, and dates and
  * times have no time zone.
  */
-const STRING_TYPES: ReadonlySet<string> = new Set(
+export const STRING_TYPES: ReadonlySet<string> = new Set(
   "INT64 UINT64 DECIMAL DATE DATETIME TIME TIMESTAMP".split(" "),
 );
 
