@@ -1,5 +1,6 @@
 /**
- * Hono middleware that gives each request of an application its own session, `c.var.db`.
+ * `holdfast/hono-middleware`: Hono middleware that gives each request of an application its own session, `c.var.db`.
+ * `holdfast/hono` exports it too, but needs `zod` and `@hono/zod-openapi`.
  *
  * @module
  */
@@ -46,7 +47,7 @@ export interface MiddlewareOptions
  *
  * @example
  * ```ts
- * import { holdfastMiddleware, type SessionEnv } from "holdfast/hono";
+ * import { holdfastMiddleware, type SessionEnv } from "holdfast/hono-middleware";
  * import { connect } from "holdfast/postgres";
  * import { Hono } from "hono";
  *

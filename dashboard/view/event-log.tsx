@@ -7,7 +7,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { EventLogEntry } from "../text/entry.ts";
-import { clock } from "../text/numbers.ts";
+import { clock, count } from "../text/numbers.ts";
 import { StatusIcon } from "./icons.tsx";
 
 const INITIAL_ROWS = 14;
@@ -56,7 +56,7 @@ function LogRow({ entry }: { readonly entry: EventLogEntry }): JSX.Element {
       <StatusIcon tone={tone} />
       <p>
         {endpoint !== undefined && <strong>{endpoint}</strong>} {text}
-        {times > 1 && <span class="times">{times} times</span>}
+        {times > 1 && <span class="times">{` (${count(times, "time")})`}</span>}
       </p>
     </li>
   );

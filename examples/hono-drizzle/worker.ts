@@ -7,7 +7,7 @@
 import { env } from "cloudflare:workers";
 import { desc } from "drizzle-orm";
 import { drizzle } from "holdfast/drizzle";
-import { holdfastMiddleware } from "holdfast/hono";
+import { holdfastMiddleware } from "holdfast/hono-middleware";
 import { connect } from "holdfast/postgres";
 import { Hono } from "hono";
 import { isAuthorized } from "../token.ts";

@@ -165,7 +165,7 @@ export function toError(
  * chance has to stay readable.
  */
 function messageOf({ message, failure }: ClassifiedFailure, params: readonly unknown[]): string {
-  const isOurs = failure === undefined ||
+  const isOurs = failure === undefined || failure.isRedacted === true ||
     (failure.origin === "network" && failure.code !== undefined);
   return isOurs ? message : redact(message, params);
 }

@@ -79,6 +79,8 @@ export interface FailureFacts {
   readonly retryAfterMs?: number;
   /** The outcome, if the failure was judged already: the endpoint leads to another holdfast, which did that. */
   readonly judged?: Outcome;
+  /** @internal The message is that of another holdfast, and holds no parameter. */
+  readonly isRedacted?: boolean | undefined;
   /**
    * An error that the caller gets as it is, and not wrapped. Frameworks throw such errors from `fetch` as
    * signals to themselves.
@@ -113,6 +115,8 @@ export class Failure extends Error {
   readonly report: ServerReport | undefined;
   readonly retryAfterMs: number | undefined;
   readonly judged: Outcome | undefined;
+  /** @internal */
+  readonly isRedacted?: boolean | undefined;
   readonly passOn?: Error | undefined;
 
   constructor(facts: FailureFacts) {
@@ -124,6 +128,7 @@ export class Failure extends Error {
     this.report = facts.report;
     this.retryAfterMs = facts.retryAfterMs;
     this.judged = facts.judged;
+    this.isRedacted = facts.isRedacted;
     this.passOn = facts.passOn;
   }
 }

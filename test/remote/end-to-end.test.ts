@@ -190,6 +190,12 @@ describe.skipIf(missing)(`calls through remote() and the HTTP API ${missing ?? "
     expect(await count()).toBe(0);
   });
 
+  test("a refusal of the HTTP API keeps the words that equal a parameter", async () => {
+    const statement = { text: "select $1::text, $2::text", params: ["read", "true"] };
+    await expect(holdfastBy({ token: "hf_reader" }).batch([statement]))
+      .rejects.toThrow('This needs "readOnly": true, or a token with the scope "write"');
+  });
+
   test("a token without access to health information can still discover the role and write", async () => {
     const db = holdfastBy({ token: "hf_plain" });
     await db.discover();

@@ -101,6 +101,8 @@ export function toRemoteFailure(problem: Problem, mayBeCallers = false): Failure
     phase: "answering",
     code: database?.code ?? code,
     message,
+    // A database may quote a value that the HTTP API saw only as a part of the statement.
+    isRedacted: database === undefined && code !== "QUERY",
     // The connection holds no socket that the error could have broken.
     connection: "usable",
     judged: mayBeCallers && code === "UNAUTHENTICATED"

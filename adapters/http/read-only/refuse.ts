@@ -48,9 +48,10 @@ export function refuseWrite(text: string, dialect: Stats["dialect"]): Classifica
   // the function does write, the read-only transaction rejects the write.
   const isUncertainSelect = feared === true && queryType === "select";
   if (intent !== "read" && !isUncertainSelect) {
+    // `because` is a keyword or a phrase, so it cannot continue the sentence.
     throw new Refusal(
       "NOT_ALLOWED",
-      `This token may only read, and this statement may write: ${because}`,
+      `This token may only read, and the statement is not a plain read (${because}): use a token with the scope "write"`,
     );
   }
   if (queryType === "copy") throw new Refusal("NOT_ALLOWED", "This token may not run COPY");
