@@ -57,6 +57,11 @@ export function isWorker({ text }: Block): boolean {
   return text.includes('"holdfast/cloudflare"');
 }
 
+/** Whether it is a route for Vercel's edge runtime, where test/docs/edge-routes.test.ts runs it. */
+export function isEdgeRoute({ text }: Block): boolean {
+  return text.includes('export const runtime = "edge"');
+}
+
 /** Whether it is of the Workers page, whose blocks make one application (test/docs/workers-page.test.ts). */
 export function isOfWorkersPage({ where }: Block): boolean {
   return where.startsWith("docs/workers.md:");

@@ -23,6 +23,7 @@ import {
   documents,
   examplesInSources,
   expectedOutput,
+  isEdgeRoute,
   isExcerpt,
   isForDeno,
   isOfWorkersPage,
@@ -136,7 +137,7 @@ describe.skipIf(missing)(`the examples run ${missing ?? ""}`, () => {
     },
   );
 
-  for (const block of examples) {
+  for (const block of examples.filter((one) => !isEdgeRoute(one))) {
     const lacking = needsPgvector(block) ? whyNoPgvector() : undefined;
     test.skipIf(lacking)(`${block.where} ${lacking ?? ""}`, async () => {
       const { code, stdout, stderr } = await runIsolated(block);

@@ -1,13 +1,12 @@
 /**
  * `examples/vercel-edge` as it is, in Vercel's edge runtime as far as it runs here: no TCP, no Node, `fetch` and
- * `WebSocket`. Neon's and Upstash's addresses lead to their doubles.
+ * `WebSocket`. Neon's addresses lead to its stand-ins.
  */
 
-import { EdgeVM } from "@edge-runtime/vm";
-import { build } from "esbuild";
+import type { EdgeVM } from "@edge-runtime/vm";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ROOT } from "../../scripts/step.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
+import { bundleForEdge, startEdge } from "../edge-runtime.ts";
 import { allowClearText } from "../neon/clear-text-login.ts";
 import { type Double, startDouble } from "../neon/double.ts";
 import { type Ask, journey, readBack, stockUp, TOKEN } from "./journey.ts";
@@ -22,19 +21,6 @@ if (config.runtime !== "edge") throw new Error("It would run on Node");
 addEventListener("fetch", (event) => event.respondWith(route(event.request, event)));
 `;
 
-async function bundled(): Promise<string> {
-  const { outputFiles: [file] } = await build({
-    stdin: { contents: PLATFORM, resolveDir: ROOT, loader: "ts" },
-    bundle: true,
-    write: false,
-    format: "iife",
-    target: "es2022",
-    conditions: ["edge-light", "worker", "browser", "import"],
-    mainFields: ["module", "main"],
-  });
-  return file?.text ?? "";
-}
-
 describe.skipIf(missing)(`examples/vercel-edge ${missing ?? ""}`, () => {
   let cluster: Cluster;
   let doubles: readonly [Double, Double];
@@ -46,37 +32,21 @@ describe.skipIf(missing)(`examples/vercel-edge ${missing ?? ""}`, () => {
     const [primary, replica] = cluster.nodes.map(({ port }) => startDouble(port));
     if (primary === undefined || replica === undefined) throw new Error("Two nodes were asked for");
     doubles = await Promise.all([primary, replica]);
-    const code = await bundled();
     const { port: main } = doubles[0];
     const { port: copy } = doubles[1];
     // Neon answers by HTTP at `api.` and a region; each endpoint has a region of its own here.
-    const nearby = (url: string | URL): string =>
-      String(url)
-        .replace(/^(http|ws)s:\/\/\w+\.main\.neon\.tech/, `$1://127.0.0.1:${main}`)
-        .replace(/^(http|ws)s:\/\/\w+\.copy\.neon\.tech/, `$1://127.0.0.1:${copy}`);
-    place = new EdgeVM({
-      extend: (context) => {
-        const { fetch, WebSocket } = context;
-        class NearbySocket extends WebSocket {
-          constructor(url: string | URL, protocols?: string | string[]) {
-            super(nearby(url), protocols);
-          }
-        }
-        return Object.assign(context, {
-          process: {
-            env: {
-              DATABASE_URL: `postgres://${cluster.user}:pw@ep.main.neon.tech/postgres`,
-              DATABASE_REPLICA_URL: `postgres://${cluster.user}:pw@ep.copy.neon.tech/postgres`,
-              HOLDFAST_TOKEN: TOKEN,
-            },
-          },
-          // A signal of that place is none of this one's.
-          fetch: (url: string | URL, init?: RequestInit) => fetch(nearby(url), init),
-          WebSocket: NearbySocket,
-        });
-      },
-    });
-    place.evaluate(code);
+    const hosts = {
+      "api.main.neon.tech": main,
+      "ep.main.neon.tech": main,
+      "api.copy.neon.tech": copy,
+      "ep.copy.neon.tech": copy,
+    };
+    const env = {
+      DATABASE_URL: `postgres://${cluster.user}:pw@ep.main.neon.tech/postgres`,
+      DATABASE_REPLICA_URL: `postgres://${cluster.user}:pw@ep.copy.neon.tech/postgres`,
+      HOLDFAST_TOKEN: TOKEN,
+    };
+    place = startEdge(await bundleForEdge(PLATFORM), { env, hosts });
   });
   afterAll(async () => {
     for (const double of doubles ?? []) await double.close();
@@ -90,8 +60,8 @@ describe.skipIf(missing)(`examples/vercel-edge ${missing ?? ""}`, () => {
       return await place.dispatchFetch(`https://shop.vercel.app/api${path}`, request);
     };
     await journey(ask);
-    expect(await until(() => readBack(ask), { what: "the orders on the replica" })).toBe("copy");
+    expect(await until(() => readBack(ask), { what: "the orders on the replica" })).toBe("db2");
     doubles[1].fault = { kind: "drop", when: "before" };
-    expect(await readBack(ask)).toBe("main");
+    expect(await readBack(ask)).toBe("db1");
   });
 });

@@ -122,7 +122,7 @@ describe("every entry of the packed package", () => {
       import { createHoldfast } from "holdfast";
       import { drizzle, migrate } from "holdfast/drizzle";
       import { rows, scripted } from "holdfast/scripted";
-      const db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector: scripted({ answer: () => rows([]) }) }] });
+      const db = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector: scripted({ answer: () => rows() }) }] });
       globalThis.done = migrate(drizzle(db, { logger: true }), ${
       JSON.stringify(config)
     }).finally(() => db.close());`;

@@ -6,8 +6,7 @@
  */
 
 import { Redis } from "@upstash/redis";
-import { createHoldfast } from "holdfast";
-import { neon } from "holdfast/neon";
+import { connect } from "holdfast/neon";
 import { redisStore, viaUpstash } from "holdfast/redis";
 import { orders } from "../../orders.ts";
 
@@ -22,13 +21,7 @@ const { DATABASE_URL = "", DATABASE_REPLICA_URL, HOLDFAST_TOKEN: token = "" } = 
 const { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN } = process.env;
 if (DATABASE_URL === "" || token === "") throw new Error("Set DATABASE_URL and HOLDFAST_TOKEN");
 
-const db = createHoldfast({
-  endpoints: [
-    { id: "main", role: "primary", connector: neon(DATABASE_URL) },
-    ...(DATABASE_REPLICA_URL === undefined
-      ? []
-      : [{ id: "copy", role: "replica", connector: neon(DATABASE_REPLICA_URL) } as const]),
-  ],
+const db = connect(DATABASE_REPLICA_URL ? [DATABASE_URL, DATABASE_REPLICA_URL] : DATABASE_URL, {
   readPreference: "secondaryPreferred",
   // Without Redis, each instance tracks the endpoints' health on its own.
   ...(url === undefined || UPSTASH_REDIS_REST_TOKEN === undefined ? {} : {
