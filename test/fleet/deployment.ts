@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import type { BuildOptions } from "esbuild";
 import { ROOT } from "../../scripts/step.ts";
+import { bundleForEdge } from "../edge-runtime.ts";
 import { bundle } from "../workerd/bundle.ts";
 import { COMPATIBILITY_DATE, startWorkerd } from "../workerd/workerd.ts";
 import type { Invocation, Outcome } from "./clients/invocation.ts";
@@ -29,7 +30,15 @@ const FOR_PROCESSES: BuildOptions = {
   banner: { js: 'const require = (await import("node:module")).createRequire(import.meta.url);' },
 };
 
-const DENO_RUN = ["run", "--allow-all", "--unstable-kv", "--no-config"];
+/** What starts a bundle, if that is not just the program's name. */
+const COMMANDS: Partial<Record<Setup["program"], readonly string[]>> = {
+  pg: ["node"],
+  deno: ["deno", "run", "--allow-all", "--unstable-kv", "--no-config"],
+  edge: ["node", join(ROOT, "test/fleet/clients/edge-host.ts")],
+};
+
+const EDGE_ROUTE =
+  'import { route } from "./test/fleet/clients/edge-route.ts"; globalThis.route = route;';
 
 const bundles = new Map<string, Promise<string>>();
 
@@ -78,8 +87,12 @@ async function inIsolates(urls: readonly string[], dataFolder: string): Promise<
 }
 
 async function inProcesses({ program }: Setup, file: string): Promise<Deployment> {
-  writeFileSync(file, await minified(program, FOR_PROCESSES));
-  const runtime = join(ROOT, "node_modules", ".bin", program === "pg" ? "node" : program);
+  writeFileSync(
+    file,
+    await (program === "edge" ? bundleForEdge(EDGE_ROUTE) : minified(program, FOR_PROCESSES)),
+  );
+  const [command = program, ...flags] = COMMANDS[program] ?? [];
+  const runtime = join(ROOT, "node_modules", ".bin", command);
   // Compiled code is cached beside the bundle, and removed with it.
   const cache = `${file}.cache`;
   const env = {
@@ -91,7 +104,7 @@ async function inProcesses({ program }: Setup, file: string): Promise<Deployment
   };
   return {
     async invoke(invocation) {
-      const args = [...program === "deno" ? DENO_RUN : [], file, JSON.stringify(invocation)];
+      const args = [...flags, file, JSON.stringify(invocation)];
       const { stdout } = await promisify(execFile)(runtime, args, { env, timeout: HANG_MS }).catch(
         ({ code, signal, stderr }) => {
           throw new Error(`The process ended with ${signal ?? code}: ${stderr.slice(-500)}`);

@@ -17,7 +17,7 @@ function briefly(event: keyof typeof EVENTS, ...names: string[]): ReturnType<typ
 
 describe.skipIf(whyNoCluster() ?? whyNoRedis())("clients of one call", { timeout: 240_000 }, () => {
   test("read while a replica is frozen, and use it again afterwards", async () => {
-    const calls = await briefly("frozen", "workerd", "workerd-object", "node-redis");
+    const calls = await briefly("frozen", "workerd", "workerd-object", "node-redis", "edge-neon");
     expect(faultsOf(calls)).toEqual([]);
   });
 

@@ -1,6 +1,7 @@
 /** A cluster, the stores, and the clients of all set-ups, which meet each fault together. */
 
 import { join } from "node:path";
+import { Redis } from "ioredis";
 import {
   type Cluster,
   type ClusterNode,
@@ -10,6 +11,7 @@ import {
   type TcpProxy,
 } from "../cluster/mod.ts";
 import { startRedis } from "../stores/redis-server.ts";
+import { startUpstash } from "../stores/upstash-server.ts";
 import { runArrivals } from "./arrivals.ts";
 import { SCHEMA, type StoreState } from "./clients/invocation.ts";
 import { deploy, type Deployment } from "./deployment.ts";
@@ -20,7 +22,8 @@ import {
   MIN_READS_AFTER_RECOVERY,
   type Phase,
 } from "./history.ts";
-import { type Distance, ROUND_TRIP_MS, type Setup } from "./setups.ts";
+import { NEON_HOST, neonUrlOf, startNeon } from "./neon.ts";
+import { type Distance, needsRedis, ROUND_TRIP_MS, type Setup } from "./setups.ts";
 
 export interface FleetOptions {
   readonly setups: readonly Setup[];
@@ -28,6 +31,8 @@ export interface FleetOptions {
   /** Shortens the phases of fixed length. */
   readonly maxSeconds?: number;
 }
+
+type ProxiedServer = ClusterNode | "redis" | "upstash" | "neon";
 
 /** Each set-up writes and reads in every phase, however short it is. */
 const MIN_CALLS = 2;
@@ -65,10 +70,12 @@ export class Fleet implements AsyncDisposable {
   primary: ClusterNode;
   readonly #options: FleetOptions;
   readonly #resources = new AsyncDisposableStack();
-  readonly #proxies = new Map<ClusterNode | "redis", TcpProxy>();
+  readonly #proxies = new Map<ProxiedServer, TcpProxy>();
   readonly #deployments = new Map<Setup, Deployment>();
   readonly #reachable: ProxyBehaviour;
-  #urls: readonly string[] = [];
+  readonly #hosts: Record<string, number> = {};
+  #nodes: readonly ClusterNode[] = [];
+  #upstashToken = "";
   #redisUrl = "";
   #storeState: StoreState = "up";
 
@@ -83,27 +90,32 @@ export class Fleet implements AsyncDisposable {
     if (this.#options.distance === "far") {
       for (const node of this.cluster.nodes) await this.#addProxy(node, node.port);
     }
-    if (this.#options.setups.some(({ store }) => store === "redis")) {
+    if (this.#options.setups.some(needsRedis)) {
       const redis = await startRedis();
       this.#resources.defer(redis.stop);
       this.#redisUrl = (await this.#addProxy("redis", redis.port)).via(redis.url);
+      if (this.#options.setups.some(({ program }) => program === "edge")) {
+        await this.#startEdgeServices(redis.url);
+      }
     }
     await this.deploy(this.cluster.nodes);
   }
 
   /** Gives all later clients this list of servers. The Durable Object restarts, and every store keeps its data. */
   async deploy(nodes: readonly ClusterNode[]): Promise<void> {
-    this.#urls = nodes.map((node) => this.#urlOf(node));
+    this.#nodes = nodes;
     for (const setup of this.#options.setups) {
       await this.#deployments.get(setup)?.stop();
-      this.#deployments.set(setup, await deploy(setup, this.#urls, this.cluster.folder));
+      this.#deployments.set(setup, await deploy(setup, this.#urlsFor(setup), this.cluster.folder));
     }
   }
 
   async setStores(state: StoreState): Promise<void> {
     this.#storeState = state;
     const outage: ProxyBehaviour = { kind: state === "silent" ? "blackHole" : "refuse" };
-    await this.#proxies.get("redis")?.behave(state === "up" ? this.#reachable : outage);
+    for (const store of ["redis", "upstash"] as const) {
+      await this.#proxies.get(store)?.behave(state === "up" ? this.#reachable : outage);
+    }
   }
 
   /** Starts invocations for so long, and waits for them. */
@@ -145,11 +157,13 @@ export class Fleet implements AsyncDisposable {
     if (deployment === undefined) throw new Error(`${call.setup.name} is not deployed`);
     const began = performance.now();
     const outcome = await deployment.invoke({
-      urls: this.#urls,
+      urls: this.#urlsFor(call.setup),
       primaryUrl: this.#urlOf(this.cluster.primary),
       store: call.setup.store,
       storeState: this.#storeState,
       redisUrl: this.#redisUrl,
+      upstashToken: this.#upstashToken,
+      hosts: this.#hosts,
       denoKvPath: join(this.cluster.folder, "deno-kv.sqlite"),
       roundTripMs: ROUND_TRIP_MS[this.#options.distance],
       key: call.key,
@@ -158,11 +172,26 @@ export class Fleet implements AsyncDisposable {
     this.calls.push({ ...call, ...outcome });
   }
 
-  async #addProxy(server: ClusterNode | "redis", port: number): Promise<TcpProxy> {
+  async #startEdgeServices(redisUrl: string): Promise<void> {
+    const redis = this.#resources.adopt(new Redis(redisUrl), (client) => client.disconnect());
+    const upstash = await startUpstash(([command = "", ...args]) => redis.call(command, ...args));
+    this.#resources.defer(upstash.stop);
+    this.#upstashToken = upstash.token;
+    const port = Number(new URL(upstash.url).port);
+    this.#hosts["shop.upstash.io"] = (await this.#addProxy("upstash", port)).port;
+    const neon = this.#resources.use(await startNeon(this.cluster, () => this.primary));
+    this.#hosts[NEON_HOST] = (await this.#addProxy("neon", neon.port)).port;
+  }
+
+  async #addProxy(server: ProxiedServer, port: number): Promise<TcpProxy> {
     const proxy = this.#resources.use(await startProxy(port));
     this.#proxies.set(server, proxy);
     await proxy.behave(this.#reachable);
     return proxy;
+  }
+
+  #urlsFor({ program }: Setup): string[] {
+    return this.#nodes.map((node) => program === "edge" ? neonUrlOf(node) : this.#urlOf(node));
   }
 
   #urlOf(node: ClusterNode): string {

@@ -12,7 +12,7 @@ import { EVENT_NAMES, type EventName, EVENTS } from "./events.ts";
 import { play } from "./fleet.ts";
 import type { CheckedCall } from "./history.ts";
 import { faultsOf } from "./judge.ts";
-import { type Distance, ROUND_TRIP_MS, type Setup, SETUPS } from "./setups.ts";
+import { type Distance, needsRedis, ROUND_TRIP_MS, type Setup, SETUPS } from "./setups.ts";
 import { detailedTable, shortTable } from "./tables.ts";
 
 const SETUP_NAMES = SETUPS.map(({ name }) => name);
@@ -62,8 +62,7 @@ function readSelection(): Selection {
 
 /** Prints the tables and returns the faults. Progress goes to stderr. */
 async function run({ events, setups, distances }: Selection): Promise<string[]> {
-  const needsRedis = setups.some(({ store }) => store === "redis");
-  const missing = whyNoCluster() ?? (needsRedis ? whyNoRedis() : undefined);
+  const missing = whyNoCluster() ?? (setups.some(needsRedis) ? whyNoRedis() : undefined);
   if (missing !== undefined) return [missing];
   const calls: CheckedCall[] = [];
   const unfinished: string[] = [];

@@ -4,8 +4,8 @@ import type { StoreName } from "./clients/invocation.ts";
 
 export interface Setup {
   readonly name: string;
-  /** `pg` is the bare driver, in Node. */
-  readonly program: "pg" | "workerd" | "node" | "deno" | "bun";
+  /** `pg` is the bare driver, in Node. `edge` is `holdfast/neon` in Vercel's edge runtime. */
+  readonly program: "pg" | "workerd" | "node" | "deno" | "bun" | "edge";
   readonly store: StoreName;
 }
 
@@ -20,9 +20,12 @@ export const SETUPS: readonly Setup[] = [
   { name: "deno-kv", program: "deno", store: "deno-kv" },
   { name: "bun", program: "bun", store: "none" },
   { name: "bun-redis", program: "bun", store: "redis" },
+  { name: "edge-neon", program: "edge", store: "upstash" },
 ];
 
 export const isHoldfast = (setup: Setup): boolean => setup.program !== "pg";
+
+export const needsRedis = ({ store }: Setup): boolean => store === "redis" || store === "upstash";
 
 export type Distance = "near" | "far";
 

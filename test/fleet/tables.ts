@@ -21,6 +21,7 @@ const STORES: Readonly<Record<StoreName, string>> = {
   "durable-object": "Durable Object",
   "redis": "Redis",
   "deno-kv": "Deno KV",
+  "upstash": "Neon, Upstash",
 };
 
 function clientOf(setup: Setup): string {

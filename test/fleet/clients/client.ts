@@ -1,21 +1,25 @@
-/** The application's client: a list of URLs, a read preference and a store. */
+/** The application's options, which are a read preference and a store, and its call. */
 
-import { connect } from "../../../adapters/postgres/mod.ts";
-import type { Holdfast, Store } from "../../../mod.ts";
+import type { ClientOptions } from "../../../adapters/postgres/mod.ts";
+import type { Holdfast, Session, Store } from "../../../mod.ts";
 import { callOnce, type Invocation, type Outcome } from "./invocation.ts";
 
-export function createClient(
-  { urls, maxLagMs }: { readonly urls: readonly string[]; readonly maxLagMs?: number | undefined },
+export function optionsOf(
+  { maxLagMs }: { readonly maxLagMs?: number | undefined },
   store: Store | undefined,
-): Holdfast {
+): ClientOptions {
   const mode = "secondaryPreferred";
-  return connect(urls, {
+  return {
     readPreference: maxLagMs === undefined ? mode : { mode, maxLagMs },
     ...store && { store },
-  });
+  };
 }
 
-export async function callThrough(db: Holdfast, invocation: Invocation): Promise<Outcome> {
-  const outcome = await callOnce(invocation, (text, params) => db.query(text, params));
+export async function callThrough(
+  db: Holdfast,
+  invocation: Invocation,
+  session: Holdfast | Session = db,
+): Promise<Outcome> {
+  const outcome = await callOnce(invocation, (text, params) => session.query(text, params));
   return { ...outcome, hasSharedState: db.stats().sharing?.ageMs !== undefined };
 }

@@ -7,7 +7,8 @@ import {
   type CoordinatorNamespace,
   durableObject,
 } from "../../../adapters/cloudflare/mod.ts";
-import { createClient } from "./client.ts";
+import { connect } from "../../../adapters/postgres/mod.ts";
+import { optionsOf } from "./client.ts";
 
 interface WorkerLoader {
   get(name: string, code: () => object): { getEntrypoint(): { fetch: typeof fetch } };
@@ -22,7 +23,7 @@ const env = bindings as {
   Stores: Stores;
 };
 
-const db = createClient(env, durableObject(env.Coordinator));
+const db = connect(env.urls, optionsOf(env, durableObject(env.Coordinator)));
 const Base: CoordinatorClass<object, DurableObject> = coordinator(db, DurableObject);
 export class Coordinator extends Base {}
 

@@ -1,6 +1,6 @@
 /** What a fresh isolate or process is asked to do, and what it answers. Runs in every runtime. */
 
-export type StoreName = "none" | "workers-kv" | "durable-object" | "redis" | "deno-kv";
+export type StoreName = "none" | "workers-kv" | "durable-object" | "redis" | "deno-kv" | "upstash";
 export type StoreState = "up" | "refusing" | "silent";
 
 export interface Invocation {
@@ -10,6 +10,9 @@ export interface Invocation {
   readonly store: StoreName;
   readonly storeState: StoreState;
   readonly redisUrl: string;
+  readonly upstashToken: string;
+  /** For the edge runtime: the local ports of Neon and Upstash, by host name. */
+  readonly hosts: Readonly<Record<string, number>>;
   readonly denoKvPath: string;
   readonly roundTripMs: number;
   /** The key of the row to insert. Without one, the invocation reads. */

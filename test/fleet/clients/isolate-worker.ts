@@ -2,8 +2,9 @@
 
 import { env } from "cloudflare:workers";
 import { durableObject, type KvNamespace, workersKv } from "../../../adapters/cloudflare/mod.ts";
+import { connect } from "../../../adapters/postgres/mod.ts";
 import type { Store } from "../../../mod.ts";
-import { callThrough, createClient } from "./client.ts";
+import { callThrough, optionsOf } from "./client.ts";
 import type { Stores } from "./host-worker.ts";
 import { type Invocation, overNetwork } from "./invocation.ts";
 
@@ -23,7 +24,7 @@ function openStore(): Store | undefined {
   return invocation.store === "workers-kv" ? workersKv(stubOf() as KvNamespace) : undefined;
 }
 
-const db = createClient(invocation, openStore());
+const db = connect(invocation.urls, optionsOf(invocation, openStore()));
 
 export default {
   async fetch(): Promise<Response> {
