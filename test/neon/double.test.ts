@@ -2,6 +2,8 @@
 
 import { neon as driver, neonConfig, Pool } from "@neondatabase/serverless";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { neon } from "../../adapters/connectors/neon/mod.ts";
+import { createHoldfast } from "../../mod.ts";
 import { type Cluster, ORDINARY, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type Double, startDouble } from "./double.ts";
 
@@ -31,6 +33,19 @@ describe.skipIf(missing)(
     test("a query over HTTP returns its rows", async () => {
       const rows = await sql`select ${1}::int as i, ${"x"} as s, ${[1, 2]}::int[] as a, null as n`;
       expect(rows).toEqual([{ i: 1, s: "x", a: [1, 2], n: null }]);
+    });
+
+    test.each([
+      ["coalesce($1, 'null'::jsonb)", [], {}],
+      ["coalesce($1, array[1])", [], []],
+      ["$1::jsonb[]", ["1", '{"a":2}'], [1, { a: 2 }]],
+    ])("the driver and the connector send the same array for %s", async (place, given, value) => {
+      await using db = createHoldfast({
+        endpoints: [{ id: "a", connector: neon(double.options()) }],
+      });
+      const text = `select ${place} as value`;
+      expect(await sql.query(text, [given])).toEqual([{ value }]);
+      expect((await db.query(text, [given])).rows).toEqual([{ value }]);
     });
 
     test("a batch over HTTP runs at its isolation level", async () => {

@@ -215,9 +215,9 @@ function classifyStatus(status: number, message: string): NeonErrorClass {
   if (status >= 300 && status < 400) {
     return { origin: "server", phase: "connecting", code: `HTTP_${status}` };
   }
-  // A 400 with a message is a proxy error without a SQLSTATE. Anything else may come from an intermediary.
+  // With a 400 and a message, the proxy has lost its connection to the compute. Anything else may come from an intermediary.
   return status === 400 && message !== ""
-    ? { origin: "server", phase: "sent" }
+    ? INTERRUPTED
     : { ...(isUnsentStatus(status) ? NOT_RECEIVED : INTERRUPTED), code: `HTTP_${status}` };
 }
 
