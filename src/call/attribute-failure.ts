@@ -9,6 +9,7 @@
  */
 
 import { redact } from "../outcomes/redact.ts";
+import { recordFailedRequest } from "../pool/reached.ts";
 import { isAlive } from "../health/probe.ts";
 import {
   reportBrokenConnection,
@@ -63,6 +64,7 @@ function noteFailure(
 ): void {
   const params = secretsOf(operation);
   if (outcome.scope === "endpoint") {
+    recordFailedRequest(endpoint, failure);
     const said = saidBy(failure, params);
     recordError(endpoint, { kind: outcome.kind, message: redact(message, params), said });
   } else if (outcome.scope === "statement") endpoint.lastError = undefined;

@@ -6,6 +6,8 @@
  */
 
 import { wait } from "../async/wait.ts";
+import { query } from "../call/query.ts";
+import { isWaking } from "../pool/reached.ts";
 import { awaitContest } from "../failover/waiting/find-primary.ts";
 import { runDueProbes } from "../health/monitor.ts";
 import { probe } from "../health/probe.ts";
@@ -59,6 +61,10 @@ async function check(
     // The monitor joins this check, and moves the circuit by it.
     one.probes.requestedAt = client.runtime.clock.now();
     await probe(scope, one, "full");
+    if (!isKnown && mayBePrimary(one) && isWaking(one)) {
+      // A call, so that it waits by the same options and in the same queue as the others.
+      await query(scope, { text: "select 1", params: [], onPrimary: true }).catch(() => {});
+    }
     if (canServeWrites(one)) resolve(awaitContest(scope));
   }));
   const checks = Promise.all([probing, runDueProbes(scope)]);

@@ -13,6 +13,7 @@ import { isLasting, listenError } from "./listen-errors.ts";
 import { ListeningConnection, selectPrimary } from "./listening-connection.ts";
 import type { ListeningScope, SubscriptionSet } from "./state.ts";
 import type { Subscriber } from "./subscriber.ts";
+import { isWaking } from "../pool/reached.ts";
 import { backoffMs } from "../time/backoff.ts";
 
 /** Exponential backoff between reconnects, of which one half is jitter (our choice). */
@@ -170,9 +171,10 @@ export class Subscriptions implements SubscriptionSet {
 
   /** A subscriber that has listened is told and stays. A `listen()` under way rejects if waiting is of no use. */
   #fail(subscribers: readonly Subscriber[], error: HoldfastError): void {
-    const { bus, topology } = this.#scope.client;
+    const { bus, topology, endpoints } = this.#scope.client;
     const isFinal = isLasting(error) ||
-      topology.lastPrimary === undefined && this.#failures >= MAX_FIRST_ATTEMPTS;
+      topology.lastPrimary === undefined && this.#failures >= MAX_FIRST_ATTEMPTS &&
+        ![...endpoints.values()].some(isWaking);
     for (const one of subscribers) {
       if (one.state !== "starting") one.interrupt(error);
       else if (isFinal) void this.remove(one, error);

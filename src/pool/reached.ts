@@ -11,6 +11,12 @@ import { Failure } from "../model/failure.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 
+interface ReachedEndpoint {
+  readonly connector: Connector;
+  readonly pool: { readonly counts: PoolCounts };
+  readonly lastError: object | undefined;
+}
+
 /** Records from a failed connect whether the server was reached. */
 export function recordFailedConnect(
   counts: PoolCounts,
@@ -24,15 +30,28 @@ export function recordFailedConnect(
   counts.hasFullReport ||= isThere && kind === "overloaded";
 }
 
+/** Over HTTP a connect sends nothing, and a request fails in its place. */
+export function recordFailedRequest(
+  { pool, connector }: ReachedEndpoint,
+  failure: Failure | undefined,
+): void {
+  if (connector.transport === "http" && failure?.phase === "connecting") {
+    recordFailedConnect(pool.counts, connector, failure);
+  }
+}
+
+/** Whether a database that scales to zero was reached, and does not serve yet. */
+export function isWaking(endpoint: ReachedEndpoint): boolean {
+  return endpoint.connector.scalesToZero === true && endpoint.lastError !== undefined &&
+    isReached(endpoint);
+}
+
 /**
  * Whether the last failed connect reached the endpoint, or the endpoint left a question without an
  * answer.
  */
 export function isReached(
-  { pool, lastError }: {
-    readonly pool: { readonly counts: PoolCounts };
-    readonly lastError: object | undefined;
-  },
+  { pool, lastError }: ReachedEndpoint,
 ): boolean {
   return pool.counts.wasReached || (lastError !== undefined && isSilence(lastError));
 }

@@ -76,8 +76,10 @@ export function waitAfterFailure(
   operation: FailoverOperation,
   failed: ClassifiedFailure & { readonly endpoint: HealthEndpoint; readonly isLast: boolean },
 ): Wait | undefined {
-  const { endpoint, outcome: { kind }, isLast } = failed;
+  const { endpoint, outcome: { kind, retryAfterMs }, isLast } = failed;
   if (!mayRunAgain(client, operation, failed)) return undefined;
+  // A retry keeps the pause that the server has asked for, and the probes of a wait would not.
+  if (retryAfterMs !== undefined && !isLast) return undefined;
   // A full server is no lost primary: it serves the calls that have a connection.
   const isOfPrimary = kind !== "overloaded" &&
     (operation.work === "write" || isKnownPrimary(endpoint));

@@ -26,6 +26,7 @@ import { admitWaiting, applyBufferingEvent, releaseSlowTickets } from "./wait-qu
 import type { FailoverClient, FailoverEndpoint, FailoverScope, WaitingCall } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
 import { outagePauseMs, ROUND_MS } from "../../health/rules/probe-schedule.ts";
+import { isWaking } from "../../pool/reached.ts";
 import { backoffMs } from "../../time/backoff.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
 
@@ -147,10 +148,12 @@ function round(scope: FailoverScope, now: number): void {
   }
 }
 
-/** Counts a probe, unless the endpoint is full and its pause is not over. A new call shortens the pause. */
+/** Counts a probe, unless the endpoint is full or wakes up, and its pause is not over. A new call shortens the pause. */
 function takesProbe(scope: FailoverScope, endpoint: HealthEndpoint, now: number): boolean {
   const { waitQueue, runtime } = scope.client;
-  if (endpoint.lastError?.kind !== "overloaded" || scope.poolOf(endpoint).hasIdle) return true;
+  // Neon limits the attempts to wake a compute (`proxy/src/control_plane/errors.rs`).
+  const isPaced = endpoint.lastError?.kind === "overloaded" || isWaking(endpoint);
+  if (!isPaced || scope.poolOf(endpoint).hasIdle) return true;
   waitQueue.fullProbes ??= new WeakMap();
   const { fullProbes, untriedAt = -Infinity } = waitQueue;
   const last = fullProbes.get(endpoint);
