@@ -12,7 +12,7 @@ import type { ReserveTerms } from "./call/take-connection.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
 import { ClosedError, isHoldfastError, UsageError } from "./errors.ts";
-import type { LimitedAnswer, LimitedRead } from "./model/limited-read.ts";
+import type { LimitedRead } from "./model/result-limit.ts";
 import type { Executed } from "./model/outcome.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
@@ -185,6 +185,7 @@ export class Session implements AsyncDisposable {
       prepare: options.prepare,
       idempotent: options.idempotent === true,
       onResult: options.onResult,
+      limit: options.limit,
     });
     return await (call.readOnly || this.#bookmarks === undefined ? batch : this.#noting(batch));
   }
@@ -279,7 +280,7 @@ export class Session implements AsyncDisposable {
     params: readonly unknown[] | undefined,
     options: TransactionOptions,
     read: LimitedRead,
-  ): Promise<LimitedAnswer<Result> | undefined> {
+  ): Promise<Result | undefined> {
     // The caller then uses a transaction, which has them.
     if (this.#defaults.settings !== undefined) return undefined;
     const make = (): MarkedTransaction => this.#transactionCall(options, TRANSACTION_KEYS);
@@ -472,6 +473,7 @@ export class Session implements AsyncDisposable {
       bulk: given.bulk === true,
       raw: given.raw === true,
       rowMode: given.rowMode,
+      limit: given.limit,
       mayDecode: token === undefined ? given.mayDecode : undefined,
       settings: this.#defaults.settings,
       isolate: this.#defaults.isolate,

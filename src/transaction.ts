@@ -42,9 +42,12 @@ export class Transaction {
   ): Promise<Result<R>> {
     const call = readSql(this.#open.client, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
-    const { raw = false, rowMode, mayDecode, prepare } = checkedOptions(options, STATEMENT_KEYS);
+    const { raw = false, rowMode, mayDecode, prepare, limit } = checkedOptions(
+      options,
+      STATEMENT_KEYS,
+    );
     return this.#open.run<R>(
-      { text: call.text, params: call.params, raw, rowMode, mayDecode, prepare },
+      { text: call.text, params: call.params, raw, rowMode, mayDecode, prepare, limit },
       this.#savepoint,
     );
   }

@@ -98,9 +98,10 @@ async function runBatchOn<R>(
  * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
  */
 export function runOptionsFor(operation: Operation): RunOptions {
-  const { rowMode, settings } = operation;
+  const { rowMode, settings, limit } = operation;
   let how = optionsOfFirstCopy(operation);
   if (rowMode !== undefined) how = { ...how, rowMode };
+  if (limit !== undefined) how = { ...how, limit };
   if (settings !== undefined) how = withSettings(how, operation);
   return operation.isSecondCopy ? { ...how, readOnly: true } : how;
 }

@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ResultLimit } from "../model/result-limit.ts";
 import { AbortedError, ClosedError, ParameterError, UsageError } from "../errors.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -61,6 +62,7 @@ export interface Call {
   /** Whether values come back as the texts that the database sent. */
   readonly raw?: boolean | undefined;
   readonly rowMode?: RowMode | undefined;
+  readonly limit?: ResultLimit | undefined;
   readonly mayDecode?: MayDecode | undefined;
   /** The role and the settings of its session. */
   readonly settings?: SessionSettings | undefined;
@@ -92,6 +94,7 @@ export type InsideCall = Pick<
   | "raw"
   | "rowMode"
   | "mayDecode"
+  | "limit"
   | "settings"
   | "prepare"
   | "trace"
@@ -168,6 +171,7 @@ class CallOperation implements Operation {
   readonly raw;
   readonly rowMode;
   readonly mayDecode;
+  readonly limit;
   readonly settings;
   readonly isolate;
   readonly mayStay;
@@ -227,6 +231,7 @@ class CallOperation implements Operation {
     this.breaks = call.breaks ?? call.pinnedConnection?.breaks;
     this.raw = call.raw === true;
     this.rowMode = call.rowMode;
+    this.limit = call.limit;
     this.mayDecode = call.mayDecode;
     this.settings = call.settings;
     this.isolate = call.isolate;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ResultLimit } from "../model/result-limit.ts";
 import type { HealthEndpoint, HealthScope, ProbeResult } from "../health/state.ts";
 import type { CallerContext } from "../async/caller-context.ts";
 import type { Pool } from "../pool/pool.ts";
@@ -202,6 +203,7 @@ export interface Operation {
   /** Whether values come back as the texts that the database sent. */
   readonly raw: boolean;
   readonly rowMode: RowMode | undefined;
+  readonly limit: ResultLimit | undefined;
   readonly mayDecode: MayDecode | undefined;
   /** The role and the settings of its session. */
   readonly settings: SessionSettings | undefined;

@@ -12,7 +12,7 @@ import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/batch.ts";
 import { runsSteps } from "../transactions/steps.ts";
 import type { OpenTransaction } from "../transactions/transaction.ts";
-import { type Keeping, runTransactionOnce } from "./idempotent-transaction.ts";
+import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 import { markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
@@ -69,6 +69,8 @@ export async function runBatchOnce(
     keep: (results) => encode(results.map(keepResult)),
     revive: (kept) => (decode(kept, makers) as string[]).map((one) => reviveResult(one, makers)),
   };
+  // Its caller checks the results in `onResult`.
+  call.limit?.store(MAX_OUTCOME_LENGTH);
   return await runKept(scope, call, keeping, runEach(texts, call));
 }
 

@@ -47,7 +47,7 @@ export interface Once<T> {
 }
 
 /** The most characters of a result that are stored with a key (our choice). */
-const MAX_OUTCOME_LENGTH = 1_000_000;
+export const MAX_OUTCOME_LENGTH = 1_000_000;
 
 /** Runs `work` in a transaction with its key until the commit is certain, once. */
 export async function runTransactionOnce<T>(

@@ -23,7 +23,7 @@ import type { Call } from "../call/prepare-operation.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
-import { runTransactionOnce } from "./idempotent-transaction.ts";
+import { MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 import {
   type Bounds,
   parseOutcome,
@@ -151,6 +151,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
     try {
       answer = await query<unknown>(scope, {
         ...call,
+        limit: undefined,
         text: marked.text,
         params,
         intent: "write",
@@ -240,6 +241,7 @@ export function withOwnPosition(error: unknown, shift: number): unknown {
 async function asTransaction<R>(once: Once): Promise<Result<R>> {
   const { scope, call, token, fingerprints, timeoutMs, signal } = once;
   const startedAt = scope.client.runtime.clock.now();
+  const check = call.limit?.store(MAX_OUTCOME_LENGTH);
   const { value, found } = await runTransactionOnce<Result<R>>(
     scope,
     {
@@ -258,7 +260,10 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
     {
       token,
       fingerprints,
-      keep: keepResult,
+      keep: (result) => {
+        check?.(result);
+        return keepResult(result);
+      },
       revive: (text) => reviveResult<R>(text, makersIn(scope.client.runtime)),
     },
     (open) =>
@@ -267,6 +272,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
         params: call.params,
         raw: call.raw === true,
         rowMode: call.rowMode,
+        limit: call.limit,
       }),
   );
   const elapsedMs = scope.client.runtime.clock.now() - startedAt;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ResultLimit } from "../model/result-limit.ts";
 import type { Isolate } from "../call/state.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { MayDecode, Result, RowMode } from "../model/result.ts";
@@ -64,6 +65,8 @@ export interface QueryOptions {
   readonly rowMode?: RowMode;
   /** @internal With `raw`, for the query builders. Not enumerable, so it is in no list of option names. */
   readonly mayDecode?: MayDecode;
+  /** @internal For the HTTP API. Not enumerable. */
+  readonly limit?: ResultLimit | undefined;
   /**
    * `false`: the statement does not stay prepared on its connection, so the server plans it again each time,
    * for the parameters of that call. Only `holdfast/postgres` prepares statements.
@@ -135,6 +138,8 @@ export type BatchOptions = Omit<TransactionOptions, "attempts"> & StatementOptio
    * as one message, or if the results were stored for its idempotency key.
    */
   readonly onResult?: (result: Result, index: number) => void;
+  /** @internal For the HTTP API. Not enumerable. */
+  readonly limit?: ResultLimit | undefined;
 };
 
 /** Defaults of a session for all its calls. */

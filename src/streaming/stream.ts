@@ -10,7 +10,8 @@
  */
 
 import { UsageError } from "../errors.ts";
-import type { Row } from "../model/result.ts";
+import type { Result, Row } from "../model/result.ts";
+import type { ResultLimit } from "../model/result-limit.ts";
 import type { Portal, Sink, Transfer } from "../model/transfer.ts";
 import { readSql, type Sql } from "../options/statement.ts";
 import { planFor } from "../statement/statement-cache.ts";
@@ -28,9 +29,17 @@ const MAX_BATCH_BYTES = 1_048_576;
 
 type Fetch = (maxRows: number, sink: Sink<Row>) => Promise<unknown>;
 
+/** What an adapter adds to the host of its stream. */
+export interface StreamReader {
+  /** Gets the answer with the columns, before the first row. */
+  readonly onOpen?: (first: Result) => void;
+  /** With it, the loop runs no other statement, and the transaction ends soon after it: the portal is left open. */
+  readonly limit?: ResultLimit;
+}
+
 /** Nothing is sent or held before the first `next()`. Throws an `OptionError` or a `UsageError`. */
 export function stream<R>(
-  host: TransferHost,
+  host: TransferHost & StreamReader,
   statement: Sql,
   params: readonly unknown[] | undefined,
   given: StreamOptions = {},
@@ -38,7 +47,13 @@ export function stream<R>(
   const { client } = host.owner;
   const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const { text, params: values } = readSql(client, statement, params);
-  const call = { text, params: [...values], raw: options.raw === true, rowMode: options.rowMode };
+  const call = {
+    text,
+    params: [...values],
+    raw: options.raw === true,
+    rowMode: options.rowMode,
+    limit: host.limit,
+  };
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;
   if (statements !== 1 || intent === "transaction" || queryType === "copy") {
@@ -51,12 +66,14 @@ export function stream<R>(
     const name = `holdfast_${client.runtime.random().toString(36).slice(2)}`;
     const portal: Portal = { emulate: sqlCursor(plan, name) };
     const send = (transfer: Transfer) => run({ ...call, transfer });
-    const { rows } = await send({ kind: "open", portal });
+    const first = await send({ kind: "open", portal });
+    const { rows } = first;
+    host.onOpen?.(first);
     for (const row of rows) sink.push(row, 0);
     await sink.drained();
     const fetch: Fetch = (maxRows, to) =>
       send({ kind: "fetch", portal, maxRows, sink: to, progress: activity });
-    if (host.kind !== "session") {
+    if (host.kind !== "session" && host.limit === undefined) {
       if (rows.length > 0) await fetchBatches(wholeBatches(send, portal), sink, activity);
       await send({ kind: "close", portal });
     } else if (rows.length > 0 && !activity.isStopped) {

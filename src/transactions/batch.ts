@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { ResultLimit } from "../model/result-limit.ts";
 import { isHoldfastError, UsageError } from "../errors.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Answer, Result, RowMode } from "../model/result.ts";
@@ -29,6 +30,7 @@ export type BatchCall = Omit<TransactionCall, "attempts"> & {
   readonly preference: ReadPreference | undefined;
   /** Whether values come back as the texts that the database sent. */
   readonly raw: boolean;
+  readonly limit?: ResultLimit | undefined;
   readonly rowMode?: RowMode | undefined;
   /** Whether the prepared statements may stay on their connection. @default {true} */
   readonly prepare?: boolean | undefined;
@@ -100,14 +102,14 @@ export function checkBatch(
  */
 export function runEach(
   texts: readonly BoundText[],
-  { raw, rowMode, prepare, onResult }: BatchCall,
+  { raw, rowMode, prepare, onResult, limit }: BatchCall,
   isCommitSentAlong = false,
 ): (open: OpenTransaction) => Promise<Result[]> {
   return async (open) => {
     const results: Result[] = [];
     for (const [index, { text, params }] of texts.entries()) {
       open.defer({
-        call: { text, params, raw, rowMode, prepare },
+        call: { text, params, raw, rowMode, prepare, limit: limit?.at(index) },
         // A caller that limits the size of the results has to see each before the next one is read.
         isAwaited: onResult !== undefined && mayReturnRows(open.client, text),
         onResult: (result) => {
@@ -152,6 +154,7 @@ async function runInOneMessage(
     bookmark: call.bookmark,
     raw,
     rowMode,
+    limit: call.limit,
     settings: call.settings,
     trace: call.trace,
   });

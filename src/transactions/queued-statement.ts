@@ -88,6 +88,7 @@ export function callOf(
     isControl: call.isControl,
     raw: call.raw,
     rowMode: call.rowMode,
+    limit: call.limit,
     mayDecode: call.mayDecode,
     prepare: call.prepare,
     native: call.native,

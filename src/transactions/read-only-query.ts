@@ -9,7 +9,7 @@ import { query } from "../call/query.ts";
 import type { Batch } from "../call/state.ts";
 import { DeadlineError, isHoldfastError } from "../errors.ts";
 import { Failure, type FailureFacts } from "../model/failure.ts";
-import type { LimitedAnswer, LimitedRead } from "../model/limited-read.ts";
+import type { LimitedRead } from "../model/result-limit.ts";
 import type { Answer, Result } from "../model/result.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { statementOf, traced } from "../observability/trace.ts";
@@ -28,7 +28,7 @@ export async function queryReadOnly(
   given: BoundText,
   call: TransactionCall,
   read: LimitedRead,
-): Promise<LimitedAnswer<Result> | undefined> {
+): Promise<Result | undefined> {
   const { client } = scope;
   if (!runsSteps(scope)) return undefined;
   const statement = withIndex(0, () => checkStatement(client, given));
@@ -87,7 +87,7 @@ export async function queryReadOnly(
         }),
     );
     const answer = result.rows[0]?.answer;
-    if (typeof answer !== "object") return answer;
+    if (answer === undefined) return undefined;
     return { ...result, kind: "rows", rows: answer.rows, fields: answer.fields, command: "SELECT" };
   } catch (error) {
     if (!isSent || !isHoldfastError(error)) throw error;
@@ -102,9 +102,9 @@ export async function queryReadOnly(
 }
 
 /** The only row of the batch's answer. */
-type Wrapped = { readonly answer: LimitedAnswer | undefined };
+type Wrapped = { readonly answer: Answer | undefined };
 
-function asBatchAnswer(answer: LimitedAnswer | undefined): Answer<Wrapped> {
+function asBatchAnswer(answer: Answer | undefined): Answer<Wrapped> {
   return { rows: [{ answer }], fields: [], rowsAffected: 0 };
 }
 

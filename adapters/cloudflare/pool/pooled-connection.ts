@@ -150,8 +150,8 @@ export class PooledConnection implements Connection {
     const sent = params.map(toCloneable);
     if (options.settings !== undefined) {
       // Drop `mayDecode`, which would let the pool object decode some values of raw rows: RPC would turn a decoded
-      // Buffer into a plain Uint8Array.
-      const { mayDecode: _, ...forObject } = options;
+      // Buffer into a plain Uint8Array. RPC cannot carry `limit`.
+      const { mayDecode: _, limit: __, ...forObject } = options;
       return await this.#checkout.runWithSettings(text, sent, forObject);
     }
     const { prepare, raw, mayStay = prepare, readOnly = false, protocol, rowMode } = options;

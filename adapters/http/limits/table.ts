@@ -17,11 +17,12 @@ export interface HttpApiLimits {
   /** The maximum number of rows in one response. */
   readonly maxRows: number;
   /**
-   * The maximum size of one response as JSON, counting one byte per UTF-16 code unit. With a `read` token on
-   * PostgreSQL, a query's rows are fetched in batches, and fetching stops once the limit is exceeded. With a `write`
-   * token, or on MySQL, all rows are loaded before they are counted.
+   * The maximum size of the rows of one response as JSON, counting one byte per UTF-16 code unit. A read that is streamed
+   * as NDJSON has `maxStreamBytes` instead.
    */
   readonly maxResultBytes: number;
+  /** The maximum size of a read that is streamed as NDJSON, counted in the same way. */
+  readonly maxStreamBytes?: number;
   /**
    * The timeout of a statement or transaction; a request may set a shorter one. A response is also aborted if the
    * caller reads none of it for this long.
@@ -60,6 +61,7 @@ export const LIMIT_TABLE: Readonly<Record<keyof HttpApiLimits, LimitRow>> = {
   maxParams: { default: 65_535, source: "PostgreSQL's protocol: a count of 16 bits" },
   maxRows: { default: 10_000, source: "ours" },
   maxResultBytes: { default: 10_485_760, source: "ours" },
+  maxStreamBytes: { default: Infinity, source: "ours" },
   timeoutMs: { default: 30_000, source: "holdfast's own `timeout.queryMs`" },
   streamMs: { default: 300_000, source: "holdfast's own `timeout.bulkMs`" },
   maxConcurrent: { default: 100, source: "PostgreSQL, `max_connections`" },

@@ -6,6 +6,7 @@
  */
 
 import {
+  type BatchStatement,
   type Classification,
   classify,
   type HoldfastError,
@@ -18,11 +19,10 @@ import {
 } from "../../../mod.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import type { HttpApi } from "../http-api.ts";
-import { totalSizeGuard } from "../json.ts";
+import { RESET_BEFORE_ROLLBACK } from "../../session-reset/text.ts";
 import { Refusal } from "../refusal.ts";
-import { readEach, readWhole, runInOrder } from "./cursor-read.ts";
+import { QUERY, readEach, type ReadOptions } from "./read.ts";
 import { refuseWrite } from "./refuse.ts";
-import { readSingle } from "./single-read.ts";
 
 /** The maximum number of attempts of a read-only transaction, which is safe to retry. */
 const ATTEMPTS = 3;
@@ -40,8 +40,8 @@ class RollbackWithResults extends Error {
 
 /** The transaction options and the row format of a read-only request. */
 export type ReadOnlyRequestOptions =
-  & Pick<TransactionOptions, "isolation" | "deferrable" | "timeoutMs" | "readPreference">
-  & { readonly raw?: boolean };
+  & Pick<TransactionOptions, "isolation" | "deferrable" | "timeoutMs" | "readPreference" | "signal">
+  & ReadOptions;
 
 /** Runs the statements in order for a caller without the scope `write`. */
 export async function readOnly(
@@ -52,18 +52,13 @@ export async function readOnly(
 ): Promise<readonly Result<unknown>[]> {
   const { dialect } = api.db;
   const classified = statements.map(({ statement }) => refuseWrite(statement, dialect));
-  const { raw = false } = options;
-  const limited = { ...api.limits, raw, callsUnknown: classified.some(mayTakeLock) };
+  const callsUnknown = classified.some(mayTakeLock);
   const read = (tx: Transaction): Promise<readonly Result<unknown>[]> =>
     dialect === "postgres"
-      ? withAdvisoryUnlock(
-        tx,
-        limited.callsUnknown,
-        () => readEach(tx, statements, limited),
-      )
-      : runInOrder(statements, (each) => readWhole(tx, each, limited));
+      ? withAdvisoryUnlock(tx, callsUnknown, () => readEach(tx, statements, options))
+      : readEach(tx, statements, options);
   try {
-    return await readSingle(session, statements, optionsOf(options), limited) ??
+    return await readSingle(session, statements, options, callsUnknown) ??
       await rolledBack(session, options, read);
   } catch (thrown) {
     // A connector that forwards to another HTTP API cannot hold a transaction open. Send the statements as one batch,
@@ -74,6 +69,21 @@ export async function readOnly(
     }
     throw thrown;
   }
+}
+
+/** Runs a request of one query in one round trip. Returns `undefined`, with nothing sent, if it needs several. */
+async function readSingle(
+  session: Session,
+  [only, second]: readonly StatementBody[],
+  options: ReadOnlyRequestOptions,
+  callsUnknown: boolean,
+): Promise<readonly Result<unknown>[] | undefined> {
+  const { isolation, deferrable, raw = false, limit } = options;
+  if (only === undefined || second !== undefined || !QUERY.test(only.statement)) return undefined;
+  if (isolation !== undefined || deferrable === true) return undefined;
+  const read = { reset: callsUnknown ? RESET_BEFORE_ROLLBACK : undefined, raw, limit };
+  const result = await session.queryReadOnly(only.statement, only.params, optionsOf(options), read);
+  return result && [result];
 }
 
 /**
@@ -88,8 +98,6 @@ export async function readOnlyForWriter(
 ): Promise<readonly Result<unknown>[]> {
   const { dialect } = api.db;
   if (dialect !== "postgres") return await runAsBatch(session, statements, options);
-  const { raw = false } = options;
-  const count = totalSizeGuard(api.limits, "no");
   const needsSavepoint = statements.some(({ statement }) =>
     mayTakeLock(classify(statement, { dialect }))
   );
@@ -97,15 +105,7 @@ export async function readOnlyForWriter(
     return await rolledBack(
       session,
       options,
-      (tx) =>
-        withAdvisoryUnlock(tx, needsSavepoint, async () => {
-          await tx.query("select 1");
-          return await runInOrder(statements, async (each, index) => {
-            const result = await readWhole(tx, each, { raw });
-            count(result, index);
-            return result;
-          });
-        }),
+      (tx) => withAdvisoryUnlock(tx, needsSavepoint, () => readEach(tx, statements, options)),
     );
   } catch (thrown) {
     if (isNoSessionError(thrown)) return await runAsBatch(session, statements, options);
@@ -121,7 +121,8 @@ function mayTakeLock({ callsUnknown }: Classification): boolean {
   return callsUnknown === true;
 }
 
-async function rolledBack(
+/** Runs `read` in a read-only transaction, which is retried after an error of the client, and always rolled back. */
+export async function rolledBack(
   session: Session,
   options: ReadOnlyRequestOptions,
   read: (tx: Transaction) => Promise<readonly Result<unknown>[]>,
@@ -129,7 +130,7 @@ async function rolledBack(
   try {
     return await session.transaction(async (tx) => {
       throw new RollbackWithResults(await read(tx));
-    }, optionsOf(options));
+    }, { ...optionsOf(options), attempts: ATTEMPTS });
   } catch (thrown) {
     if (thrown instanceof RollbackWithResults) return thrown.results;
     throw thrown;
@@ -137,32 +138,31 @@ async function rolledBack(
 }
 
 function optionsOf(
-  { isolation, deferrable, timeoutMs, readPreference }: ReadOnlyRequestOptions,
+  { isolation, deferrable, timeoutMs, readPreference, signal }: ReadOnlyRequestOptions,
 ): TransactionOptions {
   return {
     ...(isolation === undefined ? undefined : { isolation }),
     ...(deferrable === undefined ? undefined : { deferrable }),
     ...(timeoutMs === undefined ? undefined : { timeoutMs }),
     ...(readPreference === undefined ? undefined : { readPreference }),
+    ...(signal === undefined ? undefined : { signal }),
     readOnly: true,
-    attempts: ATTEMPTS,
   };
 }
 
 async function runAsBatch(
   session: Session,
   statements: readonly StatementBody[],
-  { isolation, deferrable, timeoutMs, readPreference, raw = false }: ReadOnlyRequestOptions,
+  options: ReadOnlyRequestOptions,
 ): Promise<readonly Result<unknown>[]> {
-  const texts = statements.map(({ statement, params = [] }) => ({ text: statement, params }));
-  return await session.batch(texts, {
-    ...(isolation === undefined ? undefined : { isolation }),
-    ...(deferrable === undefined ? undefined : { deferrable }),
-    ...(timeoutMs === undefined ? undefined : { timeoutMs }),
-    ...(readPreference === undefined ? undefined : { readPreference }),
-    readOnly: true,
-    raw,
-  });
+  const { raw = false, limit } = options;
+  const terms = { ...optionsOf(options), raw, onResult: limit.onResult };
+  return await session.batch(textsOf(statements), limit.on(terms));
+}
+
+/** The statements as `batch()` takes them. */
+export function textsOf(statements: readonly StatementBody[]): BatchStatement[] {
+  return statements.map(({ statement, params = [] }) => ({ text: statement, params }));
 }
 
 /** Whether the error means that the connector sends single requests and cannot hold a transaction open. */
@@ -181,16 +181,21 @@ export async function withAdvisoryUnlock<T>(
   read: () => Promise<T>,
 ): Promise<T> {
   const unlock = () => tx.query("select pg_catalog.pg_advisory_unlock_all()");
-  if (!mayTakeLock) {
-    const value = await read();
-    await unlock();
-    return value;
-  }
-  try {
-    return await tx.savepoint(read);
-  } finally {
-    await unlock();
-  }
+  let refusal: Refusal | undefined;
+  const readOrRefuse = () =>
+    read().catch((error: unknown) => {
+      if (error instanceof Refusal) refusal = error;
+      throw error;
+    });
+  const value = await (mayTakeLock ? tx.savepoint(readOrRefuse) : read()).catch(
+    async (error: unknown) => {
+      // A refused result may have cost the connection, which is no reason to run the statement again.
+      if (mayTakeLock) await unlock().catch((lost: Error) => Promise.reject(refusal ?? lost));
+      throw refusal ?? error;
+    },
+  );
+  await unlock();
+  return value;
 }
 
 /** Whether this is MySQL's error 1792, "Cannot execute statement in a READ ONLY transaction". */

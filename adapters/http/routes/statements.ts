@@ -4,14 +4,12 @@
  * @module
  */
 
-import type { QueryOptions, Result, Session } from "../../../mod.ts";
+import type { QueryOptions, Session } from "../../../mod.ts";
 import type { QueryBody } from "../../wire/statement.ts";
 import { BOOKMARK_HEADER } from "../../requests/bookmark-carrier.ts";
 import { refuseUnlisted } from "../access/allowed-statements.ts";
-import { hasScope } from "../access/scope.ts";
 import type { HttpApi, RouteApp, RouteContext } from "../http-api.ts";
-import { resultText } from "../json.ts";
-import { readOnly } from "../read-only/run.ts";
+import { runOne } from "../results/run-statements.ts";
 import { querySchema, resultSchema } from "../schemas/statement.ts";
 import { type RouteRequest, serve } from "../serve.ts";
 import { sessionOf } from "../session-of.ts";
@@ -54,23 +52,21 @@ async function handleStatement(
   method: "query" | "execute",
 ): Promise<Response> {
   const { c, caller, body } = call;
-  const { statement, params = [] } = body;
   refuseUnlisted(api, caller, [body]);
   const session = await openSession(api, c);
   const options = optionsOf(body, api.limits.timeoutMs);
-  const whole = async (): Promise<Result<unknown>> => {
-    if (hasScope(caller, "write")) return await session[method](statement, params, options);
-    const terms = { ...options, raw: body.raw === true };
-    const [result] = await readOnly(api, session, [body], terms);
-    return result as Result<unknown>; // one result per statement
+  const whole = async () => {
+    const limited = await runOne({ api, caller, session }, body, options, method);
+    await setBookmarkHeader(c, session);
+    return limited;
   };
   if (method === "query" && acceptsNdjson(c)) {
-    const terms = { session, options: optionsOf(body, api.limits.streamMs), whole };
+    const setBookmark = () => setBookmarkHeader(c, session);
+    const terms = { session, options: optionsOf(body, api.limits.streamMs), whole, setBookmark };
     return await ndjsonResponse(api, call, terms);
   }
-  const text = resultText(await whole(), api.limits);
-  await setBookmarkHeader(c, session);
-  return jsonResponse(api, call, text);
+  const { result, limit } = await whole();
+  return jsonResponse(api, call, limit.body(result));
 }
 
 /** The query options in the body, with the timeout capped at `maxMs`. */

@@ -8,8 +8,7 @@ import type { TransactionBody } from "../../wire/statement.ts";
 import { refuseUnlisted } from "../access/allowed-statements.ts";
 import { hasScope } from "../access/scope.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
-import { resultsText, totalSizeGuard } from "../json.ts";
-import { readOnly, readOnlyForWriter } from "../read-only/run.ts";
+import { runAll } from "../results/run-statements.ts";
 import { Refusal } from "../refusal.ts";
 import { transactionResultSchema, transactionSchema } from "../schemas/statement.ts";
 import { serve } from "../serve.ts";
@@ -43,18 +42,7 @@ export function addTransaction(app: RouteApp, api: HttpApi): void {
     refuseUnlisted(api, caller, statements);
     const session = await openSession(api, c);
     const terms = { ...options, timeoutMs: Math.min(timeoutMs, limits.timeoutMs) };
-    // Results above the size limits cause a rollback. On MySQL the error reports the outcome as unknown, because
-    // statements such as DDL commit implicitly.
-    const executedOnAbort = api.db.dialect === "postgres" ? "no" : "unknown";
-    const results = !hasScope(caller, "write")
-      ? await readOnly(api, session, statements, terms)
-      : body.readOnly === true
-      ? await readOnlyForWriter(api, session, statements, terms)
-      : await session.batch(
-        statements.map(({ statement, params = [] }) => ({ text: statement, params })),
-        { ...terms, onResult: totalSizeGuard(limits, executedOnAbort) },
-      );
-    const text = resultsText(results, limits);
+    const text = await runAll({ api, caller, session }, statements, terms, body.readOnly);
     await setBookmarkHeader(c, session);
     return jsonResponse(api, { c, slot }, text);
   });

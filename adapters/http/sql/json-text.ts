@@ -6,6 +6,8 @@
  * @module
  */
 
+import type { JsonForm } from "../results/large-values.ts";
+
 type TextToJson = (text: string) => string;
 
 const asBoolean: TextToJson = (text) => text === "t" ? "true" : "false";
@@ -41,12 +43,14 @@ const STRING_ARRAYS: ReadonlySet<number> = new Set(
     .split(" ").map(Number),
 );
 
-/** Returns the function that converts values of this type OID to JSON. */
-export function writerOf(type: number): TextToJson {
+/** How values of this type OID become JSON. */
+export function formOf(type: number): JsonForm {
   const element = ELEMENTS.get(type) ?? (STRING_ARRAYS.has(type) ? 0 : undefined);
-  if (element === undefined) return WRITERS.get(type) ?? JSON.stringify;
-  const write = WRITERS.get(element) ?? JSON.stringify;
-  return (text) => arrayText(text, write);
+  const write = WRITERS.get(element ?? type) ?? JSON.stringify;
+  const isDocument = write === asIs;
+  return element === undefined
+    ? { isDocument, delimiter: undefined, toJson: write }
+    : { isDocument, delimiter: ",", toJson: (text) => arrayText(text, write) };
 }
 
 /** Matches one token of an array literal: a quoted element, an unquoted element, a brace or a comma. */

@@ -4,62 +4,64 @@
  * @module
  */
 
-import type { Field, RawRow, Result } from "../../../mod.ts";
-import { tooLarge } from "../json.ts";
-import type { HttpApiLimits } from "../limits/table.ts";
-import { writerOf } from "./json-text.ts";
-import type { SqlRowFormat } from "./request.ts";
-
-/** How many more rows and bytes the response may contain. Bytes are approximated by string length. */
-export type ResponseBudget = { -readonly [K in "maxRows" | "maxResultBytes"]: HttpApiLimits[K] };
+import type { Field } from "../../../mod.ts";
+import type { UnreadValue } from "../../../src/model/result-limit.ts";
+import { isLarge, writeRow, writeText } from "../results/large-values.ts";
+import type { ResultFormat } from "../results/response-limit.ts";
+import { formOf } from "./json-text.ts";
+import type { SqlRowFormat, SqlStatement } from "./request.ts";
 
 /** The commands whose `rowCount` is the number of affected rows. For other commands it counts returned rows. */
 const CHANGING = /^(?:INSERT|UPDATE|DELETE|MERGE|COPY)\b/;
 
-/** Serializes one result, and subtracts its size from `budget`. Throws a `Refusal` if the budget is exceeded. */
-export function replyText(
-  result: Result<RawRow>,
-  form: SqlRowFormat,
-  budget: ResponseBudget,
-): string {
-  const { rows, fields, rowsAffected, kind } = result;
-  const command = result.command ?? (kind === "rows" ? "SELECT" : "");
-  const isCounted = kind === "rows" || CHANGING.test(command);
-  const metadata = {
-    fields: fields.map(fieldOf),
-    command: command.split(" ", 1)[0],
-    rowCount: !isCounted ? null : CHANGING.test(command) ? rowsAffected : rows.length,
-    rowAsArray: form.asArrays,
+/** The format of a request's results, whose rows are raw. */
+export function neonFormat(
+  { asArrays, asTexts }: SqlRowFormat,
+  statements: readonly SqlStatement[],
+): ResultFormat {
+  const isArray = (index: number): boolean => statements[index]?.arrayMode ?? asArrays;
+  return {
+    head({ rows, fields, rowsAffected, kind, command = kind === "rows" ? "SELECT" : "" }, index) {
+      return {
+        fields: fields.map(fieldOf),
+        command: command.split(" ", 1)[0],
+        rowCount: CHANGING.test(command) ? rowsAffected : kind === "rows" ? rows.length : null,
+        rowAsArray: isArray(index),
+      };
+    },
+    rowWriter: (fields, index) => rowWriter(fields, { asArrays: isArray(index), asTexts }),
   };
-  budget.maxRows -= rows.length;
-  if (budget.maxRows < 0) throw tooLarge("rows");
-  const write = form.asTexts ? undefined : fields.map(({ type }) => writerOf(type));
-  const names = fields.map(({ name }) => JSON.stringify(name));
-  const parts: string[] = [];
-  for (const row of rows) {
-    const part = rowText(row, form.asArrays ? undefined : names, write);
-    budget.maxResultBytes -= part.length;
-    if (budget.maxResultBytes < 0) throw tooLarge("bytes");
-    parts.push(part);
-  }
-  return `${JSON.stringify(metadata).slice(0, -1)},"rows":[${parts.join(",")}]}`;
 }
 
-/**
- * Serializes a row as an object if `names` is given, else as an array. If columns share a name, a JSON parser keeps the
- * last column's value, which matches Neon's behaviour.
- */
-function rowText(
-  row: RawRow,
-  names: readonly string[] | undefined,
-  write: readonly ((text: string) => string)[] | undefined,
-): string {
-  if (names === undefined && write === undefined) return JSON.stringify(row);
-  const values = row.map((text, at) =>
-    text === null ? "null" : (write?.[at] ?? JSON.stringify)(text)
-  );
-  if (names === undefined) return `[${values.join(",")}]`;
-  return `{${values.map((value, at) => `${names[at]}:${value}`).join(",")}}`;
+/** If columns share a name, a JSON parser keeps the last column's value, which matches Neon's behaviour. */
+function rowWriter(fields: readonly Field[], { asArrays, asTexts }: SqlRowFormat): typeof writeRow {
+  if (asArrays && asTexts) {
+    return (out, row) =>
+      (row as unknown[]).some(isLarge) ? writeRow(out, row) : void out.write(JSON.stringify(row));
+  }
+  const columns = fields.map(({ name, type }, at) => ({
+    before: (at > 0 ? "," : "") + (asArrays ? "" : `${JSON.stringify(name)}:`),
+    form: formOf(asTexts ? 0 : type),
+  }));
+  return (out, row) => {
+    // `join` makes one flat string, where `+` would keep every part in memory.
+    const parts = [asArrays ? "[" : "{"];
+    for (const [at, { before, form }] of columns.entries()) {
+      const text = (row as readonly (string | UnreadValue | null)[])[at] ?? null;
+      parts.push(before);
+      if (text === null) parts.push("null");
+      else if (typeof text === "string" && !isLarge(text)) parts.push(form.toJson(text));
+      else {
+        out.write(parts.splice(0).join(""));
+        writeText(
+          out,
+          typeof text === "string" ? new TextEncoder().encode(text) : text.bytes,
+          form,
+        );
+      }
+    }
+    out.write(parts.join("") + (asArrays ? "]" : "}"));
+  };
 }
 
 /** Describes a column. Metadata that the connector lacks gets PostgreSQL's placeholder, 0 or -1. */

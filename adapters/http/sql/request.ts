@@ -6,6 +6,7 @@
  */
 
 import type { BatchOptions } from "../../../mod.ts";
+import type { StatementBody } from "../../wire/statement.ts";
 import { Refusal } from "../refusal.ts";
 
 /** One statement in a body. */
@@ -15,6 +16,11 @@ export interface SqlStatement {
   readonly params?: readonly unknown[];
   /** Whether to return rows as arrays. Overrides the header `Neon-Array-Mode`. */
   readonly arrayMode?: boolean;
+}
+
+/** Converts a statement from Neon's format to the format of the other routes. */
+export function statementOf({ query, params = [] }: SqlStatement): StatementBody {
+  return { statement: query, params };
 }
 
 /** A body of `POST /sql`: one statement, or several in one transaction. */

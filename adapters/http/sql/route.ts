@@ -6,20 +6,18 @@
  */
 
 import { z } from "@hono/zod-openapi";
-import type { RawRow, Result, Session } from "../../../mod.ts";
 import { refuseUnlisted } from "../access/allowed-statements.ts";
-import { type Caller, hasScope } from "../access/scope.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
-import { totalSizeGuard } from "../json.ts";
-import { readOnly } from "../read-only/run.ts";
+import { JsonBuffer } from "../results/json-buffer.ts";
+import { runAll, runOne } from "../results/run-statements.ts";
 import { toProblem } from "../refusal.ts";
 import { openSession, setBookmarkHeader } from "../routes/statements.ts";
 import { exact } from "../schemas/exact.ts";
 import { serve } from "../serve.ts";
 import { jsonResponse } from "../stream/text.ts";
-import { neonSql, type SqlRunner, statementOf } from "./neon-sql.ts";
+import { neonFormat } from "./reply.ts";
 import { neonRefusal } from "./refusal-text.ts";
-import { passwordIn, type SqlBody } from "./request.ts";
+import { batchOptionsOf, passwordIn, rowFormatOf, type SqlBody, statementOf } from "./request.ts";
 
 // Not a strict object, because other client versions may send more fields.
 const statement = z.object({
@@ -70,35 +68,19 @@ export function addSql(app: RouteApp, api: HttpApi): void {
     refuseUnlisted(api, caller, statements.map(statementOf));
     const session = await openSession(api, c);
     const { headers } = c.req.raw;
-    const text = await neonSql({ headers, body }, runnerFor(api, caller, session), api.limits);
+    const run = { api, caller, session, format: neonFormat(rowFormatOf(headers), statements) };
+    const terms = { raw: true, timeoutMs: api.limits.timeoutMs };
+    let text: JsonBuffer;
+    if ("queries" in body) {
+      const options = { ...terms, ...batchOptionsOf(headers) };
+      text = statements.length === 0
+        ? new JsonBuffer().write('{"results":[]}')
+        : await runAll(run, statements.map(statementOf), options);
+    } else {
+      const { result, limit } = await runOne(run, statementOf(body), terms);
+      text = limit.body(result);
+    }
     await setBookmarkHeader(c, session);
     return jsonResponse(api, { c, slot }, text);
   });
-}
-
-function runnerFor(api: HttpApi, caller: Caller, session: Session): SqlRunner {
-  const terms = { raw: true, timeoutMs: api.limits.timeoutMs } as const;
-  // The cast is safe because every statement runs with `raw: true`.
-  const asRaw = (results: readonly Result<unknown>[]) => results as readonly Result<RawRow>[];
-  if (hasScope(caller, "write")) {
-    return {
-      one: ({ statement, params }) => session.query<RawRow>(statement, params, terms),
-      all: async (statements, given) => {
-        const texts = statements.map(({ statement, params = [] }) => ({ text: statement, params }));
-        // Results above the size limits cause a rollback. On MySQL the error reports the outcome as unknown, because
-        // statements such as DDL commit implicitly.
-        const onResult = totalSizeGuard(
-          api.limits,
-          api.db.dialect === "postgres" ? "no" : "unknown",
-        );
-        return asRaw(await session.batch(texts, { ...terms, ...given, onResult }));
-      },
-    };
-  }
-  const read: SqlRunner["all"] = async (statements, given) =>
-    asRaw(await readOnly(api, session, statements, { ...given, ...terms }));
-  return {
-    one: async (one) => (await read([one], {}))[0] as Result<RawRow>, // one result per statement
-    all: read,
-  };
 }

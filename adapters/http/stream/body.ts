@@ -5,7 +5,7 @@
  */
 
 /** Sends a chunk. Resolves when the chunk has been read, and rejects if the caller has disconnected. */
-export type Push = (text: string) => Promise<void>;
+export type Push = (chunk: Uint8Array) => Promise<void>;
 
 /** Produces the content of a streamed body. */
 export interface BodyProducer {
@@ -29,17 +29,17 @@ export function openBody(producer: BodyProducer): Promise<ReadableStream<Uint8Ar
   writer.closed.catch(() => disconnected.abort());
   return new Promise((resolve, reject) => {
     let hasBegun = false;
-    const push: Push = async (text) => {
+    const push: Push = async (chunk) => {
       hasBegun = true;
       resolve(readable);
-      await writer.write(encoder.encode(text));
+      await writer.write(chunk);
     };
     const end = async (): Promise<void> => {
       try {
         await producer.write(push, disconnected.signal);
       } catch (error) {
         if (!hasBegun) return reject(error);
-        if (!disconnected.signal.aborted) await push(producer.errorChunk(error));
+        if (!disconnected.signal.aborted) await push(encoder.encode(producer.errorChunk(error)));
       }
       await writer.close();
     };

@@ -5,17 +5,19 @@
  * @module
  */
 
-import { type QueryOptions, type Result, type Session, type Transaction } from "../../../mod.ts";
+import type { QueryOptions, Result, Session, Transaction } from "../../../mod.ts";
 import type { QueryBody } from "../../wire/statement.ts";
 import { hasScope } from "../access/scope.ts";
 import type { HttpApi, RouteContext } from "../http-api.ts";
-import { rowText, tooLarge } from "../json.ts";
-import { isNoSessionError, withAdvisoryUnlock } from "../read-only/run.ts";
+import { EXPLAIN_OR_SHOW, keepReadOnly, streamRows } from "../read-only/read.ts";
+import { refuseWrite } from "../read-only/refuse.ts";
+import { isNoSessionError, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
 import { Refusal, toProblem } from "../refusal.ts";
+import { JsonBuffer } from "../results/json-buffer.ts";
+import { ResponseLimit } from "../results/response-limit.ts";
+import { isPlainQuery, type LimitedResult } from "../results/run-statements.ts";
 import type { RouteRequest } from "../serve.ts";
 import { openBody, type Push } from "./body.ts";
-import { readChunks } from "./cursor.ts";
-import { cursorFor } from "./streamable.ts";
 
 const TYPE = "application/x-ndjson";
 
@@ -28,26 +30,31 @@ export function acceptsNdjson(c: RouteContext): boolean {
 export interface NdjsonQuery {
   readonly session: Session;
   readonly options: QueryOptions;
-  /** Loads the whole result, for a statement that cannot use a cursor. */
-  readonly whole: () => Promise<Result<unknown>>;
+  /** Loads the whole result, for a statement that cannot be streamed, and sets the bookmark. */
+  readonly whole: () => Promise<LimitedResult>;
+  readonly setBookmark: () => Promise<void>;
 }
 
 /** Responds with NDJSON. A failure before the first line produces an ordinary error response. */
 export async function ndjsonResponse(
   api: HttpApi,
   { c, caller, body, slot: handlerSlot }: RouteRequest<QueryBody>,
-  { session, options, whole }: NdjsonQuery,
+  { session, options, whole, setBookmark }: NdjsonQuery,
 ): Promise<Response> {
-  const cursor = cursorFor(api, caller, body.statement);
+  const { dialect } = api.db;
+  const checked = hasScope(caller, "write") ? undefined : refuseWrite(body.statement, dialect);
+  // A stream runs in a read-only transaction, so a statement that might write must not use it.
+  const isStreamed = dialect === "postgres" && !EXPLAIN_OR_SHOW.test(body.statement) &&
+    (checked !== undefined || isPlainQuery(api, body.statement));
   const errorChunk = (error: unknown): string => line({ error: toProblem(error).problem });
   const write = async (send: Push, signal: AbortSignal): Promise<void> => {
     // The stream must count towards the limit on concurrent requests, but the handler's slot is released when the
     // handler returns. Replace that slot with a slot that lasts until the stream ends.
     handlerSlot?.release();
     const slot = api.rateLimit.acquireRequestSlot(Date.now());
-    const push: Push = async (text) => {
+    const push: Push = async (chunk) => {
       slot.renew(Date.now(), api.limits.timeoutMs);
-      await send(text);
+      await send(chunk);
     };
     try {
       await writeLines(push, signal);
@@ -56,16 +63,18 @@ export async function ndjsonResponse(
     }
   };
   const writeLines = async (push: Push, signal: AbortSignal): Promise<void> => {
-    if (cursor === undefined) return await pushWhole(api, await whole(), push);
+    if (!isStreamed) return await pushWhole(await whole(), push);
     const read = (tx: Transaction, work: () => Promise<void>): Promise<void> =>
-      hasScope(caller, "write") ? work() : withAdvisoryUnlock(tx, cursor.mayTakeLock, work);
+      checked ? withAdvisoryUnlock(tx, checked.callsUnknown === true, work) : work();
+    // Before the stream, which may hold the only connection.
+    await setBookmark();
     try {
-      const pushGuarded: Push = (text) => rejectIfBlockingPool(api, push(text));
-      await pushChunks({ session, body, options: { ...options, signal }, read }, pushGuarded);
+      const pushGuarded: Push = (chunk) => rejectIfBlockingPool(api, push(chunk));
+      await pushStream(api, { session, body, options: { ...options, signal }, read }, pushGuarded);
     } catch (error) {
-      // A connector to another HTTP API cannot hold a cursor. Nothing was sent yet, so load the whole result instead.
+      // A connector to another HTTP API cannot hold a transaction. Nothing was sent yet, so load the whole result instead.
       if (!isNoSessionError(error)) throw error;
-      await pushWhole(api, await whole(), push);
+      await pushWhole(await whole(), push);
     }
   };
   const readable = await openBody({ write, errorChunk });
@@ -96,91 +105,80 @@ function rejectIfBlockingPool({ db }: HttpApi, sent: Promise<void>): Promise<voi
   });
 }
 
-async function pushWhole(
-  { limits }: HttpApi,
-  { rows, fields, servedBy }: Result<unknown>,
-  push: Push,
-): Promise<void> {
-  if (rows.length > limits.maxRows) throw tooLarge("rows");
-  await push(line({ fields }));
-  for (const row of rows) await push(`${rowText(row)}\n`);
-  await push(line({ done: true, rows: rows.length, servedBy }));
+async function pushWhole({ result, limit }: LimitedResult, push: Push): Promise<void> {
+  const { fields, rows, servedBy } = result;
+  const out = new JsonBuffer().write(line({ fields }));
+  for (const row of limit.rowsOf(result, 0, "yes")) out.append(row).write("\n");
+  await pushAll(out.write(line({ done: true, rows: rows.length, servedBy })), push);
 }
 
-interface CursorQuery {
+async function pushAll(out: JsonBuffer, push: Push): Promise<void> {
+  for (const chunk of out.flush().chunks.splice(0)) await push(chunk);
+}
+
+interface StreamedQuery {
   readonly session: Session;
   readonly body: QueryBody;
   readonly options: QueryOptions;
   readonly read: (tx: Transaction, work: () => Promise<void>) => Promise<void>;
 }
 
-/**
- * Buffered lines are sent as soon as they reach this many characters. This bounds the buffer when a fetch returns much
- * wider rows than expected.
- */
-const MAX_CHUNK = 1_000_000;
+/** One row of a stream may be this large even if `maxResultBytes` is less (our choice). */
+const MAX_LINE_BYTES = 33_554_432;
+/** The first row is sent at once, and later ones when they fill a chunk or are so many. */
+const MAX_UNSENT_ROWS = 1_000;
 
-/** The maximum number of attempts of a streamed read. The read is not retried once its first line has been sent. */
-const ATTEMPTS = 3;
-
-/** Thrown to roll back the transaction. It causes no retry, because the client retries only holdfast errors. */
-class RollbackStream extends Error {
-  /** The error that interrupted the stream, or `undefined` if the stream is complete. */
-  readonly reason: Error | undefined;
-  constructor(reason?: Error) {
-    super("Over");
-    this.reason = reason;
-  }
-}
-
-async function pushChunks(
-  { session, body, options, read }: CursorQuery,
+async function pushStream(
+  { limits: { maxResultBytes, maxStreamBytes = Infinity } }: HttpApi,
+  { session, body, options, read }: StreamedQuery,
   push: Push,
 ): Promise<void> {
-  let count = 0;
-  let hasBegun = false;
+  const limit = new ResponseLimit(
+    { maxRows: 1, maxResultBytes: Math.max(maxResultBytes, MAX_LINE_BYTES) },
+    { isStream: true, ifCancelled: () => "yes" },
+  );
+  // Cancels the statement, whose remaining rows would otherwise be read, and prevents a retry.
+  const stop = new AbortController();
+  const { signal } = stop;
+  const onStop = (reason: unknown): void => stop.abort(reason);
+  options.signal?.addEventListener("abort", () => stop.abort());
+  let out = new JsonBuffer();
+  let rows = 0;
   let servedBy = "";
-  const work = async (tx: Transaction): Promise<void> => {
-    try {
-      for await (
-        const { fields, rows, servedBy: endpoint } of readChunks(tx, body, body.raw === true)
-      ) {
-        const head = hasBegun ? "" : line({ fields });
-        hasBegun = true;
-        servedBy = endpoint;
-        count += rows.length;
-        let text = head;
-        for (const row of rows) {
-          text += `${rowText(row)}\n`;
-          if (text.length < MAX_CHUNK) continue;
-          await push(text);
-          text = "";
-        }
-        if (text !== "") await push(text);
-      }
-    } catch (error) {
-      throw hasBegun && error instanceof Error ? new RollbackStream(error) : error;
-    }
+  let failure: Error | undefined;
+  const onOpen = (first: Result): void => {
+    out = new JsonBuffer().write(line({ fields: first.fields }));
+    servedBy = first.servedBy;
   };
-  const { timeoutMs, signal, readPreference } = options;
+  const onRow = (row: JsonBuffer): Promise<void> | undefined => {
+    if (out.length + row.length > maxStreamBytes) {
+      const message = "The stream has more bytes than the limit allows: select less data";
+      throw new Refusal("TOO_LARGE", message, { executed: "yes" });
+    }
+    out.append(row).write("\n");
+    return rows++ % MAX_UNSENT_ROWS === 0 || out.chunks.length > 0 ? pushAll(out, push) : undefined;
+  };
+  const terms = { ...options, signal, limit, index: 0, onOpen, onStop };
   try {
-    await session.transaction(async (tx) => {
-      await read(tx, () => work(tx));
-      throw new RollbackStream();
-    }, {
-      ...(timeoutMs === undefined ? undefined : { timeoutMs }),
-      ...(signal === undefined ? undefined : { signal }),
-      ...(readPreference === undefined ? undefined : { readPreference }),
-      readOnly: true,
-      attempts: ATTEMPTS,
+    await rolledBack(session, terms, async (tx) => {
+      await read(tx, () => keepReadOnly(tx, body).then(() => streamRows(tx, body, terms, onRow)))
+        .catch((error: Error) => {
+          // Rows that were sent must not be repeated by a retry.
+          if (rows === 0) throw error;
+          failure = error;
+        });
+      return [];
     });
-  } catch (thrown) {
-    if (!(thrown instanceof RollbackStream)) throw thrown;
-    if (thrown.reason !== undefined) throw thrown.reason;
+  } catch (error) {
+    failure ??= error as Error;
   }
-  await push(line({ done: true, rows: count, servedBy }));
+  if (failure === undefined) {
+    return await pushAll(out.write(line({ done: true, rows, servedBy })), push);
+  }
+  if (rows > 0) await pushAll(out, push);
+  throw signal.aborted ? signal.reason : failure;
 }
 
 function line(value: object): string {
-  return `${rowText(value)}\n`;
+  return `${JSON.stringify(value)}\n`;
 }

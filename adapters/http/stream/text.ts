@@ -8,30 +8,25 @@
 import { BOOKMARK_HEADER } from "../../requests/bookmark-carrier.ts";
 import { safeJson } from "../access/headers.ts";
 import type { HttpApi } from "../http-api.ts";
+import type { JsonBuffer } from "../results/json-buffer.ts";
 import type { RouteRequest } from "../serve.ts";
-
-/**
- * The chunk size of a large response. A text of up to this many characters is sent whole, because it is expected to fit
- * in the socket's buffers even if the caller does not read.
- */
-const SLICE_BYTES = 65_536;
 
 /** Responds with JSON. A large response is aborted if the caller reads nothing for `timeoutMs`. */
 export function jsonResponse(
   { rateLimit, limits }: HttpApi,
   { c, slot: handlerSlot }: Pick<RouteRequest<unknown>, "c" | "slot">,
-  text: string,
+  json: JsonBuffer,
 ): Response {
   const type = { "Content-Type": "application/json" };
-  if (text.length <= SLICE_BYTES) {
+  const { text, chunks } = json;
+  if (chunks.length === 0) {
     const hasBookmark = c.req.header(BOOKMARK_HEADER) !== undefined;
     return hasBookmark ? c.body(text, 200, type) : safeJson(c, text);
   }
-  const bytes = new TextEncoder().encode(text);
+  const length = json.flush().chunks.reduce((sum, chunk) => sum + chunk.length, 0);
   // The handler's slot ends when the handler returns. Replace it with a slot that lasts until the body is read.
   handlerSlot?.release();
   const slot = rateLimit.acquireRequestSlot(Date.now());
-  let at = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const end = (): void => {
     clearTimeout(timer);
@@ -48,8 +43,9 @@ export function jsonResponse(
   const body = new ReadableStream<Uint8Array>({
     start: wait,
     pull(controller) {
-      if (at < bytes.length) {
-        controller.enqueue(bytes.subarray(at, at += SLICE_BYTES));
+      const chunk = chunks.shift();
+      if (chunk !== undefined) {
+        controller.enqueue(chunk);
         return wait(controller);
       }
       end();
@@ -57,5 +53,5 @@ export function jsonResponse(
     },
     cancel: end,
   }, { highWaterMark: 0 });
-  return c.body(body, 200, { ...type, "Content-Length": String(bytes.length) });
+  return c.body(body, 200, { ...type, "Content-Length": String(length) });
 }

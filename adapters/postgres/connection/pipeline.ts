@@ -47,11 +47,8 @@ import { closeGracefully, freeChunk, setReading } from "./socket.ts";
 import { INTERNAL_QUERY, type Step } from "./step.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
-/**
- * How many bytes are read and discarded after a result has exceeded its size limit. Beyond this the connection is
- * destroyed, because reconnecting is cheaper (our choice).
- */
-const MAX_DROPPED_BYTES = 4_194_304;
+/** Under a `ResultLimit`, a longer error or notice is truncated: either can quote a value of any size (our choice). */
+const MAX_REPORT_BYTES = 1_048_576;
 
 /**
  * The statements (steps) that are sent before one Sync, or one simple query: `steps[next .. end]`. The pipeline calls
@@ -140,6 +137,8 @@ export class Pipeline {
   /** Counts transactions: each request that is added outside a transaction begins a new one. */
   #transactions = 0;
   #isPaused = false;
+  /** Whether a statement of this transaction has a `ResultLimit`. Its triggers may run as late as the COMMIT. */
+  #isLimited = false;
   /** Whether the last response was an error and its ReadyForQuery. PGlite 0.4 then sends a second one, for the Sync. */
   #followsError = false;
   #error: ServerFields | Failure | undefined;
@@ -151,6 +150,11 @@ export class Pipeline {
     const { socket } = this.parts = parts;
     this.status = parts.status;
     this.writes = new WriteBuffer(socket);
+    this.#framer.truncates = (type, size) =>
+      this.state === "ended" ||
+      (type === MESSAGE.dataRow
+        ? size > (this.#step?.options.limit?.maxRowBytes ?? Infinity)
+        : this.#isLimited && size > MAX_REPORT_BYTES);
     const closed = (): void => this.end(connectionFailure("CONNECTION_CLOSED", this.#phase));
     socket.on("error", (error) => this.end(socketFailure(error, this.#phase)));
     socket.on("end", closed).on("close", closed);
@@ -196,11 +200,11 @@ export class Pipeline {
   }
 
   /** Ends the connection at once, and cancels the running statement. */
-  destroy(): void {
+  destroy(reason?: Failure): void {
     if (this.state === "ended") return;
     const { key } = this.status;
     const { socket: statementSocket, cancel } = this.parts;
-    const failure = connectionFailure("CONNECTION_DESTROYED", this.#phase);
+    const failure = reason ?? connectionFailure("CONNECTION_DESTROYED", this.#phase);
     const isRunning = this.#request !== undefined && this.state === "open" &&
       this.writes.size === 0;
     if (!isRunning || key === undefined) return this.end(failure);
@@ -367,10 +371,10 @@ export class Pipeline {
     } catch (error) {
       // If other callers' statements are queued, keep the connection and skip the rest of this result.
       const failure = unreadable(error, this.#request !== this.last ? "usable" : "broken");
+      if (failure.passOn !== undefined) return this.destroy(failure);
       if (failure.connection === "broken") return this.end(failure);
       this.#error = failure;
     }
-    if ((step.limit?.droppedBytes ?? 0) > MAX_DROPPED_BYTES) this.destroy();
   }
 
   #complete(step: Step, tag: string): void {
@@ -417,6 +421,7 @@ export class Pipeline {
     // An implicit commit follows the last CommandComplete, so its warning is not in the result yet.
     if (result !== undefined) result.warning ??= this.#warning;
     this.transactionState = state;
+    this.#isLimited &&= state !== "idle";
     this.#answerNext(request.follower);
     request.follower = undefined;
     request.ready(error);
@@ -435,6 +440,7 @@ export class Pipeline {
 
   #setStep(step: Step | undefined): void {
     this.#step = step;
+    this.#isLimited ||= step?.options.limit !== undefined;
     // The server reports a new DateStyle or TimeZone only at a Sync. Under a shared Sync an earlier request may have
     // changed them, so a reported ISO style is not trusted: a non-ISO date could only come from such a change.
     this.status.isOutputChanging = step?.outputChange === "style" ||

@@ -5,11 +5,11 @@
  */
 
 import { Buffer } from "node:buffer";
-import type { LimitedRead } from "../../../src/model/limited-read.ts";
+import { type RowFilter, TOO_MANY_BYTES, TOO_MANY_ROWS } from "../../../src/model/result-limit.ts";
 import type { Answer, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { answerOf, type Reply } from "../protocol/answer.ts";
-import { malformed } from "../protocol/backend.ts";
+import { int32At, malformed } from "../protocol/backend.ts";
 import type { BindValue } from "../protocol/frontend.ts";
 import type { ResultFormats, RowDecoder, RowSource } from "../types/row-decoder.ts";
 import { MIN_BINARY_FLOATS } from "../types/rows/float-digits.ts";
@@ -38,15 +38,6 @@ export const COMMAND: RunOptions = {
   safety: "read",
 };
 
-/** A result's size limits, and its size so far. */
-export interface ResultSizeLimit {
-  readonly read: LimitedRead;
-  size: number;
-  /** Which limit was exceeded, and how many bytes were discarded since. */
-  exceeded: "rows" | "bytes" | undefined;
-  droppedBytes: number;
-}
-
 /**
  * One statement and its response. This is a class for speed: if many objects from one object literal stay alive, V8
  * allocates later ones in the old generation (pretenuring), where collecting them costs more.
@@ -56,7 +47,8 @@ export class Step implements RowSource {
   params: readonly unknown[];
   readonly options: RunOptions;
   readonly rowMode: RowMode | undefined;
-  readonly limit: ResultSizeLimit | undefined;
+  /** See `LimitedRead`. */
+  readonly reset: string | undefined;
   /** Whether the step is sent as a Query message, which may hold several commands. */
   isSimple: boolean;
   /** How the step is sent (`plan`), and its encoded parameters (`values`), which are dropped once written. */
@@ -80,17 +72,19 @@ export class Step implements RowSource {
   earlier: CommandResult[] | undefined = undefined;
   /** Created with the first row: most results have one row, and a push onto an empty array reserves room for 17. */
   #rows: Row[] | undefined = undefined;
+  #previousRows: Row[] | undefined = undefined;
   #isDeferred = false;
+  #filter: RowFilter | undefined = undefined;
   /** The statement name and the result formats of the step's Bind. */
   #name = "";
   formats: ResultFormats | undefined = undefined;
 
-  constructor(text: string, params: readonly unknown[], options: RunOptions, read?: LimitedRead) {
+  constructor(text: string, params: readonly unknown[], options: RunOptions, reset?: string) {
     this.text = text;
     this.params = params;
     this.options = options;
     this.rowMode = options.rowMode;
-    this.limit = read && { read, size: 0, exceeded: undefined, droppedBytes: 0 };
+    this.reset = reset;
     this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
@@ -138,7 +132,6 @@ export class Step implements RowSource {
       this.#rows =
         undefined;
     this.isBound = this.#isDeferred = false;
-    if (this.limit) Object.assign(this.limit, { size: 0, exceeded: undefined, droppedBytes: 0 });
   }
 
   /**
@@ -151,7 +144,9 @@ export class Step implements RowSource {
     if (fixedFor !== name || !status.allowsBinary || this.outputChange !== undefined) {
       return undefined;
     }
-    const { raw, mayDecode, safety } = this.options;
+    const { raw, mayDecode, safety, limit } = this.options;
+    // An `UnreadValue` is in the text format.
+    if (limit !== undefined) return undefined;
     // Binary floats need `extra_float_digits`, which is queried before the statement and must not change during it.
     // Excluding writes also excludes user-defined functions on a primary, where calling one counts as a write.
     this.asksFloatDigits = hasManyFloats === true && raw !== true && status.extraFloatDigits > 0 &&
@@ -174,28 +169,57 @@ export class Step implements RowSource {
 
   /** Handles a DataRow. Throws if decoding fails. */
   addRow(bytes: Buffer, at: number, end: number): void {
-    const { limit, source: { decoder } } = this;
+    const { decoder } = this.source;
     if (decoder === undefined) throw malformed();
-    if (limit?.exceeded !== undefined) return void (limit.droppedBytes += end - at);
-    const { raw: isRaw, mayDecode } = this.options;
-    if (this.#rows === undefined) this.#isDeferred = !isRaw && decoder.unknownTypes.length > 0;
+    if (this.#rows === undefined) {
+      const { raw, limit } = this.options;
+      this.#isDeferred = !raw && decoder.unknownTypes.length > 0;
+      this.#filter = limit?.open(decoder.fields);
+      // The limit is for a script's last result, the only one that is returned.
+      if (limit && this.#previousRows) this.#previousRows.length = 0;
+    }
+    const isUnread = this.#isDeferred && this.#filter === undefined;
+    let row = isUnread ? undefined : this.#read(decoder, bytes, at, end);
+    // A refused result is not decoded again, where its first rows alone might pass.
+    if (row === TOO_MANY_ROWS || row === TOO_MANY_BYTES) this.#isDeferred = false;
+    if (this.#isDeferred && (isUnread || row !== undefined)) {
+      row = { message: Buffer.from(bytes.subarray(at, end)) };
+    }
+    if (row === undefined && this.#filter !== undefined) return;
+    if (this.#rows === undefined) this.#rows = [row as Row];
+    else this.#rows.push(row as Row);
+  }
+
+  #read(decoder: RowDecoder, bytes: Buffer, at: number, end: number): Row | undefined {
+    if (this.#filter !== undefined) return this.#readFiltered(decoder, bytes, at, end);
+    const { raw, mayDecode } = this.options;
+    if (!raw) return decoder.decode(bytes, at, end, this);
+    const formats = this.formats ?? (mayDecode && decoder.rawFormats(mayDecode));
     // The cast is safe: a caller that requests raw rows expects arrays.
-    const row = isRaw
-      ? decoder.texts(
-        bytes,
-        at,
-        end,
-        this.formats ?? (mayDecode && decoder.rawFormats(mayDecode)),
-      ) as unknown as Row
-      : this.#isDeferred
-      ? { message: Buffer.from(bytes.subarray(at, end)) }
-      : decoder.decode(bytes, at, end, this);
-    if (this.#rows === undefined) this.#rows = [row];
-    else this.#rows.push(row);
-    if (limit === undefined) return;
-    limit.size += limit.read.sizeOf(this.#isDeferred ? decoder.decode(bytes, at, end, {}) : row);
-    if (this.#rows.length > limit.read.maxRows) limit.exceeded = "rows";
-    else if (limit.size > limit.read.maxBytes) limit.exceeded = "bytes";
+    return decoder.texts(bytes, at, end, formats) as unknown as Row;
+  }
+
+  /** A method of its own, so that other rows do not pay for the closure. */
+  #readFiltered(decoder: RowDecoder, bytes: Buffer, at: number, end: number): Row | undefined {
+    const { raw = false, rowMode } = this.options;
+    return this.#filter?.(1 + int32At(bytes, at + 1), (isLazy) => {
+      const formats = isLazy ? decoder.lazyFormats(raw) : undefined;
+      return raw
+        ? decoder.texts(bytes, at, end, formats) as unknown as Row
+        : decoder.decode(bytes, at, end, { formats, rowMode });
+    });
+  }
+
+  /** Decodes deferred rows with the types that are now known. Throws if decoding fails. */
+  decodeDeferred(result: CommandResult): void {
+    const { deferred: decoder, rows } = result;
+    if (decoder === undefined) return;
+    decoder.resolveTypes();
+    this.#filter = this.options.limit?.open(decoder.fields);
+    const messages = rows.map(({ message }) => message as Buffer);
+    const read = messages.map((message) => this.#read(decoder, message, 0, message.length) as Row);
+    result.rows = this.#filter ? read.filter(Boolean) : read;
+    result.deferred = undefined;
   }
 
   /** A hook for steps that decode lazily. Called after the last row, before the date format can change. */
@@ -221,18 +245,9 @@ export class Step implements RowSource {
     if (decoder !== undefined && decoder.floats > 0 && this.source !== this) {
       this.source.hasManyFloats = decoder.floats * this.result.rows.length >= MIN_BINARY_FLOATS;
     }
+    this.#previousRows = this.#rows ?? this.#previousRows;
     this.#rows = undefined;
     this.#isDeferred = false;
     this.decoder = undefined;
   }
-}
-
-/** Decodes deferred rows with the types that are now known. Throws if decoding fails. */
-export function decodeDeferred(result: CommandResult, rowMode: RowMode | undefined): void {
-  const { deferred: decoder, rows } = result;
-  if (decoder === undefined) return;
-  decoder.resolveTypes();
-  const messages = rows.map(({ message }) => message as Buffer);
-  result.rows = messages.map((message) => decoder.decode(message, 0, message.length, { rowMode }));
-  result.deferred = undefined;
 }

@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import type { Backend } from "../../../src/model/backend.ts";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { LimitedAnswer, LimitedRead } from "../../../src/model/limited-read.ts";
+import type { LimitedRead } from "../../../src/model/result-limit.ts";
 import type { PositionCheck } from "../../../src/model/replication-position.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
@@ -209,8 +209,8 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   runScript(text: string, given: Partial<port.RunOptions> = {}): Promise<readonly Answer[]> {
-    const { raw = false, rowMode, settings } = given;
-    const options = { prepare: false, raw, rowMode, settings };
+    const { raw = false, rowMode, settings, limit } = given;
+    const options = { prepare: false, raw, rowMode, settings, limit };
     const check = this.#takeCheck();
     if (check !== undefined) {
       return this.runChecked(check, {
@@ -279,10 +279,15 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     this.#pipeline.writes.flush();
   }
 
-  runReadOnly({ text, params }: BoundText, read: LimitedRead): Promise<LimitedAnswer> {
+  runReadOnly({ text, params }: BoundText, read: LimitedRead): Promise<Answer> {
     const check = this.#takeCheck();
     return new Promise((resolve, reject) => {
-      const step = new Step(text, params, { prepare: true, raw: read.raw }, read);
+      const step = new Step(
+        text,
+        params,
+        { prepare: true, raw: read.raw, limit: read.limit },
+        read.reset,
+      );
       // Never run inside a transaction that was left open, because that transaction may allow writes.
       if (this.inTransaction) this.destroy();
       const problem = this.#refusal(step);
@@ -294,13 +299,20 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   runReadOnlyPipelined(
     { text, params }: BoundText,
     read: LimitedRead,
-    { resolve, reject, expectsMore }: port.PipelineReceiver<LimitedAnswer>,
+    { resolve, reject, expectsMore }: port.PipelineReceiver,
   ): boolean {
-    const step = new Step(text, params, { prepare: true, raw: read.raw }, read);
+    const step = new Step(
+      text,
+      params,
+      { prepare: true, raw: read.raw, limit: read.limit },
+      read.reset,
+    );
     if (this.isPooled || this.#planAmongOthers(step)?.mode !== "prepared") return false;
-    // The driver closed the connection to stop an oversized result, which is not a failure of the endpoint.
+    // The driver closed the connection to stop another oversized result, which is not a failure of the endpoint.
     const failed = (failure: Failure): void =>
-      reject(failure.code === "CONNECTION_DESTROYED" ? notRun("broken") : failure);
+      reject(
+        failure.code === "CONNECTION_DESTROYED" && !failure.passOn ? notRun("broken") : failure,
+      );
     this.#limitedRun(step, { resolve, reject: failed }).send(expectsMore);
     return true;
   }
@@ -336,12 +348,12 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
 
   #limitedRun(
     step: Step,
-    { resolve, reject }: Receiver<LimitedAnswer>,
+    { resolve, reject }: Receiver,
     check?: PositionCheck,
   ): Run {
     return readOnlyRun(this.#sender, step, (failure) => {
       const { rows = [], fields = [] } = step.result ?? {};
-      if (failure === undefined) resolve(step.limit?.exceeded ?? { rows, fields, rowsAffected: 0 });
+      if (failure === undefined) resolve({ rows, fields, rowsAffected: 0 });
       else reject(failure);
     }, check);
   }

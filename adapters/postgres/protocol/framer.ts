@@ -27,6 +27,9 @@ export type MessageHandler = (bytes: Buffer, at: number, end: number) => void;
 /** Parses messages in place. Only a message that spans chunks is copied. */
 export class Framer {
   maxBytes: number = MAX_STARTUP_MESSAGE_BYTES;
+  /** Whether only the beginning of a long message is needed. The handler then gets that, and the rest is discarded. */
+  truncates: ((type: number, size: number) => boolean) | undefined;
+  #toDiscard = 0;
   readonly #handle: MessageHandler;
   /** Holds the bytes of an incomplete message received so far. */
   #partial: Buffer = EMPTY;
@@ -41,7 +44,9 @@ export class Framer {
 
   /** Processes `chunk[0 .. size]`. Throws a `Failure` for an invalid length, and passes on the handler's errors. */
   push(chunk: Buffer, size: number = chunk.length): void {
-    let at = this.#have > 0 ? this.#continue(chunk, size) : 0;
+    let at = Math.min(size, this.#toDiscard);
+    this.#toDiscard -= at;
+    if (this.#have > 0) at = this.#continue(chunk, size);
     this.#size = size;
     while (at + HEADER_BYTES <= size) {
       const end = at + this.#sizeAt(chunk, at);
@@ -73,9 +78,15 @@ export class Framer {
     const whole = this.#sizeAt(this.#partial, 0);
     const to = Math.min(size, at + whole - this.#have);
     this.#append(chunk, at, to, whole);
-    if (this.#have < whole) return size;
+    const have = this.#have;
+    if (
+      have < whole && (have < MAX_KEPT_BYTES || !this.truncates?.(this.#partial[0] ?? 0, whole))
+    ) {
+      return size;
+    }
+    this.#toDiscard = whole - have;
     this.#have = 0;
-    this.#handle(this.#partial, 0, this.#size = whole);
+    this.#handle(this.#partial, 0, this.#size = have);
     this.#retained = undefined;
     return to;
   }

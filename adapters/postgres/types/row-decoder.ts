@@ -24,6 +24,7 @@ import {
   type RowBuilder,
   type RowReader,
 } from "./rows/compile.ts";
+import { lazyReader } from "./rows/lazy-values.ts";
 import { rawValueReader } from "./rows/raw-values.ts";
 import { FLOATS_PER_ARRAY } from "./rows/float-digits.ts";
 import { beginRow, latin1, readAscii, readString } from "./rows/strings.ts";
@@ -232,6 +233,16 @@ export class RowDecoder {
       codes.map((code, i) => kept[i] === undefined ? 0 : code),
       kept.map((read) => read ?? readString),
     );
+  }
+
+  /** Formats that leave large values unread (`UnreadValue`), unless a transform has to see them. */
+  lazyFormats(isRaw: boolean): ResultFormats | undefined {
+    const { types, transform } = this.#decoding;
+    if (!isRaw && (transform?.value ?? transform?.row) !== undefined) return undefined;
+    const readers = this.#columns.map(({ type }, i) =>
+      lazyReader(type, types, isRaw ? readString : this.#allText.readers[i] as ValueReader)
+    );
+    return Object.assign(new ResultFormats(NONE, readers), { valuesLeft: 0 });
   }
 
   /** Reads a raw row: the server's strings, except for the columns that `rawFormats` decodes. */

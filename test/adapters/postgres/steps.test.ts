@@ -83,12 +83,7 @@ describe.skipIf(missing).each(["directly", "through PgBouncer"])(
       await connection.run("set datestyle = 'German'", [], { prepare: false });
       trips.count = 0;
       const query = { text: "select date '2026-03-04' as v", params: [] };
-      const answer = await connection.runReadOnly?.(query, {
-        maxRows: 1,
-        maxBytes: 1_000,
-        sizeOf: () => 1,
-        raw: false,
-      });
+      const answer = await connection.runReadOnly?.(query, { raw: false });
       expect([answer, trips.count]).toMatchObject([{ rows: [{ v: new Date("2026-03-04") }] }, 1]);
     });
 

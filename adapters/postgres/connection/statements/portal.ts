@@ -65,7 +65,8 @@ class FetchStep extends Step {
     try {
       for (let run = this.#backlog[0]; run !== undefined; run = this.#backlog[0]) {
         const size = 1 + int32At(run.bytes, run.at + 1);
-        super.addRow(run.bytes, run.at, run.at += size);
+        // Of a row above the limit, only the beginning is there.
+        super.addRow(run.bytes, run.at, run.at = Math.min(run.end, run.at + size));
         if (run.at === run.end) this.#backlog.shift();
         if (!this.#sink.push(this.takeRow(), size)) return;
       }

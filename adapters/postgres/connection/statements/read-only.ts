@@ -38,7 +38,7 @@ export function readOnlyRun(
 ): Run {
   const { pipeline } = sender;
   const command = (text: string): Step => new Step(text, [], COMMAND);
-  const reset = step.limit?.read.reset ?? UNLOCK;
+  const reset = step.reset ?? UNLOCK;
   const steps = [
     command("begin read only"),
     ...stepsFor(sender, step),
@@ -47,9 +47,7 @@ export function readOnlyRun(
   ];
   return checkedRun(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;
-    // A connection that was closed because of an oversized result is not reported as a failure.
-    const isTooLarge = step.limit?.exceeded !== undefined && (check === undefined || completed > 0);
-    const outcome = hasNotRun ? notRun("usable") : isTooLarge ? undefined : failure;
+    const outcome = hasNotRun ? notRun("usable") : failure;
     const isLeftOpen = pipeline.inTransaction && pipeline.last === undefined;
     if (!isLeftOpen || pipeline.state === "ended") return settle(outcome);
     runInternalQuery(sender, cleanUp(reset), (refusal) => {

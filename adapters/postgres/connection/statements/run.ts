@@ -24,7 +24,7 @@ import {
 import { typesToLookUp } from "../../types/domains.ts";
 import { typeQuery } from "../../types/user-defined-types.ts";
 import type { Request } from "../pipeline.ts";
-import { COMMAND, decodeDeferred, INTERNAL_QUERY, Step } from "../step.ts";
+import { COMMAND, INTERNAL_QUERY, Step } from "../step.ts";
 import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
 import { COMMITS, stepBefore } from "./sequential.ts";
@@ -275,7 +275,7 @@ export class Run implements Request {
   #decode(failure: Failure | undefined): void {
     for (const [at, step] of this.steps.slice(0, this.next).entries()) {
       try {
-        for (const result of step.results) decodeDeferred(result, step.options.rowMode);
+        for (const result of step.results) step.decodeDeferred(result);
       } catch (error) {
         const reason = unreadable(error, "broken");
         this.#sender.pipeline.end(reason);

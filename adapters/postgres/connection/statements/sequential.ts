@@ -36,8 +36,9 @@ export function stepBefore(sender: StatementSender, step: Step): Step | undefine
 }
 
 /** Whether a Query message, as `pg` sends it, can replace the step's messages: it is one statement without parameters. */
-function fitsOneMessage({ text, params, limit, options }: Step): boolean {
-  return params.length === 0 && !limit && !options.transfer && !/;\s*\S|\$\d/.test(text);
+function fitsOneMessage({ text, params, options }: Step): boolean {
+  return params.length === 0 && !options.limit?.maxFetchRows && !options.transfer &&
+    !/;\s*\S|\$\d/.test(text);
 }
 
 /**

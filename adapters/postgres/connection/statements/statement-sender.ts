@@ -197,7 +197,7 @@ export class StatementSender implements PlanningContext {
   /** Writes Bind and Execute. */
   #writeBind(step: Step, { mode, statement, check }: Plan, values: readonly BindValue[]): void {
     const { writes } = this.pipeline;
-    const { limit, options: { transfer } } = step;
+    const { limit, transfer } = step.options;
     const name = check?.name ?? statement?.name ?? "";
     if (transfer?.kind === "open") {
       const portal = transfer.portal.name = this.cache.newName();
@@ -216,8 +216,7 @@ export class StatementSender implements PlanningContext {
     });
     // Describe the columns again: a pooler may have re-prepared the statement, after a schema change.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");
-    // Fetch one extra row, to detect that the limit is exceeded.
-    writes.execute(limit === undefined ? 0 : Math.min(limit.read.maxRows + 1, MAX_ROW_LIMIT));
+    writes.execute(Math.min(limit?.maxFetchRows ?? 0, MAX_ROW_LIMIT));
     if (check !== undefined) writes.close(name);
   }
 

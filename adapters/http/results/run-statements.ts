@@ -1,0 +1,90 @@
+/**
+ * Runs the statements of a request with the caller's rights, within the limits of a response.
+ *
+ * @module
+ */
+
+import {
+  type BatchOptions,
+  classify,
+  type QueryOptions,
+  type Result,
+  type Session,
+} from "../../../mod.ts";
+import type { StatementBody } from "../../wire/statement.ts";
+import { type Caller, hasScope } from "../access/scope.ts";
+import type { HttpApi } from "../http-api.ts";
+import { readOnly, readOnlyForWriter, textsOf } from "../read-only/run.ts";
+import type { JsonBuffer } from "./json-buffer.ts";
+import { ResponseLimit, type ResultFormat } from "./response-limit.ts";
+
+/** Who runs the statements, where, and for which route. */
+export interface StatementRun {
+  readonly api: HttpApi;
+  readonly caller: Caller;
+  readonly session: Session;
+  readonly format?: ResultFormat;
+}
+
+/** A result that only its limit can read. */
+export interface LimitedResult {
+  readonly result: Result<unknown>;
+  readonly limit: ResponseLimit;
+}
+
+/** Runs a statement or a script. One that may write runs to its end even if its result is refused, so its outcome is known. */
+export async function runOne(
+  run: StatementRun,
+  body: StatementBody,
+  options: QueryOptions,
+  method: "query" | "execute" = "query",
+): Promise<LimitedResult> {
+  const { api, caller, session, format } = run;
+  if (!hasScope(caller, "write")) {
+    const limit = readLimit(run);
+    const [result] = await readOnly(api, session, [body], { ...options, limit });
+    return { result: result as Result<unknown>, limit }; // one result per statement
+  }
+  // Even a plain read may write through a view.
+  const ifCancelled = () => isPlainQuery(api, body.statement) ? "unknown" as const : undefined;
+  const limit = new ResponseLimit(api.limits, { format, ifCancelled });
+  return {
+    result: await session[method](body.statement, body.params ?? [], limit.on(options)),
+    limit,
+  };
+}
+
+/** Runs statements in one transaction, which results above the limits roll back. Returns the response. */
+export async function runAll(
+  run: StatementRun,
+  statements: readonly StatementBody[],
+  options: BatchOptions,
+  rollsBack = false,
+): Promise<JsonBuffer> {
+  const { api, caller, session, format } = run;
+  if (!hasScope(caller, "write")) {
+    const limit = readLimit(run);
+    return limit.body(await readOnly(api, session, statements, { ...options, limit }));
+  }
+  // On MySQL, statements such as DDL commit implicitly.
+  const ifCancelled = () => api.db.dialect === "postgres" || rollsBack ? "no" : "unknown";
+  const limit = new ResponseLimit(api.limits, { format, ifCancelled });
+  return limit.body(
+    rollsBack
+      ? await readOnlyForWriter(api, session, statements, { ...options, limit })
+      : await session.batch(
+        textsOf(statements),
+        limit.on({ ...options, onResult: limit.onResult }),
+      ),
+  );
+}
+
+function readLimit({ api, format }: StatementRun): ResponseLimit {
+  return new ResponseLimit(api.limits, { format, isReadOnly: true, ifCancelled: () => "yes" });
+}
+
+/** Whether the text is one SELECT in which nothing may write. */
+export function isPlainQuery({ db: { dialect } }: HttpApi, text: string): boolean {
+  const { intent, queryType, statements, callsUnknown } = classify(text, { dialect });
+  return intent === "read" && statements === 1 && !callsUnknown && queryType === "select";
+}
