@@ -5,6 +5,7 @@
 
 import type { FieldPacket, ResultSetHeader } from "mysql2";
 import { type Connection, createConnection } from "mysql2/promise";
+import { IS_MYSQL } from "./mariadb.ts";
 import { vitessType } from "./vitess-types.ts";
 
 /** What the API gives for a statement, without the session. */
@@ -39,7 +40,7 @@ export async function openLine(backend: Backend): Promise<Line> {
     user,
     password,
     database: "app",
-    charset: "utf8mb4_general_ci",
+    charset: IS_MYSQL ? "utf8mb4_0900_ai_ci" : "utf8mb4_general_ci",
     // As vtgate does (`clientFoundRows` in its sessions): an update that changes nothing has found its row.
     flags: ["FOUND_ROWS"],
   });
@@ -107,6 +108,7 @@ export async function kill(line: Line): Promise<void> {
 
 /** Whether the connection has a transaction open, by the server's own word. */
 export async function isInTransaction(line: Line): Promise<boolean> {
-  const [rows] = await line.connection.query("select @@in_transaction as open");
-  return (rows as { readonly open: number }[])[0]?.open === 1;
+  const [{ serverStatus }] = await line.connection.query<ResultSetHeader>("do 0");
+  // SERVER_STATUS_IN_TRANS
+  return (serverStatus & 1) !== 0;
 }

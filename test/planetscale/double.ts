@@ -1,10 +1,9 @@
 /**
- * PlanetScale's HTTP API over real MariaDB servers.
+ * PlanetScale's HTTP API over real MySQL servers. No Vitess runs here.
  *
- * Written after what `@planetscale/database` 1.20.2 sends and reads (dist/index.js), what was captured of it
- *  and the simulator of a PlanetScale engineer
- * (github.com/mattrobenolt/ps-http-sim: sessions, "already in use", Connect's error shape); error texts as
- * vttablet and vtgate word them (planetscale/database-js#103, vitess.io: go/mysql/sqlerror/sql_error.go).
+ * Requests and results follow `@planetscale/database` 1.20.2 (dist/index.js) and the responses in its tests. "Session
+ * already in use" and the shape of a refused login follow github.com/mattrobenolt/ps-http-sim. `vttablet.ts` has the
+ * errors and their sources.
  * `test/planetscale/driver.test.ts` shows that the real client works against it.
  */
 
@@ -22,17 +21,25 @@ import {
 } from "./backend.ts";
 import { cut, type Fault } from "./faults.ts";
 import { APP, type MariadbServer } from "./mariadb.ts";
-import { CANCELLED, GONE, vttablet } from "./vttablet.ts";
+import { errorOf, INTERRUPTED, MAX_ROWS, rollsBack, STATEMENT_ERRORS, TRANSACTION_KILLED } from "./vttablet.ts";
 
-/** A session as it travels; opaque to a client. */
+/** `Session` of Vitess's proto/vtgate.proto. Proto3's JSON omits a field that is false or empty. */
 interface Session {
   readonly signature: string;
   readonly vitessSession: {
     readonly SessionUUID: string;
     readonly autocommit: true;
     readonly inTransaction?: true;
+    readonly shardSessions?: readonly { readonly transactionId: string }[];
     readonly targetString?: string;
   };
+}
+
+interface Reply {
+  readonly session: Session;
+  readonly result?: WireResult;
+  readonly error?: { readonly code: string; readonly message: string };
+  readonly timing?: number;
 }
 
 /** Passwords and whom they lead to. PlanetScale makes them for a branch, or for its replicas. */
@@ -143,7 +150,7 @@ export class Double implements AsyncDisposable {
     }
     const answer = request.url?.endsWith("/CreateSession") === true
       ? { branch: "main", user: { username: APP.user }, session: this.#newSession() }
-      : await this.#execute(query, session ?? this.#newSession(), { isReader, response });
+      : await this.#execute(query, session ?? this.#newSession(), { isReader, response, fault });
     if (fault?.kind === "black hole") return;
     const text = JSON.stringify(answer);
     response.writeHead(200, {
@@ -182,8 +189,8 @@ export class Double implements AsyncDisposable {
   async #execute(
     query: string,
     session: Session,
-    { isReader, response }: { readonly isReader: boolean; readonly response: ServerResponse },
-  ): Promise<{ session: Session; result?: WireResult; error?: unknown; timing?: number }> {
+    { isReader, response, fault }: { readonly isReader: boolean; readonly response: ServerResponse; readonly fault: Fault | undefined },
+  ): Promise<Reply> {
     const { SessionUUID: id, inTransaction, targetString } = session.vitessSession;
     if (this.#busy.has(id)) {
       return {
@@ -192,7 +199,7 @@ export class Double implements AsyncDisposable {
       };
     }
     const used = /^use (@\w+)$/.exec(query)?.[1];
-    if (used !== undefined) {
+    if (used !== undefined && fault?.kind !== "error") {
       return {
         session: { ...session, vitessSession: { ...session.vitessSession, targetString: used } },
         result: {},
@@ -202,13 +209,13 @@ export class Double implements AsyncDisposable {
     this.#busy.add(id);
     try {
       const line = await this.#lineOf(id, inTransaction === true, toReplica);
-      if (line === undefined) return { session: without(session), error: GONE };
+      if (line === undefined) return failed(without(session), TRANSACTION_KILLED);
       const end = (): void => {
         if (!response.writableEnded) void kill(line);
       };
       response.once("close", end);
-      if (response.destroyed) return { session, error: CANCELLED };
-      return await this.#run(query, session, line).finally(() => response.off("close", end));
+      if (response.destroyed) return failed(session, INTERRUPTED.cancelled);
+      return await this.#run(query, session, line, fault).finally(() => response.off("close", end));
     } finally {
       this.#busy.delete(id);
     }
@@ -230,16 +237,22 @@ export class Double implements AsyncDisposable {
     query: string,
     session: Session,
     line: Line,
-  ): Promise<{ session: Session; result?: WireResult; error?: unknown; timing?: number }> {
+    fault: Fault | undefined,
+  ): Promise<Reply> {
     const { SessionUUID: id } = session.vitessSession;
     // Vitess reserves a connection for a session's settings, temporary tables and advisory locks.
     line.isSet ||= /^\s*(?:set|use|create temporary)\b|\bget_lock\(/i.test(query);
-    let result: WireResult | undefined;
-    let failed: unknown;
+    const injected = fault?.kind === "error" ? fault : undefined;
+    let result: WireResult = {};
+    let message = injected?.message;
     try {
-      result = await execute(line, query);
+      if (injected === undefined || injected.works === true) result = await execute(line, query);
+      if ((result.rows?.length ?? 0) > MAX_ROWS) message = STATEMENT_ERRORS.rowsRead;
     } catch (error) {
-      failed = error;
+      message = errorOf(error, query);
+    }
+    if (message !== undefined && rollsBack(message, query)) {
+      await execute(line, "rollback").catch(() => line.isOpen = false);
     }
     const isOpen = line.isOpen && await isInTransaction(line).catch(() => {
       // Killed while it was asked: no event of its own tells that, and nobody may be given it.
@@ -251,18 +264,23 @@ export class Double implements AsyncDisposable {
       this.#lines.delete(id);
       if (line.isOpen) this.#free.push(line);
     }
-    const { inTransaction: _, ...rest } = session.vitessSession;
-    const next: Session = {
-      signature: session.signature,
-      vitessSession: isOpen ? { ...rest, inTransaction: true } : rest,
-    };
-    if (result !== undefined) return { session: next, result, timing: 0.001 };
-    return { session: next, error: { code: "UNKNOWN", message: vttablet(failed, query) } };
+    const idle = without(session);
+    // A shard joins the transaction with its first statement (go/vt/vtgate/scatter_conn.go).
+    const shards = session.vitessSession.inTransaction && { shardSessions: [{ transactionId: id }] };
+    const next: Session = isOpen
+      ? { ...idle, vitessSession: { ...idle.vitessSession, inTransaction: true, ...shards } }
+      : idle;
+    return message === undefined ? { session: next, result, timing: 0.001 } : failed(next, message, injected?.code);
   }
 }
 
+/** The code is UNKNOWN even for a duplicate key (planetscale/database-js#103, #185). */
+function failed(session: Session, message: string, code = "UNKNOWN"): Reply {
+  return { session, error: { code, message } };
+}
+
 function without(session: Session): Session {
-  const { inTransaction: _, ...vitessSession } = session.vitessSession;
+  const { inTransaction: _, shardSessions: __, ...vitessSession } = session.vitessSession;
   return { ...session, vitessSession };
 }
 

@@ -15,6 +15,8 @@ export type Fault =
       readonly body: string;
       readonly headers?: Record<string, string>;
     }
+    /** An error of Vitess, with the session as Vitess leaves it. With `works` the statement has run. */
+    | { readonly kind: "error"; readonly message: string; readonly code?: string; readonly works?: boolean }
     /** The work is done, the answer is cut off after so many bytes (0: nothing but the end of the line). */
     | { readonly kind: "drop"; readonly afterBytes: number }
     /** The line ends before the work. */
@@ -36,17 +38,17 @@ export function cloudflarePage(status: number): Fault {
   };
 }
 
-/** The database's own error in an answer with status 200, or with another one. */
-export function apiError(code: string, message: string, status = 200): Fault {
-  return {
-    kind: "answer",
-    status,
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({
-      session: { signature: "x", vitessSession: {} },
-      error: { code, message },
-    }),
-  };
+/** An error with an explicit code, which ps-http-sim sends. Captured responses have none: see `vitessError`. */
+export function apiError(code: string, message: string): Fault {
+  return { kind: "error", code, message };
+}
+
+/**
+ * A message of `vttablet.ts`, by default for every statement that needs a tablet. vtgate answers BEGIN and USE itself,
+ * and a ROLLBACK always ends the session's transaction (go/vt/vtgate/tx_conn.go, engine/update_target.go).
+ */
+export function vitessError(message: string, on: RegExp = /^(?!begin|start transaction|set transaction|rollback$|use )/i): Fault {
+  return { kind: "error", message, on };
 }
 
 /** Cuts the line. */

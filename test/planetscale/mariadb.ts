@@ -1,10 +1,10 @@
 /**
- * Real MariaDB servers for a test file: a primary and, replicating from it, a replica that is `read_only`; on
- * free ports, in a folder of their own, gone with the process.
+ * Real MySQL servers for a test file: a primary and a `read_only` replica, on free ports and in a folder of their
+ * own. They end with the process. Where MySQL is not installed, MariaDB takes its place.
  */
 
 import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import process from "node:process";
@@ -16,6 +16,27 @@ import { until } from "../cluster/wait.ts";
 export const APP = { user: "app", password: "s3cret" } as const;
 const ROOT = { user: "root", password: "" } as const;
 
+/** `.ci/run` installs it: `micromamba create -y -p ./.tmp/mysql -c conda-forge mysql-server=8.4.2`. */
+const MYSQL = join(import.meta.dirname, "../../.tmp/mysql");
+const MYSQLD = join(MYSQL, "bin/mysqld");
+
+/** Whether the servers are MySQL, as at PlanetScale, and not MariaDB. */
+export const IS_MYSQL: boolean = existsSync(MYSQLD);
+
+/** Small files and no fsync keep the start cheap. MySQL ignores `--user` unless root starts it. */
+const MYSQL_OPTIONS = [
+  "--user=root",
+  "--innodb-redo-log-capacity=8M",
+  "--innodb-log-buffer-size=4M",
+  "--innodb-doublewrite=off",
+  "--innodb-flush-method=nosync",
+  "--innodb-use-native-aio=off",
+  "--innodb-log-writer-threads=off",
+  "--performance-schema=off",
+  "--sync-binlog=0",
+  "--loose-mysqlx=off",
+];
+
 const PROGRAMS = ["mariadbd", "mariadb-install-db"] as const;
 
 function find(program: string): string | undefined {
@@ -25,12 +46,12 @@ function find(program: string): string | undefined {
     .find((file) => existsSync(file));
 }
 
-/** Why no MariaDB can be started on this machine, or `undefined` when one can. For skipped tests. */
+/** Why neither MySQL nor MariaDB can be started on this machine, or `undefined` when one can. For skipped tests. */
 export function whyNoMariadb(): string | undefined {
   const missing = PROGRAMS.filter((program) => find(program) === undefined);
-  return missing.length === 0
+  return IS_MYSQL || missing.length === 0
     ? undefined
-    : `NO MARIADB HERE: ${missing.join(", ")} missing (apt-get install mariadb-server)`;
+    : `NO MYSQL OR MARIADB HERE: ${missing.join(", ")} missing (apt-get install mariadb-server)`;
 }
 
 /** One running server. */
@@ -50,9 +71,9 @@ export interface MariadbPair {
   readonly stop: () => Promise<void>;
 }
 
-/** It refuses to run as root; the package brings a user for it. */
+/** MariaDB refuses to run as root; the package brings a user for it. */
 function asUser(command: readonly string[]): readonly string[] {
-  if (process.getuid?.() !== 0) return command;
+  if (IS_MYSQL || process.getuid?.() !== 0) return command;
   return ["setpriv", "--reuid=mysql", "--regid=mysql", "--init-groups", ...command];
 }
 
@@ -72,8 +93,9 @@ async function startServer(
 ): Promise<MariadbServer> {
   const port = await freePort();
   const command = asUser([
-    find("mariadbd") ?? "mariadbd",
+    IS_MYSQL ? MYSQLD : find("mariadbd") ?? "mariadbd",
     "--no-defaults",
+    ...(IS_MYSQL ? [...MYSQL_OPTIONS, "--gtid-mode=on", "--enforce-gtid-consistency", "--collation-server=utf8mb4_0900_ai_ci", "--log-bin-trust-function-creators"] : []),
     `--datadir=${folder}`,
     // A server that starts clears its folder of temporary tables, whosever they are.
     `--tmpdir=${folder}-tmp`,
@@ -102,9 +124,9 @@ async function startServer(
     if (child.exitCode === null) await ended;
   };
   await until(async () => {
-    root = await createConnection({ host: "127.0.0.1", port, ...ROOT }).catch(() => undefined);
+    root = await createConnection({ socketPath: `${folder}/s.sock`, ...ROOT }).catch(() => undefined);
     return root !== undefined;
-  }, { what: `mariadbd on port ${port}`, timeoutMs: 60_000, detail: () => said.slice(-2_000) })
+  }, { what: `the server on port ${port}`, timeoutMs: 60_000, detail: () => said.slice(-2_000) })
     .catch(async (error: unknown) => {
       await stop();
       throw error;
@@ -119,37 +141,80 @@ async function startServer(
   };
 }
 
+function run(command: readonly string[]): void {
+  const [program = "", ...rest] = asUser(command);
+  const { status, stderr } = spawnSync(program, rest, { encoding: "utf8" });
+  if (status !== 0) throw new Error(`${program}: ${stderr}`);
+}
+
+/** An initialized data directory to copy. MySQL takes seconds to make one, so its own is kept for later runs. */
+function emptyData(folder: string): string {
+  if (!IS_MYSQL) {
+    const data = join(folder, "empty");
+    makeFolder(data);
+    run([
+      find("mariadb-install-db") ?? "",
+      "--no-defaults",
+      `--datadir=${data}`,
+      `--tmpdir=${folder}`,
+      "--auth-root-authentication-method=normal",
+      "--skip-test-db",
+    ]);
+    return data;
+  }
+  const kept = join(MYSQL, "empty");
+  if (existsSync(kept)) return kept;
+  const data = mkdtempSync(`${kept}-`);
+  run([MYSQLD, "--no-defaults", "--initialize-insecure", `--datadir=${data}`, ...MYSQL_OPTIONS]);
+  // It holds the server's UUID, which a replica must not share with its primary.
+  rmSync(join(data, "auto.cnf"));
+  try {
+    renameSync(data, kept);
+  } catch {
+    // Another test file has made one in the meantime.
+    rmSync(data, { recursive: true });
+  }
+  return kept;
+}
+
+/** The statements of replication, which differ between the two. */
+const REPLICATION = IS_MYSQL
+  ? {
+    follow: "change replication source to source_host='127.0.0.1', source_user='copier', " +
+      "source_password='copier', source_auto_position=1, get_source_public_key=1, source_port=",
+    position: "@@gtid_executed",
+    wait: "wait_for_executed_gtid_set",
+  }
+  : {
+    follow: "change master to master_host='127.0.0.1', master_user='copier', " +
+      "master_password='copier', master_use_gtid=slave_pos, master_port=",
+    position: "@@gtid_current_pos",
+    wait: "master_gtid_wait",
+  };
+
 /** Starts both. */
 export async function startMariadb(): Promise<MariadbPair> {
-  const folder = mkdtempSync(join(tmpdir(), "holdfast-mariadb-"));
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-mysql-"));
   chmodSync(folder, 0o777);
-  const [a, b] = [join(folder, "a"), join(folder, "b")];
-  for (const path of [a, `${a}-tmp`, `${b}-tmp`]) makeFolder(path);
-  const [program = "", ...settings] = asUser([
-    find("mariadb-install-db") ?? "",
-    "--no-defaults",
-    `--datadir=${a}`,
-    `--tmpdir=${a}-tmp`,
-    "--auth-root-authentication-method=normal",
-    "--skip-test-db",
-  ]);
-  const installed = spawnSync(program, settings, { encoding: "utf8" });
-  if (installed.status !== 0) throw new Error(`mariadb-install-db: ${installed.stderr}`);
-  // Copied as who owns it: the server's user.
-  const [copy = "", ...copying] = asUser(["cp", "-a", a, b]);
-  if (spawnSync(copy, copying).status !== 0) cpSync(a, b, { recursive: true });
-  const primary = await startServer(a, 1, []);
-  const replica = await startServer(b, 2, ["--read-only=1"]).catch(async (error: unknown) => {
-    await primary.stop();
-    throw error;
-  });
+  const empty = emptyData(folder);
+  const start = (id: number, more: readonly string[]): Promise<MariadbServer> => {
+    const data = join(folder, String(id));
+    makeFolder(`${data}-tmp`);
+    run(["cp", "-a", empty, data]);
+    return startServer(data, id, more);
+  };
+  const starting = [start(1, []), start(2, ["--read-only=1"])] as const;
   const stop = async (): Promise<void> => {
-    await Promise.all([primary.stop(), replica.stop()]);
+    await Promise.allSettled(starting.map(async (server) => (await server).stop()));
     rmSync(folder, { recursive: true, force: true });
   };
+  const [primary, replica] = await Promise.all(starting).catch(async (error: unknown) => {
+    await stop();
+    throw error;
+  });
   const waitCaughtUp = async (): Promise<void> => {
-    const [row] = await primary.query("select @@gtid_current_pos as at");
-    await replica.query(`select master_gtid_wait('${String(row?.["at"])}', 30)`);
+    const [row] = await primary.query(`select ${REPLICATION.position} as at`);
+    await replica.query(`select ${REPLICATION.wait}('${String(row?.["at"])}', 30)`);
   };
   try {
     for (
@@ -161,11 +226,8 @@ export async function startMariadb(): Promise<MariadbPair> {
         "grant replication slave on *.* to 'copier'@'%'",
       ]
     ) await primary.query(text);
-    await replica.query(
-      `change master to master_host='127.0.0.1', master_port=${primary.port}, master_user='copier',
-        master_password='copier', master_use_gtid=slave_pos`,
-    );
-    await replica.query("start slave");
+    await replica.query(`${REPLICATION.follow}${primary.port}`);
+    await replica.query("start replica");
     await waitCaughtUp();
   } catch (error) {
     await stop();

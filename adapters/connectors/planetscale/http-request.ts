@@ -66,7 +66,8 @@ export class HttpRequest {
       this.#phase = "answering";
       text = await response.text();
       if (!response.ok) {
-        throw statusFailure(response.status, text, response.headers.get("retry-after"));
+        // The `fetch` of a `@planetscale/database` client need not return headers.
+        throw statusFailure(response.status, text, response.headers?.get?.("retry-after") ?? null);
       }
     } catch (error) {
       if (this.#abortReason !== undefined) throw this.#abortReason;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { hasMethod } from "../../../src/model/parameter-rule.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { PlanetscaleCast } from "./values.ts";
 
@@ -56,6 +57,17 @@ export interface PlanetscaleOptions {
   readonly cast?: PlanetscaleCast;
 }
 
+/** A `Client` or `Connection` of `@planetscale/database` 1 or 2. Only its configuration is used, not its session. */
+export interface PlanetscaleClient {
+  /** Its `url`, `host`, `username`, `password`, `fetch`, `cast` and `format` apply. */
+  readonly config: object;
+  /** Never called. It distinguishes a client from an object of options. */
+  readonly execute: (...args: never[]) => unknown;
+}
+
+/** Replaces the placeholders of a statement, as `format` of `@planetscale/database` 1 does. */
+export type PlanetscaleFormat = (text: string, params: unknown[]) => string;
+
 /** The validated options. */
 export interface PlanetscaleTarget {
   /** The base URL of the API: `https://host/psdb.v1alpha1.Database/`. */
@@ -67,6 +79,7 @@ export interface PlanetscaleTarget {
   readonly setup: readonly string[];
   readonly fetch: PlanetscaleFetch | undefined;
   readonly cast: PlanetscaleCast | undefined;
+  readonly format: PlanetscaleFormat | undefined;
 }
 
 const OPTION_TYPES: Readonly<Record<keyof PlanetscaleOptions, string>> = {
@@ -84,17 +97,19 @@ const URL_ALLOWED = "a URL like mysql://user:password@aws.connect.psdb.cloud/sho
 
 /** Validates the options. Invalid options are returned as `problems` instead of being thrown. */
 export function readOptions(
-  given: string | PlanetscaleOptions,
+  given: string | PlanetscaleOptions | PlanetscaleClient,
 ): { readonly target: PlanetscaleTarget; readonly problems: readonly ConnectorProblem[] } {
   const problems: ConnectorProblem[] = [];
   const input: unknown = given;
   let options: PlanetscaleOptions = {};
   if (typeof given === "string") options = { url: given };
+  else if (isClient(given)) options = keepUsable(optionsOfClient(given.config), problems);
   else if (typeof input === "object" && input !== null) options = keepUsable(given, problems);
   else problems.push({ path: "", value: kindOf(input), allowed: "a URL or an object of options" });
   const url = options.url === undefined ? {} : readUrl(options.url, problems);
   const { username = url.username ?? "", password = url.password ?? "" } = options;
-  if (problems.length === 0) {
+  // A client works without credentials where a proxy or its `fetch` adds them.
+  if (problems.length === 0 && !isClient(given)) {
     const missing = { username, password };
     for (const [path, value] of Object.entries(missing)) {
       if (value === "") {
@@ -122,9 +137,26 @@ export function readOptions(
       setup: target === "replica" ? ["use @replica"] : [],
       fetch: options.fetch,
       cast: options.cast,
+      format: isClient(given) ? Reflect.get(given.config, "format") || undefined : undefined,
     },
     problems,
   };
+}
+
+function isClient(given: unknown): given is PlanetscaleClient {
+  return hasMethod(given, "execute") && "config" in given && kindOf(given.config) === "an object";
+}
+
+/**
+ * In `@planetscale/database` the URL overrides the other fields, into which a `Connection` writes the host without its
+ * port. Every scheme but `http:` means HTTPS there.
+ */
+function optionsOfClient(config: object): PlanetscaleOptions {
+  const { url, host, username, password, fetch, cast } = config as Required<PlanetscaleOptions>;
+  const address = url
+    ? { url: String(url).replace(/^(?!http:)[\w+.-]+:/i, "https:") }
+    : { host, username, password };
+  return { ...address, fetch: fetch || undefined, cast: cast || undefined };
 }
 
 interface UrlParts {
