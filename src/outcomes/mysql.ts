@@ -8,7 +8,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Executed, Outcome, OutcomeKind, OutcomeScope } from "../model/outcome.ts";
-import { isDirectDdl, isTooLarge, VITESS_LOGIN_REFUSALS, vitessOutcomes } from "./vitess.ts";
+import { isOfStatement, VITESS_LOGIN_REFUSALS, vitessOutcomes } from "./vitess.ts";
 
 function outcome(kind: OutcomeKind, scope: OutcomeScope, executed: Executed): Outcome {
   return { kind, scope, executed };
@@ -19,6 +19,8 @@ const CONFLICT: Outcome = outcome("conflict", "statement", "no");
 /** InnoDB rolls the interrupted statement back. MyISAM keeps what is done, and cannot be safe. */
 const CANCELLED: Outcome = outcome("cancelled", "statement", "no");
 const OVERLOADED: Outcome = outcome("overloaded", "endpoint", "no");
+/** Other statements may still run, as with PostgreSQL's class 53. */
+const LACKS_RESOURCE: Outcome = outcome("overloaded", "statement", "no");
 const UNAVAILABLE: Outcome = outcome("unavailable", "endpoint", "no");
 const MISCONFIGURED: Outcome = outcome("misconfigured", "endpoint", "no");
 /** The client's topology is out of date, and the endpoint is healthy (as with PostgreSQL's 25006). */
@@ -28,12 +30,12 @@ const DISCONNECTED: Outcome = outcome("disconnected", "endpoint", "unknown");
 /** Judges the error of a MySQL or MariaDB server, or of a proxy in front of it. */
 export function judgeMysql(failure: Failure): Outcome {
   const { code } = failure;
+  if (isOfStatement(failure.message)) return STATEMENT;
   if (failure.phase === "connecting") return judgeLogin(code);
   // 1290 names the option that forbids the statement. Only one of them means a read-only server.
   if (code === "1290") return /read[-_]only/i.test(failure.message) ? READ_ONLY : STATEMENT;
-  // The result was too large to send. The statement had run.
-  if (isTooLarge(code, failure.message)) return { ...STATEMENT, executed: "unknown" };
-  if (isDirectDdl(failure.message)) return STATEMENT;
+  // Vitess limits the writers that wait for one row.
+  if (/^[^']*hot row protection/.test(failure.message)) return LACKS_RESOURCE;
   const known = code === undefined
     ? undefined
     : mysqlOutcomes().get(code) ?? vitessOutcomes().get(code);
@@ -46,8 +48,8 @@ export function judgeMysql(failure: Failure): Outcome {
 function judgeLogin(code: string | undefined): Outcome {
   if (code === undefined) return UNAVAILABLE;
   if (loginRefusals().has(code) || VITESS_LOGIN_REFUSALS.has(code)) return MISCONFIGURED;
-  const { kind } = mysqlOutcomes().get(code) ?? vitessOutcomes().get(code) ?? UNAVAILABLE;
-  return kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
+  const known = mysqlOutcomes().get(code) ?? vitessOutcomes().get(code) ?? UNAVAILABLE;
+  return known.isThere ? known : known.kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
 }
 
 /** Codes that refuse a login. For a running statement most of them are about other objects. */
@@ -93,14 +95,15 @@ const mysqlOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
     ["3024", CANCELLED],
     ["1969", CANCELLED],
 
-    // Disk full, out of memory, sort memory, connections, resources, table full, threads, and a
-    // user's own limits.
-    ["1021", OVERLOADED],
-    ["1037", OVERLOADED],
-    ["1038", OVERLOADED],
+    // The sort buffer has a fixed size for each statement.
+    ["1038", STATEMENT],
+    // Disk full, out of memory, out of resources, table full.
+    ["1021", LACKS_RESOURCE],
+    ["1037", LACKS_RESOURCE],
+    ["1041", LACKS_RESOURCE],
+    ["1114", LACKS_RESOURCE],
+    // Connections, threads, and a user's own limits.
     ["1040", OVERLOADED],
-    ["1041", OVERLOADED],
-    ["1114", OVERLOADED],
     ["1135", OVERLOADED],
     ["1203", OVERLOADED],
     ["1226", OVERLOADED],

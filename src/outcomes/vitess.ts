@@ -10,6 +10,13 @@ import type { Outcome } from "../model/outcome.ts";
 const STATEMENT: Outcome = { kind: "statement", scope: "statement", executed: "no" };
 /** A tablet is gone or did not answer. The statement may have run there. */
 const LOST: Outcome = { kind: "unavailable", scope: "endpoint", executed: "unknown" };
+/** The statement was refused while a shard changes its primary. */
+const NO_PRIMARY: Outcome = {
+  kind: "unavailable",
+  scope: "endpoint",
+  executed: "no",
+  isThere: true,
+};
 const MISCONFIGURED: Outcome = { kind: "misconfigured", scope: "endpoint", executed: "no" };
 
 /** The outcomes for a running statement. */
@@ -31,9 +38,12 @@ export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>
     ["ABORTED", { kind: "conflict", scope: "statement", executed: "unknown" }],
     // A tablet's pool is full, or the transaction was throttled: refused before it ran.
     ["RESOURCE_EXHAUSTED", { kind: "overloaded", scope: "endpoint", executed: "no" }],
-    // "primary is not serving, there is a reparent operation in progress", "operation not allowed in state
-    // NOT_SERVING", "wrong tablet type": refused before it ran.
-    ["CLUSTER_EVENT", { kind: "unavailable", scope: "endpoint", executed: "no" }],
+    ["CLUSTER_EVENT", NO_PRIMARY],
+    // A tablet cannot connect to its MySQL.
+    ["2002", NO_PRIMARY],
+    ["2003", NO_PRIMARY],
+    // Vitess has answered, with an error that says neither that it is unwell nor how far the statement came.
+    ["UNKNOWN", { ...STATEMENT, executed: "unknown" }],
     ["READ_ONLY", { kind: "readOnly", scope: "client", executed: "no" }],
     ["UNAVAILABLE", LOST],
     ["DATA_LOSS", LOST],
@@ -47,19 +57,17 @@ export const VITESS_LOGIN_REFUSALS: ReadonlySet<string> = new Set([
   "PERMISSION_DENIED",
 ]);
 
-/**
- * Whether the statement changes the schema of a PlanetScale branch with safe migrations, which allows that by
- * deploy requests only. The error has no code of its own.
- */
-export function isDirectDdl(message: string): boolean {
-  return message.includes("direct DDL is disabled");
+/** Whether the code is that of a refusal during a change of primary. */
+export function isReparent(code = ""): boolean {
+  return vitessOutcomes().get(code) === NO_PRIMARY;
 }
 
 /**
- * Whether the result exceeds the tablet's row limit or gRPC's message limit. The code is the same as for a full
- * pool.
+ * Errors of one statement that share their code with a full pool, a full disk or a lost transaction: the limits on
+ * rows, on the size of a message, on tables and on a temporary table, and DDL on a branch with safe migrations. A write
+ * has no large result, so it was refused or rolled back (`execDMLLimit` in query_executor.go).
  */
-export function isTooLarge(code: string | undefined, message: string): boolean {
-  return (code === "RESOURCE_EXHAUSTED" || code === "1203") &&
-    /row count exceeded|message larger than max/i.test(message);
+export function isOfStatement(message: string): boolean {
+  return /^[^']*(?:row count exceeded|larger than (?:configured )?max|payload size above|table limit of|direct DDL is disabled|table '[^']*#sql[^']*' is full)/i
+    .test(message);
 }

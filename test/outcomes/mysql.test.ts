@@ -4,7 +4,7 @@ import { failure, words } from "./failures.ts";
 
 const RUNNING = {
   "readOnly client no": ["1836"],
-  "overloaded endpoint no": ["1040", "1203", "1226", "1041", "1037", "1021", "1114"],
+  "overloaded endpoint no": ["1040", "1203", "1226"],
   "conflict statement no": ["1205", "1213", "1020", "1614", "3101", "3572"],
   "cancelled statement no": ["1317", "3024", "1969"],
   "disconnected endpoint unknown": ["1053", "1927", "2006", "2013", "3169"],
@@ -12,7 +12,18 @@ const RUNNING = {
   "conflict statement unknown": ["1180", "1181"],
   "unavailable statement unknown": ["1105"],
   "unavailable endpoint no": ["3168"],
-  "statement statement no": ["1062", "1064", "1146", "1452", "1044", "1049", "1792", "99999"],
+  "overloaded statement no": ["1021", "1037", "1041", "1114"],
+  "statement statement no": [
+    "1038",
+    "1062",
+    "1064",
+    "1146",
+    "1452",
+    "1044",
+    "1049",
+    "1792",
+    "99999",
+  ],
 } as const;
 
 const CONNECTING = {

@@ -13,7 +13,7 @@ import type { Connection } from "../../src/ports/connector.ts";
 import { until } from "../cluster/wait.ts";
 import { READER } from "./double.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { integer, IS_MYSQL, whyNoMariadb } from "./mariadb.ts";
 
 const missing = whyNoMariadb();
 if (missing) console.error(missing);
@@ -22,7 +22,7 @@ describe.skipIf(missing)(`the MySQL dialect ${missing ?? ""}`, () => {
   const ground = planetscaleGround([
     "create table t (id int primary key, s varchar(100))",
     "insert into t values (1, 'one'), (2, 'it''s?')",
-    "create sequence ids",
+    IS_MYSQL ? "create function nextval(n int) returns int return n" : "create sequence ids",
     "create table said (errno int, message varchar(100))",
     // The server's own signal, so that what MySQL alone says comes through a real one as well.
     "create trigger say before insert on said for each row " +
@@ -54,13 +54,13 @@ describe.skipIf(missing)(`the MySQL dialect ${missing ?? ""}`, () => {
     ["select `s` from `t` where s = 'it\\'s?' or id = ?", [1], "replica", "one"],
     ['select s from t where s <> "?" and s <> "a""?" and id = ?', [2], "replica", "it's?"],
     ["select /* ? */ s from t where id = ? -- ?", [1], "replica", "one"],
-    ["select 5--? as s", [1], "replica", 6],
+    ["select 5--? as s", [1], "replica", integer(6)],
     ["with a as (select s from t where id = ?) select s from a", [1], "replica", "one"],
     ["show columns from t like ?", ["s"], "replica", undefined],
     ["explain select s from t where id = ?", [1], "replica", undefined],
     ["select s from t where id = ? for update", [1], "primary", "one"],
     ["select s from t where id = ? lock in share mode", [1], "primary", "one"],
-    ["select nextval(ids) as s where 1 = ?", [1], "primary", undefined],
+    ["select nextval(ids) as s from (select 1 as ids) one where 1 = ?", [1], "primary", undefined],
     ["/*!50000 replace into t values (1, 'one') */", [], "primary", undefined],
     ["replace into t values (?, ?)", [1, "one"], "primary", undefined],
     ["insert into t values (?, 'x') on duplicate key update s = s", [1], "primary", undefined],
@@ -110,11 +110,17 @@ describe.skipIf(missing)(`the MySQL dialect ${missing ?? ""}`, () => {
     ["selec 1", "1064", "statement statement no"],
     ["insert into t values (1, 'again')", "1062", "statement statement no"],
     ["select * from nowhere", "1146", "statement statement no"],
-    [
-      "set statement max_statement_time = 0.01 for select sleep(60)",
-      "1969",
-      "cancelled statement no",
-    ],
+    IS_MYSQL
+      ? [
+        "select /*+ max_execution_time(10) */ 1 from t where sleep(60)",
+        "3024",
+        "cancelled statement no",
+      ]
+      : [
+        "set statement max_statement_time = 0.01 for select sleep(60)",
+        "1969",
+        "cancelled statement no",
+      ],
     [say(1290, READ_ONLY_OPTION), "1290", "readOnly client no"],
     [say(1290, "… with the --secure-file-priv option"), "1290", "statement statement no"],
     [say(1836, "Running in read-only mode"), "1836", "readOnly client no"],
@@ -134,7 +140,7 @@ describe.skipIf(missing)(`the MySQL dialect ${missing ?? ""}`, () => {
       "1290",
       "readOnly client no",
     ]);
-    const running = outcome("select sleep(600) as killed");
+    const running = outcome("select 1 as killed from t where sleep(600)");
     const at = await until(async () => {
       const rows = await ground.pair.primary.query(
         "select id from information_schema.processlist where info like '%as killed%' and id <> connection_id()",

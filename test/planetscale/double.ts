@@ -21,7 +21,14 @@ import {
 } from "./backend.ts";
 import { cut, type Fault } from "./faults.ts";
 import { APP, type MariadbServer } from "./mariadb.ts";
-import { errorOf, INTERRUPTED, MAX_ROWS, rollsBack, STATEMENT_ERRORS, TRANSACTION_KILLED } from "./vttablet.ts";
+import {
+  errorOf,
+  INTERRUPTED,
+  MAX_ROWS,
+  rollsBack,
+  STATEMENT_ERRORS,
+  TRANSACTION_KILLED,
+} from "./vttablet.ts";
 
 /** `Session` of Vitess's proto/vtgate.proto. Proto3's JSON omits a field that is false or empty. */
 interface Session {
@@ -189,7 +196,11 @@ export class Double implements AsyncDisposable {
   async #execute(
     query: string,
     session: Session,
-    { isReader, response, fault }: { readonly isReader: boolean; readonly response: ServerResponse; readonly fault: Fault | undefined },
+    { isReader, response, fault }: {
+      readonly isReader: boolean;
+      readonly response: ServerResponse;
+      readonly fault: Fault | undefined;
+    },
   ): Promise<Reply> {
     const { SessionUUID: id, inTransaction, targetString } = session.vitessSession;
     if (this.#busy.has(id)) {
@@ -266,11 +277,14 @@ export class Double implements AsyncDisposable {
     }
     const idle = without(session);
     // A shard joins the transaction with its first statement (go/vt/vtgate/scatter_conn.go).
-    const shards = session.vitessSession.inTransaction && { shardSessions: [{ transactionId: id }] };
+    const shards = session.vitessSession.inTransaction &&
+      { shardSessions: [{ transactionId: id }] };
     const next: Session = isOpen
       ? { ...idle, vitessSession: { ...idle.vitessSession, inTransaction: true, ...shards } }
       : idle;
-    return message === undefined ? { session: next, result, timing: 0.001 } : failed(next, message, injected?.code);
+    return message === undefined
+      ? { session: next, result, timing: 0.001 }
+      : failed(next, message, injected?.code);
   }
 }
 

@@ -7,7 +7,7 @@ import * as v2 from "planetscale-database-2";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Double, READER, startDouble } from "./double.ts";
 import { cloudflarePage } from "./faults.ts";
-import { type MariadbPair, startMariadb, whyNoMariadb } from "./mariadb.ts";
+import { integer, type MariadbPair, startMariadb, whyNoMariadb } from "./mariadb.ts";
 
 /** What both versions take: a complete statement. */
 interface Executor {
@@ -42,7 +42,7 @@ describe.skipIf(missing)(`@planetscale/database against the double ${missing ?? 
       );
       expect(rows).toEqual([
         {
-          i: 1,
+          i: integer(1),
           big: "9223372036854775807",
           d: "1.50",
           s: "ü",
@@ -77,7 +77,7 @@ describe.skipIf(missing)(`@planetscale/database against the double ${missing ?? 
       const connection = connect({ url: double.url() });
       const refused = await connection.execute("selec 1").catch((error: unknown) => error);
       expect(refused).toBeInstanceOf(DatabaseError);
-      expect((refused as Error).message).toContain("(errno 1064) (sqlstate 42000)");
+      expect((refused as Error).message).toContain("syntax error at position 6 near 'selec'");
       double.fault({ ...cloudflarePage(521), times: 1 });
       expect(await connection.execute("select 1").catch((error: unknown) => error)).toBeInstanceOf(
         UnknownError,
@@ -90,7 +90,7 @@ describe.skipIf(missing)(`@planetscale/database against the double ${missing ?? 
       const connection = connect({ url: double.url() });
       await connection.refresh();
       expect((await connection.execute("select 1 as one")).rows)
-        .toEqual([{ one: 1 }]);
+        .toEqual([{ one: integer(1) }]);
     });
 
     test("a reader's password leads to the replica", async () => {

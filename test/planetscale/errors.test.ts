@@ -74,7 +74,7 @@ describe("classification of MySQL errors in responses with status 200", () => {
     [
       "too many rows",
       mysql(1203, "42000", "Row count exceeded 100000"),
-      "statement statement unknown",
+      "statement statement no",
     ],
     [
       "a lost MySQL",

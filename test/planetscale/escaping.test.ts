@@ -1,5 +1,5 @@
 /**
- * Escaped parameters on a real MariaDB, under every `sql_mode` and client character set that the server has.
+ * Escaped parameters on a real server, under every `sql_mode` and client character set that the server has.
  *
  * Fewer can occur at PlanetScale. Vitess ignores `set names` for utf8, utf8mb4 and latin1, rejects other names
  * (go/vt/vtgate/engine/set.go), and ignores `set character_set_client` (go/vt/sysvars/sysvars.go). It rejects the modes
@@ -9,7 +9,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { integer, IS_MYSQL, whyNoMariadb } from "./mariadb.ts";
 
 const missing = whyNoMariadb();
 if (missing) console.error(missing);
@@ -91,7 +91,7 @@ const EXAMPLES: Sample[] = [
 /** The server rejects these as a client's character set. */
 const NOT_FOR_CLIENTS: ReadonlySet<string> = new Set(["ucs2", "utf16", "utf16le", "utf32"]);
 
-describe.skipIf(missing)(`escaped parameters on MariaDB ${missing ?? ""}`, () => {
+describe.skipIf(missing)(`escaped parameters ${missing ?? ""}`, () => {
   const ground = planetscaleGround();
 
   /** Selects each value as a column. A value that ends its literal early changes the columns or causes an error. */
@@ -123,11 +123,18 @@ describe.skipIf(missing)(`escaped parameters on MariaDB ${missing ?? ""}`, () =>
   }
 
   test("under each sql_mode, each value arrives as one value with the same bytes", async () => {
-    const [row] = await ground.pair.primary.query(
-      "select enum_value_list as modes from information_schema.system_variables where variable_name = 'SQL_MODE'",
+    const { query } = ground.pair.primary;
+    const modes = new Set<string>();
+    // Each mode is a bit. MySQL has no list of them, and rejects the bits that it no longer uses.
+    for (let bit = 0; bit < 40; bit++) {
+      await query(`set sql_mode = ${2 ** bit}`).catch(() => {});
+      const [row] = await query("select @@sql_mode as modes");
+      for (const mode of String(row?.["modes"]).split(",")) modes.add(mode);
+    }
+    await query("set sql_mode = default");
+    expect([...modes]).toEqual(
+      expect.arrayContaining(["NO_BACKSLASH_ESCAPES", "ANSI_QUOTES", "ANSI"]),
     );
-    const modes = String(row?.["modes"]).split(",");
-    expect(modes).toEqual(expect.arrayContaining(["NO_BACKSLASH_ESCAPES", "ANSI_QUOTES", "ANSI"]));
     for (const mode of ["", ...modes]) await expectRoundTrip(mode, "utf8mb4");
   });
 
@@ -166,7 +173,7 @@ describe.skipIf(missing)(`escaped parameters on MariaDB ${missing ?? ""}`, () =>
             [bytes, big, int, int, true, false, null],
             RUN,
           );
-          expect(rows[0]).toMatchObject({ bytes, t: 1, f: 0, n: null });
+          expect(rows[0]).toMatchObject({ bytes, t: integer(1), f: integer(0), n: null });
           expect([rows[0]?.["big"], rows[0]?.["num"], rows[0]?.["neg"]].map(String))
             .toEqual([String(big), String(int), String(-int)]);
         },
@@ -175,21 +182,28 @@ describe.skipIf(missing)(`escaped parameters on MariaDB ${missing ?? ""}`, () =>
     );
     const date = new Date("2024-02-29T12:34:56.789Z");
     const { rows } = await connection.run(
-      "select cast(? as datetime(3)) as at, ? in (?) as found, json_extract(?, '$.a') as a, ? as e",
+      "select cast(? as datetime(3)) as at, ? in (?) as found, cast(json_extract(?, '$.a') as char) as a, ? as e",
       [date, 2, [1, 2, "x'"], { a: "\\'" }, 1e21],
       RUN,
     );
-    expect(rows).toEqual([{ at: "2024-02-29 12:34:56.789", found: 1, a: '"\\\\\'"', e: 1e21 }]);
+    expect(rows).toEqual([{
+      at: "2024-02-29 12:34:56.789",
+      found: integer(1),
+      a: '"\\\\\'"',
+      e: 1e21,
+    }]);
   });
 
   test("10,000 parameters, and a string of a megabyte, arrive complete", async () => {
     const connection = await ground.connect();
     const values = Array.from({ length: 10_000 }, (_, at) => `${at}'`);
-    const text = `select count(*) as n from (values ${values.map(() => "(?)").join(",")}) as v`;
+    const text = `select count(*) as n from (values ${
+      values.map(() => IS_MYSQL ? "row(?)" : "(?)").join(",")
+    }) as v`;
     expect((await connection.run(text, values, RUN)).rows[0]).toEqual({ n: "10000" });
     const long = "\\'".repeat(500_000);
     expect((await connection.run("select length(?) as n", [long], RUN)).rows[0]).toEqual({
-      n: 1_000_000,
+      n: integer(1_000_000),
     });
   });
 });

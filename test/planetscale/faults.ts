@@ -16,7 +16,12 @@ export type Fault =
       readonly headers?: Record<string, string>;
     }
     /** An error of Vitess, with the session as Vitess leaves it. With `works` the statement has run. */
-    | { readonly kind: "error"; readonly message: string; readonly code?: string; readonly works?: boolean }
+    | {
+      readonly kind: "error";
+      readonly message: string;
+      readonly code?: string;
+      readonly works?: boolean;
+    }
     /** The work is done, the answer is cut off after so many bytes (0: nothing but the end of the line). */
     | { readonly kind: "drop"; readonly afterBytes: number }
     /** The line ends before the work. */
@@ -47,7 +52,10 @@ export function apiError(code: string, message: string): Fault {
  * A message of `vttablet.ts`, by default for every statement that needs a tablet. vtgate answers BEGIN and USE itself,
  * and a ROLLBACK always ends the session's transaction (go/vt/vtgate/tx_conn.go, engine/update_target.go).
  */
-export function vitessError(message: string, on: RegExp = /^(?!begin|start transaction|set transaction|rollback$|use )/i): Fault {
+export function vitessError(
+  message: string,
+  on: RegExp = /^(?!begin|start transaction|set transaction|rollback$|use )/i,
+): Fault {
   return { kind: "error", message, on };
 }
 

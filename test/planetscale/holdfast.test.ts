@@ -11,7 +11,7 @@ import { until } from "../cluster/wait.ts";
 import { READER } from "./double.ts";
 import { apiError, cloudflarePage } from "./faults.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { integer, IS_MYSQL, whyNoMariadb } from "./mariadb.ts";
 
 const missing = whyNoMariadb();
 if (missing) console.error(missing);
@@ -55,11 +55,11 @@ describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {
     const read = await db.query(text, [1]);
     expect(read).toMatchObject({
       kind: "rows",
-      rows: [{ s: "here", replica: 1 }],
+      rows: [{ s: "here", replica: integer(1) }],
       servedBy: "replica",
     });
     expect((await db.query(text, [1], { readPreference: "primary" })).rows).toEqual([
-      { s: "here", replica: 0 },
+      { s: "here", replica: integer(0) },
     ]);
     const write = await db.execute("insert into t (s) values (?)", ["it's"]);
     expect(write).toMatchObject({
@@ -179,7 +179,9 @@ describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {
     const connection = await connector.connect({ timeoutMs: 5_000 });
     // The user of the tests may not see it.
     expect(await connection.measure?.()).toEqual({});
-    await ground.pair.primary.query("grant replica monitor on *.* to app");
+    await ground.pair.primary.query(
+      `grant ${IS_MYSQL ? "replication client" : "replica monitor"} on *.* to app`,
+    );
     await ground.pair.waitCaughtUp();
     ground.double.dropIdle();
     const other = await connector.renew().connect({ timeoutMs: 5_000 });
@@ -202,7 +204,10 @@ describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {
   });
 
   test("a result of 20,000 rows arrives complete", async () => {
-    const values = Array.from({ length: 20_000 }, (_, at) => `(${at}, 'row ${at}')`).join(",");
+    const values = Array.from(
+      { length: 20_000 },
+      (_, at) => `${IS_MYSQL ? "row" : ""}(${at}, 'row ${at}')`,
+    ).join(",");
     const { rows } = await holdfast().query(`select * from (values ${values}) as v`);
     expect(rows).toHaveLength(20_000);
   });
@@ -219,6 +224,6 @@ describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {
     const connection = await ground.connect();
     const first = connection.run("select 1 as one", [], RUN);
     await expect(connection.run("select 2", [], RUN)).rejects.toMatchObject({ code: "BUSY" });
-    expect((await first).rows).toEqual([{ one: 1 }]);
+    expect((await first).rows).toEqual([{ one: integer(1) }]);
   });
 });

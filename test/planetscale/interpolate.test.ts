@@ -27,6 +27,38 @@ test.each([
   expect(interpolate(text, params)).toBe(expected);
 });
 
+class Money {
+  readonly cents = 1250;
+  toString(): string {
+    return "12.50";
+  }
+}
+
+test.each<[string, unknown]>([
+  ["a decimal", Object.assign(new Money(), { toJSON: () => "12.50" })],
+  ["an instance with only toString", new Money()],
+  ["a text that differs from its JSON", { toString: () => "it's", toJSON: () => "other" }],
+  ["a URL", new URL("https://example.com/a?b")],
+  ["URLSearchParams", new URLSearchParams("a=1")],
+  ["boxed values", [Object("a"), Object(1.5), Object(true), Object(1n)]],
+  ["nested lists", [[new Money(), 1], [[null]]]],
+  ["numbers", [-0, 1e21, 1e-7, 2n ** 64n, false]],
+  ["bytes", [Buffer.from([0, 255]), new Uint8Array()]],
+])("the literal of PlanetScale's client is sent for %s", (_, value) => {
+  expect(interpolate("select ?", [value])).toBe(format("select ?", [value]));
+});
+
+test.each<[unknown, string]>([
+  [{ toJSON: () => "12.50" }, "'12.50'"],
+  [{ toString: "a" }, `'{"toString":"a"}'`],
+  [Object.assign(new Money(), { toJSON: () => ({ a: 1 }) }), `'{"a":1}'`],
+])(
+  "an object without a text of its own, or with a document, is sent by its JSON: %j",
+  (value, literal) => {
+    expect(interpolate("?", [value])).toBe(literal);
+  },
+);
+
 describe("a statement that cannot be escaped safely is rejected", () => {
   test.each<[string, string, readonly unknown[]]>([
     ["too few placeholders", "select 1", ["secret"]],
@@ -39,7 +71,8 @@ describe("a statement that cannot be escaped safely is rejected", () => {
     ["a variable with a name in quotes", "select @'a b', ?", ["secret"]],
     ["a quote right behind a variable", "select @a'?', ?", ["secret"]],
     ["an empty list", "select ?", [[]]],
-    ["a list in a list", "select ?", [[["secret"]]]],
+    ["an empty list in a list", "select ?", [["secret", []]]],
+    ["a list in itself", "select ?", [((list: unknown[]) => Object.assign(list, [list]))([])]],
     ["NaN", "select ?", [Number.NaN]],
     ["an invalid date", "select ?", [new Date(Number.NaN)]],
     ["a year beyond MySQL's", "select ?", [new Date(8.64e15)]],

@@ -23,6 +23,11 @@ const MYSQLD = join(MYSQL, "bin/mysqld");
 /** Whether the servers are MySQL, as at PlanetScale, and not MariaDB. */
 export const IS_MYSQL: boolean = existsSync(MYSQLD);
 
+/** The value of an integer expression, which is a BIGINT in MySQL and an INT in MariaDB. */
+export function integer(value: number): string | number {
+  return IS_MYSQL ? String(value) : value;
+}
+
 /** Small files and no fsync keep the start cheap. MySQL ignores `--user` unless root starts it. */
 const MYSQL_OPTIONS = [
   "--user=root",
@@ -95,7 +100,15 @@ async function startServer(
   const command = asUser([
     IS_MYSQL ? MYSQLD : find("mariadbd") ?? "mariadbd",
     "--no-defaults",
-    ...(IS_MYSQL ? [...MYSQL_OPTIONS, "--gtid-mode=on", "--enforce-gtid-consistency", "--collation-server=utf8mb4_0900_ai_ci", "--log-bin-trust-function-creators"] : []),
+    ...(IS_MYSQL
+      ? [
+        ...MYSQL_OPTIONS,
+        "--gtid-mode=on",
+        "--enforce-gtid-consistency",
+        "--collation-server=utf8mb4_0900_ai_ci",
+        "--log-bin-trust-function-creators",
+      ]
+      : []),
     `--datadir=${folder}`,
     // A server that starts clears its folder of temporary tables, whosever they are.
     `--tmpdir=${folder}-tmp`,
@@ -124,7 +137,9 @@ async function startServer(
     if (child.exitCode === null) await ended;
   };
   await until(async () => {
-    root = await createConnection({ socketPath: `${folder}/s.sock`, ...ROOT }).catch(() => undefined);
+    root = await createConnection({ socketPath: `${folder}/s.sock`, ...ROOT }).catch(() =>
+      undefined
+    );
     return root !== undefined;
   }, { what: `the server on port ${port}`, timeoutMs: 60_000, detail: () => said.slice(-2_000) })
     .catch(async (error: unknown) => {

@@ -9,7 +9,8 @@ import type { Holdfast } from "../../src/holdfast.ts";
 import type { Connection } from "../../src/ports/connector.ts";
 import type { Transaction } from "../../src/transaction.ts";
 import { until } from "../cluster/wait.ts";
-import { apiError, type Fault } from "./faults.ts";
+import { type Fault, vitessError } from "./faults.ts";
+import { REFUSALS } from "./vttablet.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
 import { whyNoMariadb } from "./mariadb.ts";
 
@@ -26,6 +27,8 @@ describe.skipIf(missing)(`transactions ${missing ?? ""}`, () => {
     ground.double.heal();
     await Promise.all(open.splice(0).map((db) => db.close()));
     ground.double.forget();
+    ground.double.dropIdle();
+    await ground.pair.primary.query("set global innodb_lock_wait_timeout = 5");
     await ground.pair.primary.query("delete from app.t where id > 2");
   });
 
@@ -160,10 +163,12 @@ describe.skipIf(missing)(`transactions ${missing ?? ""}`, () => {
     await other.run("start transaction", [], RUN);
     await other.run("select n from t where id = 1 for update", [], RUN);
     const refused: unknown[] = [];
+    await ground.pair.primary.query("set global innodb_lock_wait_timeout = 1");
+    ground.double.dropIdle();
     await expect(
       holdfast().transaction(async (tx) => {
         await insert(tx, 3);
-        await tx.query("select n from t where id = 1 for update nowait").catch((error: unknown) =>
+        await tx.query("select n from t where id = 1 for update").catch((error: unknown) =>
           refused.push(error)
         );
         await insert(tx, 4);
@@ -201,16 +206,12 @@ describe.skipIf(missing)(`transactions ${missing ?? ""}`, () => {
       expect(await ids()).toEqual([]);
     });
 
-    test("at COMMIT: ambiguous, and no ROLLBACK is sent after it", async () => {
+    test("at COMMIT: ambiguous, and its locks are released", async () => {
       ground.double.fault(fault(/^commit/));
       const db = holdfast();
       await expect(db.transaction((tx) => insert(tx, 3)))
         .rejects.toMatchObject({ code: "AMBIGUOUS_WRITE", executed: "unknown" });
-      const { trail } = ground.double;
-      const { session } = trail.findLast(({ query }) => query === "commit") ?? {};
-      // A ROLLBACK would have set out before all of this.
-      await db.transaction((tx) => insert(tx, 4));
-      expect(trail.filter((one) => one.session === session).at(-1)?.query).toBe("commit");
+      await nothingHeld();
     });
 
     test("at ROLLBACK: the caller receives the callback's error", async () => {
@@ -226,14 +227,10 @@ describe.skipIf(missing)(`transactions ${missing ?? ""}`, () => {
     });
   });
 
-  test("a COMMIT that Vitess refuses for one shard is ambiguous: another may have committed", async () => {
-    ground.double.fault({
-      ...apiError("CLUSTER_EVENT", "primary is not serving"),
-      on: /^commit/,
-      times: 1,
-    });
-    await expect(holdfast().transaction((tx) => insert(tx, 3), { attempts: 3 }))
-      .rejects.toMatchObject({ code: "AMBIGUOUS_WRITE", executed: "unknown" });
+  test("a refused COMMIT on one shard has kept nothing, so a batch runs again", async () => {
+    ground.double.fault({ ...vitessError(REFUSALS.notServing, /^commit/), times: 1 });
+    await holdfast().batch(["insert into t values (3, 0)"]);
+    expect(await ids()).toEqual([3]);
   });
 
   test("after the server loses the session, the next statement is rejected and nothing is committed", async () => {

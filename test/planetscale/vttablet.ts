@@ -52,16 +52,17 @@ export function errorOf(error: unknown, query: string): string {
 
 /**
  * Whether vtgate ends the transaction: after two codes of a tablet (`endAction` in vtgate/scatter_conn.go), after
- * VT15001 (vtgate/executor.go), and after any COMMIT or ROLLBACK (vtgate/tx_conn.go).
+ * VT15001 (vitessio/vitess#17669), and after any COMMIT or ROLLBACK (vtgate/tx_conn.go).
  */
 export function rollsBack(message: string, query: string): boolean {
-  return /code = (?:ResourceExhausted|Aborted) |VT15001/.test(message) || /^(?:commit|rollback)$/i.test(query);
+  return /code = (?:ResourceExhausted|Aborted) |VT15001/.test(message) ||
+    /^(?:commit|rollback)$/i.test(query);
 }
 
 /** PlanetScale's limit on the rows of one statement (bruin-data/ingestr#864). */
 export const MAX_ROWS = 100_000;
 
-/** The transaction killer (changelog/19.0/19.0.0/summary.md). */
+/** The transaction killer (planetscale.com/docs/vitess/troubleshooting/errors). */
 export const TRANSACTION_KILLED: string = ofTablet(
   "Aborted",
   "transaction 1700000000000001: ended at 2026-01-01 00:00:00.000 UTC (exceeded timeout: 20s) (CallerID: app)",
@@ -88,9 +89,16 @@ export const STATEMENT_ERRORS: Messages<"syntax" | "rowsRead" | "rowsChanged" | 
   // `execDMLLimit` in vttablet/tabletserver/query_executor.go, which rolls back
   rowsChanged: ofTablet("Aborted", "caller id: app: row count exceeded 100000"),
   // go/mysql/sqlerror/sql_error.go
-  messageSize: ofTablet("ResourceExhausted", "grpc: trying to send message larger than max (70000000 vs. 67108864)"),
+  messageSize: ofTablet(
+    "ResourceExhausted",
+    "grpc: trying to send message larger than max (70000000 vs. 67108864)",
+  ),
   // MySQL's error reference
-  sortMemory: ofMysql(1038, "Out of sort memory, consider increasing server sort buffer size", "HY001"),
+  sortMemory: ofMysql(
+    1038,
+    "Out of sort memory, consider increasing server sort buffer size",
+    "HY001",
+  ),
   temporaryTable: ofMysql(1114, "The table '/tmp/#sql1_8_0' is full"),
   packet: ofMysql(1153, "Got a packet bigger than 'max_allowed_packet' bytes", "08S01"),
 };
@@ -104,8 +112,12 @@ export const REFUSALS: Messages<"reparent" | "notServing" | "inTransaction"> = {
   reparent: ofShard("primary is not serving, there may be a reparent operation in progress"),
   olderReparent: ofShard("primary is not serving, there is a reparent operation in progress"),
   resharding: ofShard("current keyspace is being resharded"),
-  noTablet: ofShard(`no healthy tablet available for 'keyspace:"app" shard:"-" tablet_type:PRIMARY'`),
-  inconsistent: ofShard("inconsistent state detected, primary is serving but initially found no available tablet"),
+  noTablet: ofShard(
+    `no healthy tablet available for 'keyspace:"app" shard:"-" tablet_type:PRIMARY'`,
+  ),
+  inconsistent: ofShard(
+    "inconsistent state detected, primary is serving but initially found no available tablet",
+  ),
   noConnection: ofShard("VT14002: no available connection"),
   noTabletConnection: ofShard('VT14003: no connection for tablet alias:{cell:"a" uid:1}'),
   bufferFull: ofShard(`${NOT_BUFFERED}: primary buffer is full`),
@@ -119,24 +131,41 @@ export const REFUSALS: Messages<"reparent" | "notServing" | "inTransaction"> = {
   // vtgate/plan_execute.go retries this while MoveTables switches traffic
   movedTable: ofTablet("FailedPrecondition", "disallowed due to rule: enforce denied tables"),
   // grpc-go, internal/transport/http2_client.go
-  dial: ofTablet("Unavailable", 'connection error: desc = "transport: Error while dialing: dial tcp: connect: connection refused"'),
+  dial: ofTablet(
+    "Unavailable",
+    'connection error: desc = "transport: Error while dialing: dial tcp: connect: connection refused"',
+  ),
   // go/mysql/client.go
   mysqlDown: ofMysql(2002, "net.Dial(/vt/socket/mysql.sock) to local server failed"),
-  // vterrors/code.go
-  inTransaction: `VT15001: transaction error, issue ROLLBACK and retry the transaction: ${ofTablet("Code(17)", "operation not allowed in state NOT_SERVING")}`,
+  // planetscale.com/docs/vitess/troubleshooting/errors
+  noGateway: "unavailable: vtgate connection error: no endpoints, after 1 attempts",
+  // vitessio/vitess#17669: the number wraps the tablet's error
+  inTransaction: `VT15001: ${ofTablet("Code(17)", "operation not allowed in state NOT_SERVING")}`,
 };
 
 /** Errors after which the statement may have run. */
 export const INTERRUPTED: Messages<"cancelled" | "reset"> = {
   // Go's context package
   cancelled: "context canceled",
-  // Captured by studie-tech/TheNinjaRPG
-  reset: ofTablet("Unavailable", "error reading from server: read tcp: read: connection reset by peer"),
+  // grpc-go, internal/transport/http2_client.go
+  reset: ofTablet(
+    "Unavailable",
+    "error reading from server: read tcp: read: connection reset by peer",
+  ),
   // vttablet/tabletserver/connpool/dbconn.go: the kill can come after the commit
-  olderTimeout: ofTablet("Canceled", "(errno 2013) due to context deadline exceeded, elapsed time: 30s, killing query ID 58"),
-  timeout: ofTablet("Canceled", "(errno 3024) (sqlstate HY000): Query execution was interrupted, maximum statement execution time exceeded, elapsed time: 30s, killing query ID 58"),
+  olderTimeout: ofTablet(
+    "Canceled",
+    "(errno 2013) due to context deadline exceeded, elapsed time: 30s, killing query ID 58",
+  ),
+  timeout: ofTablet(
+    "Canceled",
+    "(errno 3024) (sqlstate HY000): Query execution was interrupted, maximum statement execution time exceeded, elapsed time: 30s, killing query ID 58",
+  ),
   // vttablet/tabletserver/query_list.go: a demoted primary ends what still runs
-  terminated: ofTablet("Canceled", "QueryList.TerminateAll(), elapsed time: 3s, killing connection ID 58"),
+  terminated: ofTablet(
+    "Canceled",
+    "QueryList.TerminateAll(), elapsed time: 3s, killing connection ID 58",
+  ),
   // go/mysql/query.go
   mysqlLost: ofMysql(2013, "EOF"),
 };

@@ -34,9 +34,18 @@ const QUOTE_AFTER = /(?:\s|#[^\n]*(?:\n|$)|--\s[^\n]*(?:\n|$)|\/\*(?!!|M!)[^]*?\
 /** The characters that can be next to a literal without a space in between. */
 const SEPARATORS = " \t\r\n(),;=";
 
+/** The application's own way to replace placeholders: `format` of `@planetscale/database` 1. */
+export type Format = (text: string, params: unknown[]) => string;
+
 /** Replaces each `?` with the literal of its parameter. Throws a `Failure` if that cannot be done safely. */
-export function interpolate(text: string, params: readonly unknown[]): string {
+export function interpolate(text: string, params: readonly unknown[], format?: Format): string {
   if (params.length === 0) return text;
+  try {
+    if (format !== undefined) return format(text, [...params]);
+  } catch {
+    // The error is dropped, because it may quote a value.
+    throw parameterFailure("The client's format function threw for these parameters");
+  }
   let written = "";
   let from = 0;
   let end = 0;

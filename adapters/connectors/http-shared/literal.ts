@@ -8,7 +8,7 @@
  * @module
  */
 
-import { flawOf, jsonOf } from "../../../src/model/parameter-rule.ts";
+import { flawless, flawOf, hasMethod, jsonOf, kindOf } from "../../../src/model/parameter-rule.ts";
 import { ExactNumber } from "../../wire/exact-json.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
@@ -17,27 +17,30 @@ import { isDate } from "../../postgres/types/is-date.ts";
 // oxlint-disable-next-line no-control-regex -- the pattern has to match control characters
 const NEEDS_HEX = /[\\\0\x1a]/;
 
+/** Also ends an array that contains itself (our choice). */
+const MAX_DEPTH = 16;
+
 const FIRST_YEAR = 0;
 const LAST_YEAR = 9999;
 
 /**
  * Returns the literal for `null`, a boolean, a finite number, a bigint, a string, a `Date` (in UTC, the time zone of
- * PlanetScale's servers) or bytes. An array becomes a list for `in (?)`, and any other object becomes JSON. Throws a
- * `Failure` for an unsupported value; the message names the kind of value, never its content.
+ * PlanetScale's servers), bytes or an object. An array becomes a flat list for `in (?)`, as in `@planetscale/database`.
+ * Throws a `Failure` for an unsupported value; the message names the kind of value, never its content.
  */
-export function literalOf(value: unknown, parameterNumber: number): string {
-  const flaw = flawOf(value);
+export function literalOf(value: unknown, parameterNumber: number, depth = 0): string {
+  const flaw = depth === 0 ? flawOf(value) : undefined;
   if (flaw !== undefined) throw invalidParameter(parameterNumber, `or contains ${flaw}`);
   if (!Array.isArray(value)) return scalarLiteral(value, parameterNumber);
   if (value.length === 0) {
     throw invalidParameter(parameterNumber, "an empty array: SQL has no empty list");
   }
-  return Array.from(value, (item: unknown) => {
-    if (Array.isArray(item)) {
-      throw invalidParameter(parameterNumber, "an array in an array: pass JSON.stringify() of it");
-    }
-    return scalarLiteral(item, parameterNumber);
-  }).join(", ");
+  if (depth === MAX_DEPTH) {
+    throw invalidParameter(parameterNumber, `an array that is nested more than ${MAX_DEPTH} deep`);
+  }
+  return Array.from(value, (item: unknown) => literalOf(item, parameterNumber, depth + 1)).join(
+    ", ",
+  );
 }
 
 function scalarLiteral(value: unknown, parameterNumber: number): string {
@@ -72,7 +75,7 @@ function objectLiteral(value: object, parameterNumber: number): string {
     return hexLiteral(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
   }
   try {
-    return stringLiteral(jsonOf(value));
+    return stringLiteral(flawless(textOf(value)));
   } catch {
     // The error is dropped, because that of a circular reference or of a `toJSON` may quote the value.
     throw invalidParameter(
@@ -80,6 +83,21 @@ function objectLiteral(value: object, parameterNumber: number): string {
       "an object that JSON cannot hold: convert each Map, Set, Blob, promise, bigint or NaN in it",
     );
   }
+}
+
+/**
+ * An object with a text of its own, such as a decimal, a URL or a Temporal value, is sent as `@planetscale/database`
+ * sends it. Any other is sent as JSON, where that client sends `[object Object]`, and so is one whose `toJSON` gives a
+ * document.
+ */
+function textOf(value: object): string {
+  const json = hasMethod(value, "toJSON") ? value.toJSON("") : undefined;
+  const isDocument = typeof json === "object" || kindOf(value) === "Error";
+  const text = !isDocument && hasMethod(value, "toString") ? value.toString() : undefined;
+  // MySQL reads the text `NaN` as 0.
+  if (value instanceof Number) return jsonOf(value);
+  if (typeof text === "string" && !text.startsWith("[object ")) return text;
+  return typeof json === "string" ? json : jsonOf(value);
 }
 
 function stringLiteral(text: string): string {

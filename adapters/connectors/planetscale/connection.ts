@@ -5,6 +5,7 @@
  * @module
  */
 
+import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
@@ -25,11 +26,11 @@ import {
 import { interpolate } from "../http-shared/interpolate.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import type { PlanetscaleHealthChecks } from "./health-checks.ts";
-import { answerOf, type PlanetscaleReply } from "./reply.ts";
+import { answerOf, type PlanetscaleReply, type SessionState, stateOf } from "./reply.ts";
 import { leavesNoSessionState, type SessionCache } from "./sessions.ts";
 import { rollBack } from "./roll-back.ts";
 import { textProblem } from "./text.ts";
-import { stepOf } from "./transaction-step.ts";
+import { stepOf, type TransactionStep } from "./transaction-step.ts";
 
 /** The dependencies of a connection. */
 export interface PlanetscaleConnectionParts {
@@ -49,25 +50,13 @@ interface StatementOptions {
 }
 
 /**
- * Error codes after which the transaction has ended while the session continues in autocommit mode: a deadlock (InnoDB
- * rolls back the whole transaction), an XA deadlock, a failed commit or rollback, and Vitess's codes for a lost
- * transaction or tablet (a MySQL instance managed by Vitess).
+ * Codes after which the connector gives up a transaction, whatever the session says: a deadlock, an XA deadlock, a
+ * failed commit or rollback, and a lost transaction, tablet or MySQL. After a lock wait timeout (1205), MySQL may have
+ * rolled back without Vitess's knowledge (`innodb_rollback_on_timeout`).
  */
-const ENDS_TRANSACTION: ReadonlySet<string> = new Set(
-  "1213 1614 1180 1181 3101 ABORTED UNAVAILABLE CLUSTER_EVENT".split(" "),
+const ENDS_TRANSACTION: ReadonlySet<string | undefined> = new Set(
+  "1205 1213 1614 1180 1181 2002 2003 3101 ABORTED UNAVAILABLE CLUSTER_EVENT".split(" "),
 );
-
-/**
- * MySQL's code for a lock wait timeout. The server ends the transaction only if `innodb_rollback_on_timeout` is on. The
- * connector rolls back in either case, because the caller has to retry the whole transaction.
- */
-const LOCK_WAIT_TIMEOUT = "1205";
-
-/**
- * Vitess codes that normally mean that the statement did not run. After a COMMIT across shards, these codes may come
- * from one shard while other shards have committed.
- */
-const REFUSED_BY_A_SHARD: ReadonlySet<string> = new Set(["CLUSTER_EVENT", "RESOURCE_EXHAUSTED"]);
 
 /** A session with one PlanetScale branch. */
 export class PlanetscaleConnection implements Connection {
@@ -84,10 +73,11 @@ export class PlanetscaleConnection implements Connection {
   #sessionAfterSetup: unknown;
   #isReusable = true;
   /**
-   * The transaction's state. `ending` means that a COMMIT is in flight or its response was lost. No ROLLBACK is sent in
-   * that state, because a ROLLBACK would hide the outcome of the COMMIT.
+   * `ending`: a COMMIT is in flight, or its response was lost. `failed`: the server has rolled back after an error, and
+   * would commit each further statement by itself. As in PostgreSQL, they are refused until the caller ends the
+   * transaction.
    */
-  #transaction: "none" | "open" | "ending" = "none";
+  #transaction: TransactionState | "ending" = "idle";
 
   constructor(parts: PlanetscaleConnectionParts) {
     this.#parts = parts;
@@ -98,7 +88,7 @@ export class PlanetscaleConnection implements Connection {
   }
 
   get transactionState(): TransactionState {
-    return this.#transaction === "none" ? "idle" : "open";
+    return this.#transaction === "ending" ? "open" : this.#transaction;
   }
 
   run<R = Row>(
@@ -117,7 +107,7 @@ export class PlanetscaleConnection implements Connection {
     }
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
-    const query = interpolate(text, params);
+    const query = interpolate(text, params, this.#parts.target.format);
     this.#isBusy = true;
     try {
       // Skip the `await` if there are no setup statements. The request then starts synchronously, and a `destroy()`
@@ -141,7 +131,7 @@ export class PlanetscaleConnection implements Connection {
   async rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
     if (known?.writable !== undefined) return { writable: known.writable };
     // This health check runs BEGIN and ROLLBACK, which would end a transaction that the application has open.
-    if (this.#transaction !== "none") {
+    if (this.#transaction !== "idle") {
       throw clientFailure("A transaction is open already", "BUSY", "usable");
     }
     await this.#runHealthQuery("begin");
@@ -200,7 +190,7 @@ export class PlanetscaleConnection implements Connection {
       try {
         await this.#send(query);
       } catch (error) {
-        const failure = this.#toFailure(error, "connecting");
+        const failure = broken(toFailure(error), { phase: "connecting" });
         this.#markBroken(failure);
         throw failure;
       }
@@ -211,6 +201,16 @@ export class PlanetscaleConnection implements Connection {
   async #statement(text: string, query: string, options: StatementOptions): Promise<Answer> {
     const step = stepOf(text);
     const before = this.#transaction;
+    if (before === "failed" && step !== "rolls back" && step !== "begins") {
+      if (step === "commits") this.#transaction = "idle";
+      throw clientFailure(
+        "PlanetScale rolled back the whole transaction when an earlier statement failed. Nothing more can run or be " +
+          "committed in it: roll back, and begin again",
+        "ROLLED_BACK",
+        "usable",
+      );
+    }
+    const sent = stateOf(this.#session);
     if (step === "commits" && before === "open") this.#transaction = "ending";
     else if (step === "begins") this.#transaction = "open";
     // `close()` caches the session only if it ran setup statements, followed only by reads that leave no state.
@@ -218,15 +218,48 @@ export class PlanetscaleConnection implements Connection {
       leavesNoSessionState(text);
     try {
       const answer = await this.#send(query, options);
-      if (step === "commits" || step === "rolls back") this.#transaction = "none";
+      if (stateOf(this.#session).inTransaction) this.#transaction = "open";
+      else if (sent.inTransaction || step === "commits" || step === "rolls back") {
+        this.#transaction = "idle";
+      }
       return answer;
     } catch (error) {
-      const failure = this.#toFailure(error);
+      let failure = toFailure(error);
+      if (failure.connection === "usable") {
+        this.#transaction = before;
+        failure = this.#afterRejection(failure, { text, step, sent });
+      }
       if (failure.connection === "broken") this.#markBroken(failure);
-      // The statement was rejected and the session is intact, so the transaction's state is unchanged.
-      else if (step !== undefined) this.#transaction = before;
       throw failure;
     }
+  }
+
+  /** Finds out what an error in a response means for the transaction. Returns the failure to report. */
+  #afterRejection(
+    failure: Failure,
+    { text, step, sent }: { text: string; step: TransactionStep | undefined; sent: SessionState },
+  ): Failure {
+    const { inTransaction, hasPartialCommit } = stateOf(this.#session);
+    const { kind, executed } = classifyFailure(failure, "mysql");
+    const isOpen = this.#transaction === "open";
+    const isOfStatement = kind === "statement" || kind === "cancelled";
+    // One shard has refused, while others may have committed their part.
+    const spansShards = isOpen
+      ? step === "commits" && sent.shards !== 1
+      : /\/\*vt\+[^*]*MULTI_SHARD_AUTOCOMMIT/i.test(text);
+    if (
+      hasPartialCommit ||
+      (spansShards && executed === "no" && !isOfStatement && kind !== "conflict")
+    ) {
+      return broken(failure, { code: "UNAVAILABLE" });
+    }
+    // vtgate rolls back after many errors, such as each exceeded limit (scatter_conn.go, plan_execute.go).
+    const hasEnded = sent.inTransaction && !inTransaction;
+    if (!isOpen || !(hasEnded || ENDS_TRANSACTION.has(failure.code))) return failure;
+    if (hasEnded) this.#transaction = "idle";
+    if (!isOfStatement) return broken(failure, {});
+    if (step === undefined) this.#transaction = "failed";
+    return failure;
   }
 
   async #send(
@@ -272,26 +305,12 @@ export class PlanetscaleConnection implements Connection {
     }
   }
 
-  /** Converts an error to a failure. Marks the connection as broken if the transaction was lost or the setup failed. */
-  #toFailure(error: unknown, phase?: "connecting"): Failure {
-    const failure = error instanceof Failure ? error : transportFailure("PROTOCOL", "sent");
-    const { code: reportedCode = "" } = failure;
-    // One shard rejected the COMMIT, but another shard may have committed its part.
-    const mayBePartialCommit = this.#transaction === "ending" &&
-      REFUSED_BY_A_SHARD.has(reportedCode);
-    const code = mayBePartialCommit ? "UNAVAILABLE" : reportedCode;
-    const isInTransaction = this.#transaction !== "none";
-    if (isInTransaction && ENDS_TRANSACTION.has(code)) this.#transaction = "none";
-    const isLost = isInTransaction && (ENDS_TRANSACTION.has(code) || code === LOCK_WAIT_TIMEOUT);
-    if (phase === undefined && !isLost) return failure;
-    return broken(failure, {
-      ...(phase === undefined ? {} : { phase }),
-      ...(mayBePartialCommit ? { code } : {}),
-    });
-  }
-
   #markBroken(failure: Failure, running?: HttpRequest): void {
     if (this.#state === "dead") return;
+    // A COMMIT that never arrived leaves its locks. But a ROLLBACK must not interrupt one that goes from shard to shard.
+    if (this.#transaction === "ending" && stateOf(this.#session).shards <= 1) {
+      this.#transaction = "open";
+    }
     const leftOpen = this.#state === "open" && this.#transaction === "open";
     this.#state = "dead";
     this.#fatalFailure = failure;
@@ -311,7 +330,11 @@ export class PlanetscaleConnection implements Connection {
   /** Rolls back the open transaction, if any. Never rejects. */
   async #rollBack(): Promise<void> {
     if (this.#transaction !== "open" || this.#session === null) return;
-    this.#transaction = "none";
+    this.#transaction = "idle";
     await rollBack(this.#parts.target, this.#session);
   }
+}
+
+function toFailure(error: unknown): Failure {
+  return error instanceof Failure ? error : transportFailure("PROTOCOL", "sent");
 }

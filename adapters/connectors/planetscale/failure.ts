@@ -7,6 +7,7 @@
 import { Failure, type FailurePhase, type ServerReport } from "../../../src/model/failure.ts";
 import { frameworkSignal } from "../http-shared/framework-signal.ts";
 import { requestLimit } from "../http-shared/request-limit.ts";
+import { errorCodeOf } from "./error-code.ts";
 import type { ApiError } from "./reply.ts";
 
 const MESSAGES: Readonly<Record<string, string>> = {
@@ -61,21 +62,13 @@ export function broken(
   });
 }
 
-/** The status codes of vtrpc.proto and the Connect protocol, except UNKNOWN, which carries no information. */
-const RPC_CODES: ReadonlySet<string> = new Set(
-  ("CANCELED INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND ALREADY_EXISTS PERMISSION_DENIED " +
-    "RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED INTERNAL UNAVAILABLE " +
-    "DATA_LOSS UNAUTHENTICATED CLUSTER_EVENT READ_ONLY").split(" "),
-);
-
-/** MySQL's "unknown error", which Vitess uses for errors without a MySQL number. The RPC code is more specific. */
-const UNKNOWN_ERRNO = "1105";
-
 /**
- * Converts a database error. The failure's code is the MySQL error number, which appears only in the message. The last
- * `(errno …)` is used, because an earlier match could be part of a quoted value. Without a specific number, the RPC
- * status code is used, from the message (`code = Unavailable`) or else from the error's `code`.
+ * A tablet that kills a statement at its timeout reports that even if MySQL has committed in the meantime
+ * (`execOnce` in Vitess's connpool/dbconn.go).
  */
+const KILLED = /^[^']*code = Canceled desc = \(errno \d+\)(?![^']*TerminateAll)[^']*killing \w+ ID/;
+
+/** Converts a database error. */
 export function databaseFailure(
   { code, message }: ApiError,
   context: {
@@ -87,10 +80,7 @@ export function databaseFailure(
   },
 ): Failure {
   const serverMessage = message.slice(0, endOfMessage(message));
-  const [, errno] = [...serverMessage.matchAll(/\(errno (\d+)\) \(sqlstate \w{5}\)/g)].at(-1) ?? [];
-  const [, rpc] = /rpc error: code = (\w+) desc = /.exec(serverMessage) ?? [];
-  const rpcCode = rpcCodeOf(rpc) ?? rpcCodeOf(code);
-  const known = errno === undefined || errno === UNKNOWN_ERRNO ? rpcCode ?? errno : errno;
+  const known = errorCodeOf(serverMessage, code, context.phase === "answering");
   return new Failure({
     origin: "server",
     phase: context.phase,
@@ -98,7 +88,9 @@ export function databaseFailure(
     message: withoutValues(serverMessage, context.hasValues ?? true),
     connection: context.connection,
     ...(context.retryAfterMs === undefined ? {} : { retryAfterMs: context.retryAfterMs }),
-    report: reportOf(errno, serverMessage),
+    report: reportOf(known, serverMessage),
+    ...(KILLED.test(serverMessage) &&
+      { judged: { kind: "cancelled", scope: "statement", executed: "unknown" } }),
   });
 }
 
@@ -106,14 +98,8 @@ export function databaseFailure(
 function reportOf(errno: string | undefined, serverMessage: string): ServerReport {
   const constraint = errno === "1062"
     ? /.* for key '([^']+)'/s.exec(serverMessage)?.[1]
-    : /(?:CONSTRAINT|constraint) `([^`]+)`/.exec(serverMessage)?.[1];
+    : /(?:CONSTRAINT|constraint) [`']([^`']+)/.exec(serverMessage)?.[1];
   return constraint === undefined ? {} : { constraint };
-}
-
-/** Normalizes `AlreadyExists` (gRPC) and `already_exists` (Connect) to `ALREADY_EXISTS`. */
-function rpcCodeOf(text: string | undefined): string | undefined {
-  const rpcCode = text?.replaceAll(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();
-  return rpcCode !== undefined && RPC_CODES.has(rpcCode) ? rpcCode : undefined;
 }
 
 /** The index at which Vitess appended the statement to the message, as `: Sql: "…"` or ` during query: …`. */

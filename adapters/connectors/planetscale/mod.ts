@@ -22,11 +22,16 @@ import type {
 } from "../../../src/ports/connector.ts";
 import { PlanetscaleConnection } from "./connection.ts";
 import { clientFailure, transportFailure } from "./failure.ts";
-import { type PlanetscaleOptions, type PlanetscaleTarget, readOptions } from "./options.ts";
+import {
+  type PlanetscaleClient,
+  type PlanetscaleOptions,
+  type PlanetscaleTarget,
+  readOptions,
+} from "./options.ts";
 import { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { SessionCache } from "./sessions.ts";
 
-export type { PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
+export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
 export type { PlanetscaleCast, PlanetscaleField } from "./values.ts";
 export type { ClientOptions };
@@ -79,10 +84,12 @@ export interface PlanetscaleConnector extends Connector {
 }
 
 /**
- * Creates a connector. It sends nothing and never throws: invalid options are listed in `problems`, and make `connect`
- * reject.
+ * Creates a connector from a URL, options, or a client of `@planetscale/database`. It sends nothing and never throws:
+ * invalid options are listed in `problems`, and make `connect` reject.
  */
-export function planetscale(options: string | PlanetscaleOptions): PlanetscaleConnector {
+export function planetscale(
+  options: string | PlanetscaleOptions | PlanetscaleClient,
+): PlanetscaleConnector {
   const { target, problems } = readOptions(options);
   return connectorTo(target, problems);
 }

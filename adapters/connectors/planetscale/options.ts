@@ -6,6 +6,7 @@
 
 import { hasMethod } from "../../../src/model/parameter-rule.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
+import type { Format } from "../http-shared/interpolate.ts";
 import type { PlanetscaleCast } from "./values.ts";
 
 /** The subset of `fetch` that the connector uses. */
@@ -65,9 +66,6 @@ export interface PlanetscaleClient {
   readonly execute: (...args: never[]) => unknown;
 }
 
-/** Replaces the placeholders of a statement, as `format` of `@planetscale/database` 1 does. */
-export type PlanetscaleFormat = (text: string, params: unknown[]) => string;
-
 /** The validated options. */
 export interface PlanetscaleTarget {
   /** The base URL of the API: `https://host/psdb.v1alpha1.Database/`. */
@@ -79,7 +77,7 @@ export interface PlanetscaleTarget {
   readonly setup: readonly string[];
   readonly fetch: PlanetscaleFetch | undefined;
   readonly cast: PlanetscaleCast | undefined;
-  readonly format: PlanetscaleFormat | undefined;
+  readonly format: Format | undefined;
 }
 
 const OPTION_TYPES: Readonly<Record<keyof PlanetscaleOptions, string>> = {

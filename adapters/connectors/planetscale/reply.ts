@@ -29,6 +29,29 @@ export interface PlanetscaleReply {
   readonly result: unknown;
 }
 
+/** What the connector reads of a session (`Session` in Vitess's vtgate.proto). */
+export interface SessionState {
+  /** Proto3's JSON omits `false`, so only a change from `true` shows that a transaction has ended. */
+  readonly inTransaction: boolean;
+  /** The number of shards in the transaction; 0 also if the server does not list them. */
+  readonly shards: number;
+  /** The last commit succeeded on some shards and failed on another (`ERNonAtomicCommit` in tx_conn.go). */
+  readonly hasPartialCommit: boolean;
+}
+
+/** Reads a session, which may have any form. */
+export function stateOf(session: unknown): SessionState {
+  const state = isObject(session) && isObject(session["vitessSession"])
+    ? session["vitessSession"]
+    : EMPTY;
+  const { inTransaction, preSessions, shardSessions, postSessions, warnings } = state;
+  return {
+    inTransaction: inTransaction === true,
+    shards: [preSessions, shardSessions, postSessions].flat().filter(isObject).length,
+    hasPartialCommit: [warnings].flat().some((one) => isObject(one) && one["code"] === 301),
+  };
+}
+
 /** Parses a response body. Returns `undefined` if the body is not in the API's format. */
 export function readReply(text: string): PlanetscaleReply | undefined {
   const parsed = parse(text);
