@@ -21,6 +21,7 @@ import {
 } from "../topology/rules/confirmation.ts";
 import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
 import { aborted } from "./attempt-failures.ts";
+import { planRoleCheck, withdrawPresumption } from "./check-role.ts";
 import { unsent } from "./local-failure.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
@@ -42,7 +43,11 @@ export function awaitConfirmation(
   const { scope, now, pinnedConnection } = operation;
   const { confirmation } = scope.pending;
   if (isUnverified(endpoint) && operation.work === "read" && !pinnedConnection?.lease) {
-    return verify(endpoint, operation);
+    return verify(endpoint, operation, "it may be an old primary");
+  }
+  if (planRoleCheck(endpoint, operation)) {
+    return verify(endpoint, operation, "it has not told its role")
+      .then(() => void withdrawPresumption(scope.client));
   }
   if (now < confirmation.renewAt && confirmation.topology === scope.client.topology) {
     return undefined;
@@ -58,8 +63,12 @@ export function awaitConfirmation(
   return confirmation.round && join(confirmation.round, endpoint, operation);
 }
 
-/** A read has no other endpoint than one that may be an old primary. If that fails the check, the attempt brings the error. */
-async function verify(endpoint: HealthEndpoint, operation: Operation): Promise<void> {
+/** Probes an endpoint whose role is in doubt. If that fails the check, the attempt brings the error. */
+async function verify(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  doubt: string,
+): Promise<void> {
   const { scope, signal, now, deadlineAt } = operation;
   const end = await wait(scope, signal, deadlineAt - now, probe(scope, endpoint));
   operation.now = scope.runtime.clock.now();
@@ -67,7 +76,7 @@ async function verify(endpoint: HealthEndpoint, operation: Operation): Promise<v
   operation.attempts ||= 1;
   operation.endpoint = endpoint;
   if (end === "closed") throw closedUnderway(operation);
-  throw end === "aborted" ? aborted(false) : unsent("timeout", "it may be an old primary");
+  throw end === "aborted" ? aborted(false) : unsent("timeout", doubt);
 }
 
 /** Whether the primary is confirmed. Begins a round if it is not, or not for long. */

@@ -7,7 +7,13 @@
 
 import type { Answer, Result, Row } from "../model/result.ts";
 import { callerContext } from "../async/caller-context.ts";
-import { askAsCaller } from "./ask-as-caller.ts";
+import {
+  askAsCaller,
+  confirmByWrite,
+  endedAtQuestion,
+  presumeFor,
+  withdrawPresumption,
+} from "./check-role.ts";
 import { attempt } from "./attempt.ts";
 import { attemptHedged, mayHedge } from "./hedge.ts";
 import { awaitMeasurements } from "./await-measurements.ts";
@@ -58,6 +64,7 @@ async function run<R>(client: CallClient, operation: Operation): Promise<Result<
   try {
     let ready = client.hooks.begin?.(operation.scope, operation);
     if (ready !== undefined) await ready;
+    presumeFor(client, operation);
     for (;;) {
       ready = client.hooks.beforeSelection?.(client, operation);
       if (ready !== undefined) await ready;
@@ -95,6 +102,7 @@ function succeed<R>(answer: Answer<R>, chosen: HealthEndpoint, operation: Operat
   const { endpoint = chosen } = operation; // with a hedged read: the endpoint that answered
   const result = toResult(endpoint, operation, answer); // judge
   reportSuccess(operation.scope.client, endpoint, operation); // report
+  if (endpoint.member.confirmedAt === undefined) confirmByWrite(endpoint, operation);
   return result;
 }
 
@@ -112,6 +120,7 @@ function retryOrThrow(
 ): Retry | undefined {
   const { endpoint = chosen, scope: { client } } = operation;
   if (client.hooks.passesBy?.(client, endpoint, operation, thrown) === true) return undefined;
+  if (endedAtQuestion(endpoint, operation, thrown)) return undefined;
   const failed = classifyAttempt(thrown, endpoint, operation); // judge
   attributeFailure(client, endpoint, operation, failed); // report
   const checked = refuseAfterCrashes(
@@ -154,6 +163,7 @@ function awaitEndpoint(
   operation: Operation,
   nowhere: NoEndpoint,
 ): Promise<unknown> {
+  if (nowhere.because === "nobody" && withdrawPresumption(client)) return Promise.resolve();
   const until = askAsCaller(operation) ?? client.hooks.nowhere(client, operation, nowhere);
   if (until !== undefined) return until;
   if (client.closed) throw closedUnderway(operation);

@@ -11,6 +11,7 @@ import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
+import { roleQuestion } from "./check-role.ts";
 import { endingLocks, mayLock } from "./end-locks.ts";
 import { runOn } from "./operation.ts";
 import type { Operation } from "./state.ts";
@@ -89,7 +90,9 @@ function runWhenReady<R>(
 ): Promise<Answer<R>> {
   const { client } = operation.scope;
   const { connection } = lease;
-  if (operation.bookmark === undefined) return runOn<R>(endpoint, connection, operation);
+  if (operation.checksRoleOf === endpoint) {
+    connection.positionCheck = roleQuestion(client, endpoint);
+  } else if (operation.bookmark === undefined) return runOn<R>(endpoint, connection, operation);
   const ready = client.hooks.beforeStatement?.(client, endpoint, lease, operation);
   const run = (): Promise<Answer<R>> => {
     const answer = runOn<R>(endpoint, connection, operation);

@@ -90,12 +90,16 @@ export class SilenceWatch {
     if (this.#check === "connectionLost") return 0;
     // From here on the attempt's liveness checks are enough.
     if (this.#check === "answered" || limitMs === Infinity) return Infinity;
+    // The first request to a service includes DNS and TLS. Half of the wait then passes before the check.
+    const graceMs = connector.hasFixedRole === true && endpoint.answered === 0 && !hasPeer
+      ? limitMs / 2
+      : 0;
     if (this.#check === "unasked") {
-      const untilAskMs = askAfterMs(plan.pace.usual || (connectMs ?? 0) / 2) - quietMs;
+      const untilAskMs = graceMs + askAfterMs(plan.pace.usual || (connectMs ?? 0) / 2) - quietMs;
       if (untilAskMs >= 1) return untilAskMs;
       scope.keep(this.#ask(now));
     }
-    return limitMs - this.#awakeMs(Math.max(heardAt, this.#askedAt), now);
+    return limitMs - graceMs - this.#awakeMs(Math.max(heardAt, this.#askedAt), now);
   }
 
   async #ask(now: number): Promise<void> {

@@ -238,8 +238,10 @@ export interface Operation {
   ticket: AdmissionTicket | undefined;
   /** Whether the call has already searched all endpoints for a primary. */
   searched: boolean;
-  /** Whether it has asked for roles with its own credentials (`ask-as-caller.ts`). */
+  /** Whether it has asked for roles with its own credentials (`check-role.ts`). */
   hasAskedRoles?: boolean;
+  /** The presumed primary, if the present attempt asks for its role in the same request. */
+  checksRoleOf?: HealthEndpoint | undefined;
   /** Set if an attempt may go over HTTP. It may begin in a shared timer, or when another call frees a connection. */
   context?: CallerContext;
   /** The endpoints that were tried and failed. */

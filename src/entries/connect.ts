@@ -9,6 +9,7 @@ import type { Holdfast } from "../holdfast.ts";
 import { LISTED } from "../model/endpoint.ts";
 import type { EndpointOptions, HoldfastOptions } from "../options/types.ts";
 import type { Connector } from "../ports/connector.ts";
+import { selectsReplica } from "../topology/presumed-primary.ts";
 import { createHoldfast } from "./create-holdfast.ts";
 
 /** The options of `connect`: those of `createHoldfast` except `endpoints`. */
@@ -45,7 +46,7 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
     return connector;
   };
   const endpoints = Array.isArray(target)
-    ? target.map((one, index) => listed(connectorOf(one, `connect([…])[${index}]`), index))
+    ? target.map((one, index) => connectorOf(one, `connect([…])[${index}]`)).map(listed)
     : [{ id: "db", connector: connectorOf(target, "connect(…)") }];
   const all = { ...options, endpoints };
   for (const name of driver.ownOptions ?? []) Reflect.deleteProperty(all, name);
@@ -62,12 +63,16 @@ export function isConnector(target: NonNullable<unknown>): target is Connector {
 /**
  * Creates the endpoint for one target of a list. The first target starts as the primary only with holdfast's own driver
  * outside Hyperdrive (`runsSteps`), where the login can reveal a wrong role. Hyperdrive's login cannot: after a
- * failover, each new isolate would begin a transaction on a replica.
+ * failover, each new isolate would begin a transaction on a replica. It also does if all others select replicas.
  */
-function listed(connector: Connector, index: number): EndpointOptions {
+function listed(connector: Connector, index: number, all: readonly Connector[]): EndpointOptions {
   const endpoint = { id: `db${index + 1}`, connector, [LISTED]: true };
   if (index > 0) return { ...endpoint, role: "replica" };
-  return connector.runsSteps === true ? { ...endpoint, role: "primary" } : endpoint;
+  const isOnlyCandidate = all.length > 1 &&
+    all.every((one, at) => selectsReplica({ connector: one }) === at > 0);
+  return connector.runsSteps === true || isOnlyCandidate
+    ? { ...endpoint, role: "primary" }
+    : endpoint;
 }
 
 /** Options of other drivers that users pass by mistake, each with its correct form. */

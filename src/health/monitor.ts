@@ -8,6 +8,7 @@
 import { wait } from "../async/wait.ts";
 import { isBarred } from "../model/role-event.ts";
 import { isInDoubt } from "../topology/rules/lineage.ts";
+import { isManaged, selectsReplica } from "../topology/presumed-primary.ts";
 import { isInUse } from "./hosts.ts";
 import { isMonitored, probesByClock } from "./is-monitored.ts";
 import { probe } from "./probe.ts";
@@ -138,9 +139,10 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
   const { usage, endpoints, settings, monitor } = client;
   const { member, health, healthSince, circuit, probes, pool } = endpoint;
   if (member.draining) return Infinity;
+  if (isRoleCheckDue(client, endpoint, now)) return -Infinity;
   const duty = dutyFor(client, endpoint, now);
   const isDispensable = usage?.isReplaced() === true || endpoints.size === 1;
-  const isWatched = settings.probe.isIntervalGiven || usage?.isWatched() === true;
+  const isWatched = isHealthWatched(client);
   const isOfUse = isWatched || endpoints.size > 1 || usage?.mayBeRead() === true ||
     now < client.tickedUntil || isBarred(member.role);
   // Over HTTP there is no idle connection: a check follows a call.
@@ -170,6 +172,34 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
   );
 }
 
+function isHealthWatched({ settings, usage }: HealthClient): boolean {
+  return settings.probe.isIntervalGiven || usage?.isWatched() === true;
+}
+
+/**
+ * A managed endpoint gets one check if it stays in use and no call has shown its role: it may be declared wrongly, or
+ * belong to another database.
+ */
+function isRoleCheckDue(client: HealthClient, endpoint: HealthEndpoint, now: number): boolean {
+  const { usage, topology: { members }, settings: { probe: { intervalMs } } } = client;
+  const { member, probes, wantedAt, answered } = endpoint;
+  if (
+    member.confirmedAt !== undefined || !isManaged(client, endpoint) || selectsReplica(endpoint)
+  ) return false;
+  const isFirst = probes.endedAt === -Infinity && probes.runningSince === undefined;
+  if (!isFirst || answered === 0 || now - wantedAt >= intervalMs) return false;
+  // Of two that claim to be the primary, the one that is asked first stays.
+  const first = members.find(({ role }) => role === "primary") ??
+    members.find(({ role }) => role === "unknown");
+  if (first !== undefined && first !== member && first.confirmedAt === undefined) return false;
+  // Statistics are to show a role that is known.
+  if (endpoint.presumption !== undefined && isHealthWatched(client)) return true;
+  const mayBeSwapped = member.role === "primary" &&
+    [...client.endpoints.values()].some((one) => one !== endpoint && !selectsReplica(one));
+  return answered > 1 &&
+    wantedAt - (usage?.startedAt ?? now) >= (mayBeSwapped ? MIN_INTERVAL_MS : intervalMs);
+}
+
 /** Without checks at intervals, nothing else would show whether a standby follows the primary. A former primary is left alone. */
 function standbyLateMs(
   { topology }: HealthClient,
@@ -191,12 +221,17 @@ function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): P
     const isNew = health.state === "suspect" && now - endpoint.healthSince < FAST_INTERVAL_MS;
     return isNew && client.sharedMonitoring === undefined ? "requests" : "doubts";
   }
-  if (connector.scalesToZero !== true) return "all";
+  const isWell = health.state === "alive" && circuit.phase === "closed";
+  if (connector.scalesToZero !== true) {
+    // Each check of a managed endpoint is a billed request, and shows no more than the next call.
+    const isLeftToCalls = isWell && isManaged(client, endpoint) &&
+      !isBarred(endpoint.member.role) &&
+      !isHealthWatched(client) && now >= client.tickedUntil;
+    return isLeftToCalls ? "doubts" : "all";
+  }
   // A database that scales to zero is left asleep, unless it is in doubt while calls want it.
   const { intervalMs } = client.settings.probe;
-  if (health.state !== "alive" || circuit.phase !== "closed") {
-    return now - wantedAt <= intervalMs ? "all" : "requests";
-  }
+  if (!isWell) return now - wantedAt <= intervalMs ? "all" : "requests";
   return [...client.endpoints.values()].some((one) => now - one.wantedAt <= intervalMs)
     ? "doubts"
     : "requests";

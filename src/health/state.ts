@@ -190,7 +190,7 @@ export interface HealthClient extends TopologyClient {
 /** An endpoint, as far as this folder and those below know it. */
 export interface HealthEndpoint extends TopologyEndpoint {
   circuit: Circuit;
-  /** Its last probe had no valid credentials, which a call may have (`call/ask-as-caller.ts`). */
+  /** Its last probe had no valid credentials, which a call may have (`call/check-role.ts`). */
   lacksCredentials?: boolean;
   readonly window: CallWindow;
   readonly latencySketch: LatencySketch;

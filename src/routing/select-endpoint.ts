@@ -29,6 +29,7 @@ import { isMonitored, probesByClock } from "../health/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isSuspect, isUnverified } from "../health/suspicion.ts";
+import { isPresumed } from "../topology/presumed-primary.ts";
 
 /** Why no endpoint can take the call now. */
 export type NoEndpoint =
@@ -73,7 +74,10 @@ export function selectHedgeEndpoint(
   const tried = operation.plan.classification.callsUnknown === true
     ? [...operation.tried, ...idsOfNonReplicas(client)]
     : operation.tried;
-  const unverified = [...client.endpoints.values()].filter(isUnverified).map(({ id }) => id);
+  const takesOldRows = operation.bookmark === undefined &&
+    operation.preference.maxLagMs === undefined;
+  const unverified = [...client.endpoints.values()]
+    .filter((one) => isUnverified(one) || (isPresumed(one) && !takesOldRows)).map(({ id }) => id);
   const others = { ...operation, tried: [...tried, ...unverified] };
   const chosen = pick(
     client,

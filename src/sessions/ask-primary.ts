@@ -16,6 +16,8 @@ import {
   isWriter,
   recordPosition,
 } from "../topology/replication-positions.ts";
+import { hasDoubtedRole } from "../health/suspicion.ts";
+import { presumePrimary } from "../topology/presumed-primary.ts";
 import { probe } from "../health/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { wait, withTimeout } from "../async/wait.ts";
@@ -52,6 +54,8 @@ export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer
 
 async function ask(scope: SessionScope): Promise<PositionAnswer> {
   const { client } = scope;
+  // The answer tells the role too.
+  if (!hasDoubtedRole(client)) presumePrimary(client);
   const id = client.topology.members.find((m) => isWriter(m) && !m.draining)?.endpoint.id;
   const endpoint = id === undefined ? undefined : client.endpoints.get(id);
   if (endpoint === undefined || scope.over) return "unreachable";

@@ -52,6 +52,8 @@ export interface TopologyEndpoint extends PoolEndpoint {
   withheldClaim: WithheldClaim | undefined;
   /** When it was last asked for its role. */
   readonly roleCheck: RoleCheck;
+  /** Set once it was presumed to be the primary: how a call checks that (`presumed-primary.ts`). */
+  presumption?: "askWithCall" | "askFirst";
   /** How far its changes had come, while it is the primary. */
   positionHistory: PositionHistory;
   /**

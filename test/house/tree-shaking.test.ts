@@ -77,6 +77,17 @@ describe("a bundle", () => {
     expect((await bundle(CORE_AND_POSTGRES)).text.match(capabilities)).toBeNull();
   });
 
+  test.each(["neon", "planetscale"])(
+    "of holdfast/%s has no TCP driver, and transactions only with connect()",
+    async (name) => {
+      const parts = async (imports: Imports) =>
+        (await bundle(imports)).text.match(/(?<=function )(?:runTransaction|postgres)\b/g)?.sort();
+      expect(await parts({ "./postgres": "connect" })).toEqual(["postgres", "runTransaction"]);
+      expect(await parts({ [`./${name}`]: "connect" })).toEqual(["runTransaction"]);
+      expect(await parts({ "./core": "createHoldfast", [`./${name}`]: name })).toBeUndefined();
+    },
+  );
+
   test("of holdfast/neon imports no Node module", async () => {
     expect((await bundle(NEON)).outside.filter((name) => name.startsWith("node:"))).toEqual([]);
   });

@@ -71,7 +71,7 @@ test.each<[string, () => unknown, RegExp]>([
     /a list/,
   ],
   ["an empty list", () => connect([]), /endpoints/],
-  ["MySQL", () => connect("mysql://app:secret@host/shop"), /connect\(planetscale\(url\)\)/],
+  ["MySQL", () => connect("mysql://app:secret@host/shop"), /"holdfast\/planetscale"/],
   ["two addresses", () => connect("postgres://a/b", "postgres://c/d" as never), /are a list/],
   [
     "an unset connectionString",

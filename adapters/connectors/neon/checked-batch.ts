@@ -43,8 +43,8 @@ export async function runCheckedBatch(
   };
   // The position query can wait for a replica to catch up. Under repeatable read or serializable, waiting inside the
   // batch is useless, because the transaction takes its only snapshot before the wait. So wait in a separate request
-  // first, unless the isolation level is known to be read committed.
-  const hasOneSnapshot = terms.isolation !== "read committed";
+  // first, unless the isolation level is known to be read committed. Position 0 only asks for the role.
+  const hasOneSnapshot = check.position > 0n && terms.isolation !== "read committed";
   const before = hasOneSnapshot ? await queryPosition(check) : undefined;
   if (hasOneSnapshot) verify(before);
   let answers: readonly Answer[];

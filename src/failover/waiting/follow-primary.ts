@@ -80,8 +80,13 @@ function noteLostPrimary(client: FailoverClient, id: string, hadRole: boolean): 
     endpoint?.member.role === "replica" && endpoint.member.endpoint.access !== "readOnly"
   ) {
     // A declaration alone does not show that the endpoint ever was the primary.
+    // Nor do reads on a presumed one, but Vitess makes its primary read-only during a reparent.
+    const countsReads = hadRole &&
+      (endpoint.presumption === undefined || endpoint.connector.dialect === "mysql");
     const wasThere = topology.epoch > 0 ||
-      (hadRole ? endpoint.answeredAt > -Infinity : endpoint.member.load.committedAt !== undefined);
+      (countsReads
+        ? endpoint.answeredAt > -Infinity
+        : endpoint.member.load.committedAt !== undefined);
     if (!wasThere) return;
     waitQueue.lostPrimary = { endpoint, since: client.runtime.clock.now(), askedAt: -Infinity };
     // Reads go on there, so no call may come that looks for the primary.

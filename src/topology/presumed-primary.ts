@@ -1,0 +1,45 @@
+/**
+ * Where a service fails over behind each address, no endpoint can be an old primary, and a search would only cost requests
+ * and wake computes. The first endpoint without a role is presumed to be the primary. A call that depends on this checks
+ * it (`call/check-role.ts`).
+ *
+ * @module
+ */
+
+import type { TopologyClient, TopologyEndpoint } from "./state.ts";
+import { updateTopology } from "./update-topology.ts";
+
+/** Whether a service monitors the servers behind the endpoint, and chooses among them. Of two HTTP APIs, one may replace the other. */
+export function isManaged({ endpoints }: TopologyClient, { connector }: TopologyEndpoint): boolean {
+  return connector.hasFixedRole === true || (connector.name === "remote" && endpoints.size === 1);
+}
+
+/** Whether the endpoint's address selects a replica. */
+export function selectsReplica({ connector }: Pick<TopologyEndpoint, "connector">): boolean {
+  return connector.hasFixedRole === true && connector.serverAddress?.target === "replica";
+}
+
+/** Presumes a primary, if none was ever known. Each endpoint is presumed at most once. */
+export function presumePrimary(client: TopologyClient): void {
+  const { epoch, members } = client.topology;
+  if (epoch > 0 || members.some(({ role }) => role === "primary")) return;
+  const all = [...client.endpoints.values()];
+  if (!all.every((one) => isManaged(client, one))) return;
+  for (const endpoint of all) {
+    const { id, member: { role, draining }, presumption } = endpoint;
+    if (role !== "unknown" || draining) continue;
+    if (selectsReplica(endpoint)) {
+      updateTopology(client, { type: "hinted", id, role: "replica" });
+      continue;
+    }
+    // Once it has been asked, its answer decides.
+    if (presumption !== undefined || endpoint.roleCheck.stageAt > -Infinity) return;
+    endpoint.presumption = endpoint.connector.places === true ? "askWithCall" : "askFirst";
+    return updateTopology(client, { type: "hinted", id, role: "primary" });
+  }
+}
+
+/** Whether the endpoint counts as the primary, although nobody has declared or reported that. */
+export function isPresumed({ presumption, member }: TopologyEndpoint): boolean {
+  return presumption !== undefined && member.role === "primary" && member.confirmedAt === undefined;
+}
