@@ -334,8 +334,15 @@ async function closeEndpoint(
 
 /** Connections are kept only if the connector has any and they may outlive a request. */
 function placeOf(
-  { clock, persistentIO, random }: Runtime,
+  runtime: Runtime,
   { transport }: Connector,
 ): PoolEnvironment {
-  return { clock, keeps: persistentIO && transport === "socket", offset: random() };
+  const { clock, persistentIO, random } = runtime;
+  return {
+    clock,
+    keeps: persistentIO && transport === "socket",
+    keepsSessions: persistentIO && transport === "http",
+    invocation: () => runtime.invocation?.(),
+    offset: random(),
+  };
 }

@@ -31,11 +31,18 @@ export function unsupported({ name, dialect }: Connector): HoldfastError {
   );
 }
 
-export function needsDirectUrl({ id }: HealthEndpoint, isCertain: boolean): HoldfastError {
+export function needsDirectUrl(
+  { id, connector }: HealthEndpoint,
+  isCertain: boolean,
+): HoldfastError {
+  const advice = connector.transport === "http"
+    ? 'a pooler in transaction mode. Listen with a client on the address of the database itself: without "-pooler" in ' +
+      "the host at Neon, with port 5432 at PlanetScale"
+    : "Hyperdrive or a pooler in transaction mode. Give holdfast/postgres the address of the database itself " +
+      "as directUrl: postgres(url, { directUrl })";
   return new UsageError(
     `db.listen() needs a session of its own, and endpoint "${id}" ${isCertain ? "is" : "may be"} ` +
-      "behind Hyperdrive or a pooler in transaction mode. Give holdfast/postgres the address of the database itself " +
-      "as directUrl: postgres(url, { directUrl })" +
+      `behind ${advice}` +
       (isCertain
         ? ""
         : '. For a pooler in session mode, set pooler: "session" beside the endpoint\'s id'),

@@ -27,8 +27,8 @@ const HEARTBEAT_MS = 10_000;
 const PROBE_TIMEOUTS = 5;
 
 export function canListen(connector: Connector): boolean {
-  const { dialect, transport } = connector.direct ?? connector;
-  return dialect === "postgres" && transport === "socket";
+  const { dialect, transport, listens = transport === "socket" } = connector.direct ?? connector;
+  return dialect === "postgres" && listens;
 }
 
 /** The endpoint to listen on. `isInDoubt`: the known roles have just led to a failure. */
@@ -89,9 +89,18 @@ export class ListeningConnection {
           : unsupported(connector);
       }
       const opened = new ListeningConnection(scope, place, endpoint, connection);
+      const isOwn = connection.hasOwnSession &&
+        await withTimeout(
+          connection.hasOwnSession(),
+          { ...bound, limitMs: 2 * bound.limitMs },
+          silent,
+        );
+      if (isOwn === false) throw needsDirectUrl(endpoint, true);
       // A `directUrl` may lead to a pooler too. What its test finds does not hold for the endpoint.
       const tested = connector === endpoint.connector ? endpoint : { ...endpoint, connector };
-      const lending = await withTimeout(lendingOf(scope, tested, connection), bound, silent);
+      const lending = isOwn
+        ? "kept"
+        : await withTimeout(lendingOf(scope, tested, connection), bound, silent);
       if (lending !== "kept") throw needsDirectUrl(endpoint, lending === "lent");
       await opened.heartbeat();
       Object.assign(connection, events);

@@ -33,7 +33,7 @@ export class GracefulClose {
   }
 
   /** Closes a connection that is still usable. If that fails, the connection is cut. */
-  close(connection: Connection): void {
+  close(connection: Pick<Connection, "usable" | "close" | "destroy">): void {
     if (!connection.usable) return;
     this.#underWay++;
     let isOver = false;

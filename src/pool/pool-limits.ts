@@ -8,7 +8,7 @@ import type { PermitLimits } from "./rules/permits.ts";
 import type { CloseReason, ConnectReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
-import type { Clock } from "../ports/runtime.ts";
+import type { Clock, Runtime } from "../ports/runtime.ts";
 import type { PoolCounts } from "./pool-counts.ts";
 
 /** The pool's limits. */
@@ -48,6 +48,9 @@ export interface PoolEnvironment {
    * keeping any connection.
    */
   readonly keeps: boolean;
+  /** Whether the sessions of HTTP connections may outlive their call. @default {false} */
+  readonly keepsSessions?: boolean;
+  readonly invocation?: Runtime["invocation"];
   /**
    * A uniform draw from [0, 1): pools of many processes do not replace their connections in step.
    */

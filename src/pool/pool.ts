@@ -42,6 +42,7 @@ import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
+import { IdleSessions } from "./idle-sessions.ts";
 import { SerialExecutor } from "../async/serial-executor.ts";
 import { Validation } from "./connection-validation.ts";
 
@@ -63,6 +64,7 @@ export class Pool {
   /** All open connections: idle, in use, and lent ones. */
   readonly leases: Set<Lease> = new Set();
   readonly #idle: IdleConnections;
+  readonly #sessions: IdleSessions | undefined;
   readonly #factory: ConnectionFactory;
   readonly #validation: Validation;
   readonly closer: GracefulClose;
@@ -92,6 +94,7 @@ export class Pool {
     this.counts = place.counts ?? createCounts(place.clock.now());
     this.closer = new GracefulClose(place.clock, () => this.size === 0);
     this.#idle = new IdleConnections(limits, this, watch);
+    this.#sessions = place.keepsSessions ? new IdleSessions(place, limits, this.closer) : undefined;
     this.#factory = new ConnectionFactory(connector, limits, this, watch);
     this.pipelines = new Pipelines(this, limits);
     this.#validation = new Validation(limits, this);
@@ -191,8 +194,10 @@ export class Pool {
     this.#endHold(lease, "finished", now);
     this.permits.inUse--;
     if (!lease.connection.usable) this.left(lease, "broken");
-    else if (!this.keeps) this.left(lease, "used once");
-    else if (reuse) this.makeAvailable(lease, now);
+    else if (!this.keeps) {
+      if (reuse && lease.generation === this.generation) this.#sessions?.keep(lease, now);
+      this.left(lease, "used once");
+    } else if (reuse) this.makeAvailable(lease, now);
     else this.left(lease, "carries session state");
   }
 
@@ -288,6 +293,7 @@ export class Pool {
    */
   clear(because: CloseReason): void {
     this.generation++;
+    this.#sessions?.clear();
     this.#idle.clear(because, () => true);
   }
 
@@ -298,6 +304,7 @@ export class Pool {
 
   /** Closes the idle connections, also those of the minimum. */
   closeIdleOnes(): void {
+    this.#sessions?.clear();
     this.#idle.clear("idle", () => true);
   }
 
@@ -339,6 +346,7 @@ export class Pool {
     const { maxLifetimeMs } = this.#limits;
     const lifeMs = lifetimeMs(maxLifetimeMs || Infinity, this.counts.created++, this.offset);
     const lease = createLease(connection, now, lifeMs);
+    if (connection.detachSession !== undefined) connection.idleSessions = this.#sessions;
     this.leases.add(lease);
     this.pipelines.connected(lease, now - askedAt);
     this.#watch.opened(connection, askedAt, because);

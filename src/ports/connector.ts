@@ -184,6 +184,21 @@ export interface LoginReport {
   readonly elapsedMs: number;
 }
 
+/** @internal A database session that outlives the HTTP connection that opened it. */
+export interface IdleSession extends Pick<Connection, "usable" | "close" | "destroy"> {
+  readonly maxIdleMs: number;
+  setRef(keepsAlive: boolean): void;
+}
+
+/** @internal The idle sessions of a pool. */
+export interface SessionSource {
+  /** A session that was idle counts as dead if its first answer takes longer. */
+  readonly validateTimeoutMs: number;
+  /** Takes the one used last. Those that do not fit are closed. */
+  take<S extends IdleSession>(fits: (session: IdleSession) => session is S): S | undefined;
+  clear(): void;
+}
+
 /** One open connection to one database. One caller, or one pipeline, uses it at a time. Every rejection is a `Failure`. */
 export interface Connection {
   /** Whether the connection can still be used: false once it is closed or broken. */
@@ -309,6 +324,12 @@ export interface Connection {
   close(): Promise<void>;
   /** Set by the pool, and called once if the connection is lost while it is idle. */
   onLost: (() => void) | undefined;
+  /** @internal Over HTTP: gives up its session, if it has one that another caller may use. `close` follows. */
+  detachSession?(): IdleSession | undefined;
+  /** @internal Set by a pool that calls `detachSession`. */
+  idleSessions?: SessionSource | undefined;
+  /** @internal Over HTTP: opens a session to listen on. `false`: a pooler lends it; `undefined`: that needs a test. */
+  hasOwnSession?(): Promise<boolean | undefined>;
   /** @internal Why the connection has ended. */
   readonly endedBy?: Failure | undefined;
   /**
@@ -388,6 +409,8 @@ export interface Connector {
   readonly streams?: boolean;
   /** @internal As `streams`, but without COPY. */
   readonly hasPortals?: boolean;
+  /** @internal Whether it can receive notifications. @default whether `transport` is `socket` */
+  readonly listens?: boolean;
   /** @internal Whether its connections have `runSteps` and `runReadOnly`. */
   readonly runsSteps?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */

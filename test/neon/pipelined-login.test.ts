@@ -1,43 +1,14 @@
 /** The login as Neon allows it: the password in clear text, in one with the greeting, through a secure WebSocket. */
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { neon, type NeonOptions } from "../../adapters/connectors/neon/mod.ts";
-import { type Cluster, ORDINARY, startCluster, whyNoCluster } from "../cluster/mod.ts";
-import { allowClearText } from "./clear-text-login.ts";
-import { type Double, startDouble } from "./double.ts";
+import { whyNoCluster } from "../cluster/mod.ts";
 import { failing, LIMIT, PREPARE, said } from "./outcome.ts";
+import { Service } from "./websocket/service.ts";
 
-const missing = whyNoCluster();
-if (missing) console.error(missing);
-
-/** The double has no TLS: what is said to be secure is not. */
-class Unsecured extends WebSocket {
-  constructor(url: string) {
-    super(url.replace("wss:", "ws:"));
-  }
-}
-
-describe.skipIf(missing)(`a pipelined login ${missing ?? ""}`, () => {
-  let cluster: Cluster;
-  let double: Double;
-  beforeAll(async () => {
-    cluster = await startCluster({ replicas: 0, auth: "scram-sha-256", password: "pw" });
-    await allowClearText(cluster);
-    double = await startDouble(cluster.primary.port);
-  });
-  afterAll(async () => {
-    await double?.close();
-    await cluster?.stop();
-  });
-
-  function options(password?: string): NeonOptions {
-    const given = double.options(ORDINARY, password);
-    return {
-      ...given,
-      webSocketUrl: given.webSocketUrl.replace("ws:", "wss:"),
-      webSocket: Unsecured,
-    };
-  }
+describe.skipIf(whyNoCluster())("a pipelined login", () => {
+  const service = new Service();
+  const options = (password = "pw"): NeonOptions => ({ ...service.options(), password });
 
   test("supports consecutive transactions", async () => {
     const connection = await neon(options()).connect(LIMIT);
@@ -58,9 +29,9 @@ describe.skipIf(missing)(`a pipelined login ${missing ?? ""}`, () => {
     await connection.close();
   });
 
-  test("fails with 28P01 for a wrong password", async () => {
+  test("fails with 28000 for a wrong password, for which the proxy sends no code", async () => {
     const connection = await neon(options("wrong")).connect(LIMIT);
     const failure = await failing(connection, "begin");
-    expect([failure.code, said(failure)]).toEqual(["28P01", "misconfigured endpoint no"]);
+    expect([failure.code, said(failure)]).toEqual(["28000", "misconfigured endpoint no"]);
   });
 });

@@ -7,6 +7,17 @@ import type { IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
+import { errorResponse, type Passage, withProxyLogin } from "./websocket/proxy-login.ts";
+
+/** wsproxy sends what one read of this size returns, whatever the bounds of PostgreSQL's messages (`main.go`). */
+const FRAME_BYTES = 32 * 1024;
+const MAX_FRAMES = 1_000;
+
+interface Pair {
+  readonly client: WebSocket;
+  readonly upstream: Socket;
+  isSilent: boolean;
+}
 
 export class Relay {
   /**
@@ -23,9 +34,14 @@ export class Relay {
     | { readonly says: string } = "none";
   /** How many WebSockets were asked for. */
   sockets = 0;
+  /** `wsproxy` leaves the login to the server, as PlanetScale does; `neon` takes it over (`proxy-login.ts`). */
+  login: "wsproxy" | "neon" = "wsproxy";
+  /** The last frames that clients have sent, until a test empties it. Neon's driver sends one for each round trip. */
+  readonly frames: Buffer[] = [];
+  readonly #cancelKeys = new Map<string, Buffer>();
   protected readonly upstreamPort: number;
   readonly #server = new WebSocketServer({ noServer: true });
-  readonly #open: Set<{ readonly client: WebSocket; readonly upstream: Socket }> = new Set();
+  readonly #open: Set<Pair> = new Set();
   readonly #held: Set<Socket | Duplex> = new Set();
 
   constructor(upstreamPort: number) {
@@ -40,6 +56,11 @@ export class Relay {
   /** Ends what is behind them: the relay closes properly. */
   cutUpstreams(): void {
     for (const { upstream } of this.#open) upstream.destroy();
+  }
+
+  /** From now on the open WebSockets pass nothing on, as after a NAT has forgotten them. */
+  silenceSockets(): void {
+    for (const pair of this.#open) pair.isSilent = true;
   }
 
   /** How many WebSockets are open. */
@@ -75,30 +96,44 @@ export class Relay {
         });
         return;
       }
-      const upstream = connect(this.upstreamPort, "127.0.0.1");
-      const pair = { client, upstream };
+      const upstream = connect(this.upstreamPort, "127.0.0.1").setNoDelay();
+      const pair = { client, upstream, isSilent: false };
       if (typeof upgrade === "object") {
         upstream.cork();
         void upgrade.awake.then(() => upstream.uncork());
       }
       this.#open.add(pair);
-      client.on("message", (data: Buffer) => upstream.write(data));
+      const plain = passageOf(pair);
+      const isNeon = this.login === "neon";
+      const passage = isNeon ? withProxyLogin(plain, this.#cancelKeys) : plain;
+      client.on("message", (data: Buffer, isBinary) => {
+        // Neon takes only binary frames (`proxy/src/serverless/websocket.rs`).
+        if (isNeon && !isBinary) return client.terminate();
+        if (this.frames.push(data) > MAX_FRAMES) this.frames.shift();
+        passage.toServer(data);
+      });
       client.on("close", () => {
         this.#open.delete(pair);
         upstream.destroy();
       });
       client.on("error", () => {});
-      upstream.on("data", (data) => client.send(data));
-      upstream.on("close", () => client.close());
-      upstream.on("error", () => client.close());
+      upstream.on("data", passage.toClient);
+      // wsproxy sends no close frame if its dial fails (`HandleWS`).
+      let end = (): void => client.terminate();
+      upstream.on("connect", () => end = () => client.close(1000, "TCP connection is closed"));
+      upstream.on("close", () => end());
+      upstream.on("error", () => {});
     });
   }
 }
 
-/** PostgreSQL's message (its manual, "Message Formats"). */
-function errorResponse(message: string): Buffer {
-  const fields = Buffer.from(`SERROR\0CXX000\0M${message}\0\0`);
-  const head = Buffer.from("E\0\0\0\0");
-  head.writeInt32BE(4 + fields.length, 1);
-  return Buffer.concat([head, fields]);
+function passageOf(pair: Pair): Passage {
+  return {
+    toServer: (bytes) => void (pair.isSilent || pair.upstream.write(bytes)),
+    toClient: (bytes) => {
+      for (let at = 0; at < bytes.length && !pair.isSilent; at += FRAME_BYTES) {
+        pair.client.send(bytes.subarray(at, at + FRAME_BYTES));
+      }
+    },
+  };
 }

@@ -1,6 +1,6 @@
 /**
  * A logical connection to a Neon endpoint. At first each statement is an HTTP request. A statement that needs a session
- * (a transaction or a multi-statement script) opens a WebSocket, which later statements on the connection use too.
+ * (a transaction or a multi-statement script) gets a WebSocket, which later statements on the connection use too.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type {
   PositionWait,
   ReplicationPosition,
 } from "../../../src/model/replication-position.ts";
-import type { Answer, Row } from "../../../src/model/result.ts";
+import type { Answer, RawRow, Row } from "../../../src/model/result.ts";
 import {
   type BoundText,
   READ_ONLY,
@@ -19,9 +19,11 @@ import {
 } from "../../../src/model/transaction.ts";
 import type {
   Connection,
-  ConnectOptions,
+  IdleSession,
   Inspection,
   RunOptions,
+  SessionSource,
+  TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
 import {
@@ -30,19 +32,19 @@ import {
   type HealthCheckState,
 } from "../../postgres/admin/health-checks.ts";
 import { LocalSettings, settingsQuery } from "../../postgres/admin/local-settings.ts";
-import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import {
   alreadyEndedFailure,
   clientFailure,
   connectionFailure,
 } from "../../postgres/protocol/failure.ts";
-import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { encode, encodeInUtc } from "../../postgres/types/pg-values.ts";
 import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
 import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
-import { sendCancel } from "./cancel.ts";
 import { runCheckedBatch } from "./checked-batch.ts";
-import { openWebSocketSession, webSocketOf, type WebSocketSession } from "./websocket-session.ts";
+import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
+import { runOnPortal } from "./portal.ts";
+import { type HolderParts, SessionHolder } from "./session-holder.ts";
+import type { WebSocketSession } from "./websocket-session.ts";
 import type { NeonTarget } from "./options.ts";
 import { type EncodedStatement, runHttpBatch, runHttpQuery } from "./http-query.ts";
 import { blameCaller, healthCheckSecrets, resolveSecrets, type Secrets } from "./secrets.ts";
@@ -51,13 +53,9 @@ import { noResponse } from "../http-shared/no-response.ts";
 import { withValues } from "./values.ts";
 
 /** The dependencies of a {@link NeonConnection}. */
-export interface NeonConnectionParts {
-  readonly target: NeonTarget;
+export interface NeonConnectionParts extends HolderParts {
   /** `undefined` if they come from a function. */
   readonly secrets: Secrets | undefined;
-  /** The options given to `connect`. Their `timeoutMs` also limits the time to open the WebSocket. */
-  readonly options: ConnectOptions;
-  readonly cancels: Cancels;
   readonly memory: HealthCheckState;
 }
 
@@ -74,14 +72,16 @@ type Send<T> = (running: RunningStatement, secrets: Secrets) => Promise<T>;
 interface NeonRunOptions extends RunOptions {
   /** Whether this is an internal query, such as a health check, and not a statement of the application. */
   readonly isInternal?: boolean;
+  /** Whether the rows of the answer are the answers of all statements. */
+  readonly isScript?: boolean;
 }
 
 interface NeonStatement extends EncodedStatement {
   readonly needsSession: boolean;
   /** Whether to run the statement in a read-only transaction, as for the second attempt of a hedged read. */
   readonly readOnly: boolean;
-  /** Whether to decode the rows. Otherwise they are returned as raw text. */
-  readonly wantsValues: boolean;
+  readonly transfer: RunOptions["transfer"];
+  readonly decode: (answer: Answer) => Answer;
 }
 
 /**
@@ -107,6 +107,9 @@ function cannotRunInTransaction(error: unknown, { startup }: NeonTarget): boolea
 /** A connection that uses HTTP until a statement needs a WebSocket session. */
 export class NeonConnection implements Connection {
   onLost: (() => void) | undefined;
+  onNotification: Connection["onNotification"] = undefined;
+  onNotice: Connection["onNotice"];
+  idleSessions: SessionSource | undefined;
   /** Always `undefined`: neither an HTTP response nor the handshake reports the server's role. */
   readonly toldRole: undefined;
   /** Always true: HTTP requests do not share a session, and the WebSocket may lead to a pooler. */
@@ -115,13 +118,13 @@ export class NeonConnection implements Connection {
   readonly #parts: NeonConnectionParts;
   #checks: HealthChecks | undefined;
   #settings: LocalSettings | undefined;
-  #session: WebSocketSession | undefined;
+  #holder: SessionHolder | undefined;
   #running: RunningStatement | undefined;
   #secrets: Secrets | undefined;
   #isHealthCheck = false;
   #isClosed = false;
   /** The failure that ended the connection, reported to later calls. `undefined` after a normal close. */
-  #endedBy: Failure | undefined;
+  endedBy: Failure | undefined;
 
   constructor(parts: NeonConnectionParts) {
     this.#parts = parts;
@@ -149,7 +152,11 @@ export class NeonConnection implements Connection {
   }
 
   get inTransaction(): boolean {
-    return this.#session?.isInTransaction === true;
+    return this.transactionState !== "idle";
+  }
+
+  get transactionState(): TransactionState {
+    return this.#holder?.session?.transactionState ?? "idle";
   }
 
   run<R = Row>(
@@ -163,6 +170,31 @@ export class NeonConnection implements Connection {
       : this.#runChecked(check, text, params, options);
     // The row type is the caller's assertion and cannot be checked.
     return answer as Promise<Answer<R>>;
+  }
+
+  runScript(text: string, given: Partial<RunOptions> = {}): Promise<readonly Answer[]> {
+    const options = { ...given, prepare: false };
+    const run = async (own: string, how: RunOptions, isPrefixed = false): Promise<Answer[]> => {
+      const { rows, warning } = await this.#run(own, [], { ...how, isScript: true });
+      const answers = rows.slice(isPrefixed ? 1 : 0) as unknown as Answer[];
+      return warning ? answers.map((one) => ({ ...one, warning })) : answers;
+    };
+    const check = this.#takeCheck();
+    if (check === undefined) return run(text, options);
+    return this.#healthChecks.runChecked(check, { text, params: [], options, run });
+  }
+
+  async hasOwnSession(): Promise<boolean | undefined> {
+    const { target } = this.#parts;
+    if (isPoolerAddress(target)) return false;
+    // Neon's proxy makes up the process id of the login, as a pooler does (`proxy/src/proxy/mod.rs`).
+    const text = NEON_HOST.test(target.host) ? "" : "select pg_catalog.pg_backend_pid()";
+    const { rows: [row] } = await this.run<RawRow>(text, [], { prepare: false, raw: true });
+    return text === "" || Number(row?.[0]) === this.#holder?.session?.key?.pid || undefined;
+  }
+
+  detachSession(): IdleSession | undefined {
+    return this.#running === undefined ? this.#holder?.detach() : undefined;
   }
 
   runBatch(
@@ -193,22 +225,12 @@ export class NeonConnection implements Connection {
   destroy(): void {
     if (this.#isClosed) return;
     this.onLost = undefined;
-    const key = this.#running === undefined ? undefined : this.#session?.key;
     const phase = this.#running?.phase ?? "connecting";
     const abort = this.#running?.abort;
     this.#end(connectionFailure("CONNECTION_DESTROYED", phase));
     // Neon cancels the statement of an aborted HTTP request.
     abort?.abort();
-    const destroySession = (): void => this.#session?.destroy();
-    if (key === undefined) return destroySession();
-    const { target, cancels, options } = this.#parts;
-    const isBegun = cancels.begin(
-      // `webSocketOf` cannot throw here, since a session exists. The session is closed only after the cancel request,
-      // because a pooler forgets the cancel key when the session ends.
-      () => sendCancel(webSocketOf(target), target.webSocketUrl, key).finally(destroySession),
-      options.waitUntil,
-    );
-    if (!isBegun) destroySession();
+    this.#holder?.destroy(phase === "sent");
   }
 
   async close(): Promise<void> {
@@ -218,7 +240,7 @@ export class NeonConnection implements Connection {
     // Unlike `destroy()`, this path creates no `Failure`. It runs after every client call, and capturing a stack trace
     // is expensive.
     this.#isClosed = true;
-    if (this.#session !== undefined) await this.#session.close();
+    if (this.#holder !== undefined) await this.#holder.session?.close();
   }
 
   #takeCheck(): PositionCheck | undefined {
@@ -246,7 +268,7 @@ export class NeonConnection implements Connection {
     options: RunOptions,
   ): Promise<Answer> {
     if (check === undefined) return this.#run(text, params, options);
-    if (this.#session !== undefined || needsSession(text, params, options)) {
+    if (this.#holder !== undefined || needsSession(text, params, options)) {
       const run = (checkedText: string, runOptions: RunOptions): Promise<Answer> =>
         this.#run(checkedText, params, runOptions);
       return this.#healthChecks.runChecked(check, { text, params, options, run });
@@ -295,7 +317,7 @@ export class NeonConnection implements Connection {
   }
 
   #run(text: string, params: readonly unknown[], options: NeonRunOptions): Promise<Answer> {
-    if (this.#session !== undefined || needsSession(text, params, options)) {
+    if (this.#holder !== undefined || needsSession(text, params, options)) {
       this.#settings ??= new LocalSettings(this.#internalConnection);
       return this.#settings.run(
         options,
@@ -314,19 +336,22 @@ export class NeonConnection implements Connection {
   ): Promise<Answer> {
     return this.#start(() => {
       const statement = this.#encode(text, params, options);
-      // Internal queries do not use the application's type parsers.
-      const types = options.isInternal === true ? undefined : this.#parts.target.types;
       return async (running, secrets) => {
-        const answer = await this.#send(statement, running, secrets);
-        return statement.wantsValues ? withValues(answer, types, options.rowMode) : answer;
+        const answers = await this.#send(statement, running, secrets);
+        const empty = { rows: [], fields: [], rowsAffected: 0 };
+        return options.isScript === true
+          ? { ...empty, rows: answers.map(statement.decode) as unknown as Row[] }
+          : statement.decode(answers.at(-1) ?? empty);
       };
     });
   }
 
   /** Validates a statement and encodes its parameters. Throws a `Failure` if the statement cannot be sent. */
   #encode(text: string, params: readonly unknown[], runOptions: NeonRunOptions): NeonStatement {
-    const { raw = false, isInternal = false, readOnly = false } = runOptions;
-    if (this.#isClosed) throw alreadyEndedFailure(this.#endedBy);
+    const { raw = false, isInternal = false, readOnly = false, rowMode, transfer } = runOptions;
+    // Internal queries do not use the application's type parsers.
+    const types = isInternal ? undefined : this.#parts.target.types;
+    if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
     if (this.#running !== undefined) {
       const message = "A connection runs one statement at a time";
       throw clientFailure(message, "BUSY", "connecting", "usable");
@@ -343,7 +368,8 @@ export class NeonConnection implements Connection {
         isInternal,
         needsSession: needsSession(text, params, runOptions),
         readOnly,
-        wantsValues: !raw,
+        transfer,
+        decode: (answer) => raw ? answer : withValues(answer, types, rowMode),
       };
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
@@ -383,7 +409,7 @@ export class NeonConnection implements Connection {
     const resolve = this.#isHealthCheck ? healthCheckSecrets : resolveSecrets;
     running.phase = "connecting";
     this.#secrets = await resolve(target, { ...options, signal: running.abort.signal });
-    if (this.#isClosed) throw alreadyEndedFailure(this.#endedBy);
+    if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
     running.phase = "sent";
     return await send(running, this.#secrets);
   }
@@ -392,51 +418,39 @@ export class NeonConnection implements Connection {
     statement: NeonStatement,
     running: RunningStatement,
     secrets: Secrets,
-  ): Promise<Answer> {
+  ): Promise<readonly Answer[]> {
     const { target } = this.#parts;
-    if (this.#session === undefined && !statement.needsSession) {
+    if (this.#holder === undefined && !statement.needsSession) {
       if (statement.readOnly) {
         const batch = { statements: [statement], terms: READ_ONLY };
-        const [answer] = await runHttpBatch(target, secrets, batch, running.abort.signal);
-        return answer as Answer; // A batch returns one result per statement.
+        return await runHttpBatch(target, secrets, batch, running.abort.signal);
       }
       try {
-        return await runHttpQuery(target, secrets, statement, running.abort.signal);
+        return [await runHttpQuery(target, secrets, statement, running.abort.signal)];
       } catch (error) {
         if (!cannotRunInTransaction(error, target)) throw error;
       }
     }
     if (target.authToken !== undefined) throw noSession();
-    running.phase = "connecting";
-    const session = this.#session ?? await this.#open(secrets, running.abort.signal);
-    if (this.#isClosed) {
-      // The connection ended just as the session finished opening.
-      session.destroy();
-      throw alreadyEndedFailure(this.#endedBy);
+    const { text, params, readOnly, transfer, decode } = statement;
+    const user = { listeners: this, lost: (failure: Failure) => this.#fail(failure) };
+    const holder = this.#holder ??= new SessionHolder(this.#parts, user, this.idleSessions);
+    if (holder.session?.user === undefined) {
+      running.phase = "connecting";
+      const first = readOnly || params.length > 0 ? undefined : text;
+      const answers = await holder.prepare(first, secrets.password ?? "", running.abort.signal);
+      if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
+      if (answers !== undefined) return answers;
+      running.phase = "sent";
     }
-    this.#session = session;
-    running.phase = "sent";
-    if (!statement.readOnly) return await session.run(statement);
-    await session.run({ ...statement, text: "begin read only", params: [] });
+    const session = holder.session as WebSocketSession; // set by `prepare`
+    if (transfer !== undefined) return await runOnPortal(session, statement, transfer, decode);
+    if (!readOnly) return await session.run(statement);
+    await session.query("begin read only");
     try {
       return await session.run(statement);
     } finally {
-      await session.run({ ...statement, text: "rollback", params: [] }).catch(() => this.destroy());
-    }
-  }
-
-  async #open({ password }: Secrets, signal: AbortSignal): Promise<WebSocketSession> {
-    const { target, options: { timeoutMs } } = this.#parts;
-    const deadline = new ConnectDeadline({ timeoutMs, signal });
-    try {
-      return await openWebSocketSession(
-        target,
-        password,
-        deadline,
-        (failure) => this.#fail(failure),
-      );
-    } finally {
-      deadline.stop();
+      await session.query("rollback").catch(() => this.destroy());
     }
   }
 
@@ -445,14 +459,14 @@ export class NeonConnection implements Connection {
     if (this.#isClosed) return;
     const wasIdle = this.#running === undefined;
     this.#end(failure);
-    this.#session?.destroy();
+    this.#holder?.destroy(false);
     if (wasIdle) this.onLost?.();
   }
 
   #end(failure: Failure): void {
     const running = this.#running;
     this.#isClosed = true;
-    this.#endedBy = failure;
+    this.endedBy = failure;
     this.#running = undefined;
     running?.reject(failure);
   }

@@ -5,6 +5,8 @@
  * @module
  */
 
+import type { RawRow } from "../../../src/model/result.ts";
+import type { Notification } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 
 /** Options of the driver's `Client`. They are passed explicitly, so that the driver does not use `PG*` variables. */
@@ -19,20 +21,35 @@ export interface ClientSettings {
   readonly ssl: false;
 }
 
-/** The driver's result for one statement. A multi-statement script returns an array of results. */
-export interface NeonDriverResult {
-  readonly command: string | null;
-  readonly rowCount: number | null;
-  readonly rows: readonly (readonly unknown[])[];
-  readonly fields: readonly { readonly name: string; readonly dataTypeID: number }[];
-}
+/** The server's messages as the driver parses them. Those that are not listed are ignored. */
+export type DriverMessage =
+  | { readonly name: "authenticationCleartextPassword" | "copyInResponse" | "error" | "notice" }
+  | { readonly name: "commandComplete" | "portalSuspended"; readonly text?: string }
+  | { readonly name: "dataRow"; readonly fields: RawRow }
+  | { readonly name: "notification" } & Notification
+  | {
+    readonly name: "parameterStatus";
+    readonly parameterName: string;
+    readonly parameterValue: string;
+  }
+  | { readonly name: "readyForQuery"; readonly status: "I" | "T" | "E" }
+  | {
+    readonly name: "rowDescription";
+    readonly fields: readonly { readonly name: string; readonly dataTypeID: number }[];
+  };
 
-/** The argument of the driver's `query()`. */
-export interface DriverQuery {
-  readonly text: string;
-  readonly values?: (string | null)[];
-  readonly rowMode: "array";
-  readonly types: { readonly getTypeParser: () => (text: string) => string };
+/** The driver's protocol layer, which `pg-cursor` uses too. */
+export interface DriverConnection {
+  on(event: "message", listener: (message: DriverMessage) => void): void;
+  removeAllListeners(): void;
+  query(text: string): void;
+  parse(statement: { readonly text: string }): void;
+  bind(portal: { readonly portal: string; readonly values: RawRow }): void;
+  describe(portal: { readonly type: "P"; readonly name: string }): void;
+  execute(portal: { readonly portal: string; readonly rows: number }): void;
+  close(portal: { readonly type: "P"; readonly name: string }): void;
+  sync(): void;
+  sendCopyFail(reason: string): void;
 }
 
 /** The members of the driver's `Client` that the connector uses. */
@@ -43,15 +60,12 @@ export interface DriverClient {
     wsProxy: unknown;
     pipelineConnect: "password" | false;
   };
-  readonly connection: {
-    on(event: "readyForQuery", listener: (message: { readonly status?: string }) => void): void;
-  };
+  readonly connection: DriverConnection;
   readonly processID: number | null;
   readonly secretKey: number | null;
   _handleAuthSASLContinue(message: unknown): Promise<void>;
-  on(event: "error" | "notice", listener: (payload: unknown) => void): void;
+  on(event: "error", listener: (payload: unknown) => void): void;
   connect(): Promise<void>;
-  query(query: DriverQuery): Promise<NeonDriverResult | readonly NeonDriverResult[]>;
 }
 
 /** The constructor of the driver's `Client`. */
@@ -65,7 +79,7 @@ export async function loadDriver(): Promise<DriverClass> {
     return Client as unknown as DriverClass;
   } catch {
     const message =
-      "Transactions and scripts need the package @neondatabase/serverless, which cannot be loaded: install it";
+      "Transactions, scripts, streams and listen() need the package @neondatabase/serverless, which cannot be loaded: install it";
     throw clientFailure(message, "DRIVER_MISSING", "connecting", "broken");
   }
 }

@@ -9,8 +9,8 @@
  * ```
  *
  * A single statement is one HTTP request and holds no database connection, so an idle compute can suspend. A
- * transaction or a multi-statement script needs a session: it opens its own WebSocket and closes it afterwards. This
- * requires the package `@neondatabase/serverless`.
+ * transaction, a script, a stream and `listen()` need a session, over a WebSocket. That requires the package
+ * `@neondatabase/serverless`. In Node, Deno and Bun the session is reset afterwards, and serves the next such call.
  *
  * Parameters are sent as text before their types are known. An array is therefore encoded as a PostgreSQL array, and a
  * string for a `json` column is parsed as JSON. To store an array or a string as JSON, pass it to `JSON.stringify`.
@@ -99,6 +99,8 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     appliesSettings: true,
     types: target.types,
     batches: true,
+    hasPortals: true,
+    listens: target.authToken === undefined,
     problems,
     serverAddress: { hosts: [`${host}:${port}`], database, user, options },
     scalesToZero: target.scalesToZero,
@@ -118,9 +120,10 @@ type Connect = (options: ConnectOptions) => Promise<Connection>;
 function createConnect(target: NeonTarget): Connect {
   const cancels = new Cancels();
   const memory = { lags: new Lags(), refusals: new Refusals() };
+  const facts = {};
   const secrets = fixedSecrets(target);
   return (options) =>
     options.signal?.aborted === true
       ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
-      : Promise.resolve(new NeonConnection({ target, secrets, options, cancels, memory }));
+      : Promise.resolve(new NeonConnection({ target, secrets, options, cancels, memory, facts }));
 }

@@ -7,6 +7,7 @@
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
 import { isLoopback } from "../../wire/loopback.ts";
+import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
 import { type PgTypes, typesInUtc } from "../../postgres/types/pg-values.ts";
 import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
@@ -48,8 +49,8 @@ export interface NeonOptions {
    */
   readonly authToken?: Password;
   /**
-   * The URL of the SQL-over-HTTP API. Required if the host is not Neon's. If `authToken` is set, the default host
-   * begins with `apiauth.` instead of `api.`.
+   * The URL of the SQL-over-HTTP API. Required if the host is neither Neon's nor that of PlanetScale Postgres, for
+   * which it is `https://<host>/sql`. If `authToken` is set, the default host begins with `apiauth.` instead of `api.`.
    * @default {"https://api.<the host without its first label>/sql"}
    */
   readonly sqlUrl?: string;
@@ -141,12 +142,6 @@ export function readOptions(
   return { target: targetOf(options, url, problems), problems };
 }
 
-/**
- * Matches hosts in Neon's domains. Any other host requires an explicit `sqlUrl`: the default would send the password to
- * `api.<domain>`, which could belong to a third party.
- */
-const NEON_HOST = /\.neon\.(?:tech|build)$/i;
-
 function targetOf(
   options: Partial<NeonOptions>,
   url: UrlParts,
@@ -162,8 +157,11 @@ function targetOf(
     const allowed = "a URL with a host and a user";
     problems.push({ path: "url", value: `no ${missing.join(" and no ")}`, allowed });
   }
-  if (host !== "" && options.sqlUrl === undefined && !NEON_HOST.test(host)) {
-    const allowed = "a host of Neon's (….neon.tech), or sqlUrl beside it";
+  const isPlanetScale = PLANETSCALE_HOST.test(host);
+  // For any other host, the default would send the password to `api.<domain>`, which could belong to a third party.
+  if (host !== "" && options.sqlUrl === undefined && !NEON_HOST.test(host) && !isPlanetScale) {
+    const allowed =
+      "a host of Neon's (….neon.tech) or PlanetScale's (….psdb.cloud), or sqlUrl beside it";
     problems.push({ path: "url", value: "a host that is not Neon's", allowed });
   }
   const user = url.user ?? "";
@@ -187,7 +185,9 @@ function targetOf(
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);
   // A local proxy serves both protocols on one port.
   const {
-    webSocketUrl = isLocal(host)
+    webSocketUrl = isPlanetScale
+      ? `wss://${host}/v2`
+      : isLocal(host)
       ? options.sqlUrl?.match(/^http:\/\/[^/?]+/)?.[0].replace("http", "ws").concat("/v2")
       : undefined,
   } = options;
@@ -195,7 +195,9 @@ function targetOf(
     ...base,
     sqlUrl: options.sqlUrl ??
       `https://${
-        host.replace(/^[^.]+\./, options.authToken === undefined ? "api." : "apiauth.")
+        isPlanetScale
+          ? host
+          : host.replace(/^[^.]+\./, options.authToken === undefined ? "api." : "apiauth.")
       }/sql`,
     webSocketUrl: webSocketUrl === undefined
       ? `wss://${host}/v2`
@@ -251,5 +253,6 @@ function withAddress(text: string, address: string): string {
   if (!URL.canParse(text)) return text;
   const url = new URL(text);
   url.searchParams.set("address", address);
-  return url.href;
+  // With a plain colon, as Neon's driver sends it.
+  return url.href.replace(/%3A(?=\d+$)/, ":");
 }

@@ -1,288 +1,277 @@
 /**
- * A PostgreSQL session over a WebSocket. Neon's driver implements the protocol; this module handles closing and
- * connection loss.
+ * A PostgreSQL session over a WebSocket. Neon's driver encodes and parses the messages. Its query queue is not used,
+ * because that can neither pipeline requests nor leave a portal open.
  *
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
-import type { Answer, ServerWarning } from "../../../src/model/result.ts";
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Answer, Field, RawRow, ServerWarning } from "../../../src/model/result.ts";
+import type { Portal } from "../../../src/model/transfer.ts";
+import { tellQuietly } from "../../../src/observability/event-bus.ts";
+import type { Connection, IdleSession, TransactionState } from "../../../src/ports/connector.ts";
 import type { BackendKey } from "../../postgres/protocol/cancel-request.ts";
 import {
-  clientFailure,
+  isFatal,
+  type ServerFields,
+  syncWaitWarning,
+} from "../../postgres/protocol/error-fields.ts";
+import {
+  alreadyEndedFailure,
   connectionFailure,
+  noticeOf,
   serverFailure,
 } from "../../postgres/protocol/failure.ts";
-import { isFatal, syncWaitWarning } from "../../postgres/protocol/error-fields.ts";
-import type { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { requestLimit } from "../http-shared/request-limit.ts";
-import {
-  type DriverClass,
-  type DriverClient,
-  loadDriver,
-  type NeonDriverResult,
-} from "./driver.ts";
-import type { NeonTarget, WebSocketClass } from "./options.ts";
-import { type EncodedStatement, toRawAnswer } from "./http-query.ts";
-import { loginRefusal } from "./http-errors.ts";
+import type { DriverClient, DriverConnection, DriverMessage } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
-import { DriverWebSocket } from "./websocket.ts";
+import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
+import { type EncodedStatement, toRawAnswer } from "./http-query.ts";
+import type { NeonTarget } from "./options.ts";
+import type { DriverWebSocket } from "./websocket.ts";
 
 /** How long `close()` waits for the server to close the WebSocket. */
 const CLOSE_TIMEOUT_MS = 1000;
+/** An idle WebSocket that keeps the process alive delays the end of a script by this time (our choice). */
+const MAX_REFERENCED_IDLE_MS = 1000;
 /** The Terminate message (PostgreSQL manual, "Message Formats"). */
 const TERMINATE: readonly number[] = [88, 0, 0, 0, 4];
-/** The transaction status "not in a transaction" (PostgreSQL manual, "ReadyForQuery"). */
-const IDLE = "I";
+const STATES = { I: "idle", T: "open", E: "failed" } as const;
+/** A pooler applies the settings of the login with SET, and a reset would remove them. */
+const IS_DIRECT =
+  "select from pg_catalog.pg_settings where name = 'application_name' and source = 'client'";
 
-/** Makes the driver return every value as text. `values.ts` does the decoding. */
-const TEXT_PARSERS = { getTypeParser: () => (text: string): string => text };
-
-/** Returns the `webSocket` option, or else the global `WebSocket`. Throws a `Failure` if neither exists. */
-export function webSocketOf({ webSocket }: NeonTarget): WebSocketClass {
-  const candidate = webSocket ?? (globalThis as { readonly WebSocket?: unknown }).WebSocket;
-  // The WebSocket types of the runtimes differ only in members that are not used here.
-  if (typeof candidate === "function") return candidate as WebSocketClass;
-  const message =
-    "There is no WebSocket here, which transactions need: give the option webSocket, for example `WebSocket` of the package ws";
-  throw clientFailure(message, "NO_WEBSOCKET", "connecting", "broken");
+/** What the sessions of one connector have found out about their server. */
+export interface ServerFacts {
+  asksForCleartext?: boolean;
+  /** Whether DISCARD ALL restores the state that a session had after its login. */
+  allowsReset?: boolean;
 }
 
-/** Opens a session and logs in before `deadline`. Rejects with a `Failure` in phase `connecting`. */
-export async function openWebSocketSession(
-  target: NeonTarget,
-  password: string | undefined,
-  deadline: ConnectDeadline,
-  lost: (failure: Failure) => void,
-): Promise<WebSocketSession> {
-  const Client = await deadline.race(loadDriver());
-  const session = new WebSocketSession(target, password ?? "", Client, lost);
-  const undo = deadline.onExpiry((failure) => session.fail(failure));
-  try {
-    await session.login();
-    return session;
-  } finally {
-    undo();
-  }
+/** The result of a login. */
+export interface SessionParts {
+  readonly target: NeonTarget;
+  readonly facts: ServerFacts;
+  readonly password: string;
+  readonly client: DriverClient;
+  readonly socket: DriverWebSocket;
+  /** The ParameterStatus messages of the login. */
+  readonly parameters: ReadonlyMap<string, string>;
 }
 
-/** A PostgreSQL session over one WebSocket. The caller must run only one statement at a time. */
-export class WebSocketSession {
-  readonly #client: DriverClient;
-  readonly #socket: DriverWebSocket;
-  readonly #onLost: (failure: Failure) => void;
-  #state: "login" | "open" | "over" = "login";
-  #reject: ((failure: Failure) => void) | undefined;
-  #warning: ServerWarning | undefined;
-  #onReady: (() => void) | undefined;
-  /** Whether the last ReadyForQuery message reported an open or failed transaction. */
-  isInTransaction = false;
+/** The connection that uses a session. */
+export interface SessionUser {
+  readonly listeners: Pick<Connection, "onNotice" | "onNotification">;
+  /** Called if the session fails while nothing runs on it. */
+  readonly lost: (failure: Failure) => void;
+}
 
-  /** Opens the WebSocket, or throws a `Failure`. `lost` is called if the session fails while idle. */
-  constructor(
-    target: NeonTarget,
-    password: string,
-    Client: DriverClass,
-    lost: (failure: Failure) => void,
-  ) {
-    this.#onLost = lost;
-    try {
-      this.#socket = new DriverWebSocket(webSocketOf(target), target.webSocketUrl, {
-        lost: (code, event) =>
-          this.fail(
-            requestLimit(event) ?? connectionFailure(code ?? "CONNECTION_CLOSED", this.#phase),
-          ),
-        protocolError: () => this.fail(connectionFailure("PROTOCOL", this.#phase)),
-      });
-    } catch (error) {
-      if (error instanceof Failure) throw error;
-      const limit = requestLimit(error);
-      if (limit !== undefined) throw limit;
-      const message = error instanceof Error ? error.message : "no reason given";
-      const text = `A WebSocket could not be made: ${message.replaceAll(/\w+:\/\/\S+/g, "…")}`;
-      throw new Failure({
-        origin: "network",
-        phase: "connecting",
-        message: text,
-        connection: "broken",
-      });
-    }
-    this.#client = clientOf(target, password, Client, this.#socket);
-    this.#addListeners();
+/** The messages up to one ReadyForQuery. */
+interface PendingRequest {
+  readonly resolve: (answers: Answer[]) => void;
+  readonly reject: (failure: Failure) => void;
+  readonly onRow: ((row: RawRow) => void) | undefined;
+  readonly answers: Answer[];
+  fields: readonly Field[];
+  rows: RawRow[];
+  failure?: Failure;
+  warning?: ServerWarning | undefined;
+}
+
+/** A session that has logged in. Requests resolve to the raw answer of each of their statements. */
+export class WebSocketSession implements IdleSession {
+  user: SessionUser | undefined;
+  transactionState: TransactionState = "idle";
+  usable = true;
+  readonly #parts: SessionParts;
+  readonly #requests: PendingRequest[] = [];
+  /** The reported settings that differ from those of the login. */
+  readonly #changed = new Set<string>();
+  #endedBy: Failure | undefined;
+  #portals = 0;
+  #hasRefusedWrite = false;
+  #resetSent: Promise<void> | undefined;
+
+  constructor(parts: SessionParts) {
+    this.#parts = parts;
+    const { connection } = parts.client;
+    connection.removeAllListeners();
+    connection.on("message", (message) => this.usable && this.#receive(message));
   }
 
-  get usable(): boolean {
-    return this.#state === "open";
-  }
-
-  /** The key for a cancel request. `undefined` until the server has sent BackendKeyData. */
+  /** The key for a cancel request. `undefined` if the server has sent no BackendKeyData. */
   get key(): BackendKey | undefined {
-    const { processID: pid, secretKey: secret } = this.#client;
+    const { processID: pid, secretKey: secret } = this.#parts.client;
     return pid === null || secret === null ? undefined : { pid, secret };
   }
 
-  async login(): Promise<void> {
-    const connected = this.#client.connect();
-    // Listen only after `connect()`. With a pipelined login (the password is sent before the server requests it), the
-    // driver removes listeners that were added earlier.
-    const ready = new Promise<void>((resolve) => {
-      this.#client.connection.on("readyForQuery", ({ status }) => {
-        this.isInTransaction = status !== IDLE;
-        this.#onReady?.();
-        resolve();
-      });
-    });
-    // With a pipelined login, `connect()` resolves before the server has accepted the login. Waiting for ReadyForQuery
-    // costs a round trip, but guarantees that no statement was sent if the login is refused.
-    await this.#raceWithFailure(Promise.all([connected, ready]));
-    this.#state = "open";
+  get maxIdleMs(): number {
+    return this.#parts.socket.canUnref ? Infinity : MAX_REFERENCED_IDLE_MS;
   }
 
-  async run({ text, params }: EncodedStatement): Promise<Answer> {
-    this.#warning = undefined;
-    const ready = new Promise<void>((resolve) => this.#onReady = resolve);
-    const result = await this.#raceWithFailure(this.#client.query({
-      text,
-      // Without `values` the driver uses the simple query protocol, which allows several statements.
-      ...(params.length === 0 ? {} : { values: [...params] }),
-      rowMode: "array",
-      types: TEXT_PARSERS,
-    })).catch(async (failure: Failure) => {
-      // The driver rejects as soon as the error arrives. Wait for ReadyForQuery, which updates `isInTransaction`.
-      if (this.#state === "open") await this.#raceWithFailure(ready);
-      throw failure;
-    });
-    const answer = answerOf(result);
-    return this.#warning === undefined ? answer : { ...answer, warning: this.#warning };
+  setRef(keepsAlive: boolean): void {
+    this.#parts.socket.setRef(keepsAlive);
   }
 
-  /** Ends the session with a failure, at most once. Rejects the pending operation, or calls `lost` if idle. */
+  hasPassword(password: string): boolean {
+    return this.#parts.password === password;
+  }
+
+  /** Sends a simple query, which may hold several statements. */
+  query(text: string): Promise<Answer[]> {
+    return this.#request((wire) => wire.query(text));
+  }
+
+  /** With `portal`, it answers with the first row, and leaves the others for `fetch`. */
+  run({ text, params }: EncodedStatement, portal?: Portal): Promise<Answer[]> {
+    if (params.length === 0 && portal === undefined) return this.query(text);
+    const name = portal === undefined ? "" : portal.name = `holdfast_portal_${++this.#portals}`;
+    return this.#request((wire) => {
+      wire.parse({ text });
+      wire.bind({ portal: name, values: params });
+      wire.describe({ type: "P", name });
+      wire.execute({ portal: name, rows: portal === undefined ? 0 : 1 });
+      wire.sync();
+    });
+  }
+
+  fetch({ name = "" }: Portal, rows: number, onRow: (row: RawRow) => void): Promise<Answer[]> {
+    return this.#request((wire) => {
+      wire.execute({ portal: name, rows });
+      wire.sync();
+    }, onRow);
+  }
+
+  closePortal({ name = "" }: Portal): Promise<Answer[]> {
+    return this.#request((wire) => {
+      wire.close({ type: "P", name });
+      wire.sync();
+    });
+  }
+
+  /**
+   * Begins to remove what its user has left, since no SQL text shows what a function or a trigger does. Returns `false` if
+   * the session cannot be used again. After a refused write, a new one may reach the new primary.
+   */
+  reset(): boolean {
+    const { target, facts } = this.#parts;
+    if (!this.usable || this.transactionState !== "idle" || this.#hasRefusedWrite) return false;
+    // PgBouncer has passed the server's session on, and keeps only the reported settings for its client.
+    if (isPoolerAddress(target)) return this.#changed.size === 0;
+    if (facts.allowsReset === false) return false;
+    this.#resetSent = this.#discard().catch(() => this.destroy());
+    return true;
+  }
+
+  /** Sends the first query of a new user right behind the reset. Rejects unless both succeed. */
+  async resume(text: string): Promise<Answer[]> {
+    await this.#resetSent;
+    const answers = await this.query(text);
+    if (!this.usable || this.#changed.size > 0) throw alreadyEndedFailure(this.#endedBy);
+    return answers;
+  }
+
+  /** Ends the session with a failure, at most once. Rejects the pending requests, or else tells its user. */
   fail(failure: Failure): void {
-    if (this.#state === "over") return;
-    const reject = this.#reject;
-    const isIdle = reject === undefined && this.#state === "open";
-    this.#state = "over";
-    this.#socket.close();
-    reject?.(failure);
-    if (isIdle) this.#onLost(failure);
+    if (!this.usable) return;
+    this.usable = false;
+    this.#endedBy = failure;
+    this.#parts.socket.close();
+    if (this.#requests.length === 0) this.user?.lost(failure);
+    for (const { reject } of this.#requests.splice(0)) reject(failure);
   }
 
-  /** Closes the WebSocket immediately, without rejecting a running statement. */
   destroy(): void {
-    this.#state = "over";
-    this.#socket.close();
+    this.user = undefined;
+    this.fail(connectionFailure("CONNECTION_DESTROYED", "sent"));
   }
 
   /** Sends Terminate and waits for the WebSocket to close. Never rejects. */
   close(): Promise<void> {
-    this.#state = "over";
+    if (!this.usable) return Promise.resolve();
+    this.usable = false;
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
-      void this.#socket.sendAndClose(new Uint8Array(TERMINATE)).then(() => {
+      void this.#parts.socket.sendAndClose(new Uint8Array(TERMINATE)).then(() => {
         clearTimeout(timer);
         resolve();
       });
     });
   }
 
-  get #phase(): "connecting" | "sent" {
-    return this.#state === "login" ? "connecting" : "sent";
+  async #discard(): Promise<void> {
+    const { target, facts } = this.#parts;
+    facts.allowsReset ??= NEON_HOST.test(target.host) ||
+      (await this.query(IS_DIRECT))[0]?.rows.length === 1;
+    if (facts.allowsReset) this.query("discard all").catch(() => this.destroy());
+    else this.destroy();
   }
 
-  /**
-   * Awaits a promise of the driver, but rejects if the session fails first. `DriverWebSocket` hides close events from
-   * the driver, so the driver's promise would never settle after a lost connection.
-   */
-  async #raceWithFailure<T>(work: Promise<T>): Promise<T> {
-    const ended = new Promise<never>((_, reject) => this.#reject = reject);
-    try {
-      return await Promise.race([work, ended]);
-    } catch (error) {
-      throw this.#handleError(error);
-    } finally {
-      this.#reject = undefined;
-    }
-  }
-
-  #handleError(error: unknown): Failure {
-    if (error instanceof Failure) return error;
-    const fields = fieldsOf(error);
-    let failure: Failure;
-    if (fields.severity !== undefined) {
-      failure = this.#state === "login" ? loginRefusal(fields) : serverFailure(fields, "answering");
-    } else if (this.#state === "login") {
-      failure = connectionFailure("PROTOCOL", "connecting", "The login failed in the client");
-    } else {
-      failure = connectionFailure("PROTOCOL", "sent");
-    }
-    if (failure.connection === "broken") {
-      this.#reject = undefined;
-      this.destroy();
-    }
-    return failure;
-  }
-
-  #addListeners(): void {
-    const client = this.#client;
-    client.on("notice", (notice) => {
-      this.#warning = syncWaitWarning(fieldsOf(notice)) ?? this.#warning;
+  #request(
+    write: (wire: DriverConnection) => void,
+    onRow?: PendingRequest["onRow"],
+  ): Promise<Answer[]> {
+    return new Promise((resolve, reject) => {
+      if (!this.usable) return reject(alreadyEndedFailure(this.#endedBy));
+      this.#requests.push({ resolve, reject, onRow, answers: [], fields: [], rows: [] });
+      try {
+        write(this.#parts.client.connection);
+      } catch {
+        this.fail(connectionFailure("PROTOCOL", "sent"));
+      }
     });
-    // An error outside a query ends the session. Without a listener, the event would crash the process.
-    client.on("error", (error) => {
-      const fields = fieldsOf(error);
-      const phase = this.#phase;
-      if (!isFatal(fields)) this.fail(connectionFailure("PROTOCOL", phase));
-      else this.fail(phase === "connecting" ? loginRefusal(fields) : serverFailure(fields, phase));
-    });
-    // The driver ignores this method's promise, so a malformed SCRAM message would be an unhandled rejection.
-    const proceed = client._handleAuthSASLContinue.bind(client);
-    client._handleAuthSASLContinue = (message) =>
-      proceed(message).catch(() =>
-        this.fail(connectionFailure("SASL_SIGNATURE_MISMATCH", "connecting"))
+  }
+
+  #receive(message: DriverMessage): void {
+    const [request] = this.#requests;
+    const listeners = this.user?.listeners;
+    if (message.name === "notification") {
+      const { channel, payload, processId } = message;
+      if (listeners?.onNotification) {
+        tellQuietly(listeners.onNotification, { channel, payload, processId });
+      }
+    } else if (message.name === "notice") {
+      const fields = fieldsOf(message);
+      if (request !== undefined) request.warning = syncWaitWarning(fields) ?? request.warning;
+      if (listeners?.onNotice) tellQuietly(listeners.onNotice, noticeOf(fields));
+    } else if (message.name === "parameterStatus") {
+      const { parameterName: name, parameterValue: value } = message;
+      this.#changed[this.#parts.parameters.get(name) === value ? "delete" : "add"](name);
+    } else if (message.name === "error") this.#receiveError(fieldsOf(message), request);
+    else if (request === undefined) this.fail(connectionFailure("PROTOCOL", "sent"));
+    else this.#receiveResult(message, request);
+  }
+
+  #receiveError(fields: ServerFields, request: PendingRequest | undefined): void {
+    if (request === undefined) {
+      return this.fail(
+        isFatal(fields) ? serverFailure(fields, "sent") : connectionFailure("PROTOCOL", "sent"),
       );
+    }
+    this.#hasRefusedWrite ||= fields.code === "25006";
+    request.failure = serverFailure(fields, "answering");
+    if (request.failure.connection === "broken") this.fail(request.failure);
   }
-}
 
-function clientOf(
-  target: NeonTarget,
-  password: string,
-  Client: DriverClass,
-  socket: DriverWebSocket,
-): DriverClient {
-  const { host, port = 5432, user, database, applicationName, options } = target;
-  const client = new Client({
-    host,
-    port,
-    user,
-    password,
-    database,
-    application_name: applicationName,
-    ...(options === undefined ? {} : { options }),
-    ssl: false,
-  });
-  const { neonConfig } = client;
-  neonConfig.webSocketConstructor = function (): DriverWebSocket {
-    return socket;
-  };
-  neonConfig.wsProxy = () => host;
-  // A pipelined login needs cleartext password authentication, which Neon accepts over TLS.
-  neonConfig.pipelineConnect = target.webSocketUrl.startsWith("wss:") ? "password" : false;
-  return client;
-}
-
-function answerOf(result: NeonDriverResult | readonly NeonDriverResult[]): Answer {
-  // The result of a script is the result of its last statement.
-  const last = isScriptResult(result) ? result.at(-1) : result;
-  return toRawAnswer({
-    fields: (last?.fields ?? []).map(({ name, dataTypeID }) => ({ name, type: dataTypeID })),
-    rows: last?.rows ?? [],
-    command: last?.command ?? "",
-    count: last?.rowCount ?? 0,
-  });
-}
-
-function isScriptResult(
-  result: NeonDriverResult | readonly NeonDriverResult[],
-): result is readonly NeonDriverResult[] {
-  return Array.isArray(result);
+  #receiveResult(message: DriverMessage, request: PendingRequest): void {
+    if (message.name === "dataRow") {
+      if (request.onRow === undefined) request.rows.push(message.fields);
+      else request.onRow(message.fields);
+    } else if (message.name === "rowDescription") {
+      request.fields = message.fields.map(({ name, dataTypeID }) => ({ name, type: dataTypeID }));
+    } else if (message.name === "commandComplete" || message.name === "portalSuspended") {
+      // As over HTTP, the command is the first word of the tag.
+      const [command = "", ...rest] = (message.text ?? "").split(" ");
+      request.answers.push(toRawAnswer({ ...request, command, count: Number(rest.at(-1)) || 0 }));
+      request.fields = [];
+      request.rows = [];
+    } else if (message.name === "copyInResponse") {
+      this.#parts.client.connection.sendCopyFail("holdfast/neon sends no data for COPY");
+    } else if (message.name === "readyForQuery") {
+      this.transactionState = STATES[message.status];
+      this.#requests.shift();
+      const { answers, failure, warning } = request;
+      if (failure !== undefined) request.reject(failure);
+      else request.resolve(warning ? answers.map((one) => ({ ...one, warning })) : answers);
+    }
+  }
 }

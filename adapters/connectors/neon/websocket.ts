@@ -8,6 +8,7 @@
  * @module
  */
 
+import { type NodeSocket, watchForSocket } from "./node-socket.ts";
 import type { WebSocketClass, WebSocketLike } from "./options.ts";
 
 /** Receives the failures of a {@link DriverWebSocket}. */
@@ -29,6 +30,7 @@ export class DriverWebSocket {
   #onMessage: DriverEventListener | undefined;
   #onClosed: (() => void) | undefined;
   #isClosed = false;
+  #nodeSocket: NodeSocket | undefined;
 
   /** Opens the WebSocket. Throws if the WebSocket constructor throws. */
   constructor(WebSocketConstructor: WebSocketClass, url: string, listener: WebSocketListener) {
@@ -49,6 +51,20 @@ export class DriverWebSocket {
     this.#socket.addEventListener("open", () => this.#guard(() => listener({})));
   }
 
+  /** Looks for the socket that `setRef` needs, until the returned function is called. */
+  findNodeSocket(): () => void {
+    const stop = watchForSocket(this.#socket);
+    return () => void (this.#nodeSocket = stop());
+  }
+
+  get canUnref(): boolean {
+    return this.#nodeSocket !== undefined;
+  }
+
+  setRef(keepsAlive: boolean): void {
+    this.#nodeSocket?.[keepsAlive ? "ref" : "unref"]();
+  }
+
   send(bytes: Uint8Array<ArrayBuffer>): void {
     if (this.#isClosed) return;
     try {
@@ -61,6 +77,8 @@ export class DriverWebSocket {
   /** Closes the WebSocket without notifying any listener. */
   close(): void {
     this.#isClosed = true;
+    // A dead peer never completes the closing handshake.
+    this.setRef(false);
     try {
       this.#socket.close();
     } catch {

@@ -1,32 +1,23 @@
 /** Streams over connections that cannot stop reading: Neon's WebSocket, and an SQL cursor. */
 
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { createHoldfast, type Holdfast, type Row } from "../../../mod.ts";
-import { type Cluster, ORDINARY, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
 import { collect, skip } from "../../queries/transfer-servers.ts";
-import { type Double, startDouble } from "../double.ts";
+import { Service } from "./service.ts";
 
 const SERIES = "select generate_series(1, $1::int) as id";
 const ids = (length: number): Row[] => Array.from({ length }, (_, at) => ({ id: at + 1 }));
 
 describe.skipIf(whyNoCluster())("a stream in batches", () => {
-  let cluster: Cluster;
-  let double: Double;
-  beforeAll(async () => {
-    cluster = await startCluster({ replicas: 0 });
-    double = await startDouble(cluster.primary.port);
-  });
-  afterAll(async () => {
-    await double?.close();
-    await cluster?.stop();
-  });
+  const service = new Service();
 
   describe.each(["neon", "postgres_js"])("%s", (way) => {
     function open(): Holdfast {
-      const url = `postgres://${ORDINARY}@127.0.0.1:${cluster.primary.port}/postgres`;
-      const connector = way === "neon" ? neon(double.options()) : postgresJs(url);
+      const url = `postgres://${ORDINARY}:pw@127.0.0.1:${service.cluster.primary.port}/postgres`;
+      const connector = way === "neon" ? neon(service.options()) : postgresJs(url);
       return createHoldfast({ endpoints: [{ id: "a", connector }] });
     }
 

@@ -1,0 +1,143 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { connect } from "../../../adapters/connectors/neon/mod.ts";
+import { Pool } from "../../../adapters/pg/mod.ts";
+import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
+import { NEON, Service } from "./service.ts";
+
+const PLANETSCALE = "eu-1.pg.psdb.cloud";
+
+describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
+  const service = new Service();
+  beforeAll(async () => {
+    const { primary } = service.cluster;
+    const file = join(primary.data, "pg_hba.conf");
+    const rules = ["md5", "trust"].map((method) =>
+      `host all by_${method} 127.0.0.1/32 ${method}\n`
+    );
+    writeFileSync(file, rules.join("") + readFileSync(file, "utf8"));
+    await primary.query("select pg_reload_conf()");
+    await primary.query(
+      `do $$ begin create role by_trust login; set local password_encryption = md5;
+      create role by_md5 login password 'pw'; end $$`,
+    );
+  });
+
+  test("the login at Neon takes one round trip", async () => {
+    await using db = connect(service.options());
+    await db.transaction((tx) => tx.query("select 1"));
+    expect(service.double.frames.slice(0, 2).map(String))
+      .toEqual([expect.stringContaining("pw\0"), expect.stringContaining("begin")]);
+  });
+
+  describe.each([ORDINARY, "by_md5", "by_trust"])("the login of %s", (user) => {
+    async function logIn(host: string): Promise<void> {
+      service.double.login = "wsproxy";
+      await using db = connect(service.options(host, user), {
+        execution: { retry: { maxAttempts: 1 } },
+      });
+      const text = "select current_user as user";
+      expect((await db.transaction((tx) => tx.query(text))).rows).toEqual([{ user }]);
+      expect((await db.query(text)).rows).toEqual([{ user }]);
+    }
+
+    test("needs no option at PlanetScale, and sends no cleartext password", async () => {
+      await logIn(PLANETSCALE);
+      expect([...service.asked].toSorted()).toEqual([
+        `https://${PLANETSCALE}/sql`,
+        `wss://${PLANETSCALE}/v2?address=${PLANETSCALE}:5432`,
+      ]);
+      expect(service.double.sockets).toBe(1);
+      expect(service.double.frames.join()).not.toContain("pw\0");
+    });
+
+    test("starts again if a host of Neon's does not ask for cleartext", async () => {
+      await logIn(NEON);
+      expect(service.double.sockets).toBe(2);
+    });
+  });
+
+  test("listen() delivers notifications, also after a reconnect", async () => {
+    await using db = connect(service.options());
+    const heard: string[] = [];
+    const subscription = await db.listen("jobs", (payload) => void heard.push(payload), {
+      onListen: ({ mayHaveMissed }) => mayHaveMissed && heard.push("again"),
+    });
+    for (
+      const step of [
+        () => db.query("notify jobs, 'a'"),
+        () => service.double.cutUpstreams(),
+        () => db.query("notify jobs, 'b'"),
+      ]
+    ) {
+      const { length } = heard;
+      await step();
+      await until(() => heard.length > length, { what: "the listener" });
+    }
+    expect([heard, service.double.sockets]).toEqual([["a", "again", "b"], 2]);
+    await subscription.unlisten();
+    await service.untilOpen(0);
+  });
+
+  test("listen() waits for a compute that needs several connect timeouts to wake up", async () => {
+    const awake = until(() => service.double.sockets > 3, { what: "further attempts" });
+    service.double.upgrade = { awake };
+    service.double.fault = { kind: "asleep", awake };
+    await using db = connect(service.options(), { execution: { timeout: { connectMs: 150 } } });
+    expect((await db.listen("jobs", () => {})).channel).toBe("jobs");
+  });
+
+  test.each([NEON.replace(".", "-pooler."), `${PLANETSCALE}:6432`])(
+    "listen() is refused at %s",
+    async (host) => {
+      await using db = connect(service.options(host));
+      await expect(db.listen("jobs", () => {})).rejects.toThrow('without "-pooler"');
+      expect(service.double.sockets).toBe(0);
+    },
+  );
+
+  test("listen() is refused with authToken", async () => {
+    await using db = connect({ ...service.options(), authToken: "token" });
+    await expect(db.listen("jobs", () => {})).rejects.toMatchObject({ code: "USAGE" });
+  });
+
+  test("a stream yields the rows before an error", async () => {
+    await using db = connect(service.options());
+    const rows: unknown[] = [];
+    const reading = async (): Promise<void> => {
+      for await (const row of db.stream("select 1 / (30 - n) from generate_series(1, 50) n")) {
+        rows.push(row);
+      }
+    };
+    await expect(reading()).rejects.toMatchObject({ sqlState: "22012" });
+    expect(rows).toHaveLength(29);
+  });
+
+  test("holdfast/pg returns the result of each statement of a script, and its notices", async () => {
+    await using db = connect(service.options());
+    const pool = new Pool(db);
+    expect(await pool.query("create table s (n int); insert into s values (1), (2); table s"))
+      .toMatchObject([
+        { command: "CREATE", rowCount: null },
+        { command: "INSERT", rowCount: 2 },
+        {
+          command: "SELECT",
+          rows: [{ n: 1 }, { n: 2 }],
+          fields: [{ columnID: 1, dataTypeSize: 4 }],
+        },
+      ]);
+    await expect(pool.query("delete from s; select 1 / 0")).rejects.toMatchObject({
+      code: "22012",
+    });
+    const client = await pool.connect();
+    const notices: unknown[] = [];
+    client.on("notice", ({ message }) => notices.push(message));
+    expect(await client.query("do $$ begin raise notice 'a'; end $$; table s")).toMatchObject([{
+      command: "DO",
+    }, { rowCount: 2 }]);
+    expect(notices).toEqual(["a"]);
+    client.release();
+    await pool.end();
+  });
+});
