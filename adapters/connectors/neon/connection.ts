@@ -285,7 +285,7 @@ export class NeonConnection implements Connection {
     options: RunOptions,
     check?: PositionCheck,
   ): Promise<Answer> {
-    const isolation = check && "read committed";
+    const isolation = check?.position ? "read committed" : undefined;
     const terms = { readOnly: options.readOnly === true, isolation, deferrable: false } as const;
     const answers = await this.#runBatch(statements, terms, options, check);
     return answers.at(-1) as Answer; // A batch returns one result per statement.

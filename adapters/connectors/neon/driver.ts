@@ -8,6 +8,7 @@
 import type { RawRow } from "../../../src/model/result.ts";
 import type { Notification } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
+import type { NeonField } from "./http-query.ts";
 
 /** Options of the driver's `Client`. They are passed explicitly, so that the driver does not use `PG*` variables. */
 export interface ClientSettings {
@@ -35,7 +36,7 @@ export type DriverMessage =
   | { readonly name: "readyForQuery"; readonly status: "I" | "T" | "E" }
   | {
     readonly name: "rowDescription";
-    readonly fields: readonly { readonly name: string; readonly dataTypeID: number }[];
+    readonly fields: readonly NeonField[];
   };
 
 /** The driver's protocol layer, which `pg-cursor` uses too. */

@@ -164,7 +164,7 @@ function connectionString(target: NeonTarget, password: string | undefined): str
 
 /** The fields of Neon's JSON result that the connector needs. `@neondatabase/serverless` relies on the same fields. */
 interface NeonResultJson {
-  readonly fields: readonly { readonly name: string; readonly dataTypeID: number }[];
+  readonly fields: readonly NeonField[];
   readonly rows: readonly (readonly unknown[])[];
   readonly command?: unknown;
   readonly rowCount?: unknown;
@@ -172,7 +172,7 @@ interface NeonResultJson {
 
 function parseResult(json: unknown): Answer {
   if (!isResultJson(json)) throw invalidResponse("The response has no rows or no fields");
-  const fields: Field[] = json.fields.map(({ name, dataTypeID }) => ({ name, type: dataTypeID }));
+  const fields: Field[] = json.fields.map(fieldOf);
   const command = typeof json.command === "string" ? json.command : "";
   if (command === "BEGIN" || command === "START") {
     const message = "A transaction cannot outlast its HTTP request";
@@ -199,6 +199,25 @@ export function toRawAnswer({ fields, rows, command, count }: TextResult): Answe
     const message = error instanceof Error ? error.message : String(error);
     throw clientFailure(message, undefined, "answering", "broken");
   }
+}
+
+/** A column, as both Neon's proxy and its driver describe it. */
+export interface NeonField {
+  readonly name: string;
+  readonly dataTypeID: number;
+  readonly tableID?: number;
+  readonly columnID?: number;
+  readonly dataTypeSize?: number;
+  readonly dataTypeModifier?: number;
+}
+
+/** As with the TCP driver, `origin` is not enumerable. */
+export function fieldOf(field: NeonField): Field {
+  const { name, dataTypeID: type, tableID: table = 0, columnID: column = 0 } = field;
+  const { dataTypeSize: size = -1, dataTypeModifier: modifier = -1 } = field;
+  return Object.defineProperty({ name, type }, "origin", {
+    value: { table, column, size, modifier },
+  });
 }
 
 function isResultJson(json: unknown): json is NeonResultJson {

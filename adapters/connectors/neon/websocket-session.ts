@@ -25,7 +25,7 @@ import {
 import type { DriverClient, DriverConnection, DriverMessage } from "./driver.ts";
 import { fieldsOf } from "./error-fields.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
-import { type EncodedStatement, toRawAnswer } from "./http-query.ts";
+import { type EncodedStatement, fieldOf, toRawAnswer } from "./http-query.ts";
 import type { NeonTarget } from "./options.ts";
 import type { DriverWebSocket } from "./websocket.ts";
 
@@ -257,7 +257,7 @@ export class WebSocketSession implements IdleSession {
       if (request.onRow === undefined) request.rows.push(message.fields);
       else request.onRow(message.fields);
     } else if (message.name === "rowDescription") {
-      request.fields = message.fields.map(({ name, dataTypeID }) => ({ name, type: dataTypeID }));
+      request.fields = message.fields.map(fieldOf);
     } else if (message.name === "commandComplete" || message.name === "portalSuspended") {
       // As over HTTP, the command is the first word of the tag.
       const [command = "", ...rest] = (message.text ?? "").split(" ");

@@ -5,7 +5,7 @@ import { neonConfig, Pool } from "@neondatabase/serverless";
 import { describe, expect, test } from "vitest";
 import { WebSocket as PackageWebSocket } from "ws";
 import { connect, neon } from "../../../adapters/connectors/neon/mod.ts";
-import type { Holdfast } from "../../../mod.ts";
+import { type Holdfast, RetryStrategy } from "../../../mod.ts";
 import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
 import { LIMIT, PREPARE } from "../outcome.ts";
 import { Service } from "./service.ts";
@@ -85,7 +85,7 @@ describe.skipIf(whyNoCluster())("the WebSocket of a finished transaction", () =>
     "fails no call after %s, and repeats no write",
     async (fault) => {
       await using db = connect(service.options(), {
-        execution: { retry: { maxAttempts: 1 } },
+        execution: { retry: RetryStrategy.none() },
         probe: { timeoutMs: 200 },
       });
       await db.query(`create table ${fault} (n int)`);

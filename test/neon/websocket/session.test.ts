@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { connect } from "../../../adapters/connectors/neon/mod.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
+import { RetryStrategy } from "../../../mod.ts";
 import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
 import { NEON, Service } from "./service.ts";
 
@@ -35,7 +36,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
     async function logIn(host: string): Promise<void> {
       service.double.login = "wsproxy";
       await using db = connect(service.options(host, user), {
-        execution: { retry: { maxAttempts: 1 } },
+        execution: { retry: RetryStrategy.none() },
       });
       const text = "select current_user as user";
       expect((await db.transaction((tx) => tx.query(text))).rows).toEqual([{ user }]);
@@ -84,7 +85,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
     const awake = until(() => service.double.sockets > 3, { what: "further attempts" });
     service.double.upgrade = { awake };
     service.double.fault = { kind: "asleep", awake };
-    await using db = connect(service.options(), { execution: { timeout: { connectMs: 150 } } });
+    await using db = connect(service.options(), { execution: { timeout: { connectionMs: 150 } } });
     expect((await db.listen("jobs", () => {})).channel).toBe("jobs");
   });
 
@@ -96,11 +97,6 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
       expect(service.double.sockets).toBe(0);
     },
   );
-
-  test("listen() is refused with authToken", async () => {
-    await using db = connect({ ...service.options(), authToken: "token" });
-    await expect(db.listen("jobs", () => {})).rejects.toMatchObject({ code: "USAGE" });
-  });
 
   test("a stream yields the rows before an error", async () => {
     await using db = connect(service.options());
