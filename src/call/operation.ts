@@ -40,7 +40,9 @@ export function runOn<R>(
   operation: Operation,
 ): Promise<Answer<R>> {
   const { statement, batch, pinnedConnection, isScript, transfer } = operation;
-  if (pinnedConnection?.isOpening === true) return OPENED as Promise<Answer<R>>;
+  if (pinnedConnection?.isOpening === true) {
+    return openSession(endpoint, leased) as Promise<Answer<R>>;
+  }
   const connection = operation.isolate?.(leased, endpoint, operation.plan) ?? leased;
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
   if (isScript) return runScriptOn<R>(connection, operation);
@@ -53,6 +55,21 @@ export function runOn<R>(
   return batch === undefined
     ? connection.run<R>(statement.text, statement.params, runOptionsFor(operation))
     : runBatchOn<R>(connection, batch, runOptionsFor(operation));
+}
+
+/**
+ * Over HTTP each statement has a session of its own, until a script makes the connector open a WebSocket. That is a part of
+ * taking a reserved connection, so that it is retried and waits for the endpoint as any connect does.
+ */
+function openSession(
+  { connector }: HealthEndpoint,
+  connection: Connection,
+): Promise<Answer<never>> {
+  const { dialect, transport, transactions } = connector;
+  if (dialect !== "postgres" || transport !== "http" || !transactions) return OPENED;
+  // The statements bring their own checks.
+  connection.positionCheck &&= undefined;
+  return connection.run("", [], { prepare: false }).then(() => OPENED);
 }
 
 /** With a command, because a result without one is slow to make (`to-result.ts`). */

@@ -21,6 +21,7 @@ import { isAnyUsable, type Lease } from "../pool/lease.ts";
 import { nextFree } from "../pool/next-free.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
+import { recordFailedRequest } from "../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
 import { saidBy } from "../outcomes/error-details.ts";
@@ -103,6 +104,7 @@ export async function probeConnection(
     // meanwhile.
     const isNews = !scope.over && endpoint.answeredAt <= startedAt;
     if (isNews) {
+      recordFailedRequest(endpoint, failure);
       const said = saidBy(failure, []);
       recordError(endpoint, { kind, message: redact(failure.message, []), said });
     }

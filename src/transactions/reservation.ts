@@ -1,7 +1,7 @@
 /**
  * A reserved connection (`db.reserve()`): one session of the database, for any statements, until the caller releases it.
  *
- * Reserving sends nothing. Until the first statement is answered the session has no state, so a connection that turns out
+ * Reserving sends no statement. Until the first statement is answered the session has no state, so a connection that turns out
  * to be dead, or not to the primary, is replaced by another one.
  *
  * @module
@@ -380,7 +380,6 @@ export class Reservation {
     }
     const tell = () => statementOf(client, call.text);
     try {
-      if (this.#isUnused) await this.#statements.openSession(endpoint, call);
       return await traced(client, tell, undefined, (trace) => {
         return this.#statements.run<R>(endpoint, { ...call, trace });
       });

@@ -55,19 +55,6 @@ export class ReservedRun {
     return transactionState ?? (inTransaction === true ? "open" : "idle");
   }
 
-  /**
-   * Neon sends each statement as an HTTP request of its own, in a session of its own. A script makes the connector open a
-   * WebSocket, over which all later statements go, in one session.
-   */
-  async openSession(
-    endpoint: HealthEndpoint,
-    { text, timeoutMs, signal }: ReservedCall,
-  ): Promise<void> {
-    const { dialect, transport } = endpoint.connector;
-    if (dialect !== "postgres" || transport !== "http" || BEGINS.test(text)) return;
-    await this.run(endpoint, { text: OPENS_SESSION, params: [], timeoutMs, signal });
-  }
-
   /** Whether the statement can be sent together with a BEGIN. A simple query takes a round trip of its own. */
   isStep({ text, isScript, native }: ReservedCall): boolean {
     const { client } = this.#scope;
@@ -106,7 +93,7 @@ export class ReservedRun {
     const isControl = plan.classification.intent === "transaction";
     // Behind a pooler each transaction may reach another replica.
     const mayChangeServer = pinnedConnection.lease?.connection.isPooled === true &&
-      (!isInside || this.begin !== undefined) && call.text !== OPENS_SESSION;
+      (!isInside || this.begin !== undefined);
     try {
       const result = await this.#send<R>(endpoint, {
         ...call,
@@ -115,7 +102,7 @@ export class ReservedRun {
         bookmark: mayChangeServer ? this.#terms.bookmark : undefined,
         idempotent: !mayCommit && (isInside || isControl),
         signal: call.signal ?? this.#terms.signal,
-        settings: call.settings ?? (call.text === OPENS_SESSION ? undefined : this.#terms.settings),
+        settings: call.settings ?? this.#terms.settings,
         readOnly: !this.#terms.onPrimary,
         because: call.transfer === undefined
           ? "it belongs to a reserved connection"
@@ -196,6 +183,4 @@ function commits(
   return intent === "unknown" || commitsItself(client.dialect, text, classification);
 }
 
-const OPENS_SESSION = "select 1; select 1";
-const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
 const COMMITS = /^(?:\s|--.*\n|\/\*[^*]*\*\/)*(?:commit|end|prepare|xa)\b/i;

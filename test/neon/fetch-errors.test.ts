@@ -1,7 +1,10 @@
 /** What `fetch` throws, in the words of each place. */
 
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
+import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
+import { remote } from "../../adapters/connectors/remote/mod.ts";
 import { failing, LIMIT, said } from "./outcome.ts";
 
 const URL = "postgres://app:pw@ep-double.neon.tech/shop";
@@ -69,4 +72,82 @@ test.each<readonly [string, unknown, string]>([
   const failure = await failing(await connector.connect(LIMIT));
   expect(said(failure)).toBe(outcome);
   expect(failure.message).not.toContain("secret");
+});
+
+function coded(message: string, code?: string, more: object = {}): Error {
+  return Object.assign(new Error(message), { code, ...more });
+}
+
+function failed(cause: Error): Error {
+  return new TypeError("fetch failed", { cause });
+}
+
+const TIMED_OUT = coded("connect ETIMEDOUT 192.0.2.1:443", "ETIMEDOUT", { syscall: "connect" });
+
+// Those of Deno 2.9, Bun 1.4, undici and Node's handshakes were measured, with a full backlog and with broken TLS servers.
+test.each<readonly [string, unknown, string]>([
+  [
+    "undici's timeout",
+    failed(coded("Connect Timeout Error", "UND_ERR_CONNECT_TIMEOUT")),
+    "connecting",
+  ],
+  ["Node's timeout", failed(TIMED_OUT), "connecting"],
+  [
+    "Node's timeout of several addresses",
+    failed(Object.assign(new AggregateError([TIMED_OUT], ""), { code: "ETIMEDOUT" })),
+    "connecting",
+  ],
+  ["Node's DNS", failed(coded("getaddrinfo EBUSY db", "EBUSY")), "connecting"],
+  [
+    "Node's handshake, closed",
+    failed(
+      coded(
+        "Client network socket disconnected before secure TLS connection was established",
+        "ECONNRESET",
+      ),
+    ),
+    "connecting",
+  ],
+  [
+    "Node's handshake, refused",
+    failed(coded("", "ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE")),
+    "connecting",
+  ],
+  ["Node's incomplete chain", failed(coded("", "UNABLE_TO_VERIFY_LEAF_SIGNATURE")), "connecting"],
+  [
+    "Deno's timeout",
+    failed(coded("client error (Connect): tcp connect error: Connection timed out (os error 110)")),
+    "connecting",
+  ],
+  [
+    "Bun's timeout",
+    coded("ETIMEDOUT: Unable to connect.", "ETIMEDOUT", { syscall: "connect" }),
+    "connecting",
+  ],
+  ["Bun's handshake", coded("EPROTO: The TLS handshake failed.", "EPROTO"), "connecting"],
+  ["a timeout of an open connection", failed(coded("read ETIMEDOUT", "ETIMEDOUT")), "sent"],
+  ["a timeout of unknown phase", failed(coded("", "ETIMEDOUT")), "sent"],
+  [
+    "a damaged TLS record",
+    failed(coded("", "ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC")),
+    "sent",
+  ],
+  [
+    "a lost route, from another realm",
+    runInNewContext(
+      'new TypeError("fetch failed", { cause: Object.assign(new Error("read EHOSTUNREACH"), { code: "EHOSTUNREACH" }) })',
+    ),
+    "sent",
+  ],
+])("every HTTP connector knows whether the request was sent: %s", async (_, thrown, phase) => {
+  const fetch = (): Promise<never> => Promise.reject(thrown as Error);
+  for (
+    const connector of [
+      neon({ url: URL, fetch }),
+      remote({ url: "https://db.example/db", token: "hf_0123456789", fetch }),
+      planetscale({ url: "mysql://app:pw@db.example/shop", fetch }),
+    ]
+  ) {
+    expect((await failing(await connector.connect(LIMIT))).phase, connector.name).toBe(phase);
+  }
 });
