@@ -12,9 +12,11 @@ import {
   type QueryOptions,
   type RawRow,
   type ReservedConnection,
+  type Result,
   type Session,
   UsageError,
 } from "../../mod.ts";
+import { stream } from "../../src/streaming/stream.ts";
 import type { PgTypes } from "../postgres/types/pg-values.ts";
 import {
   columnParsers,
@@ -106,7 +108,7 @@ export class HoldfastConnection implements DatabaseConnection {
   }
 
   /**
-   * Yields the rows in chunks. A read-only query on PostgreSQL is streamed through a cursor. For any other statement
+   * Yields the rows in chunks. A read-only query on PostgreSQL is streamed. For any other statement
    * the whole result is fetched first.
    */
   async *streamQuery<R>(
@@ -116,44 +118,41 @@ export class HoldfastConnection implements DatabaseConnection {
   ): AsyncIterableIterator<QueryResult<R>> {
     const size = Math.max(1, Math.floor(chunkSize));
     if (this.#session().dialect === "postgres" && isPlainRead(query.sql)) {
-      yield* this.#readCursor<R>(query, size);
+      yield* this.#stream<R>(query, size);
       return;
     }
     const { rows } = await this.executeQuery<R>(query, options);
     for (let at = 0; at < rows.length; at += size) yield { rows: rows.slice(at, at + size) };
   }
 
-  async *#readCursor<R>(query: CompiledQuery, size: number): AsyncGenerator<QueryResult<R>> {
+  /** It does not call `session.stream`, which a client of `holdfast/core` may lack. */
+  async *#stream<R>(
+    { sql, parameters }: CompiledQuery,
+    size: number,
+  ): AsyncGenerator<QueryResult<R>> {
     const reserved = await this.#reserved;
-    const connection = reserved ?? await this.#session().reserve({ readOnly: true });
-    const ownsTransaction = connection.transactionState === "idle";
+    // Other statements can run in the loop only if the transaction began before the stream.
+    const begins = reserved?.transactionState === "idle";
+    let fields: Result["fields"] = [], parsers: readonly PgColumnParser[] = [];
+    const onOpen = (first: Result) => parsers = columnParsers(fields = first.fields, this.#types);
+    const host = { ...(reserved ?? this.#session()).transferHost, onOpen };
+    const rows: RawRow[] = [];
+    // The caller declares the row type `R`, which is not checked at run time.
+    const chunk = () => ({ rows: rowsOf(fields, rows.splice(0), parsers) as R[] });
     try {
-      // A cursor without `WITH HOLD` exists only inside a transaction.
-      if (ownsTransaction) await connection.query("begin read only");
-      await connection.query(
-        `declare holdfast_stream no scroll cursor for ${query.sql}`,
-        parametersOf(query.parameters),
-        { raw: true },
-      );
-      let parsers: readonly PgColumnParser[] | undefined;
-      for (;;) {
-        const { fields, rows } = await connection.query<RawRow>(
-          `fetch ${size} from holdfast_stream`,
-          [],
-          { raw: true },
-        );
-        if (rows.length === 0) return;
-        parsers ??= columnParsers(fields, this.#types);
-        // The caller declares the row type `R`, which is not checked at run time.
-        yield { rows: rowsOf(fields, rows, parsers) as R[] };
-        if (rows.length < size) return;
+      if (begins) await reserved.query("begin read only");
+      for await (
+        const row of stream<RawRow>(host, sql, parametersOf(parameters), {
+          raw: true,
+          ...reserved && { idleTimeoutMs: 0 },
+        })
+      ) {
+        if (rows.push(row) === size) yield chunk();
       }
+      if (rows.length > 0) yield chunk();
     } finally {
-      if (reserved === undefined) void connection.release();
-      // Ignore cleanup errors, which would mask an error of the stream itself.
-      else {await reserved.query(ownsTransaction ? "rollback" : "close holdfast_stream").catch(() =>
-          undefined
-        );}
+      // An error of the cleanup would mask that of the stream.
+      if (begins) await reserved.query("rollback").catch(() => undefined);
     }
   }
 

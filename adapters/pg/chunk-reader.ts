@@ -1,5 +1,6 @@
 /**
- * Emulates the server's responses to a cursor: each Flush returns the requested rows, and Sync closes the portal.
+ * Emulates the server's responses to a cursor: each Flush returns the requested rows, and Sync closes the portal. It
+ * uses the SQL cursor of `db.stream` directly, because a stream reads ahead, and `pg-cursor` runs only the rows it asks for.
  *
  * @module
  */
@@ -7,13 +8,33 @@
 import type { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
-import { emitColumns, emitCommand, emitRows, emitSafely } from "./messages.ts";
-import type { Portal, RowChunk } from "./portal.ts";
+import {
+  emitColumns,
+  emitCommand,
+  emitRows,
+  emitSafely,
+  type RawStatementResult,
+} from "./messages.ts";
+import type { Answer } from "../../src/model/result.ts";
+import type { Plan } from "../../src/statement/statement-cache.ts";
+import { SqlCursor } from "../../src/streaming/sql-cursor.ts";
+import type { ClientSession } from "./client-session.ts";
+
+/** The statement of a cursor. */
+export interface CursorStatement {
+  readonly plan: Plan;
+  readonly params: readonly unknown[];
+}
+
+let cursors = 0;
 
 /** Reads one portal in chunks and emits the chunks as protocol messages. */
 export class ChunkReader {
   readonly #emitter: EventEmitter;
-  readonly #portal: Portal;
+  readonly #session: ClientSession;
+  readonly #statement: CursorStatement;
+  readonly #cursor: SqlCursor;
+  #ownsTransaction = false;
   readonly #end: () => void;
   #requestedRows: number | undefined;
   #isDescribed = false;
@@ -22,9 +43,16 @@ export class ChunkReader {
   #hasFailed = false;
 
   /** `end` is called when the next query may run. */
-  constructor(emitter: EventEmitter, portal: Portal, end: () => void) {
+  constructor(
+    emitter: EventEmitter,
+    session: ClientSession,
+    statement: CursorStatement,
+    end: () => void,
+  ) {
     this.#emitter = emitter;
-    this.#portal = portal;
+    this.#session = session;
+    this.#statement = statement;
+    this.#cursor = new SqlCursor(statement.plan, `holdfast_${++cursors}`);
     this.#end = end;
   }
 
@@ -51,11 +79,12 @@ export class ChunkReader {
       !this.#isSynced && !this.#hasFailed &&
       (this.#requestedRows !== undefined || !this.#isDescribed)
     ) {
-      const rows = this.#requestedRows;
+      const count = this.#requestedRows === 0 ? Infinity : this.#requestedRows ?? 0;
       this.#requestedRows = undefined;
       try {
-        const chunk = await this.#portal.next(rows);
-        emitSafely(() => this.#emitChunk(chunk, rows !== undefined));
+        if (!this.#isDescribed) await this.#open();
+        const chunk: unknown = await this.#cursor.fetch(count, this.#run);
+        emitSafely(() => this.#emitChunk(chunk as RawStatementResult, count));
       } catch (error) {
         this.#fail(error);
       }
@@ -63,7 +92,9 @@ export class ChunkReader {
     this.#isReading = false;
     if (!this.#isSynced) return;
     try {
-      await this.#portal.close(this.#hasFailed);
+      const { isQuery, name } = this.#cursor;
+      if (this.#ownsTransaction) await this.#run(this.#hasFailed ? "rollback" : "commit");
+      else if (isQuery && this.#isDescribed && !this.#hasFailed) await this.#run(`close ${name}`);
     } catch (error) {
       this.#fail(error);
     }
@@ -73,16 +104,34 @@ export class ChunkReader {
     else this.#end();
   }
 
-  #emitChunk(chunk: RowChunk, wantsRows: boolean): void {
+  async #open(): Promise<void> {
+    const cursor = this.#cursor, { plan: { text }, params } = this.#statement;
+    if (cursor.isQuery && this.#session.transactionState === "idle") {
+      await this.#run("begin");
+      this.#ownsTransaction = true;
+    }
+    await cursor.open({ text, params }, this.#run).catch((error: Error & { position?: string }) => {
+      if (error.position) error.position = String(Number(error.position) - cursor.prefix.length);
+      throw error;
+    });
+  }
+
+  /** An unnamed statement has one result, whose rows are raw. */
+  readonly #run = async (text: string, values: readonly unknown[] = []): Promise<Answer> => {
+    const result = await this.#session.run({ text, values, protocol: "unnamed" });
+    return ("rows" in result ? result : result.at(-1)) as unknown as Answer;
+  };
+
+  #emitChunk(chunk: RawStatementResult, count: number): void {
     const emitter = this.#emitter;
     if (!this.#isDescribed) {
       this.#isDescribed = true;
       if (chunk.fields.length === 0) emitter.emit("noData", { name: "noData" });
       emitColumns(emitter, chunk);
     }
-    if (!wantsRows) return;
+    if (count === 0) return;
     emitRows(emitter, chunk.rows);
-    if (chunk.isLast) emitCommand(emitter, chunk);
+    if (chunk.rows.length < count) emitCommand(emitter, chunk);
     else emitter.emit("portalSuspended", { name: "portalSuspended" });
   }
 

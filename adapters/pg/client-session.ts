@@ -90,12 +90,6 @@ export class ClientSession implements IdleHolder, StatementListener {
     return this.#loss?.isFinal === true;
   }
 
-  /** Whether the SQL text is a single `select`, for which a cursor can be declared. */
-  isQuery(text: string): boolean {
-    const { queryType, statements } = this.#group.session.planOf(text).classification;
-    return queryType === "select" && statements === 1;
-  }
-
   /** Implements `client.connect()`. Rejects if the database is unreachable. */
   async connect(): Promise<void> {
     // The database has been reached then. The first statement waits instead, within its caller's limits.

@@ -20,7 +20,6 @@ import { KeepAlive } from "./keep-alive.ts";
 import { emitResult, emitSafely, type RawStatementResult } from "./messages.ts";
 import { parametersOf, wellFormed } from "./parameters.ts";
 import { ChunkReader } from "./chunk-reader.ts";
-import { Portal } from "./portal.ts";
 import type { BoundStatement } from "./statement-options.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
 
@@ -112,9 +111,12 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Handles a Flush message, which cursors send: fetches the requested rows and leaves the portal open. */
   flush(): void {
     if (this.#bound !== undefined) {
-      const portal = new Portal(this.#session, this.#bound);
+      const statement = {
+        plan: this.#group.session.planOf(this.#bound.text),
+        params: this.#bound.values,
+      };
       this.#bound = undefined;
-      this.#chunkReader = new ChunkReader(this, portal, () => {
+      this.#chunkReader = new ChunkReader(this, this.#session, statement, () => {
         this.#chunkReader = undefined;
         this.#ready();
       });

@@ -7,6 +7,7 @@
 
 import { Failure, type FailureFacts } from "../model/failure.ts";
 import type { Answer } from "../model/result.ts";
+import type { ResultLimit } from "../model/result-limit.ts";
 import type { BoundText } from "../model/transaction.ts";
 import type { Portal, RunText } from "../model/transfer.ts";
 import type { Plan } from "../statement/statement-cache.ts";
@@ -15,27 +16,67 @@ const QUERY = /^(?:[\s(]|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*(?:select|with|value
 const WRITES = /\b(?:into|delete\s+from|update\s[^]*\bset)\b/i;
 const NO_ROWS: Answer = { rows: [], fields: [], rowsAffected: 0 };
 
-/** What DECLARE refuses, such as a write or an EXPLAIN, is run as it is, and all its rows are held. */
-export function sqlCursor({ text, classification }: Plan, name: string): Portal["emulate"] {
-  const isQuery = QUERY.test(text) && (classification.intent === "read" || !WRITES.test(text));
-  let whole = NO_ROWS;
-  let taken = 0;
-  let isOpen = false;
-  const next = async (run: RunText, count: number): Promise<Answer> => {
-    if (!isQuery) return { ...whole, rows: whole.rows.slice(taken, taken += count) };
-    const answer = await run(`fetch ${count} from ${name}`, []);
-    isOpen = answer.rows.length === count;
-    if (!isOpen) await run(`close ${name}`, []);
+/** The rows of one statement, fetched on demand. */
+export class SqlCursor {
+  /** Whether DECLARE takes it. Any other statement, such as a write or an EXPLAIN, is run as it is, and its rows are held. */
+  readonly isQuery: boolean;
+  /** What stands before the statement, and shifts the position of its errors. */
+  readonly prefix: string;
+  readonly name: string;
+  #whole = NO_ROWS;
+  #taken = 0;
+
+  constructor({ text, classification: { intent, statements } }: Plan, name: string) {
+    this.isQuery = statements === 1 && QUERY.test(text) &&
+      (intent === "read" || !WRITES.test(text));
+    this.prefix = this.isQuery ? `declare ${name} no scroll cursor for ` : "";
+    this.name = name;
+  }
+
+  async open({ text, params }: BoundText, run: RunText): Promise<void> {
+    this.#taken = 0;
+    try {
+      this.#whole = await run(this.prefix + text, params);
+    } catch (error) {
+      if (!(error instanceof Failure) || error.report?.position === undefined) throw error;
+      const report = { ...error.report, position: error.report.position - this.prefix.length };
+      throw new Failure(
+        Object.assign({}, error, { message: error.message, report }) as FailureFacts,
+      );
+    }
+  }
+
+  /** `Infinity` fetches all rows, and 0 before the first row only the columns. */
+  async fetch(count: number, run: RunText): Promise<Answer> {
+    const whole = this.#whole;
+    if (!this.isQuery) {
+      return { ...whole, rows: whole.rows.slice(this.#taken, this.#taken += count) };
+    }
+    const answer = await run(`fetch ${count === Infinity ? "all" : count} from ${this.name}`, []);
     return { ...answer, command: "SELECT" };
+  }
+}
+
+/** A result that is held as a whole anyway comes in one fetch if it has fewer rows than this (our choice). */
+const FIRST_LIMITED_ROWS = 10;
+
+/** The cursor as a portal. With a `limit` it is left to the end of its transaction. */
+export function asPortal(cursor: SqlCursor, limit: ResultLimit | undefined): Portal["emulate"] {
+  const close = `close ${cursor.name}`;
+  let hasMore = false;
+  const next = async (run: RunText, count: number): Promise<Answer> => {
+    const answer = await cursor.fetch(count, run);
+    hasMore = answer.rows.length === count;
+    if (!hasMore && cursor.isQuery && limit === undefined) await run(close, []);
+    return answer;
   };
   return async (transfer, statement, run) => {
     if (transfer.kind === "open") {
-      taken = 0;
-      if (isQuery) await declare(name, statement, run);
-      else whole = await run(statement.text, statement.params);
+      await cursor.open(statement, run);
       transfer.portal.needsBatches = true;
-      return await next(run, 1);
+      return await next(run, limit?.maxFetchRows ? FIRST_LIMITED_ROWS : 1);
     }
+    if (!hasMore) return NO_ROWS;
     if (transfer.kind === "fetch") {
       const answer = await next(run, transfer.maxRows);
       for (const row of answer.rows) transfer.sink.push(row, bytesOf(row));
@@ -43,24 +84,13 @@ export function sqlCursor({ text, classification }: Plan, name: string): Portal[
     }
     // A statement of the loop may have ended the cursor. CLOSE would then abort the transaction.
     const exists = "select 1 from pg_catalog.pg_cursors where name = $1";
-    if (isOpen && (await run(exists, [name])).rows.length > 0) await run(`close ${name}`, []);
+    if (cursor.isQuery && (await run(exists, [cursor.name])).rows.length > 0) await run(close, []);
     return NO_ROWS;
   };
 }
 
-async function declare(name: string, { text, params }: BoundText, run: RunText): Promise<void> {
-  const prefix = `declare ${name} no scroll cursor for `;
-  try {
-    await run(prefix + text, params);
-  } catch (error) {
-    if (!(error instanceof Failure) || error.report?.position === undefined) throw error;
-    const report = { ...error.report, position: error.report.position - prefix.length };
-    throw new Failure(Object.assign({}, error, { message: error.message, report }) as FailureFacts);
-  }
-}
-
 /** An estimate, by which the next batch is sized. */
-function bytesOf(value: unknown, depth = 16): number {
+export function bytesOf(value: unknown, depth = 16): number {
   if (typeof value === "string") return 8 + value.length;
   if (typeof value !== "object" || value === null || depth === 0) return 8;
   if (ArrayBuffer.isView(value)) return value.byteLength;

@@ -20,7 +20,7 @@ import { BufferedIterator } from "./buffered-iterator.ts";
 import { isPlainRead, type RunInside, type TransferHost } from "./host.ts";
 import { readTransferOptions, type StreamOptions } from "./options.ts";
 import { activityOn, runTransfer } from "./run-transfer.ts";
-import { sqlCursor } from "./sql-cursor.ts";
+import { asPortal, bytesOf, SqlCursor } from "./sql-cursor.ts";
 
 /** A batch is so many times as large as the one before, up to so many rows, or to about so many bytes (our choices). */
 const GROWTH = 8;
@@ -64,7 +64,7 @@ export function stream<R>(
   const activity = activityOn(host, options, plan);
   const work = async (run: RunInside, sink: Sink<Row>): Promise<void> => {
     const name = `holdfast_${client.runtime.random().toString(36).slice(2)}`;
-    const portal: Portal = { emulate: sqlCursor(plan, name) };
+    const portal: Portal = { emulate: asPortal(new SqlCursor(plan, name), host.limit) };
     const send = (transfer: Transfer) => run({ ...call, transfer });
     const first = await send({ kind: "open", portal });
     const { rows } = first;
@@ -74,10 +74,10 @@ export function stream<R>(
     const fetch: Fetch = (maxRows, to) =>
       send({ kind: "fetch", portal, maxRows, sink: to, progress: activity });
     if (host.kind !== "session" && host.limit === undefined) {
-      if (rows.length > 0) await fetchBatches(wholeBatches(send, portal), sink, activity);
+      if (rows.length > 0) await fetchBatches(wholeBatches(send, portal), sink, activity, rows);
       await send({ kind: "close", portal });
     } else if (rows.length > 0 && !activity.isStopped) {
-      await (portal.needsBatches ? fetchBatches(fetch, sink, activity) : fetch(0, sink));
+      await (portal.needsBatches ? fetchBatches(fetch, sink, activity, rows) : fetch(0, sink));
       // A write is committed only if the loop comes to its end.
       if (!isPlainRead(plan, options)) await sink.drained();
     }
@@ -106,8 +106,13 @@ function wholeBatches(send: (transfer: Transfer) => Promise<unknown>, portal: Po
 }
 
 /** No batch is read ahead. */
-async function fetchBatches(fetch: Fetch, sink: Sink<Row>, activity: Activity): Promise<void> {
-  for (let maxRows = GROWTH; !activity.isStopped;) {
+async function fetchBatches(
+  fetch: Fetch,
+  sink: Sink<Row>,
+  activity: Activity,
+  first: readonly Row[],
+): Promise<void> {
+  for (let maxRows = batchAfter(first.length, bytesOf(first)); !activity.isStopped;) {
     let count = 0;
     let bytes = 0;
     const push = (row: Row, size: number): boolean => {
@@ -118,9 +123,10 @@ async function fetchBatches(fetch: Fetch, sink: Sink<Row>, activity: Activity): 
     await fetch(maxRows, { push, drained: () => sink.drained() });
     await sink.drained();
     if (count < maxRows) return;
-    maxRows = Math.min(
-      MAX_BATCH_ROWS,
-      Math.ceil(maxRows * Math.min(GROWTH, MAX_BATCH_BYTES / bytes)),
-    );
+    maxRows = batchAfter(count, bytes);
   }
+}
+
+function batchAfter(rows: number, bytes: number): number {
+  return Math.min(MAX_BATCH_ROWS, Math.ceil(rows * Math.min(GROWTH, MAX_BATCH_BYTES / bytes)));
 }
