@@ -7,7 +7,7 @@
 import type { Backend } from "../model/backend.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure, ServerReport } from "../model/failure.ts";
-import type { LimitedAnswer, LimitedRead } from "../model/limited-read.ts";
+import type { LimitedRead, ResultLimit } from "../model/result-limit.ts";
 import type {
   PositionCheck,
   PositionWait,
@@ -100,6 +100,8 @@ export interface RunOptions {
    * transaction have the same ones, but BEGIN, SET TRANSACTION and its end, which have none.
    */
   readonly settings?: SessionSettings | undefined;
+  /** @internal A connector may ignore it. */
+  readonly limit?: ResultLimit | undefined;
   /** @internal A pool proxy has to clear the session afterwards, whatever the text. */
   readonly clearsSession?: boolean | undefined;
   /** @internal Beside `settings`: outside a transaction block it may commit halfway, as a procedure may. */
@@ -271,12 +273,12 @@ export interface Connection {
    * @internal Runs one query in a read-only transaction, rolls that back and releases the session's advisory locks, also
    * after an error.
    */
-  runReadOnly?(query: BoundText, read: LimitedRead): Promise<LimitedAnswer>;
+  runReadOnly?(query: BoundText, read: LimitedRead): Promise<Answer>;
   /** @internal As `runReadOnly`, by the rules of `runPipelined`. */
   runReadOnlyPipelined?(
     query: BoundText,
     read: LimitedRead,
-    receiver: PipelineReceiver<LimitedAnswer>,
+    receiver: PipelineReceiver,
   ): boolean;
   /**
    * Asks the server for its role. The query bypasses any query cache. With `isFull`, `rehearse` and `measure` are called
