@@ -3,9 +3,13 @@
  * At its first write it waits as any write does, and begins again on the server that takes writes. That is only done while
  * it holds nothing: under READ COMMITTED each read has a snapshot of its own, and settings and savepoints are made again.
  *
+ * Vitess answers BEGIN without a primary, so there the first statement meets a reparent. It waits in the same way.
+ *
  * @module
  */
 
+import { wait } from "../async/wait.ts";
+import { isReparent } from "../outcomes/vitess.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { PinnedConnection } from "../call/state.ts";
 import {
@@ -16,7 +20,7 @@ import {
 import type { HealthEndpoint } from "../health/state.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { planFor } from "../statement/statement-cache.ts";
-import { isReplacedPrimary, type PinnedCall } from "./pinned-statement.ts";
+import { findPrimaryAgain, isReplacedPrimary, type PinnedCall } from "./pinned-statement.ts";
 import { Steps } from "./steps.ts";
 import { isHoldfastError } from "../errors.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
@@ -33,11 +37,12 @@ export function asksToWrite(text: string): boolean {
   return READ_WRITE.test(text);
 }
 
-/** Whether a transaction that has just begun is on such a primary, and a write would wait. */
+/** Whether a transaction that has just begun may be on such a primary, and a write would wait. */
 export function mayHaveToMove(
   { client }: SessionScope,
   { needsPrimary, writes, endpoint }: PinnedConnection,
 ): boolean {
+  if (client.dialect === "mysql") return true;
   return needsPrimary && writes !== true && endpoint !== undefined &&
     isRefusing(client, endpoint) &&
     primaryPolicy(client) !== undefined;
@@ -58,6 +63,7 @@ export class MovableTransaction {
   readonly #pinned: PinnedConnection;
   readonly #holder: Holder;
   readonly #setup: InsideCall[] = [];
+  #wasReadOnly = false;
   #keepsSnapshot: boolean | undefined;
 
   constructor(scope: SessionScope, pinned: PinnedConnection, holder: Holder) {
@@ -78,6 +84,11 @@ export class MovableTransaction {
     const { classification, control } = planFor(client.plans, call.text, client.dialect);
     this.canMove = false;
     if (endpoint === undefined || lease === undefined) return await send();
+    if (client.dialect === "mysql") {
+      const mayRepeat = SETUP.test(call.text) ||
+        (classification.intent !== "transaction" && classification.statements === 1);
+      return await (mayRepeat ? this.#runOnVitess(call, leftMs, send, errorIn) : send());
+    }
     const isRefusal = (error: unknown): boolean =>
       isHoldfastError(error) && error.kind === "readOnly" && error.executed === "no" &&
       call.transfer === undefined && control?.movesBoundary !== true;
@@ -95,6 +106,44 @@ export class MovableTransaction {
     }
     this.#pinned.writes = true;
     if (refusingPrimary(client) === endpoint) beginPrimarySearch(client, endpoint);
+    await this.#move(leftMs);
+    return await send();
+  }
+
+  /** Moves after each refusal, for as long as calls wait for the primary. */
+  async #runOnVitess<T>(
+    call: InsideCall,
+    leftMs: () => number,
+    send: () => Promise<T>,
+    errorIn?: (sent: T) => unknown,
+  ): Promise<T> {
+    for (;;) {
+      const sent = send();
+      const error = await sent.then((value) => errorIn?.(value), (thrown: unknown) => thrown);
+      if (error === undefined) {
+        this.canMove = SETUP.test(call.text) && this.#setup.push(call) <= MAX_SETUP;
+      }
+      if (!await this.#awaitsPrimary(error, leftMs)) return await sent;
+      await this.#move(leftMs);
+    }
+  }
+
+  /** Whether the error is a refusal by a primary that will be replaced. Calls wait from now on. */
+  async #awaitsPrimary(error: unknown, leftMs: () => number): Promise<boolean> {
+    const scope = this.#scope;
+    const { endpoint, needsPrimary } = this.#pinned;
+    if (!isHoldfastError(error) || error.executed !== "no" || endpoint === undefined) return false;
+    if (isReparent(error.sqlState)) {
+      return (needsPrimary || endpoint.member.role !== "replica") &&
+        beginPrimarySearch(scope.client, endpoint);
+    }
+    if (error.kind !== "readOnly" || !needsPrimary || this.#wasReadOnly) return false;
+    this.#pinned.writes = this.#wasReadOnly = true;
+    await wait(scope, this.#holder.terms.signal, leftMs(), findPrimaryAgain(scope, endpoint));
+    return primaryPolicy(scope.client) !== undefined;
+  }
+
+  async #move(leftMs: () => number): Promise<void> {
     try {
       await this.#holder.exchange(leftMs);
       for (const setup of this.#setup) await this.#send(setup, leftMs);
@@ -102,7 +151,6 @@ export class MovableTransaction {
       this.#holder.lose(error);
       throw error;
     }
-    return await send();
   }
 
   /** Notes a statement that has succeeded. */

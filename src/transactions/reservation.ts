@@ -301,6 +301,9 @@ export class Reservation {
       if (mayBegin) this.#pinned.writes = this.#terms.writes ?? asksToWrite((begin ?? call).text);
       for (let exchanges = 0;; exchanges++) {
         try {
+          if (mayBegin && this.client.dialect === "mysql") {
+            return await this.#newMovable().run(call, left, send);
+          }
           const result = await send();
           if (!this.#isUnused || !(await this.#isBegunOnReadOnly(left()))) {
             const isMovable = mayBegin && mayHaveToMove(this.#scope, this.#pinned);
@@ -346,12 +349,16 @@ export class Reservation {
 
   async #makeMovable(calls: readonly ReservedCall[], left: () => number): Promise<void> {
     if (this.transactionState !== "open") return;
-    this.#movable = new MovableTransaction(this.#scope, this.#pinned, {
+    const movable = this.#newMovable();
+    for (const call of calls) if (movable.canMove) await movable.note(call, left);
+  }
+
+  #newMovable(): MovableTransaction {
+    return this.#movable = new MovableTransaction(this.#scope, this.#pinned, {
       terms: this.#terms,
       exchange: (leftMs) => this.#replaceConnection(leftMs),
       lose: (error) => this.#loseBy(error),
     });
-    for (const call of calls) if (this.#movable.canMove) await this.#movable.note(call, left);
   }
 
   /** The connection is lost, and a statement's own error has said so. */

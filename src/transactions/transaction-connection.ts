@@ -192,7 +192,7 @@ export class TransactionConnection {
   /** After BEGIN. Returns whether the transaction may have to move. */
   #noteBegun(): boolean {
     if (!mayHaveToMove(this.#scope, this.pinned)) return false;
-    this.#movable = new MovableTransaction(this.#scope, this.pinned, {
+    this.#movable ??= new MovableTransaction(this.#scope, this.pinned, {
       terms: this.#call,
       exchange: () => this.#beginElsewhere().then(() => this.refuseIfLost()),
       lose: () => this.destroy(),

@@ -54,7 +54,7 @@ export const HOSTS: readonly HostRow[] = [
   real("PGlite 0.4 and 0.6", "its socket server, and the database of `prisma dev`"),
   standIn("Neon", "its HTTP and WebSocket protocols in front of PostgreSQL"),
   untested("Neon's `-pooler` addresses"),
-  standIn("PlanetScale", "its HTTP API in front of MariaDB, without Vitess or MySQL"),
+  standIn("PlanetScale", "its HTTP API in front of MySQL 8.4, without Vitess"),
   standIn(
     "Aurora",
     "PostgreSQL with failing WAL functions; simulated cluster and reader addresses",

@@ -96,7 +96,7 @@ export function matrixPage(entries: readonly Entry[]): string {
 
 **No test runs against a hosted service.** "Real" means that the software itself runs in the test. A stand-in is a local
 imitation, and can differ from the service. "CI" means every CI run, which runs \`npm run test:all\` with the PgBouncer,
-pgpool-II, Patroni, MariaDB and Redis of Debian 12.
+pgpool-II, Patroni and Redis of Debian 12.
 
 ${table(["", "Tested", "When", "With what"], HOSTS)}
 
@@ -107,7 +107,7 @@ build of PostgreSQL, set \`HOLDFAST_PGBIN\` to the folder of its programs.
 
 \`npm run test:matrix -- --write\` generates this page. Each cell installs the packed package, and tests statements,
 transactions, timeouts, the loss of a replica, the connector's contract and the runtime's store.
-PostgreSQL and MariaDB are real, behind stand-ins for Neon and PlanetScale. Workers run in workerd, and Vercel's edge
+PostgreSQL and MySQL are real, behind stand-ins for Neon and PlanetScale. Workers run in workerd, and Vercel's edge
 runtime is \`@edge-runtime/vm\`.
 
 ${cellTable(entries)}

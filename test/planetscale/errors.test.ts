@@ -3,6 +3,8 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { connect } from "../../adapters/connectors/planetscale/mod.ts";
+import { INTERRUPTED, ofMysql, ofTablet, REFUSALS } from "./vttablet.ts";
 import { failureOf, outcomeOf, type Said } from "./outcomes.ts";
 
 /** As the API answers: status 200, the error beside the session. */
@@ -174,4 +176,69 @@ describe("classification of Vitess and API errors", () => {
   ])("%s", async (_, said, expected) => {
     expect(await outcomeOf(said)).toBe(expected);
   });
+});
+
+describe("classification of messages with the code UNKNOWN", () => {
+  const said = (message: string, vitessSession = {}): Said => ({
+    body: JSON.stringify({ session: { vitessSession }, error: { code: "UNKNOWN", message } }),
+  });
+
+  test.each(Object.entries(REFUSALS))("a refusal has not run: %s", async (_, message) => {
+    expect(await outcomeOf(said(message))).toBe("unavailable endpoint no");
+  });
+
+  test.each([
+    [`syntax error at position 9 near '${ofMysql(1213, "x")}'`, "statement statement no"],
+    [`could not parse value: '${REFUSALS.notServing}'`, "statement statement no"],
+    [
+      ofMysql(1062, `Duplicate entry '\n${REFUSALS.reparent}' for key 'k'`),
+      "statement statement no",
+    ],
+    [`${REFUSALS.reparent}\n${INTERRUPTED.reset}`, "unavailable endpoint unknown"],
+    [`${INTERRUPTED.reset}\n${REFUSALS.reparent}`, "unavailable endpoint unknown"],
+    ["VT09002: insert statement with a replica target", "readOnly client no"],
+    [
+      ofTablet("ResourceExhausted", "hot row protection: too many queued transactions"),
+      "overloaded statement no",
+    ],
+    [
+      "internal: vtgate connection error: read: connection reset by peer",
+      "unavailable statement unknown",
+    ],
+    ["unexpected EOF", "disconnected endpoint unknown"],
+    ["something new", "statement statement unknown"],
+  ])("%j", async (message, expected) => {
+    expect(await outcomeOf(said(message))).toBe(expected);
+  });
+
+  test("a refusal after another shard has committed is ambiguous", async () => {
+    expect(await outcomeOf(said(REFUSALS.notServing, { warnings: [{ code: 301 }] }))).toBe(
+      "unavailable endpoint unknown",
+    );
+  });
+
+  test.each([{ inTransaction: true, shardSessions: [{}, {}] }, {}])(
+    "with the session %j, a transaction outlasts a duplicate key, and a refused COMMIT is ambiguous",
+    async (vitessSession) => {
+      const errors: Record<string, string> = {
+        "insert into t values (1)": ofMysql(1062, "Duplicate entry"),
+        commit: REFUSALS.notServing,
+      };
+      await using db = connect({
+        url: "mysql://app:secret@branch.invalid",
+        fetch: (_, { body }) => {
+          const message = errors[(JSON.parse(body as string) as { query: string }).query];
+          return Promise.resolve(
+            Response.json({ session: { vitessSession }, error: message && { message } }),
+          );
+        },
+      });
+      await expect(
+        db.transaction((tx) => tx.query("insert into t values (1)").catch(() => {}), {
+          attempts: 3,
+        }),
+      )
+        .rejects.toMatchObject({ code: "AMBIGUOUS_WRITE" });
+    },
+  );
 });

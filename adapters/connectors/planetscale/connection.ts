@@ -6,6 +6,7 @@
  */
 
 import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
+import { isReparent } from "../../../src/outcomes/vitess.ts";
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
@@ -225,7 +226,7 @@ export class PlanetscaleConnection implements Connection {
       return answer;
     } catch (error) {
       let failure = toFailure(error);
-      if (failure.connection === "usable") {
+      if (failure.connection === "usable" || isReparent(failure.code)) {
         this.#transaction = before;
         failure = this.#afterRejection(failure, { text, step, sent });
       }
@@ -251,7 +252,7 @@ export class PlanetscaleConnection implements Connection {
       hasPartialCommit ||
       (spansShards && executed === "no" && !isOfStatement && kind !== "conflict")
     ) {
-      return broken(failure, { code: "UNAVAILABLE" });
+      return broken(failure, { code: "UNAVAILABLE", phase: "answering" });
     }
     // vtgate rolls back after many errors, such as each exceeded limit (scatter_conn.go, plan_execute.go).
     const hasEnded = sent.inTransaction && !inTransaction;

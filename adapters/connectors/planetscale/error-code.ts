@@ -16,7 +16,7 @@ const RPC_CODES: readonly string[] =
 const UNKNOWN_ERRNO = "1105";
 
 /** The code of a refusal that ends when the shard has a primary again. */
-export const REFUSED = "CLUSTER_EVENT";
+const REFUSED = "CLUSTER_EVENT";
 
 /**
  * Refusals before the statement reaches MySQL, whose own codes also stand for a lost response or a wrong statement:

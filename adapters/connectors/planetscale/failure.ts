@@ -5,8 +5,8 @@
  */
 
 import { Failure, type FailurePhase, type ServerReport } from "../../../src/model/failure.ts";
-import { frameworkSignal } from "../http-shared/framework-signal.ts";
-import { requestLimit } from "../http-shared/request-limit.ts";
+import { isReparent } from "../../../src/outcomes/vitess.ts";
+import { noResponse } from "../http-shared/no-response.ts";
 import { errorCodeOf } from "./error-code.ts";
 import type { ApiError } from "./reply.ts";
 
@@ -83,7 +83,8 @@ export function databaseFailure(
   const known = errorCodeOf(serverMessage, code, context.phase === "answering");
   return new Failure({
     origin: "server",
-    phase: context.phase,
+    // Vitess had no connection to a primary.
+    phase: isReparent(known) ? "connecting" : context.phase,
     ...(known === undefined ? {} : { code: known }),
     message: withoutValues(serverMessage, context.hasValues ?? true),
     connection: context.connection,
@@ -121,52 +122,9 @@ function withoutValues(message: string, hasValues: boolean): string {
   return hasValues ? rest.replace(/( near )'[^]*'(?= at line|$| \()/i, "$1(…)") : rest;
 }
 
-/** Converts an error that `fetch` threw before any response arrived. */
+/** Converts an error that `fetch` threw. Where the runtime gives no code, it is `CONNECT` or `FETCH`. */
 export function fetchFailure(error: unknown): Failure {
-  const signal = frameworkSignal(error);
-  if (signal !== undefined) return signal;
-  const limit = requestLimit(error);
-  if (limit !== undefined) return limit;
-  const code = codeOf(error);
-  const text = messagesOf(error);
-  const isUnreached = !ON_OPEN_CONNECTION.test(text) &&
-    ((code !== undefined && CONNECT_ERROR_CODES.test(code)) || BEFORE_SENDING.test(text));
-  const name = code ?? (isUnreached ? "CONNECT" : "FETCH");
-  const failed = isUnreached ? "PlanetScale's API could not be reached" : "The request failed";
-  // The runtime's message is dropped, because in Deno and workerd it can contain the server's address. The exception is
-  // workerd's message about I/O on behalf of a different request.
-  const crossRequestDetail = /on behalf of a different request/i.test(text) ? `: ${text}` : "";
-  return transportFailure(
-    name,
-    isUnreached ? "connecting" : "sent",
-    `${failed} (${name})${crossRequestDetail}`,
-  );
-}
-
-/**
- * Error codes of a failed connection attempt, from connect(2), DNS, undici, Bun and TLS. The statement was then not
- * sent. After an unrecognized error (workerd's errors have no code), the statement may have run.
- */
-const CONNECT_ERROR_CODES =
-  /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ConnectionRefused|FailedToOpenSocket|DNS\w*|ERR_INVALID_URL|ERR_TLS_\w+|ERR_SSL_\w+|\w*CERT\w*|HOSTNAME_MISMATCH|INVALID_CA)$/;
-
-/**
- * Matches errors on an already open connection: a lost route, or a damaged TLS record. The statement may then have been
- * sent, even if the error's code is in `CONNECT_ERROR_CODES`.
- */
-const ON_OPEN_CONNECTION = /\b(?:read|write) E[A-Z]+\b|bad record mac|decryption failed/i;
-
-/** Errors without a code that occur before sending: Deno's connect error, and a port that `fetch` blocks. */
-const BEFORE_SENDING = /client error \(Connect\)|\bbad port\b/;
-
-function codeOf(error: unknown): string | undefined {
-  if (typeof error !== "object" || error === null) return undefined;
-  if ("code" in error && typeof error.code === "string" && error.code !== "") return error.code;
-  if ("cause" in error) return codeOf(error.cause);
-  return error instanceof AggregateError ? codeOf(error.errors[0]) : undefined;
-}
-
-function messagesOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message} ${messagesOf(error.cause)}`;
+  const failure = noResponse(error);
+  if (failure.origin !== "network" || failure.code !== undefined) return failure;
+  return broken(failure, { code: failure.phase === "connecting" ? "CONNECT" : "FETCH" });
 }
