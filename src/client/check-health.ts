@@ -63,7 +63,10 @@ async function check(
     await probe(scope, one, "full");
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.
-      await query(scope, { text: "select 1", params: [], onPrimary: true }).catch(() => {});
+      await query(scope, { text: "select 1", params: [], onPrimary: true }).then(
+        () => probe(scope, one),
+        () => {},
+      );
     }
     if (canServeWrites(one)) resolve(awaitContest(scope));
   }));

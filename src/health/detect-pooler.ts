@@ -80,8 +80,13 @@ export async function lendingOf(
   const bound: Bound = { clock, limitMs: settings.probe.timeoutMs, cancels: scope.cancels };
   let found: Lending = "kept";
   try {
+    // The test needs a login within a probe's timeout, which is little for a WebSocket to a compute that has just woken up.
+    const patient = { ...bound, limitMs: settings.pool.connectTimeoutMs };
+    const isOwn = connection.hasOwnSession &&
+      await inTime(connection, connection.hasOwnSession(), patient);
+    if (isOwn === false) found = "lent";
     const own = askOver(connection, bound);
-    for (let round = 0; round < ROUNDS && found === "kept"; round++) {
+    for (let round = 0; isOwn !== true && round < ROUNDS && found === "kept"; round++) {
       found = await testOnce(scope, connector, own, bound);
     }
   } catch {
@@ -149,11 +154,15 @@ function isHeldBy(pid: unknown): string {
 function askOver(connection: Connection, bound: Bound): Ask {
   return async (text) => {
     const answer = connection.run<RawRow>(text, [], { prepare: false, raw: true });
-    const { rows: [row = []] } = await withTimeout(answer, bound, () => {
-      // A test that still runs would delay the next statement.
-      connection.destroy();
-      return noResponse("The endpoint did not answer in time");
-    });
+    const { rows: [row = []] } = await inTime(connection, answer, bound);
     return { pid: row[0], held: row[1] };
   };
+}
+
+function inTime<T>(connection: Connection, answer: Promise<T>, bound: Bound): Promise<T> {
+  return withTimeout(answer, bound, () => {
+    // A test that still runs would delay the next statement.
+    connection.destroy();
+    return noResponse("The endpoint did not answer in time");
+  });
 }

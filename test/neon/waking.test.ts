@@ -8,6 +8,8 @@ import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type HoldfastOptions } from "../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../cluster/mod.ts";
 import { startDouble } from "./double.ts";
+import { ANSWERS } from "./proxy/answers.ts";
+import { READS, WRITES } from "./proxy/calls.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -101,4 +103,59 @@ describe.skipIf(missing)(`a compute that wakes up late ${missing ?? ""}`, () => 
     await db.close();
     await double.close();
   });
+
+  test("is ready after one refusal", async () => {
+    await using double = await startDouble(cluster.primary.port);
+    const refusals = [new Response(ANSWERS.controlPlane.body, { status: 500 })];
+    const connector = neon({
+      ...double.options(),
+      fetch: async (url, init) => refusals.pop() ?? await fetch(url, init),
+    });
+    await using db = createHoldfast({ endpoints: [{ id: "a", connector }] });
+    expect(await db.checkHealth("readiness", () => {})).toBe(true);
+  });
+
+  test.each(["refuses", "is silent"])(
+    "serves every kind of first call once, if the proxy %s until then",
+    async (how) => {
+      await using awakeDouble = await startDouble(cluster.primary.port);
+      await using earlier = createHoldfast({
+        endpoints: [{ id: "a", connector: neon(awakeDouble.options()) }],
+      });
+      await earlier.tokens.prepare();
+      const session = earlier.session();
+      await session.transaction((tx) => tx.query("delete from note"));
+      const bookmark = await session.bookmark() ?? "";
+      const errors = await Promise.all(
+        Object.entries({ ...READS, ...WRITES }).map(async ([name, call]) => {
+          await using double = await startDouble(cluster.primary.port);
+          const { promise: awake, resolve: wake } = Promise.withResolvers<void>();
+          double.fault = how === "refuses"
+            ? { kind: "answer", ...ANSWERS.noCompute }
+            : { kind: "asleep", awake };
+          double.upgrade = how === "refuses"
+            ? { says: "Couldn't connect to compute node" }
+            : { awake };
+          await using db = createHoldfast({
+            endpoints: [{ id: "a", connector: neon(double.options()) }],
+            ...(how === "refuses" ? {} : { execution: { timeout: { connectionMs: 1_000 } } }),
+          });
+          let isOver = false;
+          const error = call(db, { bookmark, insert: `insert into note values ('${name}')` })
+            .then(() => [], (thrown) => [`${name}: ${thrown}`]).finally(() => isOver = true);
+          await until(() => isOver || double.requests + double.sockets > 5, {
+            what: `${name} to ask often`,
+            timeoutMs: 30_000,
+          });
+          double.fault = { kind: "none" };
+          double.upgrade = "none";
+          wake();
+          return await error;
+        }),
+      );
+      expect(errors.flat()).toEqual([]);
+      const { rows } = await earlier.query<{ text: string }>("select text from note");
+      expect(rows.map(({ text }) => text).toSorted()).toEqual(Object.keys(WRITES).toSorted());
+    },
+  );
 });

@@ -183,13 +183,8 @@ function targetOf(
   };
   checkUrl("sqlUrl", options.sqlUrl, ["https:", "http:"], problems);
   checkUrl("webSocketUrl", options.webSocketUrl, ["wss:", "ws:"], problems);
-  // A local proxy serves both protocols on one port.
   const {
-    webSocketUrl = isPlanetScale
-      ? `wss://${host}/v2`
-      : isLocal(host)
-      ? options.sqlUrl?.match(/^http:\/\/[^/?]+/)?.[0].replace("http", "ws").concat("/v2")
-      : undefined,
+    webSocketUrl = isPlanetScale ? `wss://${host}/v2` : localWebSocketUrl(host, options.sqlUrl),
   } = options;
   return {
     ...base,
@@ -230,6 +225,12 @@ const LOCAL_HOST =
 
 function isLocal(host: string): boolean {
   return isLoopback(host) || LOCAL_HOST.test(host);
+}
+
+/** A local proxy serves both protocols on one port. */
+function localWebSocketUrl(host: string, sqlUrl = ""): string | undefined {
+  const server = /^http:\/\/([^/?]+)/.exec(sqlUrl)?.[1];
+  return server !== undefined && isLocal(host) ? `ws://${server}/v2` : undefined;
 }
 
 function checkUrl(
