@@ -2,6 +2,7 @@
 
 import { createHoldfast } from "../../mod.ts";
 import { neon, type NeonOptions } from "../../adapters/connectors/neon/mod.ts";
+import { streamAndListen } from "./websocket/features.ts";
 
 /** What the test puts there, and takes from there. */
 interface Meeting {
@@ -29,6 +30,7 @@ async function tell(): Promise<unknown> {
       rows: rows.map((row) => ({ ...row, b: Array.from(row["b"] as Uint8Array) })),
       inside,
       failed,
+      heard: await streamAndListen(db),
     });
   } finally {
     await db.close();

@@ -22,10 +22,11 @@ describe.skipIf(missing)(`neon() in Vercel's edge runtime ${missing ?? ""}`, () 
     await cluster?.stop();
   });
 
-  test("runs statements and a transaction, and reports a QueryError", async () => {
+  test("runs statements, a transaction, a stream and listen(), and reports a QueryError", async () => {
     const { outputFiles: [file] } = await build({
       entryPoints: [fileURLToPath(new URL("edge-entry.ts", import.meta.url))],
       bundle: true,
+      minify: true,
       write: false,
       format: "iife",
       target: "es2022",
@@ -39,6 +40,9 @@ describe.skipIf(missing)(`neon() in Vercel's edge runtime ${missing ?? ""}`, () 
       rows: [{ i: 1, b: [7] }],
       inside: [{ same: true }],
       failed: "QueryError",
+      heard: "5050",
     });
+    // None is kept for a later request.
+    expect(double.sockets).toBe(3);
   });
 });

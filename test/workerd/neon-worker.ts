@@ -4,6 +4,7 @@ import { env } from "cloudflare:workers";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
 import { workersRuntime } from "../../adapters/runtimes/workers.ts";
 import { createHoldfastOn } from "../../src/entries/create-holdfast.ts";
+import { streamAndListen } from "../neon/websocket/features.ts";
 
 const [main, copy] = [env["MAIN"], env["COPY"]] as Parameters<typeof neon>[0][];
 
@@ -51,6 +52,7 @@ const deeds: Record<string, (ctx: ExecutionContext) => unknown> = {
       throw new Error("undo it");
     });
   },
+  streamAndListen: (ctx) => streamAndListen(db.session({ ctx })),
   circuits: () => db.stats().endpoints.map(({ circuit }) => circuit),
   node: () => {
     const { process, Buffer } = globalThis as {

@@ -24,7 +24,12 @@ export interface ClientSettings {
 
 /** The server's messages as the driver parses them. Those that are not listed are ignored. */
 export type DriverMessage =
-  | { readonly name: "authenticationCleartextPassword" | "copyInResponse" | "error" | "notice" }
+  | { readonly name: "authenticationCleartextPassword" | "authenticationSASL" }
+  | {
+    readonly name: "authenticationSASLContinue" | "authenticationSASLFinal";
+    readonly data: string;
+  }
+  | { readonly name: "copyInResponse" | "error" | "notice" }
   | { readonly name: "commandComplete" | "portalSuspended"; readonly text?: string }
   | { readonly name: "dataRow"; readonly fields: RawRow }
   | { readonly name: "notification" } & Notification
@@ -42,7 +47,9 @@ export type DriverMessage =
 /** The driver's protocol layer, which `pg-cursor` uses too. */
 export interface DriverConnection {
   on(event: "message", listener: (message: DriverMessage) => void): void;
-  removeAllListeners(): void;
+  removeAllListeners(event?: string): void;
+  sendSASLInitialResponseMessage(mechanism: string, text: string): void;
+  sendSCRAMClientFinalMessage(text: string): void;
   query(text: string): void;
   parse(statement: { readonly text: string }): void;
   bind(portal: { readonly portal: string; readonly values: RawRow }): void;
@@ -64,7 +71,6 @@ export interface DriverClient {
   readonly connection: DriverConnection;
   readonly processID: number | null;
   readonly secretKey: number | null;
-  _handleAuthSASLContinue(message: unknown): Promise<void>;
   on(event: "error", listener: (payload: unknown) => void): void;
   connect(): Promise<void>;
 }

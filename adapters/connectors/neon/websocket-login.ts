@@ -13,6 +13,7 @@ import { fieldsOf } from "./error-fields.ts";
 import { NEON_HOST } from "./hosts.ts";
 import { loginRefusal } from "./http-errors.ts";
 import type { NeonTarget, WebSocketClass } from "./options.ts";
+import { answerScram } from "./scram.ts";
 import { DriverWebSocket, type WebSocketListener } from "./websocket.ts";
 import { type ServerFacts, WebSocketSession } from "./websocket-session.ts";
 
@@ -72,11 +73,12 @@ async function logIn(
       protocolError: () => fail("PROTOCOL"),
     });
     opened.addEventListener("open", () => deadline.isReached = true);
-    const client = clientOf(login, Client, opened, () => fail("SASL_SIGNATURE_MISMATCH"));
+    const client = clientOf(login, Client, opened);
     client.neonConfig.pipelineConnect = isPipelined && "password";
     const refuse = (error: unknown): void => reject(loginFailure(error));
     client.on("error", refuse);
     client.connect().catch(refuse);
+    answerScram(client.connection, login.password, () => fail("SASL_SIGNATURE_MISMATCH"));
     const parameters = new Map<string, string>();
     let isFirst = true;
     client.connection.on("message", (message) => {
@@ -125,7 +127,6 @@ function clientOf(
   { target, password }: Login,
   Client: DriverClass,
   socket: DriverWebSocket,
-  onScramError: () => void,
 ): DriverClient {
   const { host, port = 5432, user, database, applicationName, options } = target;
   const client = new Client({
@@ -142,8 +143,5 @@ function clientOf(
     return socket;
   };
   client.neonConfig.wsProxy = () => host;
-  // The driver ignores this method's promise, so a malformed SCRAM message would be an unhandled rejection.
-  const proceed = client._handleAuthSASLContinue.bind(client);
-  client._handleAuthSASLContinue = (message) => proceed(message).catch(onScramError);
   return client;
 }

@@ -6,9 +6,10 @@ import { describe, expect, test } from "vitest";
 import { WebSocket as PackageWebSocket } from "ws";
 import { connect, neon } from "../../../adapters/connectors/neon/mod.ts";
 import { type Holdfast, RetryStrategy } from "../../../mod.ts";
-import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
+import { ORDINARY, startPooler, until, whyNoCluster, whyNoPooler } from "../../cluster/mod.ts";
+import { startDouble } from "../double.ts";
 import { LIMIT, PREPARE } from "../outcome.ts";
-import { Service } from "./service.ts";
+import { NEON, Service } from "./service.ts";
 
 async function inTransaction(
   db: Pick<Holdfast, "transaction">,
@@ -72,6 +73,27 @@ describe.skipIf(whyNoCluster())("the WebSocket of a finished transaction", () =>
     expect(seen).toEqual({ tenant: "", temp: null, prepared: false, listens: false });
     expect(service.double.sockets).toBe(1);
   });
+
+  test.skipIf(whyNoPooler()).each([[NEON.replace(".", "-pooler."), 2], ["eu-1.pg.psdb.cloud", 4]])(
+    "keeps the settings of its login behind PgBouncer at %s",
+    async (host, sockets) => {
+      await using pooler = await startPooler(service.cluster, { mode: "transaction" });
+      await using double = await startDouble(pooler.port);
+      double.login = "neon";
+      await using db = connect(service.options(host, ORDINARY, double));
+      await db.query(
+        "create or replace view renaming as select set_config('application_name', 'other', false)",
+      );
+      for (const text of ["select 1", "select * from renaming"]) {
+        await inTransaction(db, text);
+        expect(await inTransaction(db, "show application_name")).toEqual({
+          application_name: "holdfast",
+        });
+      }
+      expect(double.sockets).toBe(sockets);
+      await expect(db.listen("jobs", () => {})).rejects.toThrow("a pooler in transaction mode");
+    },
+  );
 
   test("is not given to a caller with another password", async () => {
     let password = "pw";

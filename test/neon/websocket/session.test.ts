@@ -1,10 +1,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { connect } from "../../../adapters/connectors/neon/mod.ts";
+import { connect, neon } from "../../../adapters/connectors/neon/mod.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
 import { RetryStrategy } from "../../../mod.ts";
 import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
+import { failing, LIMIT } from "../outcome.ts";
 import { NEON, Service } from "./service.ts";
 
 const PLANETSCALE = "eu-1.pg.psdb.cloud";
@@ -56,6 +57,26 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
     test("starts again if a host of Neon's does not ask for cleartext", async () => {
       await logIn(NEON);
       expect(service.double.sockets).toBe(2);
+    });
+  });
+
+  test.each(["r=", "v="])("a SCRAM login is refused if the server's %s is wrong", async (field) => {
+    service.double.login = "wsproxy";
+    class Altered extends WebSocket {
+      constructor(url: string) {
+        super(url);
+        this.addEventListener("message", ({ data }) => {
+          const bytes = Buffer.from(data as ArrayBuffer);
+          if (bytes.toString("latin1", 9, 11) === field) bytes.write("!", 11);
+        });
+      }
+    }
+    const connection = await neon({ ...service.double.options(), webSocket: Altered }).connect(
+      LIMIT,
+    );
+    expect(await failing(connection, "begin")).toMatchObject({
+      code: "SASL_SIGNATURE_MISMATCH",
+      phase: "connecting",
     });
   });
 
