@@ -47,6 +47,7 @@ export function holdfastApp(db: Holdfast, options: HttpApiOptions): Hono {
     hub: new EventHub(db),
     rateLimit: new RateLimit(limits),
     isolate: createIsolate(),
+    catalog: { at: 0 },
     report,
   };
   const app = new OpenAPIHono<RouteEnv>();

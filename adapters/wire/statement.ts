@@ -17,6 +17,8 @@ export interface StatementBody {
 export interface QueryBody extends StatementBody {
   /** Returns each row as an array of values in the database's text format, ordered as `fields`. @default {false} */
   readonly raw?: boolean;
+  /** Reserved for `holdfast/remote`: with `raw`, the parameters are in its own encoding. */
+  readonly typed?: boolean;
   readonly readPreference?: ReadPreferenceName | ReadPreferenceOptions;
   readonly timeoutMs?: number;
   readonly idempotent?: boolean;
@@ -27,6 +29,8 @@ export interface QueryBody extends StatementBody {
 export interface TransactionBody {
   readonly statements: readonly StatementBody[];
   readonly raw?: boolean;
+  /** Reserved for `holdfast/remote`: with `raw`, the parameters are in its own encoding. */
+  readonly typed?: boolean;
   readonly readOnly?: boolean;
   readonly isolation?: "read committed" | "repeatable read" | "serializable";
   readonly deferrable?: boolean;

@@ -6,7 +6,7 @@
 
 import type { Failure } from "./failure.ts";
 import type { Executed } from "./outcome.ts";
-import type { Field, Result, Row } from "./result.ts";
+import type { Field, Result, Row, ValueFormat } from "./result.ts";
 
 /**
  * Gets each row of one result, with its size on the wire, and returns what the connector keeps in its place, if anything.
@@ -19,6 +19,8 @@ export const TOO_MANY_ROWS: Row = {}, TOO_MANY_BYTES: Row = {};
 
 /** The limit of a call's results. */
 export interface ResultLimit {
+  /** A connector applies the parts for which it knows the types. */
+  readonly values?: ValueFormat | undefined;
   /** A larger row is never decoded, so the connector need not hold it. */
   readonly maxRowBytes: number;
   /** The server may stop after so many rows; 0: the statement has to run to its end. */

@@ -44,6 +44,16 @@ export type MayDecode = "all" | "exceptDates";
 /** A row of a `raw` result: the texts as the database wrote them, `null` for NULL, in the order of `fields`. */
 export type RawRow = readonly (string | null)[];
 
+/** How the values of a caller of the HTTP API differ from a connector's own (`adapters/value-formats/`). */
+export interface ValueFormat {
+  /** Replaces parameters before their types are known. */
+  readonly prepare?: (text: string, params: readonly unknown[]) => readonly unknown[];
+  /** A parameter's text for its type, or a domain's base type. `undefined` leaves it to the connector. */
+  readonly encode: (value: unknown, type: number) => string | undefined;
+  /** Restores in a decoded row what its values have lost of the database's texts. */
+  readonly correct?: (row: Row, fields: readonly Field[], textAt: (i: number) => unknown) => Row;
+}
+
 /** A notice (warning) that the server sent with its answer. */
 export interface ServerWarning {
   readonly code: string;

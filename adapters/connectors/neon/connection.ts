@@ -294,7 +294,7 @@ export class NeonConnection implements Connection {
   #runBatch(
     statements: readonly BoundText[],
     terms: TransactionTerms,
-    { raw, rowMode, settings }: Partial<RunOptions>,
+    { raw, rowMode, settings, limit }: Partial<RunOptions>,
     check: PositionCheck | undefined,
   ): Promise<readonly Answer[]> {
     const { target } = this.#parts;
@@ -308,7 +308,9 @@ export class NeonConnection implements Connection {
           const batch = { statements: encoded, terms };
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
           const results = answers.slice(ahead.length + setting.length)
-            .map((one) => raw === true ? one : withValues(one, target.types, rowMode));
+            .map((one) =>
+              raw === true ? one : withValues(one, target.types, rowMode, limit?.values)
+            );
           return [...answers.slice(0, ahead.length), ...results];
         };
       });
@@ -369,7 +371,8 @@ export class NeonConnection implements Connection {
         needsSession: needsSession(text, params, runOptions),
         readOnly,
         transfer,
-        decode: (answer) => raw ? answer : withValues(answer, types, rowMode),
+        decode: (answer) =>
+          raw ? answer : withValues(answer, types, rowMode, runOptions.limit?.values),
       };
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);

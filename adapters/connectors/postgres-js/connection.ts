@@ -291,7 +291,7 @@ export class PostgresJsConnection implements Connection {
 
   async #run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
     const { prepare, raw = false } = options;
-    const parameters = this.#values.parameters(this.#instance, text, params, raw);
+    const parameters = this.#values.parameters(this.#instance, text, params, options);
     if (this.#values.hasListItems && !this.#hasLookedUp) {
       await this.#lookUp(0);
       return await this.#run(text, params, options);

@@ -10,7 +10,14 @@ import type postgres from "postgres";
 import type { Failure } from "../../../src/model/failure.ts";
 import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import { hasMethod } from "../../../src/model/parameter-rule.ts";
-import type { Answer, RawRow, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
+import type {
+  Answer,
+  RawRow,
+  Row,
+  RowMode,
+  ServerWarning,
+  ValueFormat,
+} from "../../../src/model/result.ts";
 import { ARRAY_IN_LIST, listItems } from "../../postgres/connection/sql/in-lists.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
@@ -24,6 +31,8 @@ import { ELEMENT_TYPES, isUserDefinedType } from "../../postgres/types/type-oids
 import { typeHint, unwrapped } from "../../postgres/types/typed-value.ts";
 import { parameterText, valueText } from "../../postgres/types/value-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
+import type { RunOptions } from "../../../src/ports/connector.ts";
+import { isDate } from "../../postgres/types/is-date.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */
 export const MAX_PARAMS = 65_533;
@@ -71,6 +80,9 @@ export class ValueConverter {
   /** The arrays of the running statement that stand for one item of `in (…)`. */
   readonly #listItems = new WeakSet<object>();
   #isRaw = false;
+  #format: ValueFormat | undefined;
+  /** The texts of decoded objects, for `#format`. */
+  readonly #texts = new WeakMap<object, string>();
   readonly #transformRow: ((row: Row) => Row) | undefined;
 
   constructor(
@@ -90,7 +102,12 @@ export class ValueConverter {
       all[name] = { ...type, serialize: (value: unknown) => serialize(inner(value)) };
     }
     for (const oid of new Set([...BUILT_IN.keys(), ...[...ELEMENT_TYPES].flat()])) {
-      const parse = codecs.codecOf(oid)?.decodeText ?? String;
+      const decode = codecs.codecOf(oid)?.decodeText ?? String;
+      const parse = (text: string): unknown => {
+        const value = decode(text);
+        if (this.#format && (isDate(value) || Array.isArray(value))) this.#texts.set(value, text);
+        return value;
+      };
       const serialize = (value: unknown): string => this.#encode(inner(value), oid);
       all[`oid ${oid}`] = { to: oid, from: [oid], parse, serialize };
     }
@@ -116,9 +133,12 @@ export class ValueConverter {
     sql: postgres.Sql,
     text: string,
     given: readonly unknown[],
-    isRaw: boolean,
+    { raw: isRaw = false, limit }: RunOptions,
   ): postgres.Parameter[] {
-    const params = given.map((value) => this.codecs.inZone(value));
+    this.#format = limit?.values;
+    const params = (this.#format?.prepare?.(text, given) ?? given).map((value) =>
+      this.codecs.inZone(value)
+    );
     const values = params.map(unwrapped);
     if (values.length > MAX_PARAMS) {
       throw parameterFailure(`There are more than ${MAX_PARAMS} parameters`);
@@ -177,9 +197,11 @@ export class ValueConverter {
       if (this.#isRaw) return values.map(textOf) as unknown as Row;
       const row = newRow(rowMode);
       for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
-      return this.#transformRow === undefined || rowMode === "array"
+      const made = this.#transformRow === undefined || rowMode === "array"
         ? row
         : this.#transformRow(row);
+      return this.#format?.correct?.(made, fields, (i) => this.#texts.get(values[i] as object)) ??
+        made;
     });
     return answerOf({
       rows,
@@ -190,6 +212,8 @@ export class ValueConverter {
   }
 
   #encode(value: unknown, oid: number): string {
+    const text = this.#format && this.#attempt(() => this.#format?.encode(value, oid));
+    if (text !== undefined) return text;
     if (this.#isRaw && typeof value === "string") return value;
     const { codecs } = this;
     if (typeof value === "object" && value !== null) {

@@ -12,6 +12,7 @@ import { decode, textsOf } from "../../postgres/types/text-values.ts";
 import { invalidResponse } from "../http-shared/no-response.ts";
 import { decodeMysql } from "./mysql-values.ts";
 import type { RemoteTarget } from "./options.ts";
+import type { ArrayTypes } from "../../wire/typed-values.ts";
 
 /** The fields of a `ResultBody` that the connector needs. */
 interface RemoteResultJson {
@@ -20,6 +21,7 @@ interface RemoteResultJson {
   readonly rowsAffected: number;
   readonly lastInsertId?: unknown;
   readonly command?: unknown;
+  readonly arrays?: ArrayTypes;
 }
 
 /**
@@ -28,17 +30,21 @@ interface RemoteResultJson {
 export function answerFrom(
   json: unknown,
   { dialect, timestamp }: RemoteTarget,
-  { raw = false, rowMode }: Partial<RunOptions>,
+  { raw = false, rowMode, limit }: Partial<RunOptions>,
 ): Answer {
   if (!isResultJson(json)) throw invalidResponse("The response is not in holdfast's format");
-  const { rows, rowsAffected } = json;
+  const { rows, rowsAffected, arrays } = json;
   const fields = json.fields.map(({ name, type, bytes }): Field =>
     bytes === true ? { name, type, bytes } : { name, type }
   );
   const command = typeof json.command === "string" ? json.command : "";
   try {
     if (dialect === "postgres") {
-      const read = raw ? textsOf(fields, rows) : decode(fields, rows, rowMode, timestamp);
+      const read = raw
+        ? textsOf(fields, rows)
+        : decode(fields, rows, rowMode, { zone: timestamp, arrays }).map((row, at) =>
+          limit?.values?.correct?.(row, fields, (i) => rows[at]?.[i]) ?? row
+        );
       const tag = command === "" ? "" : `${command} ${rowsAffected}`;
       return answerOf({ rows: read, fields, tag, warning: undefined });
     }

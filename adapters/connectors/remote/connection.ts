@@ -39,6 +39,9 @@ interface RunningRequest {
  */
 const BEGINS = /^\s*(?:begin|start\s+transaction)\b/i;
 
+/** After so long, an HTTP API that refused a `typed` request may have been upgraded (our choice). */
+const UNTYPED_MS = 60_000;
+
 /** A connection that sends one request at a time to the HTTP API. */
 export class RemoteConnection implements Connection {
   /** Never called: an idle connection has no socket to lose. */
@@ -61,25 +64,32 @@ export class RemoteConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { safety = "write", mayBeOld = false, raw = false, rowMode, readOnly, prepare }: RunOptions,
+    { safety = "write", mayBeOld = false, raw = false, rowMode, readOnly, prepare, limit }:
+      RunOptions,
   ): Promise<Answer<R>> {
     // To enforce `readOnly`, send the statement as a batch, which runs in a read-only transaction. This is not possible
     // for a multi-statement script (`prepare` is false).
     if (readOnly === true && prepare) {
-      const answers = this.runBatch([{ text, params }], READ_ONLY, { raw, rowMode, mayBeOld });
+      const answers = this.runBatch([{ text, params }], READ_ONLY, {
+        raw,
+        rowMode,
+        mayBeOld,
+        limit,
+      });
       return answers.then(([answer]) => answer as Answer<R>);
     }
-    const answer = this.#start(() => {
+    const answer = this.#startTyped(raw, (isTyped) => {
       if (BEGINS.test(text)) throw noTransactions();
       const body: QueryBody = {
-        ...this.#bodyOf({ text, params }),
+        ...this.#bodyOf({ text, params }, isTyped),
         raw: true,
+        ...(isTyped ? { typed: true } : {}),
         // The client behind the HTTP API may retry any read, but a write only if the caller marked it as idempotent.
         ...(safety === "read" ? { readPreference: preferenceFor(mayBeOld) } : {}),
         ...(safety === "idempotent" ? { idempotent: true } : {}),
       };
       return { path: safety === "read" ? "/query" : "/execute", body };
-    }, (json) => answerFrom(json, this.#target, { raw, rowMode }));
+    }, (json) => answerFrom(json, this.#target, { raw, rowMode, limit }));
     // The row type is the caller's assertion and cannot be checked.
     return answer as Promise<Answer<R>>;
   }
@@ -87,12 +97,13 @@ export class RemoteConnection implements Connection {
   runBatch(
     statements: readonly BoundText[],
     { readOnly, isolation, deferrable }: TransactionTerms,
-    { raw = false, rowMode, mayBeOld = false }: Partial<RunOptions> = {},
+    { raw = false, rowMode, mayBeOld = false, limit }: Partial<RunOptions> = {},
   ): Promise<readonly Answer[]> {
-    return this.#start(() => {
+    return this.#startTyped(raw, (isTyped) => {
       const body: TransactionBody = {
-        statements: statements.map((one) => this.#bodyOf(one)),
+        statements: statements.map((one) => this.#bodyOf(one, isTyped)),
         raw: true,
+        ...(isTyped ? { typed: true } : {}),
         ...(readOnly ? { readOnly, readPreference: preferenceFor(mayBeOld) } : {}),
         ...(isolation === undefined ? {} : { isolation }),
         ...(deferrable ? { deferrable } : {}),
@@ -105,7 +116,7 @@ export class RemoteConnection implements Connection {
       if (!Array.isArray(results) || results.length !== statements.length) {
         throw invalidResponse("The response lacks a result for a statement of the batch");
       }
-      return results.map((one) => answerFrom(one, this.#target, { raw, rowMode }));
+      return results.map((one) => answerFrom(one, this.#target, { raw, rowMode, limit }));
     });
   }
 
@@ -130,10 +141,33 @@ export class RemoteConnection implements Connection {
   }
 
   /** Encodes a statement for the request body. Throws if its text or parameters cannot be sent. */
-  #bodyOf(statement: BoundText): StatementBody {
+  #bodyOf(statement: BoundText, isTyped: boolean): StatementBody {
     const problem = textProblem(statement.text);
     if (problem !== undefined) throw problem;
-    return statementBody(this.#target, statement);
+    return statementBody(this.#target, statement, isTyped);
+  }
+
+  /**
+   * Sends a `typed` request, unless the caller converts values itself (`raw`). An older HTTP API refuses the unknown field
+   * before it runs anything, and then gets the request without it.
+   */
+  async #startTyped<T>(
+    raw: boolean,
+    prepare: (isTyped: boolean) => RemoteRequest,
+    read: (json: unknown) => T,
+  ): Promise<T> {
+    const target = this.#target;
+    if (!raw && target.dialect === "postgres" && Date.now() >= (target.untypedUntil ?? 0)) {
+      try {
+        return await this.#start(() => prepare(true), read);
+      } catch (error) {
+        const isUnknown = error instanceof Failure && error.code === "MALFORMED" &&
+          error.judged?.executed === "no" && error.message.includes("typed");
+        if (!isUnknown) throw error;
+        target.untypedUntil = Date.now() + UNTYPED_MS;
+      }
+    }
+    return await this.#start(() => prepare(false), read);
   }
 
   /** Sends the request that `prepare` builds, and decodes the response with `read`. Rejects if either one throws. */

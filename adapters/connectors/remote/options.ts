@@ -46,6 +46,8 @@ export interface RemoteTarget {
   readonly dialect: Dialect;
   readonly timestamp: RemoteOptions["timestamp"];
   readonly fetch: RemoteFetch | undefined;
+  /** Until then the HTTP API is taken for an older one, which refuses `typed` requests. */
+  untypedUntil?: number;
 }
 
 const OPTION_TYPES: OptionTypes<RemoteOptions> = {

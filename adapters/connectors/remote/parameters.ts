@@ -11,17 +11,25 @@ import { encoderIn } from "../../postgres/types/text-values.ts";
 import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
 import { interpolate } from "../http-shared/interpolate.ts";
 import type { RemoteTarget } from "./options.ts";
+import { typedParameters } from "./typed-parameters.ts";
 
 /** Builds a statement's JSON body. Throws a `TypeError`, `RangeError` or `Failure` if a parameter cannot be sent. */
 export function statementBody(
   { dialect, timestamp }: RemoteTarget,
   { text, params }: BoundText,
+  isTyped: boolean,
 ): StatementBody {
   if (dialect === "mysql") return mysqlBody(text, params);
   const problem = parameterProblem(params);
   if (problem !== undefined) throw problem;
   if (params.length === 0) return { statement: text };
   const sent = untypedStatement(text, params, encoderIn(timestamp));
+  if (isTyped) {
+    return {
+      statement: sent.text,
+      params: typedParameters({ text, params }, sent.params, timestamp !== undefined),
+    };
+  }
   // A JSON column would read an empty array's `{}` as an object. The other side knows the type, and encodes that one.
   const values = sent.params.map((one, i) => one === "{}" && Array.isArray(params[i]) ? [] : one);
   return { statement: sent.text, params: values };

@@ -28,7 +28,7 @@ export interface ResultFormat {
 }
 
 /** How the statements of a request run. */
-export interface LimitTerms {
+export interface LimitTerms extends Pick<ResultLimit, "values"> {
   readonly format?: ResultFormat | undefined;
   /** Their transaction is read-only, so the server need not run them to their end. */
   readonly isReadOnly?: boolean;
@@ -52,6 +52,7 @@ const SPARE_BYTES = 1_048_576;
 
 /** The limit of one request. */
 export class ResponseLimit implements ResultLimit {
+  readonly values: ResultLimit["values"];
   readonly maxRowBytes: number;
   readonly maxFetchRows: number;
   readonly maxResponseBytes: number;
@@ -68,6 +69,7 @@ export class ResponseLimit implements ResultLimit {
   constructor(limits: Pick<HttpApiLimits, "maxRows" | "maxResultBytes">, terms: LimitTerms) {
     this.#limits = limits;
     this.#terms = terms;
+    this.values = terms.values;
     this.#format = terms.format ?? OWN_FORMAT;
     this.maxRowBytes =
       this.maxResponseBytes =

@@ -4,25 +4,19 @@
  * @module
  */
 
-import {
-  type BatchOptions,
-  classify,
-  type QueryOptions,
-  type Result,
-  type Session,
-} from "../../../mod.ts";
+import { type BatchOptions, classify, type QueryOptions, type Result } from "../../../mod.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { type Caller, hasScope } from "../access/scope.ts";
 import type { HttpApi } from "../http-api.ts";
 import { readOnly, readOnlyForWriter, textsOf } from "../read-only/run.ts";
 import type { JsonBuffer } from "./json-buffer.ts";
 import { ResponseLimit, type ResultFormat } from "./response-limit.ts";
+import type { RequestValues } from "../values/parameters.ts";
+import { withArrayTypes } from "../values/array-types.ts";
 
 /** Who runs the statements, where, and for which route. */
-export interface StatementRun {
-  readonly api: HttpApi;
+export interface StatementRun extends RequestValues {
   readonly caller: Caller;
-  readonly session: Session;
   readonly format?: ResultFormat;
 }
 
@@ -39,7 +33,7 @@ export async function runOne(
   options: QueryOptions,
   method: "query" | "execute" = "query",
 ): Promise<LimitedResult> {
-  const { api, caller, session, format } = run;
+  const { api, caller, session, format, values } = run;
   if (!hasScope(caller, "write")) {
     const limit = readLimit(run);
     const [result] = await readOnly(api, session, [body], { ...options, limit });
@@ -47,7 +41,7 @@ export async function runOne(
   }
   // Even a plain read may write through a view.
   const ifCancelled = () => isPlainQuery(api, body.statement) ? "unknown" as const : undefined;
-  const limit = new ResponseLimit(api.limits, { format, ifCancelled });
+  const limit = new ResponseLimit(api.limits, { format, values, ifCancelled });
   return {
     result: await session[method](body.statement, body.params ?? [], limit.on(options)),
     limit,
@@ -61,15 +55,21 @@ export async function runAll(
   options: BatchOptions,
   rollsBack = false,
 ): Promise<JsonBuffer> {
-  const { api, caller, session, format } = run;
+  const { api, caller, session, format, values } = run;
   if (!hasScope(caller, "write")) {
     const limit = readLimit(run);
-    return limit.body(await readOnly(api, session, statements, { ...options, limit }));
+    return await bodyOf(
+      run,
+      limit,
+      await readOnly(api, session, statements, { ...options, limit }),
+    );
   }
   // On MySQL, statements such as DDL commit implicitly.
   const ifCancelled = () => api.db.dialect === "postgres" || rollsBack ? "no" : "unknown";
-  const limit = new ResponseLimit(api.limits, { format, ifCancelled });
-  return limit.body(
+  const limit = new ResponseLimit(api.limits, { format, values, ifCancelled });
+  return await bodyOf(
+    run,
+    limit,
     rollsBack
       ? await readOnlyForWriter(api, session, statements, { ...options, limit })
       : await session.batch(
@@ -79,8 +79,21 @@ export async function runAll(
   );
 }
 
-function readLimit({ api, format }: StatementRun): ResponseLimit {
-  return new ResponseLimit(api.limits, { format, isReadOnly: true, ifCancelled: () => "yes" });
+async function bodyOf(
+  run: StatementRun,
+  limit: ResponseLimit,
+  results: readonly Result<unknown>[],
+): Promise<JsonBuffer> {
+  return limit.body(await withArrayTypes(run, results));
+}
+
+function readLimit({ api, format, values }: StatementRun): ResponseLimit {
+  return new ResponseLimit(api.limits, {
+    format,
+    values,
+    isReadOnly: true,
+    ifCancelled: () => "yes",
+  });
 }
 
 /** Whether the text is one SELECT in which nothing may write. */

@@ -17,6 +17,8 @@ import { acceptsNdjson, ndjsonResponse } from "../stream/json-lines.ts";
 import { jsonResponse } from "../stream/text.ts";
 import { exchangeOf } from "../../requests/frameworks.ts";
 import { inRequest } from "../../requests/same-request.ts";
+import { formatOf, readParameters } from "../values/parameters.ts";
+import { withArrayTypes } from "../values/array-types.ts";
 
 const REFUSALS = [409, 503, 504];
 
@@ -51,27 +53,30 @@ async function handleStatement(
   call: RouteRequest<QueryBody>,
   method: "query" | "execute",
 ): Promise<Response> {
-  const { c, caller, body } = call;
-  refuseUnlisted(api, caller, [body]);
+  const { c, caller } = call;
+  refuseUnlisted(api, caller, [call.body]);
   const session = await openSession(api, c);
+  const run = { api, caller, session, values: formatOf(call.body) };
+  const body = { ...call.body, ...(await readParameters(run, [call.body]))[0] };
   const options = optionsOf(body, api.limits.timeoutMs);
   const whole = async () => {
-    const limited = await runOne({ api, caller, session }, body, options, method);
+    const limited = await runOne(run, body, options, method);
     await setBookmarkHeader(c, session);
     return limited;
   };
   if (method === "query" && acceptsNdjson(c)) {
     const setBookmark = () => setBookmarkHeader(c, session);
     const terms = { session, options: optionsOf(body, api.limits.streamMs), whole, setBookmark };
-    return await ndjsonResponse(api, call, terms);
+    return await ndjsonResponse(api, { ...call, body }, terms);
   }
   const { result, limit } = await whole();
-  return jsonResponse(api, call, limit.body(result));
+  const [described = result] = await withArrayTypes(run, [result]);
+  return jsonResponse(api, call, limit.body(described));
 }
 
 /** The query options in the body, with the timeout capped at `maxMs`. */
 function optionsOf(body: QueryBody, maxMs: number): QueryOptions {
-  const { statement: _, params: __, timeoutMs = maxMs, ...options } = body;
+  const { statement: _, params: __, typed: ___, timeoutMs = maxMs, ...options } = body;
   return { ...options, timeoutMs: Math.min(timeoutMs, maxMs) };
 }
 

@@ -14,6 +14,7 @@ import { transactionResultSchema, transactionSchema } from "../schemas/statement
 import { serve } from "../serve.ts";
 import { jsonResponse } from "../stream/text.ts";
 import { openSession, setBookmarkHeader } from "./statements.ts";
+import { formatOf, readParameters } from "../values/parameters.ts";
 
 /** Adds `POST /transaction`. */
 export function addTransaction(app: RouteApp, api: HttpApi): void {
@@ -32,7 +33,7 @@ export function addTransaction(app: RouteApp, api: HttpApi): void {
     refusals: [409, 503, 504],
   }, async ({ c, caller, body, slot }) => {
     const { limits } = api;
-    const { statements, timeoutMs = limits.timeoutMs, ...options } = body;
+    const { statements, typed: _, timeoutMs = limits.timeoutMs, ...options } = body;
     if (body.readOnly !== true && !hasScope(caller, "write")) {
       throw new Refusal(
         "FORBIDDEN",
@@ -42,7 +43,8 @@ export function addTransaction(app: RouteApp, api: HttpApi): void {
     refuseUnlisted(api, caller, statements);
     const session = await openSession(api, c);
     const terms = { ...options, timeoutMs: Math.min(timeoutMs, limits.timeoutMs) };
-    const text = await runAll({ api, caller, session }, statements, terms, body.readOnly);
+    const run = { api, caller, session, values: formatOf(body) };
+    const text = await runAll(run, await readParameters(run, statements), terms, body.readOnly);
     await setBookmarkHeader(c, session);
     return jsonResponse(api, { c, slot }, text);
   });

@@ -34,6 +34,7 @@ const readPreference = z.union([
 ]);
 const timeoutMs = z.number().min(1).max(2_147_483_647);
 const params = z.array(z.unknown());
+const typed = z.boolean().optional().describe("Reserved for `holdfast/remote`.");
 const key = z.string().min(1).max(200);
 
 const statement = z.strictObject({ statement: z.string().min(1), params: params.optional() });
@@ -42,6 +43,7 @@ const statement = z.strictObject({ statement: z.string().min(1), params: params.
 export const querySchema: z.ZodType<QueryBody> = exact<QueryBody>(
   statement.extend({
     raw: z.boolean().optional(),
+    typed,
     readPreference: readPreference.optional(),
     timeoutMs: timeoutMs.optional(),
     idempotent: z.boolean().optional(),
@@ -56,6 +58,7 @@ export const transactionSchema: z.ZodType<TransactionBody> = exact<TransactionBo
   z.strictObject({
     statements: z.array(statement).min(1).max(1_000),
     raw: z.boolean().optional(),
+    typed,
     readOnly: z.boolean().optional(),
     isolation: z.enum(["read committed", "repeatable read", "serializable"]).optional(),
     deferrable: z.boolean().optional(),

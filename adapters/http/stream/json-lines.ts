@@ -18,6 +18,7 @@ import { ResponseLimit } from "../results/response-limit.ts";
 import { isPlainQuery, type LimitedResult } from "../results/run-statements.ts";
 import type { RouteRequest } from "../serve.ts";
 import { openBody, type Push } from "./body.ts";
+import { formatOf } from "../values/parameters.ts";
 
 const TYPE = "application/x-ndjson";
 
@@ -135,7 +136,7 @@ async function pushStream(
 ): Promise<void> {
   const limit = new ResponseLimit(
     { maxRows: 1, maxResultBytes: Math.max(maxResultBytes, MAX_LINE_BYTES) },
-    { isStream: true, ifCancelled: () => "yes" },
+    { isStream: true, values: formatOf(body), ifCancelled: () => "yes" },
   );
   // Cancels the statement, whose remaining rows would otherwise be read, and prevents a retry.
   const stop = new AbortController();

@@ -6,7 +6,13 @@
 
 import { Buffer } from "node:buffer";
 import { type RowFilter, TOO_MANY_BYTES, TOO_MANY_ROWS } from "../../../src/model/result-limit.ts";
-import type { Answer, Row, RowMode, ServerWarning } from "../../../src/model/result.ts";
+import type {
+  Answer,
+  Row,
+  RowMode,
+  ServerWarning,
+  ValueFormat,
+} from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { answerOf, type Reply } from "../protocol/answer.ts";
 import { int32At, malformed } from "../protocol/backend.ts";
@@ -81,13 +87,22 @@ export class Step implements RowSource {
 
   constructor(text: string, params: readonly unknown[], options: RunOptions, reset?: string) {
     this.text = text;
-    this.params = params;
+    this.params = options.limit?.values?.prepare?.(text, params) ?? params;
     this.options = options;
     this.rowMode = options.rowMode;
     this.reset = reset;
     this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
+  }
+
+  get format(): ValueFormat | undefined {
+    return this.options.limit?.values;
+  }
+
+  /** Whether strings among the parameters are sent unchanged, whatever their type. */
+  get hasRawStrings(): boolean {
+    return this.options.raw === true && this.format === undefined;
   }
 
   get hasAnswered(): boolean {
@@ -206,7 +221,7 @@ export class Step implements RowSource {
       const formats = isLazy ? decoder.lazyFormats(raw) : undefined;
       return raw
         ? decoder.texts(bytes, at, end, formats) as unknown as Row
-        : decoder.decode(bytes, at, end, { formats, rowMode });
+        : decoder.decode(bytes, at, end, { formats, rowMode, format: this.format });
     });
   }
 

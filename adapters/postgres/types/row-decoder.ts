@@ -5,7 +5,7 @@
  */
 
 import type { Buffer } from "node:buffer";
-import type { Field, MayDecode, Row, RowMode } from "../../../src/model/result.ts";
+import type { Field, MayDecode, Row, RowMode, ValueFormat } from "../../../src/model/result.ts";
 import {
   countIn,
   type FieldDescription,
@@ -75,6 +75,7 @@ export class ResultFormats {
 export interface RowForm {
   readonly formats?: ResultFormats | undefined;
   readonly rowMode?: RowMode | undefined;
+  readonly format?: ValueFormat | undefined;
 }
 
 /**
@@ -169,10 +170,10 @@ export class RowDecoder {
     const { read, readers } = formats;
     if (countIn(bytes, at, end) !== readers.length) throw malformed();
     beginRow(end);
-    if (read !== undefined && rowMode !== "array" && !this.#roundsFloats(formats)) {
-      return read(bytes, at + 7, end, readers);
-    }
-    return this.#rowOf(readValues(bytes, at, end, readers), rowMode, formats);
+    const row = read !== undefined && rowMode !== "array" && !this.#roundsFloats(formats)
+      ? read(bytes, at + 7, end, readers)
+      : this.#rowOf(readValues(bytes, at, end, readers), rowMode, formats);
+    return form.format?.correct?.(row, this.fields, textFinder(bytes, at, end)) ?? row;
   }
 
   /** Whether `extra_float_digits` requires rounding of binary floats. A compiled row reader cannot round them. */
@@ -285,6 +286,16 @@ function readValues(
     else values[i] = read(bytes, from, from += length);
   }
   return values;
+}
+
+/** Returns a function that reads the text of one column of a DataRow. */
+function textFinder(bytes: Buffer, at: number, end: number): (column: number) => unknown {
+  return (column) => {
+    let from = at + 7;
+    for (let i = 0; i < column; i++) from += 4 + Math.max(0, valueLengthAt(bytes, from, end));
+    const length = valueLengthAt(bytes, from, end);
+    return length < 0 ? null : bytes.toString("utf8", from + 4, from + 4 + length);
+  };
 }
 
 function assign(names: readonly string[], values: readonly unknown[]): Row {

@@ -1,15 +1,24 @@
 /**
- * Encodes and decodes values for transports that carry only text. Results match those of `holdfast/postgres`, except
- * that bytes are a plain `Uint8Array` instead of a `Buffer`.
+ * Encodes and decodes values for transports that carry only text. Results match those of `holdfast/postgres`.
+ * Bytes are a plain `Uint8Array` in a runtime without `Buffer`.
  *
  * @module
  */
 
 import type { Field, Row, RowMode } from "../../../src/model/result.ts";
-import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
+import {
+  type BufferClass,
+  type Decoders,
+  decodersWith,
+  readBytea,
+  zoneDecoders,
+} from "./codecs.ts";
 import { newRow, setColumn } from "./set-column.ts";
 import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
+import { BYTEA } from "./type-oids.ts";
+import { readArray } from "./arrays.ts";
+import type { ArrayTypes } from "../../wire/typed-values.ts";
 
 /** By the option `timestamp`; created at their first use. */
 const PARSERS: Record<string, Decoders> = {};
@@ -33,11 +42,23 @@ export function decode(
   fields: readonly Field[],
   rows: readonly (readonly unknown[])[],
   rowMode?: RowMode,
-  zone?: TimestampZone,
+  { zone, arrays }: {
+    readonly zone?: TimestampZone | undefined;
+    readonly arrays?: ArrayTypes | undefined;
+  } = {},
 ): Row[] {
-  const parsers = PARSERS[zone ?? ""] ??= decodersWith(zone ? zoneDecoders(zone) : {});
+  const parsers = PARSERS[zone ?? ""] ??= decodersWith({
+    ...zone && zoneDecoders(zone),
+    [BYTEA]: (text) => readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer),
+  });
   if (zone === undefined) { for (const { type } of fields) noteColumn(type); }
-  const columns = fields.map(({ name, type }) => ({ name, parse: parsers[type] }));
+  const columns = fields.map(({ name, type }) => {
+    const delimiter = arrays?.[type];
+    return {
+      name,
+      parse: delimiter ? (text: string) => readArray(text, undefined, delimiter) : parsers[type],
+    };
+  });
   return textsOf(fields, rows).map((texts) => {
     const row = newRow(rowMode);
     for (const [i, { name, parse }] of columns.entries()) {

@@ -59,6 +59,8 @@ function objectToJson(value: object, path: string, depth: number): Json {
     // `Array.from` also visits the holes of an array.
     return Array.from(value, (one, at) => toJson(one, `${path}[${at}]`, depth + 1));
   }
+  // A number of a JSON column that no double holds (`adapters/wire/exact-json.ts`). The format has no tag for it.
+  if (Symbol.for("holdfast.exactNumber") in value) return toJson(Number(value), path, depth);
   if (isDate(value)) return tagged("date", value.getTime());
   if (value instanceof Uint8Array) {
     return tagged(isBuffer(value) ? "buffer" : "bytes", hexOf(value));

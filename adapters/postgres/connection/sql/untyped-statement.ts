@@ -34,7 +34,7 @@ export function untypedStatement(
 }
 
 /** The indexes of the parameters that are cast to `json` or `jsonb`, which would read an empty array's `{}` as an object. */
-function jsonParameters(text: string): ReadonlySet<number> {
+export function jsonParameters(text: string): ReadonlySet<number> {
   const found = new Set<number>();
   if (!/\bjsonb?\b/i.test(text)) return found;
   const words = tokenize(text)
@@ -42,6 +42,13 @@ function jsonParameters(text: string): ReadonlySet<number> {
     .join(" ").replace(IN_PARENTHESES, " $1");
   for (const [, short, long] of words.matchAll(JSON_CAST)) found.add(Number(short ?? long) - 1);
   return found;
+}
+
+/** Returns a test for whether the parameter with an index occurs only once. In doubt it says no. */
+export function usedOnce(text: string): (index: number) => boolean {
+  const isOnce = new Map<string, boolean>();
+  for (const [name] of text.matchAll(/\$\d+/g)) isOnce.set(name, !isOnce.has(name));
+  return (index) => isOnce.get(`$${index + 1}`) === true;
 }
 
 /** A parameter in parentheses that are not those of a call. */

@@ -92,7 +92,7 @@ function datesAsTexts({ params }: Step, { types }: PlanningContext): unknown[] {
 
 /** Whether a value's encoding depends on a user-defined type that is not looked up yet. */
 function needsLookup(
-  { params, options: { raw } }: Step,
+  { params, hasRawStrings: raw }: Step,
   { description: { types } }: Statement,
   { types: map }: PlanningContext,
   mayFail: boolean,
@@ -112,7 +112,7 @@ function withCheck(
   context: PlanningContext,
   risk: Risk,
 ): Plan | undefined {
-  const { params, options: { prepare, mayStay, raw = false } } = step;
+  const { params, hasRawStrings: raw, options: { prepare, mayStay } } = step;
   const { status, descriptions, types, cache, now } = context;
   // The check finds the statement by name, and a pooler may rename it. A known role proves a direct connection.
   const isAble = status.role !== undefined && descriptions.checksTypes && context.prepares &&
@@ -154,9 +154,9 @@ function withCheck(
 }
 
 /** The values whose encoding depends on a type that is not declared. */
-function untypedValues({ params, options }: Step, declared: readonly number[]): unknown[] {
+function untypedValues({ params, hasRawStrings }: Step, declared: readonly number[]): unknown[] {
   return params.filter((value, i) =>
-    declared[i] === 0 && value !== null && !(options.raw === true && typeof value === "string")
+    declared[i] === 0 && value !== null && !(hasRawStrings && typeof value === "string")
   );
 }
 
@@ -194,11 +194,11 @@ function keepsStatements({ status, descriptions }: PlanningContext): boolean {
 }
 
 function mayRunPrepared(
-  { params, options }: Step,
+  { params, options, hasRawStrings: raw }: Step,
   { description }: Statement,
   context: PlanningContext,
 ): boolean {
-  const { prepare, mayStay, settings, raw = false } = options;
+  const { prepare, mayStay, settings } = options;
   return prepare && mayStay !== false && context.prepares && keepsStatements(context) &&
     areTypesStable(description, params, raw, context.status.isUtc && !setsZone(settings));
 }
@@ -214,7 +214,7 @@ function isWorthPreparing(
 
 /** Plans a statement that is in the connection's cache, but has to be parsed again. */
 function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Risk): Plan {
-  const { params, options: { raw = false } } = step;
+  const { params, hasRawStrings: raw } = step;
   const { key, description, description: { facts, types } } = own;
   const mayPrepare = mayRunPrepared(step, own, context);
   if (mayPrepare && isWorthPreparing(step, own, context)) {
@@ -236,7 +236,7 @@ function fromSharedDescription(
   context: PlanningContext,
   risk: Risk,
 ): Plan {
-  const { params, options: { raw = false } } = step;
+  const { params, hasRawStrings: raw } = step;
   const { status, descriptions, cache, now } = context;
   // Another connection's description may be outdated, so it is not used if no risk is allowed. The exception is a
   // pooler that keeps no prepared statements, where every run would otherwise need a Describe.
@@ -275,7 +275,7 @@ function asNew(step: Step, key: string, context: PlanningContext, risk: Risk): P
   // The similar statement's description may be outdated, and must not make a new statement fail.
   if (risk === "none") return plan;
   const cached = cache.find(statement.normalKey, params, now)?.description;
-  const declared = cached && declaredTypes(cached, params, options.raw === true);
+  const declared = cached && declaredTypes(cached, params, step.hasRawStrings);
   if (!cached || !declared) return plan;
   statement.description = { ...cached, facts };
   return new Plan("unnamed", "remembered", facts, statement).declaring(declared);
@@ -313,12 +313,16 @@ function withoutTypes(
 }
 
 /** Encodes the parameters. The strings of a `raw` statement, and bytes without a description, are sent unchanged. */
-function encode({ params, options }: Step, { statement, facts }: Plan, map: TypeMap): BindValue[] {
+function encode(
+  { params, options, format, hasRawStrings }: Step,
+  { statement, facts }: Plan,
+  map: TypeMap,
+): BindValue[] {
   const types = statement?.description.types;
   const values = params.slice();
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
-    if (typeof value === "string" ? options.raw : !types && value instanceof Uint8Array) continue;
+    if (typeof value === "string" ? hasRawStrings : !types && value instanceof Uint8Array) continue;
     try {
       const type = types?.[i] ?? 0;
       if (typeof value === "object" && value !== null) {
@@ -331,7 +335,8 @@ function encode({ params, options }: Step, { statement, facts }: Plan, map: Type
           options.settings?.entries.find(([name]) => name === "timezone")?.[1],
         );
       }
-      const encoded = map.encode(value, type);
+      const encoded = format?.encode(value, map.ownTypes.resolve(type).base) ??
+        map.encode(value, type);
       if (encoded !== value) values[i] = encoded;
     } catch (error) {
       throw unencodable(i, error);

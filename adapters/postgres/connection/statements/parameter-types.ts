@@ -109,7 +109,9 @@ export function declaredTypes(
 export function canBeGuessed(value: unknown, mayRunAgain: boolean): boolean {
   return typeof value === "string"
     ? !dependsOnType(value)
-    : typeof value === "number" && mayRunAgain;
+    : typeof value === "number"
+    ? mayRunAgain && !Object.is(value, -0)
+    : typeof unwrapped(value) === "boolean";
 }
 
 /** Whether a value that was sent on a guess needs another encoding for its actual type. */
@@ -212,6 +214,7 @@ function declaredFor(value: unknown, type: number, raw: boolean): number | undef
   const isText = type === TEXT || type === VARCHAR;
   if (own !== 0) return own === type || (own === BYTEA && isText) ? type : undefined;
   if (typeof value === "string") return raw ? 0 : declaredForText(value, type);
+  if (type === BOOL && typeof unwrapped(value) === "boolean") return type;
   if (Array.isArray(value)) return declaredForArray(value, type);
   if (typeof value === "object") return isJson(type) && isPlain(value) ? 0 : undefined;
   return isNumber(type) || WRITTEN_AS_GIVEN.has(type) || DATE_TYPES.includes(type) ? 0 : undefined;

@@ -195,7 +195,7 @@ export class Run implements Request {
     const { types, ownTypes } = this.#sender;
     const mayFail = this.#risk() !== "none" && !ownTypes.hasFailedGuess;
     const unknown = typesToLookUp(types, step.types ?? [], step.params, {
-      raw: step.options.raw,
+      raw: step.hasRawStrings,
       mayFail,
     });
     if (unknown.length > 0) {

@@ -275,7 +275,7 @@ export class StatementSender implements PlanningContext {
     { mode, basis, statement }: Plan,
     error: ServerFields | undefined,
   ): TypeStaleness {
-    const { params, types, isBound, options: { raw = false } } = step;
+    const { params, types, isBound, hasRawStrings: raw } = step;
     // "invalid input syntax": a string may have been sent unquoted for a domain over JSON.
     if (error?.code === "22P02" && !isBound && !raw) {
       const isGuess = basis === "guessed" || mode === "checked";

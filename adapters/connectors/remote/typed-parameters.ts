@@ -1,0 +1,69 @@
+/**
+ * Encodes the parameters of a `typed` request, which the HTTP API converts for their PostgreSQL types.
+ *
+ * @module
+ */
+
+import { jsonOf } from "../../../src/model/parameter-rule.ts";
+import type { BoundText } from "../../../src/model/transaction.ts";
+import { tokenize } from "../../postgres/connection/sql/tokens.ts";
+import { usedOnce } from "../../postgres/connection/sql/untyped-statement.ts";
+import { isDate } from "../../postgres/types/is-date.ts";
+import { bytesIn, parameterText } from "../../postgres/types/value-text.ts";
+import type { TypedParameter } from "../../wire/typed-values.ts";
+
+/** `texts` are the parameters as they are encoded without a type. `hasZone`: the option `timestamp` is set. */
+export function typedParameters(
+  { text: statement, params }: BoundText,
+  texts: readonly (string | null)[],
+  hasZone: boolean,
+): TypedParameter[] {
+  let open: ReadonlySet<number> | undefined;
+  const needsType = (i: number): boolean => (open ??= withoutContext(statement)).has(i);
+  return texts.map((text, i): TypedParameter => {
+    const value = params[i];
+    if (text === null) return null;
+    if (typeof value === "number") return Number.isFinite(value) ? value : ["number", text];
+    if (Array.isArray(value)) return arrayParameter(value, text);
+    if (bytesIn(value) !== undefined) return ["bytes", text];
+    // Elsewhere these stay undeclared, because a declared type is refused in places where its text is accepted.
+    if (typeof value === "boolean" && needsType(i)) return value;
+    if (typeof value === "bigint" && needsType(i)) return ["bigint", text];
+    return isDate(value) && !hasZone && needsType(i) ? ["date", value.toISOString()] : text;
+  });
+}
+
+/** JSON suits every type, if the array's `text` can be made of it. */
+function arrayParameter(array: readonly unknown[], text: string): TypedParameter {
+  try {
+    const json = jsonOf(array);
+    return parameterText(JSON.parse(json)) === text ? ["array", json] : text;
+  } catch {
+    return text;
+  }
+}
+
+/** Functions that take any type. */
+const POLYMORPHIC = /^(?:jsonb?_build_(?:object|array)|to_jsonb?|concat|pg_typeof)$/;
+const ENDS_SELECT_LIST = /^(?:from|where|group|order)$/;
+
+/** The indexes of the parameters to which the statement gives no type: `select $1`, `to_json($1)`, `$1 - interval …`. */
+function withoutContext(statement: string): ReadonlySet<number> {
+  const words = tokenize(statement).map(({ kind, text }) => kind === "plain" ? text : "'");
+  const found: number[] = [];
+  // For each level of parentheses, whether its items may have any type.
+  const levels = [
+    words[0] === "select" && !words.some((word) => /^(?:union|intersect|except)$/.test(word)),
+  ];
+  for (const [i, word] of words.entries()) {
+    if (word === "(" || word === "[") levels.push(POLYMORPHIC.test(words[i - 1] ?? ""));
+    else if (word === ")" || word === "]") levels.pop();
+    else if (ENDS_SELECT_LIST.test(word)) levels.splice(-1, 1, false);
+    else if (/^\$\d/.test(word)) {
+      const around = `${words[i - 1]} ${words[i + 1] ?? ";"} ${words[i + 2]}`;
+      const isItem = levels.at(-1) === true && /^(?:select|[(,]) (?:as|from|[,);]) /.test(around);
+      if (isItem || / [+-] interval$/.test(around)) found.push(Number(word.slice(1)) - 1);
+    }
+  }
+  return new Set(found.filter(usedOnce(statement)));
+}

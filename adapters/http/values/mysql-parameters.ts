@@ -1,0 +1,146 @@
+/**
+ * Reads bytes and JSON arrays among the parameters of a MySQL statement. MySQL reports no types for parameters, and
+ * `"\\x00ff"` may as well be a text. So the parameter's column decides, which costs one query for each table.
+ *
+ * @module
+ */
+
+import { type Field, QueryError } from "../../../mod.ts";
+import { readBytea } from "../../postgres/types/codecs.ts";
+import { isHexText } from "../../value-formats/json-format.ts";
+import type { StatementBody } from "../../wire/statement.ts";
+import { Refusal } from "../refusal.ts";
+
+/** `MYSQL_TYPE_JSON` (`field_types.h`). */
+const JSON_TYPE = 245;
+/** The tables of one request. MySQL allows as many in a join. */
+const MAX_TABLES = 61;
+
+/** Comments, strings, names with their qualifiers, comparison operators, and single characters. */
+const TOKENS =
+  /(?:#|--\s)[^\n]*|\/\*[^]*?(?:\*\/|$)|'(?:[^'\\]|\\[^]?)*'?|"(?:[^"\\]|\\[^]?)*"?|(?:`[^`]*`|[\w$.\x80-\uffff])+|[<=>!]+|\S/g;
+const NAME = /^(?:`[^`]*`|[a-z_\x80-\uffff])/i;
+const BEFORE_TABLE = /^(?:from|join|update|into|insert|replace|ignore)$/;
+const TAKES_BYTES = /^(?:hex|to_base64|bin_to_uuid|inet6_ntoa|uncompress)$/;
+
+/** What a placeholder is assigned to or compared with. */
+interface Target {
+  /** A name, or a position in the first table. */
+  readonly column?: string | number | undefined;
+  /** Whether an array stands for a list here: `in (?)`, `values (?)`. */
+  readonly isList?: boolean;
+  /** Whether the text alone shows that it takes bytes. */
+  readonly isBinary?: boolean;
+}
+
+/** Converts the parameters. `describe` runs a query and returns its columns. */
+export async function readMysqlParameters(
+  statements: readonly StatementBody[],
+  describe: (query: string) => Promise<readonly Field[]>,
+): Promise<StatementBody[]> {
+  const known = new Map<string, Promise<readonly Field[]>>();
+  const fieldsOf = (table: string): Promise<readonly Field[]> => {
+    if (!known.has(table) && known.size === MAX_TABLES) {
+      throw new Refusal(
+        "TOO_LARGE",
+        `A request with bytes or JSON arrays may name at most ${MAX_TABLES} tables`,
+      );
+    }
+    const fields = known.get(table) ??
+      describe(`select * from ${table} limit 0`).catch(unlessNoTable);
+    known.set(table, fields);
+    return fields;
+  };
+  return await Promise.all(statements.map(async (body) => {
+    const { statement, params = [] } = body;
+    if (!params.some((value) => Array.isArray(value) || isHexText(value))) return body;
+    const tokens = (statement.match(TOKENS) ?? []).filter((token) => !/^(?:#|--|\/\*)/.test(token));
+    const words = tokens.map((token) => token.toLowerCase());
+    const targets = targetsOf(words);
+    const isOpen = targets.some(({ column, isList }, i) =>
+      column !== undefined &&
+      ([params[i]].flat().some(isHexText) || (Array.isArray(params[i]) && isList !== true))
+    );
+    const names = new Set(isOpen ? tokens.filter((_, i) => isTable(words, i)) : []);
+    const tables = await Promise.all([...names].map(async (name) => await fieldsOf(name)));
+    return {
+      statement,
+      params: params.map((value, i) => valueFor(value, targets[i] ?? {}, tables)),
+    };
+  }));
+}
+
+/** The name may be that of a common table expression, or the column in `extract(day from at)`. */
+function unlessNoTable(error: unknown): readonly Field[] {
+  if (error instanceof QueryError) return [];
+  throw error;
+}
+
+function isTable(words: readonly string[], at: number): boolean {
+  const word = words[at] ?? "";
+  return NAME.test(word) && !BEFORE_TABLE.test(word) && BEFORE_TABLE.test(words[at - 1] ?? "") &&
+    words[at - 2] !== "key";
+}
+
+function valueFor(
+  value: unknown,
+  { column, isList, isBinary }: Target,
+  tables: readonly (readonly Field[])[],
+): unknown {
+  if (!Array.isArray(value) && !isHexText(value)) return value;
+  const fields = typeof column === "number"
+    ? tables[0]?.slice(column, column + 1) ?? []
+    : tables.flat().filter(({ name }) => name.toLowerCase() === column);
+  const are = (test: (field: Field) => boolean): boolean => fields.length > 0 && fields.every(test);
+  if (isList !== true && are(({ type }) => type === JSON_TYPE)) return JSON.stringify(value);
+  if (isBinary !== true && !are(({ bytes }) => bytes === true)) return value;
+  const read = (one: unknown): unknown => isHexText(one) ? readBytea(one) : one;
+  return Array.isArray(value) ? value.map(read) : read(value);
+}
+
+/** A pair of parentheses: the index of the opening one, and the commas so far. */
+interface Group {
+  readonly at: number;
+  commas: number;
+}
+
+/** The target of each placeholder. */
+function targetsOf(words: readonly string[]): Target[] {
+  const valuesAt = /^(?:insert|replace)$/.test(words[0] ?? "")
+    ? words.findIndex((word, i) => /^values?$/.test(word) && words[i + 1] === "(")
+    : -1;
+  const listed = words[valuesAt - 1] === ")"
+    ? words.slice(words.lastIndexOf("(", valuesAt) + 1, valuesAt - 1).filter((word) => word !== ",")
+    : undefined;
+  const groups: Group[] = [];
+  const inGroup = ({ at, commas }: Group, isAlone: boolean): Target => {
+    const before = words[at - 1] ?? "";
+    if (before === "in") {
+      return { column: columnOf(words[at - (words[at - 2] === "not" ? 3 : 2)]), isList: true };
+    }
+    const isRow = valuesAt >= 0 && groups.length === 1 && (at === valuesAt + 1 || before === ",");
+    if (!isRow) return { isBinary: TAKES_BYTES.test(before) };
+    return {
+      column: listed ? columnOf(listed[commas]) : commas,
+      isList: isAlone && listed?.length !== 1,
+    };
+  };
+  const targetAt = (i: number): Target => {
+    const before = words[i - 1] ?? "", after = words[i + 1] ?? "", group = groups.at(-1);
+    if (/^[<=>!]/.test(before)) return { column: columnOf(words[i - 2]) };
+    if (/^[<=>!]/.test(after)) return { column: columnOf(words[i + 2]) };
+    if (group && /^[(,][,)]$/.test(before + after)) return inGroup(group, before + after === "()");
+    return { isBinary: after === "as" && words[i + 2] === "binary" };
+  };
+  return words.flatMap((word, at) => {
+    const group = groups.at(-1);
+    if (word === "(") groups.push({ at, commas: 0 });
+    else if (word === ")") groups.pop();
+    else if (word === "," && group) group.commas++;
+    return word === "?" ? [targetAt(at)] : [];
+  });
+}
+
+function columnOf(word = ""): string | undefined {
+  return NAME.test(word) ? word.slice(word.lastIndexOf(".") + 1).replaceAll("`", "") : undefined;
+}

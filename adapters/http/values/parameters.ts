@@ -1,0 +1,93 @@
+/**
+ * Converts the parameters of a request body to the values that the client is given.
+ *
+ * @module
+ */
+
+import type { RawRow, Result, Session } from "../../../mod.ts";
+import { readBytea } from "../../postgres/types/codecs.ts";
+import { isHexText, JSON_FORMAT } from "../../value-formats/json-format.ts";
+import { TYPED_FORMAT } from "../../value-formats/typed-format.ts";
+import type { QueryBody, StatementBody } from "../../wire/statement.ts";
+import type { TypedKind } from "../../wire/typed-values.ts";
+import type { HttpApi } from "../http-api.ts";
+import { Refusal } from "../refusal.ts";
+import { readMysqlParameters } from "./mysql-parameters.ts";
+
+/** How the connector encodes and decodes the values of a request. */
+export type ValueFormat = typeof JSON_FORMAT;
+
+/** The format of a request, and where it runs. */
+export interface RequestValues {
+  readonly api: HttpApi;
+  readonly session: Session;
+  readonly values?: ValueFormat | undefined;
+}
+
+/** Runs a query for types. A replica may not know a new one yet. */
+export function lookUp(
+  { limits: { timeoutMs } }: HttpApi,
+  session: Session,
+  query: string,
+): Promise<Result<RawRow>> {
+  return session.query<RawRow>(query, [], {
+    raw: true,
+    prepare: false,
+    readPreference: "primaryPreferred",
+    timeoutMs,
+  });
+}
+
+/** The format that a body asks for. A `raw` request has none: its values are the database's texts. */
+export function formatOf(
+  { raw, typed }: Pick<QueryBody, "raw" | "typed">,
+): ValueFormat | undefined {
+  return raw !== true ? JSON_FORMAT : typed === true ? TYPED_FORMAT : undefined;
+}
+
+/** The statements with their parameters read in the request's format. Throws a `Refusal` for a malformed one. */
+export async function readParameters(
+  { api, session, values }: RequestValues,
+  statements: readonly StatementBody[],
+): Promise<readonly StatementBody[]> {
+  if (values === JSON_FORMAT && api.db.dialect === "mysql") {
+    return await readMysqlParameters(
+      statements,
+      async (query) => (await lookUp(api, session, query)).fields,
+    );
+  }
+  if (values !== TYPED_FORMAT) return statements;
+  return statements.map(({ statement, params = [] }) => ({
+    statement,
+    params: params.map(typedValue),
+  }));
+}
+
+const READERS: ReadonlyMap<unknown, (text: string) => unknown> = new Map<
+  TypedKind,
+  (text: string) => unknown
+>([
+  ["array", JSON.parse],
+  // Parsing takes more than linear time, and only 64 bits have a type of their own.
+  ["bigint", (text) => text.length > 20 ? text : BigInt(text)],
+  ["bytes", (text) => isHexText(text) ? readBytea(text) : undefined],
+  ["date", (text) => new Date(text)],
+  ["number", Number],
+]);
+
+function typedValue(given: unknown, index: number): unknown {
+  if (!Array.isArray(given)) return given;
+  const [kind, text] = given as unknown[];
+  try {
+    const value = typeof text === "string" ? READERS.get(kind)?.(text) : undefined;
+    if (value !== undefined) return value;
+  } catch {
+    // The error would quote the value.
+  }
+  throw new Refusal(
+    "MALFORMED",
+    `Parameter ${
+      index + 1
+    } is not in the encoding of holdfast/remote: send the request without "typed"`,
+  );
+}

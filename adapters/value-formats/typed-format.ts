@@ -1,0 +1,45 @@
+/**
+ * The values of `holdfast/remote` on PostgreSQL, on the server's side. Only the server learns the types of parameters, so
+ * it encodes them as a direct client does. The serializers of the server's own client do not apply.
+ *
+ * One difference is kept, because programs rely on it: a string that is a valid input text of JSON or `bytea` is read so.
+ *
+ * @module
+ */
+
+import type { ValueFormat } from "../../src/model/result.ts";
+import { writeArray } from "../postgres/types/arrays.ts";
+import { BUILT_IN } from "../postgres/types/codecs.ts";
+import {
+  BYTEA,
+  DATE_TYPES,
+  delimiterOf,
+  ELEMENT_TYPES,
+  isJson,
+} from "../postgres/types/type-oids.ts";
+import { hexOf, parameterText } from "../postgres/types/value-text.ts";
+
+/** The format of a request with `typed`. */
+export const TYPED_FORMAT: ValueFormat = {
+  encode(value, type) {
+    if (value instanceof Uint8Array) return type === BYTEA ? hexOf(value) : undefined;
+    if (!Array.isArray(value)) return value === null ? undefined : inputText(value, type);
+    const element = ELEMENT_TYPES.get(type);
+    if (element === undefined) return isJson(type) ? JSON.stringify(value) : undefined;
+    return writeArray(value, (one) => inputText(one, element), delimiterOf(element));
+  },
+};
+
+function inputText(value: unknown, type: number): string {
+  const isForCodec = DATE_TYPES.includes(type) || (isJson(type) && !isJsonText(value));
+  return String(isForCodec ? BUILT_IN.get(type)?.encode?.(value) : parameterText(value));
+}
+
+/** Whether a value is a string that holds a JSON document. */
+function isJsonText(value: unknown): boolean {
+  try {
+    return typeof value === "string" && JSON.parse(value) !== undefined;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,14 @@
+/**
+ * What `holdfast/remote` and the HTTP API exchange for a request with `typed`.
+ *
+ * @module
+ */
+
+/** A parameter: a JSON primitive, or the kind and the text of another value. The text of an array is JSON. */
+export type TypedParameter = null | string | number | boolean | readonly [TypedKind, string];
+
+/** The kinds of values that are sent with a text. */
+export type TypedKind = "array" | "bigint" | "bytes" | "date" | "number";
+
+/** The field `arrays` of a result: the delimiters of its user-defined array types, by OID. */
+export type ArrayTypes = Readonly<Record<number, string>>;
