@@ -102,7 +102,7 @@ test.each([
   [500, "could not parse postgres response", IN_DOUBT],
   [500, "Could not establish HTTP connection to the database", IN_DOUBT],
   [400, "A new message about a statement", IN_DOUBT],
-  [502, "A message of a gateway", IN_DOUBT],
+  [502, 'The connection to endpoint "quota" broke', IN_DOUBT],
 ])("neon:retryable repeats no write that may have run: %i %s", async (status, message, outcome) => {
   expect(await outcomeOf(says(status, message, true))).toBe(outcome);
 });
