@@ -5,9 +5,11 @@
  */
 
 import type { MigrationConfig } from "drizzle-orm/migrator";
+import * as core from "drizzle-orm/pg-core";
+import { readMigrations } from "./migration-files.ts";
 import type { HoldfastMySqlDatabase } from "./mysql.ts";
 import type { HoldfastPgDatabase } from "./postgres.ts";
-import type { Schema } from "./release.ts";
+import { isV1, type Schema } from "./release.ts";
 import type { HoldfastSession } from "./session.ts";
 
 /**
@@ -24,5 +26,9 @@ export async function migrate<F extends Schema>(
 ): Promise<void> {
   // `session` exists at run time but is missing from Drizzle's public types.
   const { session } = database as unknown as { readonly session: HoldfastSession };
-  await session.migrate(database, config);
+  await session.migrate(
+    database,
+    await readMigrations(config.migrationsFolder, isV1(core)),
+    config,
+  );
 }

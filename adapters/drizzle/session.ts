@@ -7,7 +7,6 @@
  */
 
 import type { Query, SQL } from "drizzle-orm";
-import type { MigrationConfig } from "drizzle-orm/migrator";
 import {
   type Holdfast,
   type QueryOptions,
@@ -20,7 +19,6 @@ import {
 } from "../../mod.ts";
 import { runAsBatch, type SendStatement } from "./batch.ts";
 import type { DrizzleInternals } from "./config.ts";
-import { readMigrations } from "./migration-files.ts";
 import { exportOf, isV1 } from "./release.ts";
 
 /** The result shape that Drizzle requests: rows as arrays of values (`all`), or a full driver result (`execute`). */
@@ -85,7 +83,7 @@ export interface HoldfastSession {
   /** Sends the queries as one transaction. */
   batch(items: readonly unknown[]): Promise<unknown[]>;
   /** Runs Drizzle's migrator on the primary. `database` is the Drizzle database object that owns this session. */
-  migrate(database: object, config: MigrationConfig): Promise<void>;
+  migrate(database: object, migrations: unknown, config: unknown): Promise<void>;
 }
 
 /**
@@ -233,8 +231,7 @@ export function sessionClass(binding: DialectBinding): HoldfastSessionClass {
       return this.#prepare(send, [query, mode, false, mapper]).execute();
     }
 
-    async migrate(database: object, config: MigrationConfig): Promise<void> {
-      const migrations = await readMigrations(config.migrationsFolder, isV1(core));
+    async migrate(database: object, migrations: unknown, config: unknown): Promise<void> {
       // Read the migrations table on the primary. A lagging replica could miss a migration, which would then run twice.
       const options: QueryOptions = { ...binding.options, readPreference: "primary" };
       const session = new DrizzleSession(this.#getExecutor, this.#internals, options);
