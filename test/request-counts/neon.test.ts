@@ -1,11 +1,13 @@
 /** The HTTP requests of `holdfast/neon` beside those of Neon's driver, and the roles that are found without a search. */
 
 import * as driver from "@neondatabase/serverless";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type ClientOptions, connect, neon } from "../../adapters/connectors/neon/mod.ts";
+import { remote } from "../../adapters/connectors/remote/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type Double, startDouble } from "../neon/double.ts";
+import { startFar } from "../remote/far.ts";
 import { requestCounter } from "./counter.ts";
 
 const missing = whyNoCluster();
@@ -89,6 +91,38 @@ describe.skipIf(missing)(`requests to Neon ${missing ?? ""}`, () => {
   test("a read on the replica leaves the primary asleep", async () => {
     const db = list({ readPreference: "secondaryPreferred" });
     expect(await counter.during(() => db.query(WHO))).toEqual({ copy: 1 });
+  });
+
+  test("a fresh client of holdfast's own HTTP API sends one request too", async () => {
+    await using far = await startFar(neon(at("main")));
+    const db = counter.keep(connect(remote({ ...far.options(), fetch: counter.fetchAs("api") })));
+    expect(await counter.during(() => db.query(WHO))).toMatchObject({ api: 1 });
+  });
+
+  test("maxLagMs keeps a fresh client's read from a replica that is behind", async () => {
+    vi.useRealTimers();
+    await cluster.replicas[0]?.query("select pg_wal_replay_pause()");
+    await cluster.primary.query(WRITE);
+    for (const mode of ["primaryPreferred", "secondaryPreferred"] as const) {
+      for (const db of [list(), swapped()]) {
+        expect(await db.query(WHO, [], { readPreference: { mode, maxLagMs: 1 } })).toMatchObject(
+          ON_PRIMARY,
+        );
+      }
+    }
+    await cluster.replicas[0]?.query("select pg_wal_replay_resume()");
+  });
+
+  test("a list in the wrong order finds its primary while the replica is down", async () => {
+    vi.useRealTimers();
+    const fetch = () =>
+      Promise.resolve(
+        Response.json({ message: "Couldn't connect to compute node" }, { status: 500 }),
+      );
+    for (const text of [WHO, WRITE, "vacuum note"]) {
+      const db = counter.keep(connect([{ ...at("copy"), fetch }, at("main")]));
+      expect(await db.query(text)).toMatchObject({ servedBy: "db2" });
+    }
   });
 
   test("the question for the role keeps the default isolation level", async () => {

@@ -29,6 +29,19 @@ describe.skipIf(missing)(`neon() in workerd ${missing ?? ""}`, () => {
     await cluster?.stop();
   });
 
+  test("the first read of connect() is one request, and finds the primary", async ({ onTestFinished }) => {
+    const place = await startWorkerd({
+      entry: new URL("request-counts-worker.ts", import.meta.url),
+      bindings: { MAIN: main.options(), COPY: copy.options() },
+    });
+    onTestFinished(() => place.dispose());
+    const read = async (search: string): Promise<unknown> =>
+      await (await place.fetch(`/?${search}`)).json();
+    expect(await read("at=MAIN")).toEqual({ servedBy: "db1", asked: ["MAIN"] });
+    expect(await read("at=MAIN&at=COPY")).toEqual({ servedBy: "db1", asked: ["MAIN"] });
+    expect(await read("at=COPY&at=MAIN")).toMatchObject({ servedBy: "db2" });
+  });
+
   describe.each([
     ["with nodejs_compat", true],
     ["without nodejs_compat", false],
