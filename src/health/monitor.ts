@@ -181,17 +181,13 @@ function isHealthWatched({ settings, usage }: HealthClient): boolean {
  * belong to another database.
  */
 function isRoleCheckDue(client: HealthClient, endpoint: HealthEndpoint, now: number): boolean {
-  const { usage, topology: { members }, settings: { probe: { intervalMs } } } = client;
+  const { usage, settings: { probe: { intervalMs } } } = client;
   const { member, probes, wantedAt, answered } = endpoint;
   if (
     member.confirmedAt !== undefined || !isManaged(client, endpoint) || selectsReplica(endpoint)
   ) return false;
   const isFirst = probes.endedAt === -Infinity && probes.runningSince === undefined;
   if (!isFirst || answered === 0 || now - wantedAt >= intervalMs) return false;
-  // Of two that claim to be the primary, the one that is asked first stays.
-  const first = members.find(({ role }) => role === "primary") ??
-    members.find(({ role }) => role === "unknown");
-  if (first !== undefined && first !== member && first.confirmedAt === undefined) return false;
   // Statistics are to show a role that is known.
   if (endpoint.presumption !== undefined && isHealthWatched(client)) return true;
   const mayBeSwapped = member.role === "primary" &&

@@ -40,6 +40,7 @@ import {
   isUnasked,
   noteStage,
 } from "../topology/first-round.ts";
+import { earlierCandidate } from "../topology/presumed-primary.ts";
 import { rivalsOf } from "../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "./record-attempt.ts";
 import { updateRejoinStatus } from "../topology/rejoin-status.ts";
@@ -212,6 +213,8 @@ async function probeAndApply(
   }
   const { report } = found;
   if (report === undefined) return found;
+  const earlier = report.role === "primary" ? earlierCandidate(client, endpoint) : undefined;
+  if (earlier !== undefined) await probe(scope, earlier);
   const { probes } = scope.pending;
   const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
   const isApplied = isEarlyClaim(client, endpoint, report, isUnverified(endpoint))

@@ -6,6 +6,7 @@
  * @module
  */
 
+import { isUnasked } from "./first-round.ts";
 import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 import { updateTopology } from "./update-topology.ts";
 
@@ -42,4 +43,18 @@ export function presumePrimary(client: TopologyClient): void {
 /** Whether the endpoint counts as the primary, although nobody has declared or reported that. */
 export function isPresumed({ presumption, member }: TopologyEndpoint): boolean {
   return presumption !== undefined && member.role === "primary" && member.confirmedAt === undefined;
+}
+
+/** The endpoint to ask before this one's claim to be the primary counts: a later URL may lead to another branch. */
+export function earlierCandidate<E extends TopologyEndpoint>(
+  { endpoints }: { readonly endpoints: ReadonlyMap<string, E> },
+  claimant: E,
+): E | undefined {
+  if (claimant.connector.hasFixedRole !== true || claimant.member.role === "primary") {
+    return undefined;
+  }
+  const first = [...endpoints.values()].find((one) =>
+    one === claimant || one.member.role !== "replica"
+  );
+  return first !== undefined && first !== claimant && isUnasked(first) ? first : undefined;
 }

@@ -113,15 +113,22 @@ describe.skipIf(missing)(`requests to Neon ${missing ?? ""}`, () => {
     await cluster.replicas[0]?.query("select pg_wal_replay_resume()");
   });
 
-  test("a list in the wrong order finds its primary while the replica is down", async () => {
+  test("endpoints without roles find their primary while the first one is down", async () => {
     vi.useRealTimers();
     const fetch = () =>
       Promise.resolve(
         Response.json({ message: "Couldn't connect to compute node" }, { status: 500 }),
       );
     for (const text of [WHO, WRITE, "vacuum note"]) {
-      const db = counter.keep(connect([{ ...at("copy"), fetch }, at("main")]));
-      expect(await db.query(text)).toMatchObject({ servedBy: "db2" });
+      const db = counter.keep(
+        createHoldfast({
+          endpoints: [{ id: "copy", connector: neon({ ...at("copy"), fetch }) }, {
+            id: "main",
+            connector: neon(at("main")),
+          }],
+        }),
+      );
+      expect(await db.query(text)).toMatchObject({ servedBy: "main" });
     }
   });
 

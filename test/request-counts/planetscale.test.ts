@@ -99,6 +99,12 @@ describe.skipIf(missing)(`requests to PlanetScale ${missing ?? ""}`, () => {
     expect(await db.query(WHO)).toMatchObject(ON_PRIMARY);
   });
 
+  test("a replica's URL that leads to a primary gets no writes, although it is checked first", async () => {
+    const db = declared(main(), main("copy"));
+    await db.query(WHO, [], { readPreference: { mode: "secondaryPreferred", maxLagMs: 5_000 } });
+    expect(await db.query(WRITE)).toMatchObject({ servedBy: "main" });
+  });
+
   test("a replica that has failed is checked until it is back, and no longer", async () => {
     let isDown = true;
     const { url, fetch } = reader();
