@@ -3,15 +3,17 @@
  * packages that the page installs, and run in Vercel's edge runtime against the stand-ins.
  */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { bundleForEdge, type EdgeEnvironment, startEdge } from "../edge-runtime.ts";
 import { installPacked } from "../house/packed.ts";
-import { allowClearText } from "../neon/clear-text-login.ts";
 import { startDouble } from "../neon/double.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
 import { whyNoMariadb } from "../planetscale/mariadb.ts";
 import { blocksIn, isEdgeRoute } from "./blocks.ts";
+
+// The first test may wait for the package to be built.
+vi.setConfig({ testTimeout: 240_000 });
 
 /** The page's route that imports `entry`, and the two blocks after it. */
 function exampleOf(page: string, entry: string): Record<"route" | "install" | "schema", string> {
@@ -50,10 +52,9 @@ test.skipIf(whyNoCluster()).each([
 ])("the PostgreSQL route of %s writes and reads", async (page, host) => {
   const example = exampleOf(page, "holdfast/neon");
   await using cluster = await startCluster({ replicas: 0, auth: "scram-sha-256", password: "pw" });
-  // PlanetScale asks for SCRAM, and Neon's proxy for the password itself.
-  if (host.endsWith("neon.tech")) await allowClearText(cluster);
   await cluster.primary.migrate(example.schema);
   await using double = await startDouble(cluster.primary.port);
+  double.login = host.endsWith("neon.tech") ? "neon" : "wsproxy";
   const env = { DATABASE_URL: `postgresql://${cluster.user}:pw@${host}/postgres?sslmode=require` };
   const hosts = { [host]: double.port, [host.replace("ep-main", "api")]: double.port };
   expect(await addAndList(example, { env, hosts })).toEqual(NOTES);

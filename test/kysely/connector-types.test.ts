@@ -8,7 +8,6 @@ import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
 import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
-import { allowClearText } from "../neon/clear-text-login.ts";
 import { type Double, startDouble } from "../neon/double.ts";
 
 const OF_PG = new pg.TypeOverrides();
@@ -34,7 +33,6 @@ describe.skipIf(whyNoCluster())("Kysely with a connector's types", () => {
   let expected: unknown[];
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 0, auth: "scram-sha-256", password: "pw" });
-    await allowClearText(cluster);
     double = await startDouble(cluster.primary.port);
     const pool = new pg.Pool({ connectionString: cluster.primary.url(), types: OF_PG });
     expected = await selectOn(new Kysely({ dialect: new PostgresDialect({ pool }) })).execute();

@@ -1,7 +1,7 @@
 /** The application's options, which are a read preference and a store, and its call. */
 
 import type { ClientOptions } from "../../../adapters/postgres/mod.ts";
-import type { Holdfast, Session, Store } from "../../../mod.ts";
+import type { Holdfast, Store } from "../../../mod.ts";
 import { callOnce, type Invocation, type Outcome } from "./invocation.ts";
 
 export function optionsOf(
@@ -15,11 +15,7 @@ export function optionsOf(
   };
 }
 
-export async function callThrough(
-  db: Holdfast,
-  invocation: Invocation,
-  session: Holdfast | Session = db,
-): Promise<Outcome> {
-  const outcome = await callOnce(invocation, (text, params) => session.query(text, params));
+export async function callThrough(db: Holdfast, invocation: Invocation): Promise<Outcome> {
+  const outcome = await callOnce(invocation, (text, params) => db.query(text, params));
   return { ...outcome, hasSharedState: db.stats().sharing?.ageMs !== undefined };
 }

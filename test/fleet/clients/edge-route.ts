@@ -3,14 +3,25 @@
 import { Redis } from "@upstash/redis";
 import { connect } from "../../../adapters/connectors/neon/mod.ts";
 import { redisStore, viaUpstash } from "../../../adapters/stores/redis/mod.ts";
-import { callThrough, optionsOf } from "./client.ts";
-import type { Invocation } from "./invocation.ts";
+import { optionsOf } from "./client.ts";
+import { callOnce, type Invocation } from "./invocation.ts";
 
 const invocation: Invocation = JSON.parse(process.env["INVOCATION"] ?? "");
 const redis = new Redis({ url: "https://shop.upstash.io", token: invocation.upstashToken });
-const store = redisStore({ client: viaUpstash(redis), key: "edge" });
+// Noted here, because reading `db.stats()` would start health checks.
+let hasSharedState = false;
+const store = redisStore({
+  key: "edge",
+  async client(...command) {
+    const reply = await viaUpstash(redis)(...command);
+    hasSharedState = true;
+    return reply;
+  },
+});
 const db = connect(invocation.urls, optionsOf(invocation, store));
 
 export async function route(waitUntil: (work: Promise<unknown>) => void): Promise<Response> {
-  return Response.json(await callThrough(db, invocation, db.session({ waitUntil })));
+  const session = db.session({ waitUntil });
+  const outcome = await callOnce(invocation, (text, params) => session.query(text, params));
+  return Response.json({ ...outcome, hasSharedState });
 }
