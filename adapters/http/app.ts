@@ -29,6 +29,7 @@ import { addStatistics } from "./routes/statistics.ts";
 import { addStatements } from "./routes/statements.ts";
 import { addTransaction } from "./routes/transaction.ts";
 import { addSql } from "./sql/route.ts";
+import { ArrayCatalog } from "../value-formats/array-types.ts";
 
 /**
  * Creates the HTTP API for a client, as a Hono app. Mount it with `app.route("/db", holdfastApp(db, …))`, or serve it
@@ -47,7 +48,7 @@ export function holdfastApp(db: Holdfast, options: HttpApiOptions): Hono {
     hub: new EventHub(db),
     rateLimit: new RateLimit(limits),
     isolate: createIsolate(),
-    catalog: { at: 0 },
+    catalog: new ArrayCatalog(),
     report,
   };
   const app = new OpenAPIHono<RouteEnv>();

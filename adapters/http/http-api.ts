@@ -13,7 +13,7 @@ import type { EventHub } from "./events/hub.ts";
 import type { RateLimit } from "./limits/rate-limit.ts";
 import type { HttpApiLimits } from "./limits/table.ts";
 import type { HttpApiOptions } from "./options.ts";
-import type { UserDefinedTypes } from "../postgres/types/user-defined-types.ts";
+import type { ArrayCatalog } from "../value-formats/array-types.ts";
 
 /** The state of one instance of the HTTP API. */
 export interface HttpApi {
@@ -23,8 +23,7 @@ export interface HttpApi {
   readonly hub: EventHub;
   readonly rateLimit: RateLimit;
   readonly isolate: Isolate;
-  /** The user-defined types that results had since `at`. */
-  readonly catalog: { types?: UserDefinedTypes; at: number };
+  readonly catalog: ArrayCatalog;
   /** Receives internal errors, whose details are hidden from callers. */
   readonly report: (error: unknown) => void;
 }

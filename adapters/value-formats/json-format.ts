@@ -24,46 +24,50 @@ import {
 import { knownText } from "../postgres/types/value-text.ts";
 import { parseExactly } from "../wire/exact-json.ts";
 import { UnreadValue } from "../../src/model/result-limit.ts";
+import { isHexText } from "../wire/hex.ts";
 
 const FLOAT4 = 700;
 
 /** The format of a request without `raw`. */
-export const JSON_FORMAT: ValueFormat = {
-  prepare: withUndeclaredBooleans,
-  encode(value, type) {
-    const element = ELEMENT_TYPES.get(type);
-    if (element === undefined) return inputText(value, type);
-    if (!Array.isArray(value)) return undefined;
-    if (isJson(element)) {
-      if (shapeOf(value) !== undefined) return undefined;
-      return writeArray(value.map((one) => one === null ? null : JSON.stringify(one)), String);
-    }
-    if (!value.flat(Infinity).some((one) => inputText(one, element))) return undefined;
-    return writeArray(value, (one) => inputText(one, element) ?? knownText(one));
-  },
-  correct(row, fields, textAt) {
-    // A connector's `transform.row` may return anything.
-    if (typeof row !== "object" || row === null) return row;
-    for (const [i, field] of fields.entries()) {
-      const key = Array.isArray(row) ? i : field.name, value: unknown = row[key];
-      if (!mayDiffer(value, field)) continue;
-      // Of several columns with one name, a row has the last.
-      if (key !== i && fields.findLast(({ name }) => name === key) !== field) continue;
-      Reflect.set(
-        row,
-        key,
-        value instanceof UnreadValue
-          ? exactWhenRead(value, field)
-          : exactColumn(value, textAt(i), field),
-      );
-    }
-    return row;
-  },
-};
+export const JSON_FORMAT: ValueFormat = /* @__PURE__ */ jsonFormat(true);
 
-/** Whether a value is bytes as the HTTP API writes them: `\x00ff`. */
-export function isHexText(value: unknown): value is string {
-  return typeof value === "string" && value.length % 2 === 0 && /^\\x[\da-fA-F]*$/.test(value);
+/** The same without an `ExactNumber` in any row, which RPC would refuse. */
+export const CLONEABLE_JSON_FORMAT: ValueFormat = /* @__PURE__ */ jsonFormat(false);
+
+function jsonFormat(hasExactNumbers: boolean): ValueFormat {
+  return {
+    name: "json",
+    prepare: withUndeclaredBooleans,
+    encode(value, type) {
+      const element = ELEMENT_TYPES.get(type);
+      if (element === undefined) return inputText(value, type);
+      if (!Array.isArray(value)) return undefined;
+      if (isJson(element)) {
+        if (shapeOf(value) !== undefined) return undefined;
+        return writeArray(value.map((one) => one === null ? null : JSON.stringify(one)), String);
+      }
+      if (!value.flat(Infinity).some((one) => inputText(one, element))) return undefined;
+      return writeArray(value, (one) => inputText(one, element) ?? knownText(one));
+    },
+    correct(row, fields, textAt) {
+      // A connector's `transform.row` may return anything.
+      if (typeof row !== "object" || row === null) return row;
+      for (const [i, field] of fields.entries()) {
+        const key = Array.isArray(row) ? i : field.name, value: unknown = row[key];
+        if (!mayDiffer(value, field, hasExactNumbers)) continue;
+        // Of several columns with one name, a row has the last.
+        if (key !== i && fields.findLast(({ name }) => name === key) !== field) continue;
+        Reflect.set(
+          row,
+          key,
+          value instanceof UnreadValue
+            ? exactWhenRead(value, field)
+            : exactColumn(value, textAt(i), field),
+        );
+      }
+      return row;
+    },
+  };
 }
 
 function inputText(value: unknown, type: number): string | undefined {
@@ -90,9 +94,11 @@ function withUndeclaredBooleans(text: string, params: readonly unknown[]): reado
   );
 }
 
-function mayDiffer(value: unknown, { type }: Field): boolean {
+function mayDiffer(value: unknown, { type }: Field, hasExactNumbers: boolean): boolean {
   const element = ELEMENT_TYPES.get(type);
-  const test = DATE_TYPES.includes(element ?? type) ? isDate : isJson(element ?? type) && isNumber;
+  const test = DATE_TYPES.includes(element ?? type)
+    ? isDate
+    : hasExactNumbers && isJson(element ?? type) && isNumber;
   return test &&
     (value instanceof UnreadValue || (element === undefined ? test(value) : holds(value, test)));
 }

@@ -2,7 +2,7 @@
  * The values of `holdfast/remote` on PostgreSQL, on the server's side. Only the server learns the types of parameters, so
  * it encodes them as a direct client does. The serializers of the server's own client do not apply.
  *
- * One difference is kept, because programs rely on it: a string that is a valid input text of JSON or `bytea` is read so.
+ * Programs rely on one difference: a valid input text of JSON, of `bytea` or of a day is read so.
  *
  * @module
  */
@@ -21,6 +21,7 @@ import { hexOf, parameterText } from "../postgres/types/value-text.ts";
 
 /** The format of a request with `typed`. */
 export const TYPED_FORMAT: ValueFormat = {
+  name: "typed",
   encode(value, type) {
     if (value instanceof Uint8Array) return type === BYTEA ? hexOf(value) : undefined;
     if (!Array.isArray(value)) return value === null ? undefined : inputText(value, type);
@@ -30,7 +31,11 @@ export const TYPED_FORMAT: ValueFormat = {
   },
 };
 
+/** A number such as 20260131, which PostgreSQL reads as a day. Other numbers are milliseconds. */
+const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
+
 function inputText(value: unknown, type: number): string {
+  if (typeof value === "number" && DAY.test(`${value}`)) return `${value}`;
   const isForCodec = DATE_TYPES.includes(type) || (isJson(type) && !isJsonText(value));
   return String(isForCodec ? BUILT_IN.get(type)?.encode?.(value) : parameterText(value));
 }

@@ -6,6 +6,17 @@
 
 const UTF8 = /* @__PURE__ */ new TextDecoder();
 
+/** Whether a value is bytes as the HTTP API writes them: `\x00ff`. */
+export function isHexText(value: unknown): value is string {
+  return typeof value === "string" && value.length % 2 === 0 && /^\\x[\da-fA-F]*$/.test(value);
+}
+
+/** Decodes the digits after a prefix of two characters, `\x` or `0x`. */
+export function bytesOfHex(text: string): Uint8Array {
+  const byteAt = (i: number): number => Number.parseInt(text.slice(2 + 2 * i, 4 + 2 * i), 16);
+  return new Uint8Array((text.length - 2) >> 1).map((_, i) => byteAt(i));
+}
+
 /** The bytes of any typed array in the hex format of `bytea`. */
 export function hexOf({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
   const bytes = new Uint8Array(buffer, byteOffset, byteLength);

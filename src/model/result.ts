@@ -46,6 +46,7 @@ export type RawRow = readonly (string | null)[];
 
 /** How the values of a caller of the HTTP API differ from a connector's own (`adapters/value-formats/`). */
 export interface ValueFormat {
+  readonly name: "json" | "typed";
   /** Replaces parameters before their types are known. */
   readonly prepare?: (text: string, params: readonly unknown[]) => readonly unknown[];
   /** A parameter's text for its type, or a domain's base type. `undefined` leaves it to the connector. */

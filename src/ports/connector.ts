@@ -13,7 +13,7 @@ import type {
   PositionWait,
   ReplicationPosition,
 } from "../model/replication-position.ts";
-import type { Answer, MayDecode, Row, RowMode } from "../model/result.ts";
+import type { Answer, MayDecode, Row, RowMode, ValueFormat } from "../model/result.ts";
 import type { Dialect, Safety } from "../model/statement.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { RoleReport } from "../model/role-report.ts";
@@ -102,6 +102,8 @@ export interface RunOptions {
   readonly settings?: SessionSettings | undefined;
   /** @internal A connector may ignore it. */
   readonly limit?: ResultLimit | undefined;
+  /** @internal In place of `limit.values`, where a pool proxy runs the statement without its limit. */
+  readonly values?: ValueFormat | undefined;
   /** @internal A pool proxy has to clear the session afterwards, whatever the text. */
   readonly clearsSession?: boolean | undefined;
   /** @internal Beside `settings`: outside a transaction block it may commit halfway, as a procedure may. */

@@ -67,6 +67,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./log": 2_000,
   // The dashboard is half of it.
   "./hono": 44_400,
+  "./hono-middleware": 4_000,
   "./kysely": 10_800,
   "./memory": 8_900,
   "./neon": 30_800,

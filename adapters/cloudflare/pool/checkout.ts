@@ -5,16 +5,19 @@
  * @module
  */
 
-import type { Row } from "../../../src/model/result.ts";
+import type { Row, ValueFormat } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { asFailure, type PoolProxyClient } from "../../../src/entries/create-pool-proxy.ts";
 import {
   factsOf,
   type LivenessCallback,
+  type NamedFormat,
   type PoolCheckout,
   type RpcOutcome,
   type StatementReply,
 } from "./rpc-messages.ts";
+import { CLONEABLE_JSON_FORMAT } from "../../value-formats/json-format.ts";
+import { TYPED_FORMAT } from "../../value-formats/typed-format.ts";
 
 /**
  * After a statement has run this long, the object calls the liveness callback: a function in the Worker, whose call
@@ -22,6 +25,11 @@ import {
  * running. Shorter statements are left to finish.
  */
 const WATCH_AFTER_MS = 500;
+
+const FORMATS: Readonly<Record<ValueFormat["name"], ValueFormat>> = {
+  json: CLONEABLE_JSON_FORMAT,
+  typed: TYPED_FORMAT,
+};
 
 /** The liveness callback as an RPC stub. To outlive the call that passed it, a stub must be copied with `dup()`. */
 export type LivenessStub = LivenessCallback & Partial<Disposable> & { dup?(): LivenessStub };
@@ -58,13 +66,16 @@ export function createCheckout(
   const run = async (
     text: string,
     params: readonly unknown[],
-    options: RunOptions,
+    { format, ...options }: RunOptions & NamedFormat,
   ): Promise<StatementReply> => {
     const timer = setTimeout(watchCaller, WATCH_AFTER_MS);
     const done = await outcomeOf(async () => {
       poolClient ??= begin();
       if (hasEnded) poolClient.end();
-      const result = await poolClient.run(text, params, options);
+      const result = await poolClient.run(text, params, {
+        ...options,
+        values: format && FORMATS[format],
+      });
       // RPC cannot clone a driver's own array and row classes.
       return { ...result, rows: Array.from(result.rows, plain) };
     });

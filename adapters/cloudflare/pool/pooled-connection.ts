@@ -148,14 +148,22 @@ export class PooledConnection implements Connection {
   ): Promise<StatementReply> {
     this.#checkout ??= this.#open();
     const sent = params.map(toCloneable);
+    const format = options.limit?.values?.name;
     if (options.settings !== undefined) {
       // Drop `mayDecode`, which would let the pool object decode some values of raw rows: RPC would turn a decoded
       // Buffer into a plain Uint8Array. RPC cannot carry `limit`.
       const { mayDecode: _, limit: __, ...forObject } = options;
-      return await this.#checkout.runWithSettings(text, sent, forObject);
+      return await this.#checkout.runWithSettings(text, sent, { ...forObject, format });
     }
     const { prepare, raw, mayStay = prepare, readOnly = false, protocol, rowMode } = options;
-    const more = { mayStay, readOnly, protocol, rowMode, clearsSession: options.clearsSession };
+    const more = {
+      mayStay,
+      readOnly,
+      protocol,
+      rowMode,
+      format,
+      clearsSession: options.clearsSession,
+    };
     // `runRaw` is a separate method: an object of an older version would ignore a flag and return decoded rows.
     return await (raw === true
       ? this.#checkout.runRaw(text, sent, prepare, more)

@@ -34,11 +34,18 @@ export type StatementReply = RpcOutcome<Answer> & {
  */
 export type LivenessCallback = (news?: "lost") => Promise<void>;
 
+/** RPC cannot carry the functions of a `ValueFormat`. */
+export interface NamedFormat {
+  readonly format?: "json" | "typed" | undefined;
+}
+
 /** The options of a statement other than `prepare` and `raw`. */
-export type ExtraRunOptions = Pick<
-  RunOptions,
-  "mayStay" | "readOnly" | "protocol" | "rowMode" | "clearsSession"
->;
+export type ExtraRunOptions =
+  & NamedFormat
+  & Pick<
+    RunOptions,
+    "mayStay" | "readOnly" | "protocol" | "rowMode" | "clearsSession"
+  >;
 
 /** A Worker's use of the pool for one statement or transaction. Release it with `[Symbol.dispose]()`. */
 export interface PoolCheckout {
@@ -63,7 +70,7 @@ export interface PoolCheckout {
   runWithSettings(
     text: string,
     params: readonly unknown[],
-    options: RunOptions,
+    options: RunOptions & NamedFormat,
   ): Promise<StatementReply>;
   /** Promotes the endpoint to primary, unless the checkout ends before the command is sent. */
   promote(): Promise<RpcOutcome<undefined>>;

@@ -133,9 +133,9 @@ export class ValueConverter {
     sql: postgres.Sql,
     text: string,
     given: readonly unknown[],
-    { raw: isRaw = false, limit }: RunOptions,
+    { raw: isRaw = false, limit, values: format }: RunOptions,
   ): postgres.Parameter[] {
-    this.#format = limit?.values;
+    this.#format = limit?.values ?? format;
     const params = (this.#format?.prepare?.(text, given) ?? given).map((value) =>
       this.codecs.inZone(value)
     );

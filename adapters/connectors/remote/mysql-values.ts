@@ -8,6 +8,7 @@ import type { Field, Row, RowMode } from "../../../src/model/result.ts";
 import { parseDocument } from "../../wire/exact-json.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import { textsOf } from "../../postgres/types/text-values.ts";
+import { bytesOfHex } from "../../wire/hex.ts";
 
 /** MySQL type codes (`field_types.h`) whose values fit in a double: TINY, SHORT, LONG, FLOAT, DOUBLE, INT24, YEAR. */
 const NUMBERS: ReadonlySet<number> = new Set([1, 2, 3, 4, 5, 9, 13]);
@@ -33,15 +34,7 @@ export function decodeMysql(
 
 /** Returns the function that decodes a column's values. */
 function readerOf({ type, bytes }: Field): (text: string) => unknown {
-  if (bytes === true) return bytesOf;
+  if (bytes === true) return bytesOfHex;
   if (NUMBERS.has(type)) return Number;
   return type === JSON_TYPE ? parseDocument : (text) => text;
-}
-
-/** Decodes hexadecimal text such as `0x00FF`. */
-function bytesOf(text: string): Uint8Array {
-  return Uint8Array.from(
-    { length: (text.length - 2) / 2 },
-    (_, at) => Number.parseInt(text.slice(2 + 2 * at, 4 + 2 * at), 16),
-  );
 }

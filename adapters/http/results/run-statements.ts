@@ -11,8 +11,7 @@ import type { HttpApi } from "../http-api.ts";
 import { readOnly, readOnlyForWriter, textsOf } from "../read-only/run.ts";
 import type { JsonBuffer } from "./json-buffer.ts";
 import { ResponseLimit, type ResultFormat } from "./response-limit.ts";
-import type { RequestValues } from "../values/parameters.ts";
-import { withArrayTypes } from "../values/array-types.ts";
+import { type RequestValues, withArrayTypes } from "../values/request-values.ts";
 
 /** Who runs the statements, where, and for which route. */
 export interface StatementRun extends RequestValues {

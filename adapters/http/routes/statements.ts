@@ -17,8 +17,7 @@ import { acceptsNdjson, ndjsonResponse } from "../stream/json-lines.ts";
 import { jsonResponse } from "../stream/text.ts";
 import { exchangeOf } from "../../requests/frameworks.ts";
 import { inRequest } from "../../requests/same-request.ts";
-import { formatOf, readParameters } from "../values/parameters.ts";
-import { withArrayTypes } from "../values/array-types.ts";
+import { formatOf, readParameters, withArrayTypes } from "../values/request-values.ts";
 
 const REFUSALS = [409, 503, 504];
 

@@ -14,7 +14,7 @@ import { transactionResultSchema, transactionSchema } from "../schemas/statement
 import { serve } from "../serve.ts";
 import { jsonResponse } from "../stream/text.ts";
 import { openSession, setBookmarkHeader } from "./statements.ts";
-import { formatOf, readParameters } from "../values/parameters.ts";
+import { formatOf, readParameters } from "../values/request-values.ts";
 
 /** Adds `POST /transaction`. */
 export function addTransaction(app: RouteApp, api: HttpApi): void {

@@ -18,7 +18,7 @@ import { ResponseLimit } from "../results/response-limit.ts";
 import { isPlainQuery, type LimitedResult } from "../results/run-statements.ts";
 import type { RouteRequest } from "../serve.ts";
 import { openBody, type Push } from "./body.ts";
-import { formatOf } from "../values/parameters.ts";
+import { formatOf } from "../values/request-values.ts";
 
 const TYPE = "application/x-ndjson";
 

@@ -6,8 +6,7 @@
  */
 
 import { type Field, QueryError } from "../../../mod.ts";
-import { readBytea } from "../../postgres/types/codecs.ts";
-import { isHexText } from "../../value-formats/json-format.ts";
+import { bytesOfHex, isHexText } from "../../wire/hex.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { Refusal } from "../refusal.ts";
 
@@ -94,7 +93,7 @@ function valueFor(
   const are = (test: (field: Field) => boolean): boolean => fields.length > 0 && fields.every(test);
   if (isList !== true && are(({ type }) => type === JSON_TYPE)) return JSON.stringify(value);
   if (isBinary !== true && !are(({ bytes }) => bytes === true)) return value;
-  const read = (one: unknown): unknown => isHexText(one) ? readBytea(one) : one;
+  const read = (one: unknown): unknown => isHexText(one) ? bytesOfHex(one) : one;
   return Array.isArray(value) ? value.map(read) : read(value);
 }
 

@@ -87,8 +87,8 @@ export class Step implements RowSource {
 
   constructor(text: string, params: readonly unknown[], options: RunOptions, reset?: string) {
     this.text = text;
-    this.params = options.limit?.values?.prepare?.(text, params) ?? params;
     this.options = options;
+    this.params = this.format?.prepare?.(text, params) ?? params;
     this.rowMode = options.rowMode;
     this.reset = reset;
     this.source = this;
@@ -97,7 +97,7 @@ export class Step implements RowSource {
   }
 
   get format(): ValueFormat | undefined {
-    return this.options.limit?.values;
+    return this.options.limit?.values ?? this.options.values;
   }
 
   /** Whether strings among the parameters are sent unchanged, whatever their type. */
@@ -160,8 +160,8 @@ export class Step implements RowSource {
       return undefined;
     }
     const { raw, mayDecode, safety, limit } = this.options;
-    // An `UnreadValue` is in the text format.
-    if (limit !== undefined) return undefined;
+    // An `UnreadValue` is in the text format, and a `ValueFormat` reads texts.
+    if (limit !== undefined || this.format !== undefined) return undefined;
     // Binary floats need `extra_float_digits`, which is queried before the statement and must not change during it.
     // Excluding writes also excludes user-defined functions on a primary, where calling one counts as a write.
     this.asksFloatDigits = hasManyFloats === true && raw !== true && status.extraFloatDigits > 0 &&

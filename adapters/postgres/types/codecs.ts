@@ -23,6 +23,7 @@ import {
   TIMESTAMPTZ,
 } from "./type-oids.ts";
 import { coerced, type Encoder, knownText, parameterText, withToPostgres } from "./value-text.ts";
+import { bytesOfHex } from "../../wire/hex.ts";
 
 /** Decodes and encodes the values of one type. It is never called for NULL. */
 export interface Codec {
@@ -148,8 +149,7 @@ export interface BufferClass {
 export function readBytea(text: string, buffer?: BufferClass): Uint8Array {
   if (text.startsWith("\\x")) {
     if (buffer !== undefined) return buffer.from(text.slice(2), "hex");
-    const byteAt = (i: number): number => Number.parseInt(text.slice(2 + 2 * i, 4 + 2 * i), 16);
-    return new Uint8Array((text.length - 2) >> 1).map((_, i) => byteAt(i));
+    return bytesOfHex(text);
   }
   const bytes = text.replace(
     /\\(?:\\|([0-3][0-7]{2}))/g,

@@ -281,7 +281,7 @@ describe.skipIf(missing)(`values over HTTP ${missing ?? ""}`, () => {
     ["select ?, ?, ?, ?, ?", [true, new Date(5), 7n, Buffer.from("a"), 1]],
     ["select jsonb_build_array(?, ?), ? - interval '1 day'", [true, 7n, new Date(5)]],
     ["select length(?), ?::point, ?::bytea", [Buffer.from([0, 255]), [1, 2], [1, 2]]],
-    ["select ?::timestamptz, ?::timestamptz", [20_260_101, "2026-01-01 10:00 GMT+2"]],
+    ["select ?::timestamptz, ?::timestamptz", [1_800_000_000_000, "2026-01-01 10:00 GMT+2"]],
     ["select ?::mood[]", [["ok"]]],
     ["insert into kept (note) values (?) returning note", [Buffer.from("7")]],
   ])("remote encodes the parameters of %s as a direct client does", async (text, params) => {
@@ -299,6 +299,12 @@ describe.skipIf(missing)(`values over HTTP ${missing ?? ""}`, () => {
       ["[1]", ["{}"], "\\x41", 7n],
     );
     expect(rows).toEqual([{ a: [1], b: [{}], c: Buffer.from("A"), d: true }]);
+  });
+
+  test("remote still reads the digits of a day", async () => {
+    expect((await far.query("select ?::date::text as day", [20_260_131])).rows).toEqual([{
+      day: "2026-01-31",
+    }]);
   });
 
   test("remote asks an HTTP API that does not know typed requests only once", async () => {

@@ -1,12 +1,12 @@
 /**
- * Converts the parameters of a request body to the values that the client is given.
+ * Chooses the format of a request's values, and does the part of it that needs no connection.
  *
  * @module
  */
 
 import type { RawRow, Result, Session } from "../../../mod.ts";
-import { readBytea } from "../../postgres/types/codecs.ts";
-import { isHexText, JSON_FORMAT } from "../../value-formats/json-format.ts";
+import { bytesOfHex, isHexText } from "../../wire/hex.ts";
+import { JSON_FORMAT } from "../../value-formats/json-format.ts";
 import { TYPED_FORMAT } from "../../value-formats/typed-format.ts";
 import type { QueryBody, StatementBody } from "../../wire/statement.ts";
 import type { TypedKind } from "../../wire/typed-values.ts";
@@ -25,7 +25,7 @@ export interface RequestValues {
 }
 
 /** Runs a query for types. A replica may not know a new one yet. */
-export function lookUp(
+function lookUp(
   { limits: { timeoutMs } }: HttpApi,
   session: Session,
   query: string,
@@ -63,6 +63,15 @@ export async function readParameters(
   }));
 }
 
+/** The results with what `holdfast/remote` needs to decode them. */
+export async function withArrayTypes(
+  { api, session, values }: RequestValues,
+  results: readonly Result<unknown>[],
+): Promise<readonly Result<unknown>[]> {
+  if (values !== TYPED_FORMAT) return results;
+  return await api.catalog.describe(results, (query) => lookUp(api, session, query));
+}
+
 const READERS: ReadonlyMap<unknown, (text: string) => unknown> = new Map<
   TypedKind,
   (text: string) => unknown
@@ -70,7 +79,7 @@ const READERS: ReadonlyMap<unknown, (text: string) => unknown> = new Map<
   ["array", JSON.parse],
   // Parsing takes more than linear time, and only 64 bits have a type of their own.
   ["bigint", (text) => text.length > 20 ? text : BigInt(text)],
-  ["bytes", (text) => isHexText(text) ? readBytea(text) : undefined],
+  ["bytes", (text) => isHexText(text) ? bytesOfHex(text) : undefined],
   ["date", (text) => new Date(text)],
   ["number", Number],
 ]);
