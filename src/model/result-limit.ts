@@ -25,12 +25,11 @@ export interface ResultLimit {
   readonly maxRowBytes: number;
   /** The server may stop after so many rows; 0: the statement has to run to its end. */
   readonly maxFetchRows: number;
-  /** The most that is read of an HTTP response. */
-  readonly maxResponseBytes: number;
+  readonly maxRows: number;
   /** Called at the first row of each result, in each attempt. */
   open(fields: readonly Field[]): RowFilter;
-  /** The failure for a longer response. `executed` is what the connector knows. */
-  refuse(executed: Executed): Failure;
+  /** The failure for an HTTP response that is too large to parse. `executed` is what the connector knows. */
+  refuse(executed: Executed, excess?: Row): Failure;
   /** The limit for one statement of a batch. */
   at(index: number): ResultLimit;
   /** The results will be stored with an idempotency key. Returns a check that throws if one is too large. */

@@ -50,7 +50,7 @@ import { type EncodedStatement, runHttpBatch, runHttpQuery } from "./http-query.
 import { blameCaller, healthCheckSecrets, resolveSecrets, type Secrets } from "./secrets.ts";
 import { noSession, statementsOfScript } from "./token-script.ts";
 import { noResponse } from "../http-shared/no-response.ts";
-import { withValues } from "./values.ts";
+import { rowReader, withValues } from "./values.ts";
 
 /** The dependencies of a {@link NeonConnection}. */
 export interface NeonConnectionParts extends HolderParts {
@@ -302,14 +302,14 @@ export class NeonConnection implements Connection {
     const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
       this.#start(() => {
         const encoded = [...ahead, ...setting, ...statements].map(({ text, params }) =>
-          this.#encode(text, params, { prepare: true })
+          this.#encode(text, params, { prepare: true, limit })
         );
         return async ({ abort }, secrets) => {
           const batch = { statements: encoded, terms };
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
           const results = answers.slice(ahead.length + setting.length)
-            .map((one) =>
-              raw === true ? one : withValues(one, target.types, rowMode, limit?.values)
+            .map((one, at) =>
+              withValues(one, target.types, { raw: raw === true, rowMode, limit: limit?.at(at) })
             );
           return [...answers.slice(0, ahead.length), ...results];
         };
@@ -350,7 +350,7 @@ export class NeonConnection implements Connection {
 
   /** Validates a statement and encodes its parameters. Throws a `Failure` if the statement cannot be sent. */
   #encode(text: string, params: readonly unknown[], runOptions: NeonRunOptions): NeonStatement {
-    const { raw = false, isInternal = false, readOnly = false, rowMode, transfer } = runOptions;
+    const { isInternal = false, readOnly = false, limit, transfer } = runOptions;
     // Internal queries do not use the application's type parsers.
     const types = isInternal ? undefined : this.#parts.target.types;
     if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
@@ -371,8 +371,9 @@ export class NeonConnection implements Connection {
         needsSession: needsSession(text, params, runOptions),
         readOnly,
         transfer,
-        decode: (answer) =>
-          raw ? answer : withValues(answer, types, rowMode, runOptions.limit?.values),
+        limit,
+        readRows: limit && ((fields) => rowReader(fields, types, runOptions)),
+        decode: (answer) => withValues(answer, types, runOptions),
       };
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);

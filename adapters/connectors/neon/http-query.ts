@@ -6,6 +6,10 @@
  * @module
  */
 
+import { Failure } from "../../../src/model/failure.ts";
+import type { ResultLimit } from "../../../src/model/result-limit.ts";
+import { limitedText } from "../http-shared/limited-text.ts";
+import type { RowReader } from "./values.ts";
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
@@ -24,6 +28,9 @@ export interface EncodedStatement {
   readonly params: readonly (string | null)[];
   /** Whether this is an internal query, such as a health check, and not a statement of the application. */
   readonly isInternal: boolean;
+  readonly limit?: ResultLimit | undefined;
+  /** With a limit, the rows of a WebSocket are decoded as they arrive. */
+  readonly readRows?: ((fields: readonly Field[]) => RowReader) | undefined;
 }
 
 /** Runs one statement. Rejects only with a `Failure`. Aborting `signal` makes Neon cancel the statement. */
@@ -33,14 +40,14 @@ export async function runHttpQuery(
   statement: EncodedStatement,
   signal: AbortSignal,
 ): Promise<Answer> {
-  const { text, params, isInternal } = statement;
+  const { text, params, isInternal, limit } = statement;
   if (target.startup !== undefined && !isInternal) {
     const batch = { statements: [statement], terms: NO_TERMS };
     const [answer] = await runHttpBatch(target, secrets, batch, signal);
     return answer as Answer; // A batch returns one result per statement.
   }
   const body = { query: text, params };
-  return parseResult(await send(target, secrets, { body, signal, isInternal }));
+  return parseResult(await send(target, secrets, { body, signal, isInternal, limit }));
 }
 
 /** Runs several statements in one request. Neon wraps them in a transaction and commits before it responds. */
@@ -66,6 +73,7 @@ export async function runHttpBatch(
       deferrable: terms.deferrable || startup?.deferrable === true,
     }),
     body: { queries },
+    limit: statements.at(-1)?.limit,
     signal,
   });
   const isList = typeof json === "object" && json !== null && "results" in json &&
@@ -103,6 +111,7 @@ function headersOf({ isolation, readOnly, deferrable }: TransactionTerms): Recor
 interface NeonRequest {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: object;
+  readonly limit: ResultLimit | undefined;
   readonly signal: AbortSignal;
   readonly isInternal?: boolean;
 }
@@ -110,7 +119,7 @@ interface NeonRequest {
 async function send(
   target: NeonTarget,
   secrets: Secrets,
-  { headers, body, signal, isInternal = false }: NeonRequest,
+  { headers, body, signal, isInternal = false, limit }: NeonRequest,
 ): Promise<unknown> {
   const { password, authToken } = secrets;
   if (authToken !== undefined && !isToken(authToken)) {
@@ -139,8 +148,8 @@ async function send(
       throw noResponse(error);
     });
   const { status } = response;
-  const text = await response.text().catch(() => {
-    throw invalidResponse("The response was truncated");
+  const text = await limitedText(response, limit, "yes").catch((error: unknown) => {
+    throw error instanceof Failure ? error : invalidResponse("The response was truncated");
   });
   if (status !== 200) {
     throw httpFailure({ status, body: text, retryAfter: response.headers.get("Retry-After") });

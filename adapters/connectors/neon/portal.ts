@@ -8,6 +8,7 @@ import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, RawRow, Row } from "../../../src/model/result.ts";
 import type { Transfer } from "../../../src/model/transfer.ts";
 import { copyRefused } from "../../postgres/protocol/failure.ts";
+import { rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import type { EncodedStatement } from "./http-query.ts";
 import type { WebSocketSession } from "./websocket-session.ts";
 
@@ -34,7 +35,7 @@ export async function runOnPortal(
     const texts = arrived.splice(0);
     try {
       const { rows } = decode({ rows: texts as unknown as Row[], fields, rowsAffected: 0 });
-      rows.forEach((row, at) => transfer.sink.push(row, bytesOf(texts[at] ?? [])));
+      rows.forEach((row, at) => transfer.sink.push(row, rowBytes(texts[at] ?? [])));
     } catch (error) {
       session.fail(failure = error as Failure);
     }
@@ -45,9 +46,4 @@ export async function runOnPortal(
   });
   if (failure !== undefined) throw failure;
   return answers;
-}
-
-/** About the size of the DataRow message. */
-function bytesOf(row: RawRow): number {
-  return row.reduce((sum, text) => sum + 4 + (text?.length ?? 0), 7);
 }

@@ -4,59 +4,76 @@
  * @module
  */
 
-import type {
-  Answer,
-  Field,
-  RawRow,
-  Row,
-  RowMode,
-  ValueFormat,
-} from "../../../src/model/result.ts";
+import { Failure } from "../../../src/model/failure.ts";
+import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
+import { TOO_MANY_BYTES } from "../../../src/model/result-limit.ts";
+import type { RunOptions } from "../../../src/ports/connector.ts";
+import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { PG_PARSERS, type PgTypes } from "../../postgres/types/pg-values.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 
+type RowOptions = Partial<Pick<RunOptions, "raw" | "rowMode" | "limit">>;
+
+/** Decodes the rows of one result. It returns `undefined` for a row beyond the limit, and throws only a `Failure`. */
+export type RowReader = (texts: RawRow) => Row | undefined;
+
 /** Decodes the raw text rows of a result. Throws a `Failure` if a value cannot be parsed as its column's type. */
 export function withValues(
   answer: Answer,
   types: PgTypes | undefined,
-  rowMode?: RowMode,
-  format?: ValueFormat,
+  options: RowOptions,
 ): Answer {
+  if (options.raw === true || "isDecoded" in answer) return answer;
   const { fields, command = "", rowsAffected, warning } = answer;
   const tag = command === "" ? "" : `${command} ${rowsAffected}`;
-  // The connector always requests rows as raw text.
-  const texts = answer.rows as unknown as readonly RawRow[];
+  const read = rowReader(fields, types, options);
+  const rows: Row[] = [];
   try {
-    const rows = decode(fields, texts, types, rowMode);
-    if (format) rows.forEach((row, at) => format.correct?.(row, fields, (i) => texts[at]?.[i]));
-    return answerOf({ rows, fields, tag, warning });
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw clientFailure(message, undefined, "answering", "broken");
+    // The connector always requests rows as raw text.
+    for (const texts of answer.rows as unknown as readonly RawRow[]) {
+      const row = read(texts);
+      if (row !== undefined) rows.push(row);
+    }
+  } catch (failure) {
+    if ((failure as Failure).passOn === undefined) throw failure;
+    // It is too late to cancel the statement, as the limit asks.
+    rows.push(TOO_MANY_BYTES);
   }
+  return answerOf({ rows, fields, tag, warning });
 }
 
-function decode(
+export function rowReader(
   fields: readonly Field[],
-  rows: readonly RawRow[],
   types: PgTypes | undefined,
-  rowMode: RowMode | undefined,
-): Row[] {
-  const columns = fields.map(({ name, type }) => {
-    return {
-      name,
-      parse: types === undefined ? PG_PARSERS[type] : types.getTypeParser(type, "text"),
-    };
-  });
-  return rows.map((texts) => {
+  { raw, rowMode, limit }: RowOptions,
+): RowReader {
+  let parsers: readonly (((text: string) => unknown) | undefined)[] | undefined;
+  const decode = (texts: RawRow, isLazy: boolean): Row => {
+    if (raw === true) return texts as unknown as Row;
+    parsers ??= fields.map(({ type }) =>
+      types === undefined ? PG_PARSERS[type] : types.getTypeParser(type, "text")
+    );
     const row = newRow(rowMode);
     let i = 0;
-    for (const { name, parse } of columns) {
-      const text = texts[i++] ?? null;
-      setColumn(row, name, text === null || parse === undefined ? text : parse(text));
+    for (const { name, type } of fields) {
+      const parse = parsers[i], text = texts[i++] ?? null;
+      if (text === null || parse === undefined) setColumn(row, name, text);
+      else setColumn(row, name, isLazy ? parseLazily(text, type, parse) : parse(text));
     }
-    return row;
-  });
+    return limit?.values?.correct?.(row, fields, (at) => texts[at]) ?? row;
+  };
+  const filter = limit?.open(fields);
+  return (texts) => {
+    try {
+      return filter === undefined
+        ? decode(texts, false)
+        : filter(rowBytes(texts), (isLazy) => decode(texts, isLazy && types === undefined));
+    } catch (error) {
+      if (error instanceof Failure) throw error;
+      const message = error instanceof Error ? error.message : String(error);
+      throw clientFailure(message, undefined, "answering", "broken");
+    }
+  };
 }

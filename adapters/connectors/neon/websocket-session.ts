@@ -6,7 +6,7 @@
  */
 
 import type { Failure } from "../../../src/model/failure.ts";
-import type { Answer, Field, RawRow, ServerWarning } from "../../../src/model/result.ts";
+import type { Answer, Field, RawRow, Row, ServerWarning } from "../../../src/model/result.ts";
 import type { Portal } from "../../../src/model/transfer.ts";
 import { tellQuietly } from "../../../src/observability/event-bus.ts";
 import type { Connection, IdleSession, TransactionState } from "../../../src/ports/connector.ts";
@@ -27,6 +27,8 @@ import { fieldsOf } from "./error-fields.ts";
 import { isPoolerAddress, NEON_HOST } from "./hosts.ts";
 import { type EncodedStatement, fieldOf, toRawAnswer } from "./http-query.ts";
 import type { NeonTarget } from "./options.ts";
+import { answerOf } from "../../postgres/protocol/answer.ts";
+import type { RowReader } from "./values.ts";
 import type { DriverWebSocket } from "./websocket.ts";
 
 /** How long `close()` waits for the server to close the WebSocket. */
@@ -73,6 +75,9 @@ interface PendingRequest {
   readonly answers: Answer[];
   fields: readonly Field[];
   rows: RawRow[];
+  readonly readRows: EncodedStatement["readRows"];
+  /** Takes the place of `rows` if there is `readRows`. */
+  decoded?: { readonly read: RowReader; readonly rows: Row[] } | undefined;
   failure?: Failure;
   warning?: ServerWarning | undefined;
 }
@@ -117,21 +122,25 @@ export class WebSocketSession implements IdleSession {
   }
 
   /** Sends a simple query, which may hold several statements. */
-  query(text: string): Promise<Answer[]> {
-    return this.#request((wire) => wire.query(text));
+  query(text: string, readRows?: EncodedStatement["readRows"]): Promise<Answer[]> {
+    return this.#request((wire) => wire.query(text), undefined, readRows);
   }
 
   /** With `portal`, it answers with the first row, and leaves the others for `fetch`. */
-  run({ text, params }: EncodedStatement, portal?: Portal): Promise<Answer[]> {
-    if (params.length === 0 && portal === undefined) return this.query(text);
+  run({ text, params, readRows }: EncodedStatement, portal?: Portal): Promise<Answer[]> {
+    if (params.length === 0 && portal === undefined) return this.query(text, readRows);
     const name = portal === undefined ? "" : portal.name = `holdfast_portal_${++this.#portals}`;
-    return this.#request((wire) => {
-      wire.parse({ text });
-      wire.bind({ portal: name, values: params });
-      wire.describe({ type: "P", name });
-      wire.execute({ portal: name, rows: portal === undefined ? 0 : 1 });
-      wire.sync();
-    });
+    return this.#request(
+      (wire) => {
+        wire.parse({ text });
+        wire.bind({ portal: name, values: params });
+        wire.describe({ type: "P", name });
+        wire.execute({ portal: name, rows: portal === undefined ? 0 : 1 });
+        wire.sync();
+      },
+      undefined,
+      readRows,
+    );
   }
 
   fetch({ name = "" }: Portal, rows: number, onRow: (row: RawRow) => void): Promise<Answer[]> {
@@ -209,10 +218,11 @@ export class WebSocketSession implements IdleSession {
   #request(
     write: (wire: DriverConnection) => void,
     onRow?: PendingRequest["onRow"],
+    readRows?: EncodedStatement["readRows"],
   ): Promise<Answer[]> {
     return new Promise((resolve, reject) => {
       if (!this.usable) return reject(alreadyEndedFailure(this.#endedBy));
-      this.#requests.push({ resolve, reject, onRow, answers: [], fields: [], rows: [] });
+      this.#requests.push({ resolve, reject, onRow, readRows, answers: [], fields: [], rows: [] });
       try {
         write(this.#parts.client.connection);
       } catch {
@@ -252,16 +262,40 @@ export class WebSocketSession implements IdleSession {
     if (request.failure.connection === "broken") this.fail(request.failure);
   }
 
+  #decode(texts: RawRow, { read, rows }: NonNullable<PendingRequest["decoded"]>): void {
+    try {
+      const row = read(texts);
+      if (row !== undefined) rows.push(row);
+    } catch (failure) {
+      this.fail(failure as Failure);
+    }
+  }
+
   #receiveResult(message: DriverMessage, request: PendingRequest): void {
     if (message.name === "dataRow") {
-      if (request.onRow === undefined) request.rows.push(message.fields);
+      if (request.decoded !== undefined) this.#decode(message.fields, request.decoded);
+      else if (request.onRow === undefined) request.rows.push(message.fields);
       else request.onRow(message.fields);
     } else if (message.name === "rowDescription") {
       request.fields = message.fields.map(fieldOf);
+      request.decoded = request.readRows && { read: request.readRows(request.fields), rows: [] };
+      // The limit is for a script's last result, the only one that is returned.
+      if (request.decoded !== undefined) {
+        request.answers.findLast(({ fields }) => fields.length > 0)?.rows.splice(0);
+      }
     } else if (message.name === "commandComplete" || message.name === "portalSuspended") {
       // As over HTTP, the command is the first word of the tag.
       const [command = "", ...rest] = (message.text ?? "").split(" ");
-      request.answers.push(toRawAnswer({ ...request, command, count: Number(rest.at(-1)) || 0 }));
+      const { decoded, fields } = request, count = Number(rest.at(-1)) || 0;
+      const tag = command && `${command} ${count}`;
+      request.answers.push(
+        decoded === undefined
+          ? toRawAnswer({ ...request, command, count })
+          : Object.assign(answerOf({ rows: decoded.rows, fields, tag, warning: undefined }), {
+            isDecoded: true,
+          }),
+      );
+      request.decoded = undefined;
       request.fields = [];
       request.rows = [];
     } else if (message.name === "copyInResponse") {

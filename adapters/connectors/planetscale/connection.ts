@@ -43,6 +43,7 @@ export interface PlanetscaleConnectionParts {
 
 interface StatementOptions {
   readonly raw: boolean;
+  readonly limit?: RunOptions["limit"];
   readonly rowMode?: RunOptions["rowMode"];
   /** Whether the statement is a health check rather than an application's statement. */
   readonly isBackground: boolean;
@@ -95,10 +96,12 @@ export class PlanetscaleConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { raw = false, rowMode }: Partial<RunOptions> = {},
+    { raw = false, limit, rowMode }: Partial<RunOptions> = {},
   ): Promise<Answer<R>> {
     // The row type is the caller's assertion and cannot be checked.
-    return this.#run(text, params, { raw, rowMode, isBackground: false }) as Promise<Answer<R>>;
+    return this.#run(text, params, { raw, rowMode, limit, isBackground: false }) as Promise<
+      Answer<R>
+    >;
   }
 
   async #run(text: string, params: readonly unknown[], options: StatementOptions): Promise<Answer> {
@@ -272,7 +275,7 @@ export class PlanetscaleConnection implements Connection {
     const request = new HttpRequest(this.#parts.target, options.isBackground);
     this.#request = request;
     try {
-      return this.#handleReply(await request.send(query, this.#session), options);
+      return this.#handleReply(await request.send(query, this.#session, options.limit), options);
     } finally {
       this.#request = undefined;
     }

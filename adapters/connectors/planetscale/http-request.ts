@@ -5,6 +5,8 @@
  */
 
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
+import type { ResultLimit } from "../../../src/model/result-limit.ts";
+import { limitedText } from "../http-shared/limited-text.ts";
 import { sendOnce } from "../http-shared/send-once.ts";
 import { cacheBustedUrl, uncached } from "../../wire/uncached.ts";
 import { fetchFailure, transportFailure } from "./failure.ts";
@@ -41,14 +43,14 @@ export class HttpRequest {
   #fail: (failure: Failure) => void = () => {};
 
   /** Sends the statement. Rejects with a `Failure` for a network or HTTP error. An SQL error is part of the reply. */
-  send(query: string, session: unknown): Promise<PlanetscaleReply> {
+  send(query: string, session: unknown, limit?: ResultLimit): Promise<PlanetscaleReply> {
     return new Promise((resolve, reject) => {
       this.#fail = reject;
-      this.#post(query, session).then(resolve, reject);
+      this.#post(query, session, limit).then(resolve, reject);
     });
   }
 
-  async #post(query: string, session: unknown): Promise<PlanetscaleReply> {
+  async #post(query: string, session: unknown, limit?: ResultLimit): Promise<PlanetscaleReply> {
     const { base, authorization, fetch: customFetch } = this.#target;
     // workerd's `fetch` throws if it is called as a method of another object.
     const send: PlanetscaleFetch = customFetch ?? fetch;
@@ -64,7 +66,8 @@ export class HttpRequest {
         ...uncached(this.#isBackground ? "aside" : undefined),
       });
       this.#phase = "answering";
-      text = await response.text();
+      // An error also has status 200, and a transaction may be open.
+      text = await limitedText(response, limit, "unknown");
       if (!response.ok) {
         // The `fetch` of a `@planetscale/database` client need not return headers.
         throw statusFailure(response.status, text, response.headers?.get?.("retry-after") ?? null);

@@ -39,6 +39,7 @@ import {
   copyRefused,
   noticeOf,
   serverFailure,
+  unreadable,
 } from "../../postgres/protocol/failure.ts";
 import { syncWaitWarning } from "../../postgres/protocol/error-fields.ts";
 import { textProblem } from "../../postgres/protocol/unsendable.ts";
@@ -277,11 +278,11 @@ export class PostgresJsConnection implements Connection {
     return this.#checks.rehearse(known);
   }
 
-  destroy(): void {
+  destroy(reason?: Failure): void {
     if (!this.usable) return;
     this.onLost = undefined;
     if (this.#isBusy && this.#process !== undefined) this.#parts.endSession(this.#process);
-    this.#fail(connectionFailure("CONNECTION_DESTROYED", "sent"));
+    this.#fail(reason ?? connectionFailure("CONNECTION_DESTROYED", "sent"));
   }
 
   close(): Promise<void> {
@@ -290,7 +291,7 @@ export class PostgresJsConnection implements Connection {
   }
 
   async #run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
-    const { prepare, raw = false } = options;
+    const { prepare, raw = false, limit, rowMode } = options;
     const parameters = this.#values.parameters(this.#instance, text, params, options);
     if (this.#values.hasListItems && !this.#hasLookedUp) {
       await this.#lookUp(0);
@@ -306,7 +307,21 @@ export class PostgresJsConnection implements Connection {
     try {
       const result = await this.#send((sql) => {
         const query = sql.unsafe(mustBeFresh ? uncacheable(text) : text, parameters, queryOptions);
-        return raw ? query.raw() : query.values();
+        const rows = raw ? query.raw() : query.values();
+        return limit === undefined ? rows : rows.forEach((values: unknown, ofResult: unknown) => {
+          try {
+            if (this.usable) {
+              this.#values.addRow(
+                values as unknown[],
+                ofResult as PostgresJsResult,
+                limit,
+                rowMode,
+              );
+            }
+          } catch (error) {
+            this.destroy(unreadable(error, "broken"));
+          }
+        });
       });
       answer = this.#values.answer(result, this.#warning, options.rowMode);
     } catch (error) {

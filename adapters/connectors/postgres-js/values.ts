@@ -12,6 +12,7 @@ import { isPackedColumn } from "../../../src/model/packed-column.ts";
 import { hasMethod } from "../../../src/model/parameter-rule.ts";
 import type {
   Answer,
+  Field,
   RawRow,
   Row,
   RowMode,
@@ -30,6 +31,8 @@ import { type CustomType, TypeMap } from "../../postgres/types/type-map.ts";
 import { ELEMENT_TYPES, isUserDefinedType } from "../../postgres/types/type-oids.ts";
 import { typeHint, unwrapped } from "../../postgres/types/typed-value.ts";
 import { parameterText, valueText } from "../../postgres/types/value-text.ts";
+import { type ResultLimit, type RowFilter, UnreadValue } from "../../../src/model/result-limit.ts";
+import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
@@ -80,6 +83,14 @@ export class ValueConverter {
   /** The arrays of the running statement that stand for one item of `in (…)`. */
   readonly #listItems = new WeakSet<object>();
   #isRaw = false;
+  #isLimited = false;
+  /** Under a limit, the rows that are kept of the last result that had any. */
+  #kept: {
+    readonly result: PostgresJsResult;
+    readonly fields: Field[];
+    readonly filter: RowFilter;
+    readonly rows: Row[];
+  } | undefined;
   #format: ValueFormat | undefined;
   /** The texts of decoded objects, for `#format`. */
   readonly #texts = new WeakMap<object, string>();
@@ -109,7 +120,10 @@ export class ValueConverter {
         return value;
       };
       const serialize = (value: unknown): string => this.#encode(inner(value), oid);
-      all[`oid ${oid}`] = { to: oid, from: [oid], parse, serialize };
+      const mayWait = !transform.value && !transform.row && codecs.isBuiltIn(oid) &&
+        codecs.isBuiltIn(ELEMENT_TYPES.get(oid) ?? oid);
+      const lazy = (text: string) => this.#isLimited ? parseLazily(text, oid, parse) : parse(text);
+      all[`oid ${oid}`] = { to: oid, from: [oid], parse: mayWait ? lazy : parse, serialize };
     }
     // The row transform is withheld from postgres.js, which would call it with rows as arrays. `answer()` applies the
     // transform after building the row objects.
@@ -148,6 +162,8 @@ export class ValueConverter {
     if (problem !== undefined) throw problem;
     this.encodeFailure = this.missingType = undefined;
     this.#isRaw = isRaw;
+    this.#isLimited = limit !== undefined;
+    this.#kept = undefined;
     this.hasListItems = false;
     const listed = values.some(Array.isArray) ? listItems(text) : undefined;
     return values.map((value, i) => {
@@ -192,23 +208,51 @@ export class ValueConverter {
     if (!this.#isRaw) { for (const { type } of fields) this.codecs.noteColumn(type); }
     // `filter` drops holes: after a statement fails partway through its rows, postgres.js 3 returns the next result as
     // a sparse array.
-    const rows = result.filter(Array.isArray).map((values: readonly unknown[]): Row => {
-      // A raw row is an array, and `raw()` gives each of its values as a Buffer.
-      if (this.#isRaw) return values.map(textOf) as unknown as Row;
-      const row = newRow(rowMode);
-      for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
-      const made = this.#transformRow === undefined || rowMode === "array"
-        ? row
-        : this.#transformRow(row);
-      return this.#format?.correct?.(made, fields, (i) => this.#texts.get(values[i] as object)) ??
-        made;
-    });
+    const rows = this.#kept?.result === result
+      ? this.#kept.rows
+      : result.filter(Array.isArray).map((values) => this.#rowOf(values, fields, rowMode));
+    this.#kept = undefined;
     return answerOf({
       rows,
       fields,
       tag: [result.command, result.count].join(" ").trim(),
       warning,
     });
+  }
+
+  /** Takes a row as it arrives. Throws the limit's `Failure`. */
+  addRow(
+    values: readonly unknown[],
+    result: PostgresJsResult,
+    limit: ResultLimit,
+    rowMode?: RowMode,
+  ): void {
+    if (this.#kept?.result !== result) {
+      const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
+      this.#kept = { result, fields, filter: limit.open(fields), rows: [] };
+    }
+    const { fields, filter, rows } = this.#kept;
+    const read = (value: unknown): unknown =>
+      value instanceof UnreadValue
+        ? value.form.parse(new TextDecoder().decode(value.bytes))
+        : value;
+    const row = filter(
+      rowBytes(values),
+      (isLazy) => this.#rowOf(isLazy ? values : values.map(read), fields, rowMode),
+    );
+    if (row !== undefined) rows.push(row);
+  }
+
+  #rowOf(values: readonly unknown[], fields: readonly Field[], rowMode?: RowMode): Row {
+    // A raw row is an array, and `raw()` gives each of its values as a Buffer.
+    if (this.#isRaw) return values.map(textOf) as unknown as Row;
+    const row = newRow(rowMode);
+    for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
+    const made = this.#transformRow === undefined || rowMode === "array"
+      ? row
+      : this.#transformRow(row);
+    return this.#format?.correct?.(made, fields, (i) => this.#texts.get(values[i] as object)) ??
+      made;
   }
 
   #encode(value: unknown, oid: number): string {

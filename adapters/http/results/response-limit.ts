@@ -55,7 +55,7 @@ export class ResponseLimit implements ResultLimit {
   readonly values: ResultLimit["values"];
   readonly maxRowBytes: number;
   readonly maxFetchRows: number;
-  readonly maxResponseBytes: number;
+  readonly maxRows: number;
   readonly #limits: Pick<HttpApiLimits, "maxRows" | "maxResultBytes">;
   readonly #terms: LimitTerms;
   readonly #format: ResultFormat;
@@ -71,9 +71,8 @@ export class ResponseLimit implements ResultLimit {
     this.#terms = terms;
     this.values = terms.values;
     this.#format = terms.format ?? OWN_FORMAT;
-    this.maxRowBytes =
-      this.maxResponseBytes =
-        limits.maxResultBytes * (terms.isStream ? 1 : BYTES_PER_UNIT) + SPARE_BYTES;
+    this.maxRowBytes = limits.maxResultBytes * (terms.isStream ? 1 : BYTES_PER_UNIT) + SPARE_BYTES;
+    this.maxRows = limits.maxRows;
     // One more row shows that the limit is exceeded.
     this.maxFetchRows = terms.isReadOnly === true ? limits.maxRows + 1 : 0;
   }

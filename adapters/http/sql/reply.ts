@@ -19,7 +19,9 @@ export function neonFormat(
   { asArrays, asTexts }: SqlRowFormat,
   statements: readonly SqlStatement[],
 ): ResultFormat {
-  const isArray = (index: number): boolean => statements[index]?.arrayMode ?? asArrays;
+  // A connector may run one script as a batch.
+  const isArray = (index: number): boolean =>
+    (statements[index] ?? statements[0])?.arrayMode ?? asArrays;
   return {
     head({ rows, fields, rowsAffected, kind, command = kind === "rows" ? "SELECT" : "" }, index) {
       return {
