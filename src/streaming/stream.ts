@@ -29,7 +29,7 @@ const MAX_BATCH_BYTES = 1_048_576;
 
 type Fetch = (maxRows: number, sink: Sink<Row>) => Promise<unknown>;
 
-/** What an adapter adds to the host of its stream. */
+/** What an adapter adds to the host of its stream. Its rows come in batches, each with its own `statement_timeout`. */
 export interface StreamReader {
   /** Gets the answer with the columns, before the first row. */
   readonly onOpen?: (first: Result) => void;
@@ -73,11 +73,13 @@ export function stream<R>(
     await sink.drained();
     const fetch: Fetch = (maxRows, to) =>
       send({ kind: "fetch", portal, maxRows, sink: to, progress: activity });
-    if (host.kind !== "session" && host.limit === undefined) {
+    if ((host.kind !== "session" || host.onOpen) && host.limit === undefined) {
       if (rows.length > 0) await fetchBatches(wholeBatches(send, portal), sink, activity, rows);
       await send({ kind: "close", portal });
     } else if (rows.length > 0 && !activity.isStopped) {
-      await (portal.needsBatches ? fetchBatches(fetch, sink, activity, rows) : fetch(0, sink));
+      await (portal.needsBatches || host.limit
+        ? fetchBatches(fetch, sink, activity, rows)
+        : fetch(0, sink));
       // A write is committed only if the loop comes to its end.
       if (!isPlainRead(plan, options)) await sink.drained();
     }
@@ -115,12 +117,14 @@ async function fetchBatches(
   for (let maxRows = batchAfter(first.length, bytesOf(first)); !activity.isStopped;) {
     let count = 0;
     let bytes = 0;
+    // The server waits for the loop only if the batch is far larger than expected.
+    const hasRoom = (): boolean => bytes < 2 * MAX_BATCH_BYTES;
     const push = (row: Row, size: number): boolean => {
       count++;
       bytes += size;
-      return sink.push(row, size);
+      return sink.push(row, size) || hasRoom();
     };
-    await fetch(maxRows, { push, drained: () => sink.drained() });
+    await fetch(maxRows, { push, drained: () => hasRoom() ? Promise.resolve() : sink.drained() });
     await sink.drained();
     if (count < maxRows) return;
     maxRows = batchAfter(count, bytes);

@@ -8,6 +8,7 @@
 export const CHUNK_BYTES = 65_536;
 
 const encoder = /* @__PURE__ */ new TextEncoder();
+const decoder = /* @__PURE__ */ new TextDecoder();
 
 /** Thrown by a `JsonBuffer` that has reached its limit. */
 export class BufferFull extends Error {}
@@ -34,6 +35,10 @@ export class JsonBuffer {
   }
 
   append({ chunks, text, length }: JsonBuffer): this {
+    // Small rows are joined, since each chunk costs a write to the socket.
+    if (length < CHUNK_BYTES) {
+      return this.write(chunks[0] ? decoder.decode(chunks[0]) + text : text);
+    }
     if (chunks.length > 0) this.flush().chunks.push(...chunks);
     this.length += length - text.length;
     return this.write(text);

@@ -45,6 +45,8 @@ const OWN_FORMAT: ResultFormat = {
 
 /** Once so much of a refused result has been discarded, it is cheaper to cancel and reconnect (our choice). */
 const MAX_DISCARDED_BYTES = 4_194_304;
+/** Later rows of a result wait outside the heap, which concurrent requests share (our choice). */
+const MAX_HEAP_LENGTH = 1_048_576;
 /** The limit counts UTF-16 code units, each of which is up to three bytes of UTF-8. */
 const BYTES_PER_UNIT = 3;
 /** For what is on the wire but not in the rows' JSON: lengths, white space, descriptions of columns (our choice). */
@@ -105,7 +107,7 @@ export class ResponseLimit implements ResultLimit {
       const json = excess === undefined && bytes <= this.maxRowBytes &&
         encode(decode(bytes > CHUNK_BYTES), write, maxResultBytes - length);
       if (json) {
-        length += json.length;
+        if ((length += json.length) > MAX_HEAP_LENGTH) json.flush();
         return length <= (this.#maxStored ?? -1) ? decode(false) : json as unknown as Row;
       }
       excess ??= TOO_MANY_BYTES;

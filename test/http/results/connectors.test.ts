@@ -6,7 +6,7 @@ import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import type { HttpApiOptions } from "../../../adapters/http/mod.ts";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { tokenTableSql } from "../../../mod.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../../cluster/mod.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
 import { type Double, startDouble } from "../../neon/double.ts";
 import { startHttpApi } from "../fixture.ts";
 
@@ -157,6 +157,22 @@ describe.skipIf(missing)(`results ${missing ?? ""}`, { timeout: 60_000 }, () => 
       })).body;
     expect(await ask(3)).toMatchObject({ error: { code: "TOO_LARGE" } });
     expect(await ask(2)).toMatchObject({ rows: times(2, { m: ["a"] }) });
+  });
+
+  test("a stream leaves no statement running, for a statement_timeout to end, while its reader pauses", async () => {
+    await using api = await start("postgres");
+    const response = await api.app.request("/query", {
+      method: "POST",
+      headers: { ...LINES, authorization: `Bearer ${api.tokens.read}` },
+      body: JSON.stringify({ statement: ENDLESS }),
+    });
+    const reader = response.body?.getReader();
+    for (let chunk = 0; chunk < 30; chunk++) expect((await reader?.read())?.done).toBe(false);
+    const idle = "select from pg_stat_activity where state = 'idle in transaction'";
+    await until(async () => (await cluster.primary.query(idle)).length === 1, {
+      what: "the end of the fetch",
+    });
+    await reader?.cancel();
   });
 
   test("NDJSON carries the bookmark of a write, and a stream hands it on", async () => {

@@ -132,6 +132,14 @@ describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 12
     expect(await cluster.primary.query("table t")).toEqual([]);
   });
 
+  test("ten results of 20 MB in UTF-16 are answered at once", async () => {
+    const statement = "select '€' || repeat('xxxxxxxxxx', 1000) from generate_series(1, 1000)";
+    const responses = await Promise.all(
+      Array.from({ length: 10 }, () => ask("query", "write", statement)),
+    );
+    for (const one of responses) expect(one).toEqual({ status: 200, megabytes: 10 });
+  });
+
   test("only the last result of a script counts", async () => {
     const script = "select repeat('x', 10000) from generate_series(1, 1100);".repeat(14) +
       "select 1";
