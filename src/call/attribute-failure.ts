@@ -68,6 +68,10 @@ function noteFailure(
     const said = saidBy(failure, params);
     recordError(endpoint, { kind: outcome.kind, message: redact(message, params), said });
   } else if (outcome.scope === "statement") endpoint.lastError = undefined;
+  // A new client has no other sign that this endpoint was the primary, and is worth waiting for.
+  if (outcome.kind === "readOnly" && outcome.isThere && endpoint.answeredAt === -Infinity) {
+    endpoint.answeredAt = operation.now;
+  }
 }
 
 /** How far the attempt had come, and how long it took. */

@@ -8,7 +8,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Executed, Outcome, OutcomeKind, OutcomeScope } from "../model/outcome.ts";
-import { isOfStatement, VITESS_LOGIN_REFUSALS, vitessOutcomes } from "./vitess.ts";
+import { isDemoted, isOfStatement, VITESS_LOGIN_REFUSALS, vitessOutcomes } from "./vitess.ts";
 
 function outcome(kind: OutcomeKind, scope: OutcomeScope, executed: Executed): Outcome {
   return { kind, scope, executed };
@@ -32,6 +32,7 @@ export function judgeMysql(failure: Failure): Outcome {
   const { code } = failure;
   if (isOfStatement(failure.message)) return STATEMENT;
   if (failure.phase === "connecting") return judgeLogin(code);
+  if (isDemoted(code, failure.message)) return { ...READ_ONLY, isThere: true };
   // 1290 names the option that forbids the statement. Only one of them means a read-only server.
   if (code === "1290") return /read[-_]only/i.test(failure.message) ? READ_ONLY : STATEMENT;
   // Vitess limits the writers that wait for one row.

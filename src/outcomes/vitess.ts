@@ -63,6 +63,14 @@ export function isReparent(code = ""): boolean {
 }
 
 /**
+ * Whether a shard's primary has refused a write as read-only. Vitess takes that for the start of a reparent
+ * (`VtRpcErrorCode` in sql_error.go).
+ */
+export function isDemoted(code: string | undefined, message: string): boolean {
+  return code === "1290" && /\.primary: vttablet: .*read[-_]only/.test(message);
+}
+
+/**
  * Errors of one statement that share their code with a full pool, a full disk or a lost transaction: the limits on
  * rows, on the size of a message, on tables and on a temporary table, and DDL on a branch with safe migrations. A write
  * has no large result, so it was refused or rolled back (`execDMLLimit` in query_executor.go).

@@ -8,8 +8,7 @@
  * @module
  */
 
-import { wait } from "../async/wait.ts";
-import { isReparent } from "../outcomes/vitess.ts";
+import { isDemoted, isReparent } from "../outcomes/vitess.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { PinnedConnection } from "../call/state.ts";
 import {
@@ -20,7 +19,7 @@ import {
 import type { HealthEndpoint } from "../health/state.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { planFor } from "../statement/statement-cache.ts";
-import { findPrimaryAgain, isReplacedPrimary, type PinnedCall } from "./pinned-statement.ts";
+import { isReplacedPrimary, type PinnedCall } from "./pinned-statement.ts";
 import { Steps } from "./steps.ts";
 import { isHoldfastError } from "../errors.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
@@ -63,7 +62,6 @@ export class MovableTransaction {
   readonly #pinned: PinnedConnection;
   readonly #holder: Holder;
   readonly #setup: InsideCall[] = [];
-  #wasReadOnly = false;
   #keepsSnapshot: boolean | undefined;
 
   constructor(scope: SessionScope, pinned: PinnedConnection, holder: Holder) {
@@ -123,24 +121,20 @@ export class MovableTransaction {
       if (error === undefined) {
         this.canMove = SETUP.test(call.text) && this.#setup.push(call) <= MAX_SETUP;
       }
-      if (!await this.#awaitsPrimary(error, leftMs)) return await sent;
+      if (!this.#awaitsPrimary(error)) return await sent;
       await this.#move(leftMs);
     }
   }
 
   /** Whether the error is a refusal by a primary that will be replaced. Calls wait from now on. */
-  async #awaitsPrimary(error: unknown, leftMs: () => number): Promise<boolean> {
-    const scope = this.#scope;
+  #awaitsPrimary(error: unknown): boolean {
     const { endpoint, needsPrimary } = this.#pinned;
-    if (!isHoldfastError(error) || error.executed !== "no" || endpoint === undefined) return false;
-    if (isReparent(error.sqlState)) {
-      return (needsPrimary || endpoint.member.role !== "replica") &&
-        beginPrimarySearch(scope.client, endpoint);
-    }
-    if (error.kind !== "readOnly" || !needsPrimary || this.#wasReadOnly) return false;
-    this.#pinned.writes = this.#wasReadOnly = true;
-    await wait(scope, this.#holder.terms.signal, leftMs(), findPrimaryAgain(scope, endpoint));
-    return primaryPolicy(scope.client) !== undefined;
+    if (!isHoldfastError(error) || error.executed !== "no") return false;
+    const isWrite = needsPrimary && isDemoted(error.sqlState, error.message);
+    if (isWrite) this.#pinned.writes = true;
+    return (isWrite || isReparent(error.sqlState)) &&
+      (needsPrimary || endpoint?.member.role !== "replica") &&
+      beginPrimarySearch(this.#scope.client, endpoint);
   }
 
   async #move(leftMs: () => number): Promise<void> {

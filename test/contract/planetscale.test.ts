@@ -10,7 +10,7 @@ const { planetscale, connectorContract } = await loadMinified();
 const missing = whyNoMariadb();
 if (missing) console.error(missing);
 
-describe.skipIf(missing)(`PlanetScale's API over a real MariaDB, minified ${missing ?? ""}`, () => {
+describe.skipIf(missing)(`PlanetScale's API over a real server, minified ${missing ?? ""}`, () => {
   let pair: MariadbPair;
   let double: Double;
   contractInVitest(

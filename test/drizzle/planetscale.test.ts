@@ -143,11 +143,11 @@ describe.skipIf(missing)(`Drizzle over PlanetScale ${missing ?? ""}`, () => {
 
   test("migrations run once although replication is stopped", async () => {
     using config = migrationsOf(["insert into posts (author, title) values (5, 'migrated')"]);
-    await ground.pair.replica.query("stop slave");
+    await ground.pair.replica.query("stop replica");
     try {
       for (let i = 0; i < 2; i++) await migrate(drizzleMySql(db.session()), config);
     } finally {
-      await ground.pair.replica.query("start slave");
+      await ground.pair.replica.query("start replica");
     }
     await ground.pair.waitCaughtUp();
     expect(await orm.$count(posts, eq(posts.author, 5))).toBe(1);

@@ -1,10 +1,10 @@
-/** A read token on MySQL, tested with MariaDB behind a stand-in for PlanetScale's API. */
+/** A read token on MySQL, behind a stand-in for PlanetScale's API. */
 
 import { existsSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { integer, IS_MYSQL, whyNoMariadb } from "../planetscale/mariadb.ts";
 import { type HttpApiFixture, startHttpApi } from "./fixture.ts";
 
 const missing = whyNoMariadb();
@@ -52,7 +52,7 @@ describe.skipIf(missing)(`a read token on MySQL ${missing ?? ""}`, () => {
   const ground = planetscaleGround([
     "create table accounts (id int primary key, balance int not null)",
     "insert into accounts values (1, 100), (2, 100), (3, 100)",
-    "create sequence numbers",
+    ...(IS_MYSQL ? [] : ["create sequence numbers"]),
     `create function note(n int) returns int deterministic modifies sql data
       begin insert into accounts values (n + 10, 0); return n; end`,
     "create function twice(n int) returns int deterministic return 2 * n",
@@ -65,7 +65,7 @@ describe.skipIf(missing)(`a read token on MySQL ${missing ?? ""}`, () => {
     return JSON.stringify([
       await primary.query("select * from accounts"),
       await primary.query("show tables"),
-      await primary.query("select next_not_cached_value from numbers"),
+      IS_MYSQL || await primary.query("select next_not_cached_value from numbers"),
       await primary.query("select is_used_lock('a') as a"),
     ]);
   };
@@ -111,6 +111,6 @@ describe.skipIf(missing)(`a read token on MySQL ${missing ?? ""}`, () => {
     const { body } = await api.request("POST /transaction", { readOnly: true, statements }, {
       as: "read",
     });
-    expect(body["results"]).toMatchObject([{ rows: [{ one: 1 }] }, { kind: "rows" }]);
+    expect(body["results"]).toMatchObject([{ rows: [{ one: integer(1) }] }, { kind: "rows" }]);
   });
 });

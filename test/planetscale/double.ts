@@ -261,6 +261,9 @@ export class Double implements AsyncDisposable {
       if ((result.rows?.length ?? 0) > MAX_ROWS) message = STATEMENT_ERRORS.rowsRead;
     } catch (error) {
       message = errorOf(error, query);
+      if (line.backend.port !== this.#servers.primary.port) {
+        message = message.replace(".primary:", ".replica:");
+      }
     }
     if (message !== undefined && rollsBack(message, query)) {
       await execute(line, "rollback").catch(() => line.isOpen = false);

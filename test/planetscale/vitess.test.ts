@@ -26,6 +26,7 @@ const missing = whyNoMariadb();
 if (missing) console.error(missing);
 
 const INSERT = "insert into t values (1)";
+const READ_ONLY = ofMysql(1290, "The MySQL server is running with the --super-read-only option");
 type Run = (text: string) => Promise<unknown>;
 type InTransaction = (db: Holdfast, work: (run: Run) => Promise<unknown>) => Promise<unknown>;
 
@@ -147,7 +148,8 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
     test.each(WRITES.slice(0, 5))(
       "%s waits while health checks reach another shard",
       async (_, write) => {
-        ground.double.fault({ ...vitessError(REFUSALS.reparent, /^insert/), times: 4 });
+        ground.double.fault({ ...vitessError(REFUSALS.reparent, /^insert/), times: 3 });
+        ground.double.fault({ ...vitessError(READ_ONLY, /^insert/), times: 4 });
         await write(db);
         expect(await kept()).toEqual([1]);
       },

@@ -10,9 +10,9 @@ import { startFar } from "../remote/far.ts";
 import { as, missing, tenants, WAYS } from "./tenants.ts";
 
 const ARRAYS = { rowMode: "array" } as const;
-const TWINS = "select 1 as a, 'b' as a, null as a";
+const TWINS = "select '1' as a, 'b' as a, null as a";
 const SEEN = {
-  rows: Array.from({ length: 4 }, () => [[1, "b", null]]),
+  rows: Array.from({ length: 4 }, () => [["1", "b", null]]),
   commands: ["INSERT", "UPDATE", "SELECT", "DELETE"],
 };
 

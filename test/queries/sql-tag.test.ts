@@ -74,7 +74,7 @@ function inBothDialects(db: () => Holdfast): void {
   test("an array is one JSON value", async () => {
     await db().sql`insert into people ${sql.insert({ id: 4, tags: [1, 2] })}`;
     await db().sql`update people set ${sql.update({ tags: [] })} where id = 3`;
-    expect(await ids(sql`concat(tags) in ('[]', '[1,2]')`)).toEqual([3, 4]);
+    expect(await ids(sql`replace(concat(tags), ' ', '') in ('[]', '[1,2]')`)).toEqual([3, 4]);
   });
 
   test("keys and values that look like syntax arrive as text", async () => {

@@ -85,7 +85,8 @@ export function waitAfterFailure(
     (operation.work === "write" || isKnownPrimary(endpoint));
   // A broken connection is mostly the only one, which a retry mends. A failover by this process is quicker than its pause.
   const isUrgent = isOfPrimary &&
-    (kind === "unavailable" || client.waitQueue.buffer.phase === "buffering" ||
+    (kind === "unavailable" || kind === "readOnly" ||
+      client.waitQueue.buffer.phase === "buffering" ||
       client.runningFailover !== undefined || client.settings.recovery.failover === "automatic");
   // Calls that wait for a full server share one probe, while each retry would log in.
   const skipsRetries = isLast || kind === "overloaded";
@@ -144,7 +145,7 @@ function mayRunAgain(
   // The process that relayed the call has waited already.
   if (relayed !== undefined) return false;
   const isOut = kind === "unavailable" || kind === "disconnected" ||
-    (kind === "overloaded" && isThere === true);
+    ((kind === "overloaded" || kind === "readOnly") && isThere === true);
   return isOut && (executed === "no" ||
     (safety !== "write" && lostAttempts < Math.max(2, settings.execution.retry.maxAttempts)));
 }

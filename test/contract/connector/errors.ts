@@ -22,7 +22,9 @@ export const errors: readonly ConnectorCase[] = [
         await run(`insert into ${table} values (1, 'a', 1)`);
         for (let i = 0; i < 3; i++) {
           const failure = await failureOf(run(text(table)));
-          const { origin, code, connection: after } = failure;
+          const { origin, connection: after } = failure;
+          // MariaDB has its own number for a check constraint.
+          const code = failure.code === "4025" ? "3819" : failure.code;
           same([origin, code, after], ["server", words.code[fault], "usable"], "the failure");
           const { kind, scope, executed } = classifyFailure(
             failure,

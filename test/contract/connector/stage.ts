@@ -63,7 +63,7 @@ const WORDS: Readonly<Record<Connector["dialect"], Words>> = {
       unknownTable: "1146",
       duplicate: "1062",
       notNull: "1048",
-      check: "4025",
+      check: "3819",
       half: "PARAMETER",
     },
   },

@@ -85,7 +85,7 @@ const ODD: readonly Value[] = [
 
 const MYSQL: readonly Value[] = [
   ["null", "char", null, null],
-  ["a negative integer", "signed", -7, -7],
+  ["a negative integer", "decimal", -7, "-7"],
   ["a bigint beyond 2^53", "signed", 9_007_199_254_740_993n, "9007199254740993"],
   ["a bigint beyond 63 bits", "unsigned", 2n ** 64n - 1n, "18446744073709551615"],
   [
@@ -96,8 +96,8 @@ const MYSQL: readonly Value[] = [
   ],
   ["a Date", "datetime(3)", new Date(INSTANT), "2024-02-29 10:34:56.789"],
   ["an object as a text", "char", { a: 1 }, '{"a":1}'],
-  ["true", "signed", true, 1],
-  ["false", "signed", false, 0],
+  ["true", "decimal", true, "1"],
+  ["false", "decimal", false, "0"],
 ];
 
 /** Texts that have to come back letter by letter, in every dialect. */

@@ -1,6 +1,7 @@
 import { createConnection } from "mysql2/promise";
 import pg from "pg";
 import type { Cluster } from "../../cluster/mod.ts";
+import { APP } from "../../planetscale/mariadb.ts";
 import type { Fault, Play } from "../fault.ts";
 
 const LOCK = "select n from locked for update";
@@ -30,7 +31,7 @@ export const rowLocked: Fault = {
       text,
       begin: async () => {
         const { port } = pair.primary;
-        holder = await createConnection({ host: "127.0.0.1", port, user: "root", database: "app" });
+        holder = await createConnection({ host: "127.0.0.1", port, ...APP, database: "app" });
         await holder.query("begin");
         await holder.query(LOCK);
       },

@@ -1,3 +1,5 @@
+import { vitessError } from "../../planetscale/faults.ts";
+import { ofMysql } from "../../planetscale/vttablet.ts";
 import type { Fault } from "../fault.ts";
 
 const END = "select pg_terminate_backend(pg_backend_pid())";
@@ -7,5 +9,10 @@ export const serverRestarts: Fault = {
   strikes: "statement",
   postgres: () => ({ text: END }),
   neon: () => ({ text: END }),
-  planetscale: () => ({ text: "kill connection_id()" }),
+  planetscale: ({ double }) => ({
+    text: "do 'restart'",
+    begin: () =>
+      double.fault(vitessError(ofMysql(1053, "Server shutdown in progress", "08S01"), /restart/)),
+    end: () => double.heal(),
+  }),
 };
