@@ -53,11 +53,11 @@ interface StatementOptions {
 
 /**
  * Codes after which the connector gives up a transaction, whatever the session says: a deadlock, an XA deadlock, a
- * failed commit or rollback, and a lost transaction, tablet or MySQL. After a lock wait timeout (1205), MySQL may have
+ * failed commit or rollback, and a lost transaction or tablet. After a lock wait timeout (1205), MySQL may have
  * rolled back without Vitess's knowledge (`innodb_rollback_on_timeout`).
  */
 const ENDS_TRANSACTION: ReadonlySet<string | undefined> = new Set(
-  "1205 1213 1614 1180 1181 2002 2003 3101 ABORTED UNAVAILABLE CLUSTER_EVENT".split(" "),
+  "1205 1213 1614 1180 1181 3101 ABORTED UNAVAILABLE".split(" "),
 );
 
 /** A session with one PlanetScale branch. */
@@ -206,6 +206,8 @@ export class PlanetscaleConnection implements Connection {
     const step = stepOf(text);
     const before = this.#transaction;
     if (before === "failed" && step !== "rolls back" && step !== "begins") {
+      // Its work is done, and an error here would replace the one that caused it.
+      if (step === "rolls back part") return { rows: [], fields: [], rowsAffected: 0 };
       if (step === "commits") this.#transaction = "idle";
       throw clientFailure(
         "PlanetScale rolled back the whole transaction when an earlier statement failed. Nothing more can run or be " +
@@ -244,7 +246,7 @@ export class PlanetscaleConnection implements Connection {
     { text, step, sent }: { text: string; step: TransactionStep | undefined; sent: SessionState },
   ): Failure {
     const { inTransaction, hasPartialCommit } = stateOf(this.#session);
-    const { kind, executed } = classifyFailure(failure, "mysql");
+    const { kind, executed, isThere } = classifyFailure(failure, "mysql");
     const isOpen = this.#transaction === "open";
     const isOfStatement = kind === "statement" || kind === "cancelled";
     // One shard has refused, while others may have committed their part.
@@ -259,10 +261,12 @@ export class PlanetscaleConnection implements Connection {
     }
     // vtgate rolls back after many errors, such as each exceeded limit (scatter_conn.go, plan_execute.go).
     const hasEnded = sent.inTransaction && !inTransaction;
-    if (!isOpen || !(hasEnded || ENDS_TRANSACTION.has(failure.code))) return failure;
+    // No transaction outlasts a reparent.
+    const isLost = ENDS_TRANSACTION.has(failure.code) || isThere === true;
+    if (!isOpen || !(hasEnded || isLost)) return failure;
     if (hasEnded) this.#transaction = "idle";
     if (!isOfStatement) return broken(failure, {});
-    if (step === undefined) this.#transaction = "failed";
+    if (step === undefined || step === "rolls back part") this.#transaction = "failed";
     return failure;
   }
 
