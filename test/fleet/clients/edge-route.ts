@@ -10,14 +10,15 @@ const invocation: Invocation = JSON.parse(process.env["INVOCATION"] ?? "");
 const redis = new Redis({ url: "https://shop.upstash.io", token: invocation.upstashToken });
 // Noted here, because reading `db.stats()` would start health checks.
 let hasSharedState = false;
-const store = redisStore({
-  key: "edge",
-  async client(...command) {
-    const reply = await viaUpstash(redis)(...command);
-    hasSharedState = true;
-    return reply;
+const send = fetch;
+Object.assign(globalThis, {
+  async fetch(url: string, init: RequestInit) {
+    const response = await send(url, init);
+    hasSharedState ||= response.ok && url.includes(".upstash.io");
+    return response;
   },
 });
+const store = redisStore({ client: viaUpstash(redis), key: "edge" });
 const db = connect(invocation.urls, optionsOf(invocation, store));
 
 export async function route(waitUntil: (work: Promise<unknown>) => void): Promise<Response> {
