@@ -12,6 +12,7 @@ const PROGRAMS: Readonly<Record<Topology, number>> = {
   replica: 10,
   hedged: 8,
   pgpool: 8,
+  neon: 4,
 };
 const SHRINK_MS = 20_000;
 

@@ -5,7 +5,7 @@
  */
 
 import { inspect } from "node:util";
-import type { Difference } from "./judge/compare.ts";
+import type { Found } from "./judge/compare.ts";
 import { ownError } from "./judge/outcome.ts";
 import {
   MARK,
@@ -43,7 +43,10 @@ export function printProgram(program: Program, surface: Surface): string {
   ].join("\n");
 }
 
-export function printDifference({ point, aspect, expected, actual, outcomes }: Difference): string {
+export function printDifference(
+  path: string,
+  { aspect, expected, actual, outcomes }: Found,
+): string {
   const [first = "", second = ""] = outcomes?.map((outcome) => {
     if (aspect !== "end" || outcome.error === undefined) return "";
     const own = ownError(outcome);
@@ -51,8 +54,8 @@ export function printDifference({ point, aspect, expected, actual, outcomes }: D
     return ` ${(outcome.error as Error).message}${said}`;
   }) ?? [];
   return [
-    `At ${point.path}, ${aspect}:`,
-    `  pg:       ${show(expected)}${first}`,
+    `At ${path}, ${aspect}:`,
+    `  driver:   ${show(expected)}${first}`,
     `  holdfast: ${show(actual)}${second}`,
   ].join("\n");
 }
@@ -145,7 +148,7 @@ function indent(line: string): string {
   return `  ${line}`;
 }
 
-function show(value: unknown): string {
+export function show(value: unknown): string {
   return inspect(value, {
     depth: 6,
     breakLength: Infinity,

@@ -10,18 +10,19 @@ export type Surface = typeof SURFACES[number];
 
 /**
  * `pooler`: PgBouncer in transaction mode. `replica`: holdfast reads from a replica that lags. `hedged`: it sends reads to
- * both the primary and a replica that does not lag. `pgpool`: pgpool-II sends reads to such a replica.
+ * both the primary and a replica that does not lag. `pgpool`: pgpool-II sends reads to such a replica. `neon`:
+ * `holdfast/neon` beside `@neondatabase/serverless`, over the stand-in for Neon's proxy.
  */
-export const TOPOLOGIES = ["direct", "pooler", "replica", "hedged", "pgpool"] as const;
+export const TOPOLOGIES = ["direct", "pooler", "replica", "hedged", "pgpool", "neon"] as const;
 export type Topology = typeof TOPOLOGIES[number];
 
 /** Whether the application connects to a proxy, which has its own connections to the servers. */
 export function hasProxy(topology: Topology): boolean {
-  return topology === "pooler" || topology === "pgpool";
+  return topology === "pooler" || topology === "pgpool" || topology === "neon";
 }
 
 export function hasReplica(topology: Topology): boolean {
-  return topology !== "direct" && topology !== "pooler";
+  return topology === "replica" || topology === "hedged" || topology === "pgpool";
 }
 
 /** What is compared with `pg`, and how the database is reached. */

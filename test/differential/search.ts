@@ -7,7 +7,7 @@
 import fc from "fast-check";
 import { programs } from "./generate/programs.ts";
 import { Shrinking } from "./generate/shrink.ts";
-import type { Difference } from "./judge/compare.ts";
+import type { Difference, Found } from "./judge/compare.ts";
 import { printDifference, printProgram } from "./print.ts";
 import type { Program, Surface } from "./program.ts";
 import { runBoth, type Verdict } from "./run/both.ts";
@@ -30,7 +30,7 @@ export function tryProgram(trial: Trial): Promise<Verdict> {
 }
 
 /** What stays the same while a program shrinks. */
-function symptomOf({ aspect, expected, actual }: Difference): string {
+export function symptomOf({ aspect, expected, actual }: Found): string {
   if (aspect.startsWith("error.")) {
     return `${aspect} ${actual === undefined ? "is missing" : "differs"}`;
   }
@@ -73,7 +73,7 @@ export async function report(trial: Trial, found: Difference, maxMs: number): Pr
     `npm run differential -- --surface ${surface} --topology ${servers.topology} --seed ${seed}`,
     ...smallest === found ? ["// Not shrunk. The difference may depend on timing."] : [],
     printProgram(smallest.point.program, surface),
-    printDifference(smallest),
+    printDifference(smallest.point.path, smallest),
   ].join("\n");
 }
 

@@ -48,7 +48,7 @@ function smallerPrograms(program: Program): Program[] {
 }
 
 /** Copies with each of the values that is another one. */
-function changed<T, K extends keyof T>(whole: T, key: K, ...values: readonly T[K][]): T[] {
+export function changed<T, K extends keyof T>(whole: T, key: K, ...values: readonly T[K][]): T[] {
   return values.filter((value) => value !== whole[key]).map((value) => ({
     ...whole,
     [key]: value,
@@ -56,7 +56,7 @@ function changed<T, K extends keyof T>(whole: T, key: K, ...values: readonly T[K
 }
 
 /** Without one item, and then with one item smaller. */
-function smallerLists<T>(items: readonly T[], smaller: (item: T) => T[], min = 1): T[][] {
+export function smallerLists<T>(items: readonly T[], smaller: (item: T) => T[], min = 1): T[][] {
   return [
     ...items.length > min ? items.map((_, i) => items.toSpliced(i, 1)).toReversed() : [],
     ...items.flatMap((item, i) => smaller(item).map((other) => items.with(i, other))),

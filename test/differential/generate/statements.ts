@@ -41,6 +41,8 @@ const LEFT_OUT: Readonly<Record<Topology, readonly Trait[]>> = {
   hedged: ["ddl", "blocksReads"],
   // A client has a session on each server, and state may be in either. A text of several statements reaches only one.
   pgpool: ["ddl", "blocksReads", "session", "hidden", "server", "script"],
+  // Neon's HTTP endpoint cannot copy.
+  neon: ["copy"],
 };
 
 const NOT_CONCURRENT: readonly Trait[] = ["session", "hidden", "ordered"];

@@ -62,7 +62,7 @@ export interface Difference {
   readonly outcomes?: readonly [Outcome, Outcome];
 }
 
-type Found = Omit<Difference, "point">;
+export type Found = Omit<Difference, "point">;
 
 /** One difference for each property that is not equal. */
 export function compareProperties(expected: object, actual: object, prefix = ""): Found[] {
@@ -100,6 +100,7 @@ function compareAnswers(expected: Answer, actual: Answer): Found[] {
   return [
     ...unequal("command", expected.command, actual.command),
     ...unequal("rowCount", expected.rowCount, actual.rowCount),
+    ...unequal("insertId", expected.insertId, actual.insertId),
     ...unequal("fields", expected.fields, actual.fields),
     ...otherRows.length > 0 ? otherRows : values,
   ];

@@ -31,9 +31,10 @@ export class Ledger {
    */
   note(marks: readonly number[], outcome: Outcome, isFinal: boolean): void {
     const isUndone = outcome.end === THROWN || ownError(outcome)?.executed === "no";
+    const isDone = outcome.end === "ok" || ownError(outcome)?.executed === "yes";
     for (const mark of marks) {
       if (isUndone) this.#claims.set(mark, "not executed");
-      else if (outcome.end === "ok" && isFinal) this.#claims.set(mark, "acknowledged");
+      else if (isDone && isFinal) this.#claims.set(mark, "acknowledged");
     }
   }
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { DatabaseError, NeonDbError } from "@neondatabase/serverless";
 import pg from "pg";
 import { type HoldfastError, isHoldfastError } from "../../../mod.ts";
 import { ROLLED_BACK, TIMED_OUT } from "../run/pool-subject.ts";
@@ -84,15 +85,16 @@ export function succeeded(answers: readonly Answer[]): Outcome {
 }
 
 export function failed(error: unknown): Outcome {
-  const code = error instanceof pg.DatabaseError
-    ? error.code
+  const code = error instanceof pg.DatabaseError || error instanceof DatabaseError ||
+      error instanceof NeonDbError
+    ? error.code || undefined
     : isHoldfastError(error)
     ? error.sqlState
     : undefined;
   if (code === undefined) return { end: clientEnd(error), answers: [], error };
   const report = REPORTED.filter((name) => UNSTEADY[code]?.includes(name) !== true).map((name) => {
     const value: unknown = Reflect.get(error as object, name);
-    if (typeof value !== "string") return [name, value];
+    if (typeof value !== "string") return [name, value ?? undefined];
     return [name, value.replaceAll(MADE_UP_NAMES, "name").replaceAll(FUNCTION_SCHEMA, "")];
   });
   return { end: code, answers: [], report: Object.fromEntries(report), error };

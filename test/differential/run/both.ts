@@ -6,6 +6,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
+import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { schemaChanged } from "../../../adapters/postgres/connection/statements/descriptions.ts";
 import { Pool } from "../../../adapters/pg/mod.ts";
@@ -15,6 +16,7 @@ import { Ledger } from "../judge/ledger.ts";
 import type { Program, Setting, Surface } from "../program.ts";
 import { MAX_STEP_MS } from "./lock-waits.ts";
 import { methodsSubject } from "./methods-subject.ts";
+import { NeonSubject } from "./neon-subject.ts";
 import { PoolSubject } from "./pool-subject.ts";
 import { Run, type Scene } from "./run.ts";
 import type { Servers } from "./servers.ts";
@@ -81,11 +83,13 @@ async function runEachOnce(
   const scene = { setting: { surface, topology }, program, operator };
 
   await operator.reset(program.limit);
-  const reference = new PoolSubject({
-    program,
-    makePool: (options) => new pg.Pool({ ...options, connectionString: url }),
-    resets: surface === "methods",
-  });
+  const reference = servers.neon
+    ? new NeonSubject(servers.neon, surface, program)
+    : new PoolSubject({
+      program,
+      makePool: (options) => new pg.Pool({ ...options, connectionString: url }),
+      resets: surface === "methods",
+    });
   const record = new Recorder(servers, reference);
   const ledger = new Ledger();
   const [ownFault] = await play({ ...scene, subject: reference, witness: record, ledger });
@@ -143,9 +147,10 @@ function subjectOf(db: Holdfast, { surface, topology }: Setting, program: Progra
   });
 }
 
-function holdfastOn({ topology, url, replicaUrl }: Servers): Holdfast {
+function holdfastOn({ topology, url, replicaUrl, neon: proxy }: Servers): Holdfast {
   if (replicaUrl === undefined) {
-    return createHoldfast({ endpoints: [{ id: "main", connector: postgres(url) }] });
+    const connector = proxy === undefined ? postgres(url) : neon(proxy);
+    return createHoldfast({ endpoints: [{ id: "main", connector }] });
   }
   return createHoldfast({
     endpoints: [

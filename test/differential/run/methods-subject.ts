@@ -78,7 +78,7 @@ function transactionOf(tx: HoldfastTransaction): Transaction {
   };
 }
 
-function answerOf({ command, rowsAffected, fields, rows }: Result): Answer {
+export function answerOf({ command, rowsAffected, fields, rows }: Result): Answer {
   return {
     command,
     rowCount: rowsAffected,

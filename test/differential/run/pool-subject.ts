@@ -4,6 +4,7 @@
  * @module
  */
 
+import { Client as NeonClient } from "@neondatabase/serverless";
 import pg from "pg";
 import Cursor from "pg-cursor";
 import { until } from "../../cluster/mod.ts";
@@ -51,9 +52,13 @@ export class PoolSubject implements Subject {
     }
   }
 
+  protected get hasTenant(): boolean {
+    return this.#setLocal.length > 0;
+  }
+
   async query(bound: Bound): Promise<Answer[]> {
     if (!this.#options.resets) return await this.#queryOn(this.#pool, bound);
-    if (this.#setLocal.length > 0) return await this.batch([bound], {});
+    if (this.hasTenant) return await this.batch([bound], {});
     const client = await this.#checkOut(false);
     try {
       return await client.query(bound);
@@ -73,7 +78,7 @@ export class PoolSubject implements Subject {
 
   /** As `pool.query`, which closes the client after an error. */
   async #queryOn(pool: pg.Pool, bound: Bound): Promise<Answer[]> {
-    if (this.#setLocal.length === 0) return answersOf(await pool.query({ ...bound }));
+    if (!this.hasTenant) return answersOf(await pool.query({ ...bound }));
     const client = await pool.connect();
     try {
       for (const text of ["begin", ...this.#setLocal]) await client.query(text);
@@ -185,7 +190,7 @@ export class PoolSubject implements Subject {
           // The statement of `pg` is still running, so the client is of no use.
           if (message === TIMED_OUT) giveBack(true);
           // The next error of `pg` depends on whether it has seen the socket close.
-          if (severity === "FATAL" && client.connection instanceof pg.Connection) {
+          if (severity === "FATAL" && isBare(client)) {
             await until(() => !this.clients.has(client), { what: "the client's end", everyMs: 1 });
           }
           throw error;
@@ -239,13 +244,17 @@ async function readPieces(
   }
 }
 
-function answersOf(result: pg.QueryResult | pg.QueryResult[]): Answer[] {
+export function answersOf(result: pg.QueryResult | pg.QueryResult[]): Answer[] {
   return [result].flat().map(({ command, rowCount, fields, rows }) => ({
     command,
     rowCount,
     fields: fields.map((field) => ({ ...field })),
     rows,
   }));
+}
+
+function isBare(client: pg.PoolClient): boolean {
+  return client.connection instanceof pg.Connection || client instanceof NeonClient;
 }
 
 function noop(): void {}

@@ -13,8 +13,10 @@ import {
   startPooler,
   writeOwned,
 } from "../../cluster/mod.ts";
+import { startDouble } from "../../neon/double.ts";
 import { hasReplica, type Topology } from "../program.ts";
 import { ROLES } from "../schema.ts";
+import type { NeonAddress } from "./neon-subject.ts";
 import { Operator } from "./operator.ts";
 
 export interface Servers extends AsyncDisposable {
@@ -22,6 +24,7 @@ export interface Servers extends AsyncDisposable {
   /** The primary's, or its pooler's, for the role `app`. */
   readonly url: string;
   readonly replicaUrl: string | undefined;
+  readonly neon: NeonAddress | undefined;
   readonly operator: Operator;
   /** Starts the pooler again if it has crashed in the known way, and says whether it had. */
   revivePooler(): Promise<boolean>;
@@ -51,6 +54,7 @@ export async function startServers(topology: Topology): Promise<Servers> {
   await primary.query(ROLES);
   let pooler = topology === "pooler" ? await startPoolerForApp(cluster) : undefined;
   const pgpool = topology === "pgpool" ? stack.use(await startPgpool(cluster, PGPOOL)) : undefined;
+  const proxy = topology === "neon" ? stack.use(await startDouble(primary.port)) : undefined;
   stack.defer(() => pooler?.[Symbol.asyncDispose]());
   const operator = stack.use(
     await Operator.connect(primary.superuserUrl(), replica?.superuserUrl(), lags),
@@ -62,6 +66,7 @@ export async function startServers(topology: Topology): Promise<Servers> {
       return asApp((pooler ?? pgpool ?? primary).url());
     },
     replicaUrl: pgpool ? undefined : replica && asApp(replica.url()),
+    neon: proxy?.options("app"),
     operator,
     async revivePooler() {
       if (pooler?.running !== false) return false;

@@ -11,6 +11,8 @@ import type { Bound } from "./bind.ts";
 export interface Answer {
   readonly command: string | null | undefined;
   readonly rowCount: number | null;
+  /** Only MySQL has it. */
+  readonly insertId?: unknown;
   readonly fields: readonly Readonly<Record<string, unknown>>[];
   readonly rows: readonly object[];
 }

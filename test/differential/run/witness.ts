@@ -70,7 +70,7 @@ export class Recorder implements Witness {
       const now = await operator.held();
       const open = [...clients].filter((client) => client.getTransactionStatus() !== "I");
       return now.transactions === open.length &&
-        (topology === "pooler" || now.sessions === clients.size) && now;
+        (topology === "pooler" || topology === "neon" || now.sessions === clients.size) && now;
     }, { what: "the closed connections of pg to end", everyMs: 1 });
     this.facts(point, stateOf(held, this.#subject));
     return held;
