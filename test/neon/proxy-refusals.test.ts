@@ -5,7 +5,7 @@ import { neon } from "../../adapters/connectors/neon/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { classifyFailure } from "../../src/outcomes/classify-failure.ts";
 import { failing, LIMIT, said } from "./outcome.ts";
-import { type Answered, ANSWERS, says } from "./proxy/answers.ts";
+import { type Answered, ANSWERS, json, says } from "./proxy/answers.ts";
 
 const url = "postgres://app:pw@ep-double.neon.tech/shop";
 
@@ -105,4 +105,9 @@ test.each([
   [502, 'The connection to endpoint "quota" broke', IN_DOUBT],
 ])("neon:retryable repeats no write that may have run: %i %s", async (status, message, outcome) => {
   expect(await outcomeOf(says(status, message, true))).toBe(outcome);
+});
+
+test("an ambiguous write of holdfast's own /sql stays ambiguous, whatever its message", async () => {
+  const body = { message: 'The connection to "quota" broke', error: { executed: "unknown" } };
+  expect(await outcomeOf(json(500, body))).toBe(IN_DOUBT);
 });

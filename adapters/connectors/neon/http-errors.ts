@@ -154,8 +154,11 @@ export function httpFailure({ status, body, retryAfter }: HttpErrorResponse): Fa
   // Messages of the control plane are passed on with 500, and cannot be listed. The meaning of `neon:retryable` is not
   // documented, so it alone does not prove that a statement did not run.
   const isRefusal = status === 500 && json?.["neon:retryable"] === true && !LOST.test(message);
-  // The message of a gateway is not the proxy's, even if it has the same words.
-  const known = status === 502 || status === 504 ? undefined : classifyMessage(message);
+  // A gateway, or holdfast's own `/sql`, may use the proxy's words about a statement that it has passed on.
+  const { executed = "no" } = (json?.error ?? {}) as { readonly executed?: string };
+  const known = status === 502 || status === 504 || executed !== "no"
+    ? undefined
+    : classifyMessage(message);
   const errorClass = known ??
     (isRefusal ? NO_COMPUTE : classifyStatus(status, message));
   const retryAfterMs = parseRetryAfter(retryAfter);

@@ -118,6 +118,7 @@ describe.skipIf(missing).each([["Node", onNode], ["workerd", inWorkerd]] as cons
       neonConfig.fetchFunction = async (_url: string, { headers, body }: RequestInit) => {
         const given = Object.fromEntries(new Headers(headers));
         const address = new URL(cluster.primary.url());
+        address.password ||= "pw";
         given["neon-connection-string"] = address.href;
         const answer = await runSql(cluster.primary.port, given, body as string).answer;
         return new Response(answer.body, { status: answer.status });
