@@ -52,7 +52,7 @@ const deeds: Record<string, (ctx: ExecutionContext) => unknown> = {
       throw new Error("undo it");
     });
   },
-  streamAndListen: (ctx) => streamAndListen(db.session({ ctx })),
+  streamAndListen: () => streamAndListen(db),
   circuits: () => db.stats().endpoints.map(({ circuit }) => circuit),
   node: () => {
     const { process, Buffer } = globalThis as {

@@ -102,6 +102,10 @@ describe.skipIf(missing)(`neon() in workerd ${missing ?? ""}`, () => {
       expect(await written()).toBe(1);
     });
 
+    test("each request can stream and listen", async () => {
+      for (let n = 0; n < 2; n++) expect(await ask("streamAndListen")).toEqual({ value: "5050" });
+    });
+
     test("a WebSocket that is refused leaves nothing written", async () => {
       main.upgrade = "refuse";
       expect((await ask("hasty")).error).toMatchObject({ executed: "no" });

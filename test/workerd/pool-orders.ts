@@ -9,6 +9,7 @@ export type PoolDeed =
     readonly idempotent?: boolean;
   }
   /** All at once, each in a session of its own. */
+  | { readonly do: "stream"; readonly text: string; readonly params: readonly unknown[] }
   | { readonly do: "many"; readonly texts: readonly string[] }
   | { readonly do: "transaction"; readonly texts: readonly string[]; readonly fail?: boolean }
   /** One after the other on one bare connection. */

@@ -76,6 +76,11 @@ async function carryOut(deed: PoolDeed, env: Env, ctx: ExecutionContext): Promis
       const { text, params = [], timeoutMs = 10_000, idempotent = false } = deed;
       return await db.session({ ctx }).query(text, params, { timeoutMs, idempotent });
     }
+    case "stream": {
+      const rows: unknown[] = [];
+      for await (const row of db.session({ ctx }).stream(deed.text, deed.params)) rows.push(row);
+      return { rows };
+    }
     case "many":
       return await Promise.all(
         deed.texts.map(async (text) => (await db.session({ ctx }).query(text)).rows),

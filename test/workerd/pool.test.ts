@@ -84,6 +84,14 @@ describe.skipIf(missing)(`pooled() in workerd ${missing ?? ""}`, () => {
     return (await sessions()).filter(({ state }) => state.startsWith("idle in")).length;
   };
 
+  test("a stream yields the rows of its query", async () => {
+    const statement = { text: "select generate_series(1, $1::int) as n", params: [100] };
+    expect(await rowsOf({ do: "stream", ...statement })).toEqual(
+      await rowsOf({ do: "query", ...statement }),
+    );
+    expect(await open()).toBe(0);
+  });
+
   test("requests of all isolates use the same few connections", async () => {
     const pids = new Set<unknown>();
     for (let i = 0; i < 20; i++) {

@@ -8,7 +8,7 @@
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Field, RawRow, Row, ServerWarning } from "../../../src/model/result.ts";
 import type { Portal } from "../../../src/model/transfer.ts";
-import { tellQuietly } from "../../../src/observability/event-bus.ts";
+import { ignoreErrors } from "../../wire/ignore-errors.ts";
 import type { Connection, IdleSession, TransactionState } from "../../../src/ports/connector.ts";
 import type { BackendKey } from "../../postgres/protocol/cancel-request.ts";
 import {
@@ -236,13 +236,11 @@ export class WebSocketSession implements IdleSession {
     const listeners = this.user?.listeners;
     if (message.name === "notification") {
       const { channel, payload, processId } = message;
-      if (listeners?.onNotification) {
-        tellQuietly(listeners.onNotification, { channel, payload, processId });
-      }
+      ignoreErrors(() => listeners?.onNotification?.({ channel, payload, processId }));
     } else if (message.name === "notice") {
       const fields = fieldsOf(message);
       if (request !== undefined) request.warning = syncWaitWarning(fields) ?? request.warning;
-      if (listeners?.onNotice) tellQuietly(listeners.onNotice, noticeOf(fields));
+      ignoreErrors(() => listeners?.onNotice?.(noticeOf(fields)));
     } else if (message.name === "parameterStatus") {
       const { parameterName: name, parameterValue: value } = message;
       this.#changed[this.#parts.parameters.get(name) === value ? "delete" : "add"](name);

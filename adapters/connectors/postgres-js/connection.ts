@@ -48,6 +48,7 @@ import { endAtOnce, failureOf, fieldsOf, newInstance, type PostgresJsTarget } fr
 import { IS_IDLE, stateAfter } from "./transaction-state.ts";
 import { type PostgresJsResult, ValueConverter } from "./values.ts";
 import { isPreparable } from "../../postgres/connection/sql/preparable.ts";
+import { ignoreErrors } from "../../wire/ignore-errors.ts";
 
 /**
  * The most prepared statements per connection (the limit of the pooler Supavisor). postgres.js never closes a prepared
@@ -420,14 +421,5 @@ export class PostgresJsConnection implements Connection {
     this.#interrupt?.(failure);
     void endAtOnce(this.#instance);
     if (!this.#isBusy) this.onLost?.();
-  }
-}
-
-/** Calls a listener and ignores its exceptions. postgres.js would otherwise fail the running statement. */
-function ignoreErrors(listener: () => void): void {
-  try {
-    listener();
-  } catch {
-    // A listener's error must not affect the connection.
   }
 }

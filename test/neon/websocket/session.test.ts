@@ -89,7 +89,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
     for (
       const step of [
         () => db.query("notify jobs, 'a'"),
-        () => service.double.cutUpstreams(),
+        () => Promise.resolve(service.double.cutUpstreams()),
         () => db.query("notify jobs, 'b'"),
       ]
     ) {
