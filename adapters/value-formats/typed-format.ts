@@ -18,6 +18,8 @@ import {
   isJson,
 } from "../postgres/types/type-oids.ts";
 import { hexOf, parameterText } from "../postgres/types/value-text.ts";
+import { packColumn } from "../../src/model/packed-column.ts";
+import { bytesOfHex, isHexText } from "../wire/hex.ts";
 
 /** The format of a request with `typed`. */
 export const TYPED_FORMAT: ValueFormat = {
@@ -30,6 +32,22 @@ export const TYPED_FORMAT: ValueFormat = {
     return writeArray(value, (one) => inputText(one, element), delimiterOf(element));
   },
 };
+
+/** The value of a `TypedParameter`. Throws if it is malformed. */
+export function readTyped(given: unknown): unknown {
+  if (!Array.isArray(given)) return given;
+  const [kind, content] = given as unknown[];
+  if (kind === "column" && Array.isArray(content)) return packColumn(content.map(readTyped));
+  if (kind === "bytes" && isHexText(content)) return bytesOfHex(content);
+  if (typeof content === "string") {
+    if (kind === "array") return JSON.parse(content);
+    // Parsing takes more than linear time, and only 64 bits have a type of their own.
+    if (kind === "bigint") return content.length > 20 ? content : BigInt(content);
+    if (kind === "date") return new Date(content);
+    if (kind === "number") return Number(content);
+  }
+  throw new TypeError("It is no typed parameter");
+}
 
 /** A number such as 20260131, which PostgreSQL reads as a day. Other numbers are milliseconds. */
 const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;

@@ -4,11 +4,14 @@
  * @module
  */
 
-/** A parameter: a JSON primitive, or the kind and the text of another value. The text of an array is JSON. */
-export type TypedParameter = null | string | number | boolean | readonly [TypedKind, string];
-
-/** The kinds of values that are sent with a text. */
-export type TypedKind = "array" | "bigint" | "bytes" | "date" | "number";
+/** A parameter: a JSON primitive, or the kind and the text of another value. The text of an array is JSON. `column`: the values of a bulk insert. */
+export type TypedParameter =
+  | null
+  | string
+  | number
+  | boolean
+  | readonly ["array" | "bigint" | "bytes" | "date" | "number", string]
+  | readonly ["column", readonly TypedParameter[]];
 
 /** The field `arrays` of a result: the delimiters of its user-defined array types, by OID. */
 export type ArrayTypes = Readonly<Record<number, string>>;

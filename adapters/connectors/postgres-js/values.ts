@@ -256,15 +256,13 @@ export class ValueConverter {
   }
 
   #encode(value: unknown, oid: number): string {
-    const text = this.#format && this.#attempt(() => this.#format?.encode(value, oid));
-    if (text !== undefined) return text;
-    if (this.#isRaw && typeof value === "string") return value;
+    if (this.#isRaw && this.#format === undefined && typeof value === "string") return value;
     const { codecs } = this;
     if (typeof value === "object" && value !== null) {
       if (this.#listItems.has(value) && codecs.joinsArray(value, oid)) this.#fail(ARRAY_IN_LIST);
       codecs.noteParameter(value, oid);
     }
-    return this.#attempt(() => valueText(codecs.encode(value, oid)));
+    return this.#attempt(() => valueText(codecs.encodeIn(this.#format, value, oid)));
   }
 
   #encodeUserDefined(given: unknown, oid: number): string {

@@ -11,6 +11,7 @@ import { usedOnce } from "../../postgres/connection/sql/untyped-statement.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
 import { bytesIn, parameterText } from "../../postgres/types/value-text.ts";
 import type { TypedParameter } from "../../wire/typed-values.ts";
+import { isPackedColumn } from "../../../src/model/packed-column.ts";
 
 /** `texts` are the parameters as they are encoded without a type. `hasZone`: the option `timestamp` is set. */
 export function typedParameters(
@@ -24,6 +25,10 @@ export function typedParameters(
     const value = params[i];
     if (text === null) return null;
     if (typeof value === "number") return Number.isFinite(value) ? value : ["number", text];
+    if (isPackedColumn(value)) {
+      const column = { text: "", params: value[1] };
+      return ["column", typedParameters(column, JSON.parse(text) as (string | null)[], hasZone)];
+    }
     if (Array.isArray(value)) return arrayParameter(value, text);
     if (bytesIn(value) !== undefined) return ["bytes", text];
     // Elsewhere these stay undeclared, because a declared type is refused in places where its text is accepted.

@@ -5,11 +5,9 @@
  */
 
 import type { RawRow, Result, Session } from "../../../mod.ts";
-import { bytesOfHex, isHexText } from "../../wire/hex.ts";
 import { JSON_FORMAT } from "../../value-formats/json-format.ts";
-import { TYPED_FORMAT } from "../../value-formats/typed-format.ts";
+import { readTyped, TYPED_FORMAT } from "../../value-formats/typed-format.ts";
 import type { QueryBody, StatementBody } from "../../wire/statement.ts";
-import type { TypedKind } from "../../wire/typed-values.ts";
 import type { HttpApi } from "../http-api.ts";
 import { Refusal } from "../refusal.ts";
 import { readMysqlParameters } from "./mysql-parameters.ts";
@@ -72,31 +70,16 @@ export async function withArrayTypes(
   return await api.catalog.describe(results, (query) => lookUp(api, session, query));
 }
 
-const READERS: ReadonlyMap<unknown, (text: string) => unknown> = new Map<
-  TypedKind,
-  (text: string) => unknown
->([
-  ["array", JSON.parse],
-  // Parsing takes more than linear time, and only 64 bits have a type of their own.
-  ["bigint", (text) => text.length > 20 ? text : BigInt(text)],
-  ["bytes", (text) => isHexText(text) ? bytesOfHex(text) : undefined],
-  ["date", (text) => new Date(text)],
-  ["number", Number],
-]);
-
 function typedValue(given: unknown, index: number): unknown {
-  if (!Array.isArray(given)) return given;
-  const [kind, text] = given as unknown[];
   try {
-    const value = typeof text === "string" ? READERS.get(kind)?.(text) : undefined;
-    if (value !== undefined) return value;
+    return readTyped(given);
   } catch {
-    // The error would quote the value.
+    // The error may quote the value.
+    throw new Refusal(
+      "MALFORMED",
+      `Parameter ${
+        index + 1
+      } is not in the encoding of holdfast/remote: send the request without "typed"`,
+    );
   }
-  throw new Refusal(
-    "MALFORMED",
-    `Parameter ${
-      index + 1
-    } is not in the encoding of holdfast/remote: send the request without "typed"`,
-  );
 }

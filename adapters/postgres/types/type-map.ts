@@ -24,6 +24,7 @@ import {
 import { isAssignable, typeHint, unwrapped } from "./typed-value.ts";
 import { UserDefinedTypes } from "./user-defined-types.ts";
 import { bytesIn, knownText, textOfBytes, valueText, withToPostgres } from "./value-text.ts";
+import type { ValueFormat } from "../../../src/model/result.ts";
 
 // oxlint-disable typescript/no-explicit-any -- as in postgres.js, users declare the types
 /** A custom parser and serializer, in the format of postgres.js (for example `postgres.BigInt`). */
@@ -168,6 +169,14 @@ export class TypeMap {
     return given as BindValue;
   }
 
+  /** As `encode`, but the format is asked first. */
+  encodeIn(format: ValueFormat | undefined, given: unknown, type: number): BindValue {
+    if (format === undefined) return this.encode(given, type);
+    if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType, format);
+    this.#previousType = type;
+    return format.encode(given, this.ownTypes.resolve(type).base) ?? this.encode(given, type);
+  }
+
   #convert(given: unknown, type: number): BindValue {
     if (isPackedColumn(given)) return this.#encodeColumn(given[1], this.#previousType);
     this.#previousType = type;
@@ -195,8 +204,8 @@ export class TypeMap {
    * Encodes a packed column as a JSON array of texts. `type` is 0 if this map did not encode the preceding sample
    * value. That happens for a string in a `raw` query, and for a user-defined type that postgres.js encodes itself.
    */
-  #encodeColumn(values: readonly unknown[], type: number): string {
-    const mayMissCodec = type === 0 &&
+  #encodeColumn(values: readonly unknown[], type: number, format?: ValueFormat): string {
+    const mayMissCodec = type === 0 && format === undefined &&
       [...this.#custom].some(([oid, { encode }]) => isUserDefinedType(oid) && encode !== undefined);
     const texts = values.map((given) => {
       const value = this.inZone(given);
@@ -212,7 +221,7 @@ export class TypeMap {
       }
       if (typeof value === "boolean") return String(value);
       if (type === TIMESTAMP) this.noteParameter(value, type);
-      const encoded = this.encode(value, hint === BYTEA ? type || hint : hint || type);
+      const encoded = this.encodeIn(format, value, hint === BYTEA ? type || hint : hint || type);
       const text = encoded === null ? null : valueText(encoded);
       return hint === TIMESTAMPTZ && type !== hint ? [text] : text;
     });

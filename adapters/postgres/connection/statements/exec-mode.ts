@@ -335,8 +335,7 @@ function encode(
           options.settings?.entries.find(([name]) => name === "timezone")?.[1],
         );
       }
-      const encoded = format?.encode(value, map.ownTypes.resolve(type).base) ??
-        map.encode(value, type);
+      const encoded = map.encodeIn(format, value, type);
       if (encoded !== value) values[i] = encoded;
     } catch (error) {
       throw unencodable(i, error);
