@@ -4,11 +4,11 @@ import { describe, expect, test } from "vitest";
 import { neon, type NeonOptions } from "../../adapters/connectors/neon/mod.ts";
 import { whyNoCluster } from "../cluster/mod.ts";
 import { failing, LIMIT, PREPARE, said } from "./outcome.ts";
-import { Service } from "./websocket/service.ts";
+import { HostedDouble } from "./websocket/hosted-double.ts";
 
 describe.skipIf(whyNoCluster())("a pipelined login", () => {
-  const service = new Service();
-  const options = (password = "pw"): NeonOptions => ({ ...service.options(), password });
+  const hosted = new HostedDouble();
+  const options = (password = "pw"): NeonOptions => ({ ...hosted.options(), password });
 
   test("supports consecutive transactions", async () => {
     const connection = await neon(options()).connect(LIMIT);

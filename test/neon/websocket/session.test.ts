@@ -6,14 +6,14 @@ import { Pool } from "../../../adapters/pg/mod.ts";
 import { RetryStrategy } from "../../../mod.ts";
 import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
 import { failing, LIMIT } from "../outcome.ts";
-import { NEON, Service } from "./service.ts";
+import { HostedDouble, NEON } from "./hosted-double.ts";
 
 const PLANETSCALE = "eu-1.pg.psdb.cloud";
 
 describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
-  const service = new Service();
+  const hosted = new HostedDouble();
   beforeAll(async () => {
-    const { primary } = service.cluster;
+    const { primary } = hosted.cluster;
     const file = join(primary.data, "pg_hba.conf");
     const rules = ["md5", "trust"].map((method) =>
       `host all by_${method} 127.0.0.1/32 ${method}\n`
@@ -27,16 +27,16 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
   });
 
   test("the login at Neon takes one round trip", async () => {
-    await using db = connect(service.options());
+    await using db = connect(hosted.options());
     await db.transaction((tx) => tx.query("select 1"));
-    expect(service.double.frames.slice(0, 2).map(String))
+    expect(hosted.double.frames.slice(0, 2).map(String))
       .toEqual([expect.stringContaining("pw\0"), expect.stringContaining("begin")]);
   });
 
   describe.each([ORDINARY, "by_md5", "by_trust"])("the login of %s", (user) => {
     async function logIn(host: string): Promise<void> {
-      service.double.login = "wsproxy";
-      await using db = connect(service.options(host, user), {
+      hosted.double.login = "wsproxy";
+      await using db = connect(hosted.options(host, user), {
         execution: { retry: RetryStrategy.none() },
       });
       const text = "select current_user as user";
@@ -46,22 +46,22 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
 
     test("needs no option at PlanetScale, and sends no cleartext password", async () => {
       await logIn(PLANETSCALE);
-      expect([...service.asked].toSorted()).toEqual([
+      expect([...hosted.asked].toSorted()).toEqual([
         `https://${PLANETSCALE}/sql`,
         `wss://${PLANETSCALE}/v2?address=${PLANETSCALE}:5432`,
       ]);
-      expect(service.double.sockets).toBe(1);
-      expect(service.double.frames.join()).not.toContain("pw\0");
+      expect(hosted.double.sockets).toBe(1);
+      expect(hosted.double.frames.join()).not.toContain("pw\0");
     });
 
     test("starts again if a host of Neon's does not ask for cleartext", async () => {
       await logIn(NEON);
-      expect(service.double.sockets).toBe(2);
+      expect(hosted.double.sockets).toBe(2);
     });
   });
 
   test.each(["r=", "v="])("a SCRAM login is refused if the server's %s is wrong", async (field) => {
-    service.double.login = "wsproxy";
+    hosted.double.login = "wsproxy";
     class Altered extends WebSocket {
       constructor(url: string) {
         super(url);
@@ -71,7 +71,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
         });
       }
     }
-    const connection = await neon({ ...service.double.options(), webSocket: Altered }).connect(
+    const connection = await neon({ ...hosted.double.options(), webSocket: Altered }).connect(
       LIMIT,
     );
     expect(await failing(connection, "begin")).toMatchObject({
@@ -81,7 +81,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
   });
 
   test("listen() delivers notifications, also after a reconnect", async () => {
-    await using db = connect(service.options());
+    await using db = connect(hosted.options());
     const heard: string[] = [];
     const subscription = await db.listen("jobs", (payload) => void heard.push(payload), {
       onListen: ({ mayHaveMissed }) => mayHaveMissed && heard.push("again"),
@@ -89,7 +89,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
     for (
       const step of [
         () => db.query("notify jobs, 'a'"),
-        () => Promise.resolve(service.double.cutUpstreams()),
+        () => Promise.resolve(hosted.double.cutUpstreams()),
         () => db.query("notify jobs, 'b'"),
       ]
     ) {
@@ -97,30 +97,30 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
       await step();
       await until(() => heard.length > length, { what: "the listener" });
     }
-    expect([heard, service.double.sockets]).toEqual([["a", "again", "b"], 2]);
+    expect([heard, hosted.double.sockets]).toEqual([["a", "again", "b"], 2]);
     await subscription.unlisten();
-    await service.untilOpen(0);
+    await hosted.untilOpen(0);
   });
 
   test("listen() waits for a compute that needs several connect timeouts to wake up", async () => {
-    const awake = until(() => service.double.sockets > 3, { what: "further attempts" });
-    service.double.upgrade = { awake };
-    service.double.fault = { kind: "asleep", awake };
-    await using db = connect(service.options(), { execution: { timeout: { connectionMs: 150 } } });
+    const awake = until(() => hosted.double.sockets > 3, { what: "further attempts" });
+    hosted.double.upgrade = { awake };
+    hosted.double.fault = { kind: "asleep", awake };
+    await using db = connect(hosted.options(), { execution: { timeout: { connectionMs: 150 } } });
     expect((await db.listen("jobs", () => {})).channel).toBe("jobs");
   });
 
   test.each([NEON.replace(".", "-pooler."), `${PLANETSCALE}:6432`])(
     "listen() is refused at %s",
     async (host) => {
-      await using db = connect(service.options(host));
+      await using db = connect(hosted.options(host));
       await expect(db.listen("jobs", () => {})).rejects.toThrow('without "-pooler"');
-      expect(service.double.sockets).toBe(0);
+      expect(hosted.double.sockets).toBe(0);
     },
   );
 
   test("a stream yields the rows before an error", async () => {
-    await using db = connect(service.options());
+    await using db = connect(hosted.options());
     const rows: unknown[] = [];
     const reading = async (): Promise<void> => {
       for await (const row of db.stream("select 1 / (30 - n) from generate_series(1, 50) n")) {
@@ -132,7 +132,7 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
   });
 
   test("holdfast/pg returns the result of each statement of a script, and its notices", async () => {
-    await using db = connect(service.options());
+    await using db = connect(hosted.options());
     const pool = new Pool(db);
     expect(await pool.query("create table s (n int); insert into s values (1), (2); table s"))
       .toMatchObject([

@@ -6,18 +6,18 @@ import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import { createHoldfast, type Holdfast, type Row } from "../../../mod.ts";
 import { ORDINARY, until, whyNoCluster } from "../../cluster/mod.ts";
 import { collect, skip } from "../../queries/transfer-servers.ts";
-import { Service } from "./service.ts";
+import { HostedDouble } from "./hosted-double.ts";
 
 const SERIES = "select generate_series(1, $1::int) as id";
 const ids = (length: number): Row[] => Array.from({ length }, (_, at) => ({ id: at + 1 }));
 
 describe.skipIf(whyNoCluster())("a stream in batches", () => {
-  const service = new Service();
+  const hosted = new HostedDouble();
 
   describe.each(["neon", "postgres_js"])("%s", (way) => {
     function open(): Holdfast {
-      const url = `postgres://${ORDINARY}:pw@127.0.0.1:${service.cluster.primary.port}/postgres`;
-      const connector = way === "neon" ? neon(service.options()) : postgresJs(url);
+      const url = `postgres://${ORDINARY}:pw@127.0.0.1:${hosted.cluster.primary.port}/postgres`;
+      const connector = way === "neon" ? neon(hosted.options()) : postgresJs(url);
       return createHoldfast({ endpoints: [{ id: "a", connector }] });
     }
 

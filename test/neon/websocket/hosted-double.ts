@@ -7,7 +7,7 @@ import { type Double, startDouble } from "../double.ts";
 
 export const NEON = "ep-one.eu-central-1.aws.neon.tech";
 
-export class Service {
+export class HostedDouble {
   cluster!: Cluster;
   double!: Double;
   /** The URLs that the connector has asked for. */
