@@ -394,6 +394,8 @@ const config: OxlintConfig = {
         "!**/src/entries/native-session.ts",
         "!**/src/options",
         "!**/src/options/call.ts",
+        "!**/src/streaming",
+        "!**/src/streaming/sql-cursor.ts",
       ],
       message: "The pool imports sessions, reserved connections, and what is known of texts.",
     }, {
@@ -442,6 +444,24 @@ const config: OxlintConfig = {
         "**/cloudflare/**",
       ],
       message: "A query builder's adapter uses mod.ts, and how connectors read values.",
+    }),
+    forbidImports([
+      "adapters/http/{results/*,sql/reply,read-only/read}.ts",
+      "adapters/kysely/connection.ts",
+    ], {
+      group: [
+        "**/src/*",
+        "**/src/*/**",
+        "!**/src/model",
+        "!**/src/model/**",
+        "!**/src/streaming",
+        "!**/src/streaming/stream.ts",
+        "**/{connectors,stores,cloudflare}/**",
+        "**/postgres/*.ts",
+        "**/postgres/*/**",
+        "!**/postgres/types/**",
+      ],
+      message: "What reads rows as they arrive uses model/ and stream(), and mod.ts for the rest.",
     }),
     // The page knows holdfast by its types, and brings nothing but Preact.
     forbidImports(["dashboard/**/*.{ts,tsx}"], {

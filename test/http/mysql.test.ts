@@ -99,6 +99,16 @@ describe.skipIf(missing)(`a read token on MySQL ${missing ?? ""}`, () => {
     }
   });
 
+  test("a response of far too many rows is refused before it is parsed", async () => {
+    const statement = `select 1 from ${
+      Array.from({ length: 10 }, (_, at) => `accounts a${at}`).join()
+    }`;
+    for (const as of ["read", "write"] as const) {
+      const { body } = await api.request("POST /query", { statement }, { as });
+      expect(body.error).toMatchObject({ code: "TOO_LARGE", executed: "unknown" });
+    }
+  });
+
   test("can read with parameters, as raw rows, as NDJSON and in a transaction", async () => {
     const ask = (body: object, headers = {}) =>
       api.request("POST /query", body, { as: "read", headers });

@@ -39,7 +39,7 @@ export interface LimitTerms extends Pick<ResultLimit, "values"> {
 }
 
 const OWN_FORMAT: ResultFormat = {
-  head: ({ rows: _, ...head }) => head,
+  head: (result) => ({ ...result, rows: undefined }),
   rowWriter: () => writeRow,
 };
 

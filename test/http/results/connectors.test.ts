@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../../adapters/connectors/neon/mod.ts";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
 import type { HttpApiOptions } from "../../../adapters/http/mod.ts";
+import { ResponseLimit } from "../../../adapters/http/results/response-limit.ts";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { tokenTableSql } from "../../../mod.ts";
 import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
@@ -173,6 +174,78 @@ describe.skipIf(missing)(`results ${missing ?? ""}`, { timeout: 60_000 }, () => 
       what: "the end of the fetch",
     });
     await reader?.cancel();
+  });
+
+  test("a cancelled read harms no other statement of its pipeline, and no write may follow it", async () => {
+    const connection = await postgres(cluster.primary.url()).connect({ timeoutMs: 30_000 });
+    const text = "select repeat('x', $1)", write = "insert into t values (-1)";
+    const limit = new ResponseLimit({ maxRows: 1, maxResultBytes: 99 }, {
+      ifCancelled: () => "yes",
+    });
+    const outcomes: Promise<unknown>[] = [];
+    const receiver = () => {
+      const { promise, resolve } = Promise.withResolvers<unknown>();
+      outcomes.push(promise);
+      return { expectsMore: true, resolve, reject: resolve };
+    };
+    // Only prepared statements are pipelined.
+    for (let run = 0; run < 3; run++) {
+      await connection.runReadOnly?.({ text, params: [1] }, { raw: false, limit });
+      await connection.run(write, [], { prepare: true });
+    }
+    const sendWrite = () => connection.runPipelined?.(write, [], { prepare: true }, receiver());
+    const sendRead = (size: number) =>
+      connection.runReadOnlyPipelined?.(
+        { text, params: [size] },
+        { raw: false, limit },
+        receiver(),
+      );
+    expect([sendWrite(), sendRead(9_000_000), sendRead(1), sendWrite()]).toEqual([
+      true,
+      true,
+      true,
+      false,
+    ]);
+    connection.flush?.();
+    expect(await Promise.all(outcomes.slice(0, 3))).toMatchObject([
+      { rowsAffected: 1 },
+      { passOn: { code: "TOO_LARGE" } },
+      { code: "NOT_RUN", passOn: undefined },
+    ]);
+    expect(await cluster.primary.query("delete from t where id = -1 returning id")).toHaveLength(4);
+  });
+
+  test("concurrent callers on one connection get their own outcomes beside cancelled reads", async () => {
+    await using api = await startHttpApi(cluster, { limits: { maxResultBytes: 99 } }, {
+      pool: { max: 1 },
+    });
+    const read = async (size: number, as: "read" | "write") =>
+      (await api.request(
+        "POST /query",
+        { statement: "select repeat('xxxxx', $1)", params: [size] },
+        { as },
+      )).status;
+    const write = async () => (await api.db.query("insert into t values (-2)")).rowsAffected;
+    for (
+      const [size, status] of [
+        ...times(8, [1, 200] as const),
+        ...times(3, [1_000_000, 413] as const),
+      ]
+    ) {
+      const calls = [
+        write(),
+        read(1, "read"),
+        read(size, "read"),
+        read(1, "read"),
+        read(size, "write"),
+        read(1, "write"),
+        write(),
+      ];
+      expect(await Promise.all(calls)).toEqual([1, 200, status, 200, status, 200, 1]);
+    }
+    expect(await cluster.primary.query("delete from t where id = -2 returning id")).toHaveLength(
+      22,
+    );
   });
 
   test("NDJSON carries the bookmark of a write, and a stream hands it on", async () => {
