@@ -3,17 +3,22 @@
  * packages that the page installs, and run in Vercel's edge runtime against the stand-ins.
  */
 
-import { describe, expect, test, vi } from "vitest";
+import { unlinkSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { bundleForEdge, type EdgeEnvironment, startEdge } from "../edge-runtime.ts";
-import { installPacked } from "../house/packed.ts";
+import { installPacked, linkPackages, type PackedProject } from "../house/packed.ts";
 import { startDouble } from "../neon/double.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
 import { whyNoMariadb } from "../planetscale/mariadb.ts";
 import { blocksIn, isEdgeRoute } from "./blocks.ts";
 
-// The first test may wait for the package to be built.
-vi.setConfig({ testTimeout: 240_000 });
+let project: PackedProject;
+beforeAll(async () => {
+  project = await installPacked([]);
+}, 240_000);
+afterAll(() => project?.[Symbol.dispose]());
 
 /** The page's route that imports `entry`, and the two blocks after it. */
 function exampleOf(page: string, entry: string): Record<"route" | "install" | "schema", string> {
@@ -28,8 +33,10 @@ async function addAndList(
   { route, install }: ReturnType<typeof exampleOf>,
   environment: EdgeEnvironment,
 ): Promise<unknown> {
-  using project = await installPacked(install.trim().split(" ").slice(3));
+  const packages = install.trim().split(" ").slice(3);
+  linkPackages(project.folder, packages);
   const code = await bundleForEdge(route, project.folder, { globalName: "route" });
+  for (const name of packages) unlinkSync(join(project.folder, "node_modules", name));
   const platform =
     `addEventListener("fetch", (event) => event.respondWith(route[event.request.method](event.request)));`;
   const send = (init: RequestInit): Promise<Response> =>
