@@ -184,8 +184,8 @@ describe.skipIf(missing)(`results ${missing ?? ""}`, { timeout: 60_000 }, () => 
     });
     const outcomes: Promise<unknown>[] = [];
     const receiver = () => {
-      const { promise, resolve } = Promise.withResolvers<unknown>();
-      outcomes.push(promise);
+      let resolve!: (outcome: unknown) => void;
+      outcomes.push(new Promise((settle) => resolve = settle));
       return { expectsMore: true, resolve, reject: resolve };
     };
     // Only prepared statements are pipelined.
