@@ -21,6 +21,9 @@ const WHERE: Readonly<Record<string, readonly Surface[]>> = {
   "both": ["pool", "methods"],
 };
 
+/** `holdfast/neon` reads values as Neon's driver does, and prepares nothing. */
+const TCP_ONLY: readonly string[] = ["Types of results", "Prepared statements"];
+
 export const ROWS: readonly Row[] = readFileSync(
   new URL("../../../docs/differences.md", import.meta.url),
   "utf8",
@@ -34,6 +37,7 @@ export function allowanceFor(
   difference: Difference,
 ): { readonly name: string; readonly goesOn: boolean } | undefined {
   for (const { name, surfaces } of ROWS) {
+    if (difference.point.setting.topology === "neon" && TCP_ONLY.includes(name)) continue;
     const recogniser = RECOGNISERS[name];
     if (surfaces.includes(difference.point.setting.surface) && recogniser?.matches(difference)) {
       return { name, goesOn: recogniser.goesOn?.(difference) === true };
