@@ -50,6 +50,8 @@ const REPERTOIRE: Repertoire = {
   ),
 };
 
+/** The header of ReadyForQuery, which the state of the transaction follows. */
+const READY = "Z\0\0\0\x05";
 const KILL = "select pg_terminate_backend(pg_backend_pid())";
 
 export async function startNeon(): Promise<Database> {
@@ -96,6 +98,7 @@ function webSocketOver(network: Network, waking: NeonAddress): WebSocketClass {
     #sender: Sender | undefined;
     /** It happens at the next response. */
     #fault: FaultKind | undefined;
+    #isInTransaction = false;
     #response = Buffer.alloc(0);
 
     constructor(url: string) {
@@ -110,8 +113,8 @@ function webSocketOver(network: Network, waking: NeonAddress): WebSocketClass {
     override send(bytes: Uint8Array): void {
       if (this.#fault === undefined && "QP".includes(String.fromCharCode(bytes[0] ?? 0))) {
         const sender = network.senders.getStore();
-        // A call that takes over an open socket has nothing in its session yet.
-        const fault = network.nextFault(sender === this.#sender || sender?.call.kind === "script");
+        // A script that is lost on a socket may have committed.
+        const fault = network.nextFault(this.#isInTransaction || sender?.call.kind === "script");
         this.#sender = sender;
         if (fault === "refused" || fault === "lost request" || fault === "not serving") {
           return this.terminate();
@@ -123,12 +126,15 @@ function webSocketOver(network: Network, waking: NeonAddress): WebSocketClass {
     }
 
     override emit(event: string, ...rest: unknown[]): boolean {
+      const bytes = event === "message" ? Buffer.from(rest[0] as ArrayBuffer) : Buffer.alloc(0);
+      const at = bytes.lastIndexOf(READY);
+      if (at >= 0) this.#isInTransaction = !bytes.includes(`${READY}I`, at);
       if (event !== "message" || this.#fault === undefined) {
         return network.senders.run(this.#sender, () => super.emit(event, ...rest));
       }
-      this.#response = Buffer.concat([this.#response, Buffer.from(rest[0] as ArrayBuffer)]);
+      this.#response = Buffer.concat([this.#response, bytes]);
       // Until ReadyForQuery or a request for the password, so that nothing is still running on the server.
-      if (!this.#response.includes("Z\0\0\0\x05") && this.#response.indexOf("R") !== 0) return true;
+      if (!this.#response.includes(READY) && this.#response.indexOf("R") !== 0) return true;
       if (this.#fault === "cut response") {
         super.emit(event, Uint8Array.from(this.#response.subarray(0, -7)).buffer, true);
       }

@@ -173,7 +173,9 @@ function formsOf(topics: readonly Topic[], setting: Setting): fc.Arbitrary<State
   // long as its connection lives.
   const migrates = topics.some(({ statements = [] }) => statements.some((s) => has(s, "ddl")));
   if (setting.topology !== "pooler" && !migrates) forms.push("named");
-  forms.push("extended", "arrays");
+  // Neon's driver ignores `queryMode`.
+  if (setting.topology !== "neon") forms.push("extended");
+  forms.push("arrays");
   // Behind pgpool-II 4.3, pg-cursor gets no answer over `pg`.
   if (setting.topology !== "pgpool") forms.push("cursor");
   return fc.constantFrom(...forms);
