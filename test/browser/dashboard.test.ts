@@ -119,7 +119,9 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
   test("the count of a repeated event is set apart from its text", async () => {
     const page = await open(served.look);
     await page.getByRole("heading", { name: "north", level: 3 }).waitFor();
-    for (let i = 0; i < 3; i++) await expect(stage.db.query("select 1 / 0")).rejects.toThrow();
+    for (let i = 0; i < 3; i++) {
+      await expect(stage.db.query("select 1 / 0")).rejects.toThrow("division by zero");
+    }
     const entry = page.locator(".event-log li p").filter({ hasText: /QUERY.*3 times/ });
     expect(await entry.innerText()).toBe("Call failed: QUERY (3 times)");
     await page.context().close();

@@ -10,6 +10,7 @@ import {
 } from "../../adapters/cloudflare/mod.ts";
 import { holdfastApp } from "../../adapters/http/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
+import type { Context } from "hono";
 
 interface Env {
   readonly DATABASE_URL: string;
@@ -26,7 +27,7 @@ const Pool: PoolClass<Env, DurableObject<Env>> = holdfast.pool(DurableObject<Env
 
 export class HoldfastPool extends Pool {}
 
-const worker: ExportedHandler<Env> = {
+const worker: { fetch(request: Request, env: Env, ctx: Context["executionCtx"]): unknown } = {
   fetch: (request, env, ctx) =>
     holdfastApp(holdfast(env), { authorize: () => ({ name: "a", scopes: ["write"] }) }).fetch(
       request,

@@ -1,5 +1,7 @@
 /** Every type through the HTTP API and `holdfast/remote`, in a process outside UTC. */
 
+// oxlint-disable vitest/expect-expect -- `expectRoundTrip` asserts
+
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
@@ -232,7 +234,8 @@ describe.skipIf(missing)(`values over HTTP ${missing ?? ""}`, () => {
     db = far,
   ): Promise<unknown[]> {
     const { rows } = await api.db.query<unknown[]>(text, params, { rowMode: "array" });
-    expect((await db.query(text, params, { rowMode: "array" })).rows, text).toStrictEqual(rows);
+    expect((await db.query(text, params, { rowMode: "array" })).rows, `the rows of ${text}`)
+      .toStrictEqual(rows);
     return rows[0] ?? [];
   }
 
