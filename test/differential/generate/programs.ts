@@ -56,6 +56,9 @@ function orWho(statement: Statement): Statement {
 /** Programs about one to three topics. Every third has faults: locks of others, timeouts and lost connections. */
 export function programs(setting: Setting): fc.Arbitrary<Program> {
   const hasSessions = setting.surface === "pool" && !hasProxy(setting.topology);
+  // With Neon's driver, a cursor that reaches `query_timeout` throws out of the event loop.
+  const hasOwnLimit = setting.topology !== "neon" || setting.surface !== "pool";
+  const ownLimit = hasOwnLimit ? ["query_timeout" as const] : [];
   return fc.tuple(
     fc.subarray([...SESSION_TOPICS, ...DATA_TOPICS, ...PLAN_TOPICS], {
       minLength: 1,
@@ -69,7 +72,7 @@ export function programs(setting: Setting): fc.Arbitrary<Program> {
       const step = stepsOf({ ...statements, any }, setting, hasFaults).map((one) => [one]);
       const some = fc.oneof({ weight: 4, arbitrary: step }, ...statements.series.map(inSeries));
       return fc.record({
-        limit: rarely(hasFaults, 4, "lock_timeout", "statement_timeout", "query_timeout"),
+        limit: rarely(hasFaults, 4, "lock_timeout", "statement_timeout", ...ownLimit),
         onConnect: rarely(hasSessions, 8, "set search_path = north", "select shop.enter('south')"),
         hearsNotices: fc.constantFrom(false, false, false, true),
         steps: fc.array(some, { minLength: 12, maxLength: 20 }).map((steps) => steps.flat()),
