@@ -69,7 +69,7 @@ const inserts = fc.oneof(
 
 const scalars = fc.oneof(
   fc.constantFrom<unknown>(...TEXTS, null, true, -1, 2n ** 63n),
-  fc.string({ unit: fc.constantFrom(..."'\"\\`?#-/*;\n\0a1é") }),
+  fc.string({ unit: fc.constantFrom(..."'\"\\`?#-/*;\n\0a1é".split("")) }),
   fc.double({ noNaN: true, noDefaultInfinity: true }),
   fc.uint8Array(),
 );

@@ -114,7 +114,10 @@ function webSocketOver(network: Network, waking: NeonAddress): WebSocketClass {
       if (this.#fault === undefined && "QP".includes(String.fromCharCode(bytes[0] ?? 0))) {
         const sender = network.senders.getStore();
         // A script that is lost on a socket may have committed.
-        const fault = network.nextFault(this.#isInTransaction || sender?.call.kind === "script");
+        const fault = network.nextFault(
+          this.#isInTransaction || sender?.call.kind === "script",
+          true,
+        );
         this.#sender = sender;
         if (fault === "refused" || fault === "lost request" || fault === "not serving") {
           return this.terminate();

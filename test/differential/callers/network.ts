@@ -28,13 +28,16 @@ export class Network {
   readonly senders: AsyncLocalStorage<Sender | undefined> = new AsyncLocalStorage();
   #refusals = 0;
 
-  /** The fault for the request that is being sent. `isInSession`: it needs the state of an earlier one. */
-  nextFault(isInSession: boolean): FaultKind | undefined {
+  /**
+   * The fault for the request that is being sent. `isInSession`: it needs the state of an earlier one. `isConnected`: the
+   * service already has a database connection for it.
+   */
+  nextFault(isInSession: boolean, isConnected = isInSession): FaultKind | undefined {
     const sender = this.senders.getStore();
     const fault = sender?.call.fault;
     let kind = sender !== undefined && sender.requests++ === fault?.at ? fault.kind : undefined;
     if (kind === "not serving") this.#refusals = OUTAGE_REQUESTS;
-    if (this.#refusals > 0 && !isInSession) {
+    if (this.#refusals > 0 && !isConnected) {
       this.#refusals--;
       kind = "not serving";
     }

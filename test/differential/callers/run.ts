@@ -124,7 +124,8 @@ function driverOf(
   return {
     async query({ text, values }) {
       if (kind !== "stream") return answers(await db.query(text, values, options));
-      const rows = await Array.fromAsync(db.stream(text, values, { signal }));
+      const rows: object[] = [];
+      for await (const row of db.stream(text, values, { signal })) rows.push(row);
       return [{ command: null, rowCount: 0, fields: [], rows }];
     },
     batch: async (all) =>
