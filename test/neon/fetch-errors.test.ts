@@ -148,6 +148,7 @@ test.each<readonly [string, unknown, string]>([
       planetscale({ url: "mysql://app:pw@db.example/shop", fetch }),
     ]
   ) {
-    expect((await failing(await connector.connect(LIMIT))).phase, connector.name).toBe(phase);
+    const failure = await failing(await connector.connect(LIMIT));
+    expect([connector.name, failure.phase]).toEqual([connector.name, phase]);
   }
 });

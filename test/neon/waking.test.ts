@@ -129,7 +129,8 @@ describe.skipIf(missing)(`a compute that wakes up late ${missing ?? ""}`, () => 
       const errors = await Promise.all(
         Object.entries({ ...READS, ...WRITES }).map(async ([name, call]) => {
           await using double = await startDouble(cluster.primary.port);
-          const { promise: awake, resolve: wake } = Promise.withResolvers<void>();
+          let wake = (): void => {};
+          const awake = new Promise<void>((resolve) => wake = resolve);
           double.fault = how === "refuses"
             ? { kind: "answer", ...ANSWERS.noCompute }
             : { kind: "asleep", awake };

@@ -13,7 +13,6 @@
 
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { Outcome } from "../../../src/model/outcome.ts";
-import { poolerRefusal } from "../../../src/outcomes/pooler.ts";
 import { isUnsentStatus } from "../http-shared/no-response.ts";
 import { serverFailure } from "../../postgres/protocol/failure.ts";
 import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
@@ -202,11 +201,13 @@ function classifyMessage(message: string): NeonErrorClass | undefined {
 }
 
 function postgresFailure(fields: ServerFields, status: number): Failure {
-  const { code = "", severity } = fields;
-  const failure = serverFailure(fields, "answering");
+  const { code = "", severity, message = "" } = fields;
   const isLogin = LOGIN_CODES.test(code) ||
-    (status === 500 && (LOGIN_CODES_OF_500.test(code) || poolerRefusal(failure) !== undefined));
-  return severity === "FATAL" && isLogin ? postgresRefusal(fields) : failure;
+    (status === 500 &&
+      (LOGIN_CODES_OF_500.test(code) || message.startsWith("no more connections allowed")));
+  return severity === "FATAL" && isLogin
+    ? postgresRefusal(fields)
+    : serverFailure(fields, "answering");
 }
 
 function postgresRefusal(fields: ServerFields): Failure {

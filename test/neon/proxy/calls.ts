@@ -18,7 +18,9 @@ export const READS: Calls = {
   read: (db) => db.query("select 1"),
   bookmark: (db, { bookmark }) => db.session({ bookmark }).query("select 1"),
   lock: (db) => db.reserve((held) => held.query("select pg_try_advisory_lock_shared(1)")),
-  stream: (db) => Array.fromAsync(db.stream("select 1")),
+  async stream(db) {
+    for await (const row of db.stream("select 1 as n")) assert.equal(row.n, 1);
+  },
   listen: (db) => db.listen("news", () => {}),
   ready: async (db) => assert.ok(await db.checkHealth("readiness", () => {})),
 };
