@@ -313,6 +313,10 @@ const config: OxlintConfig = {
       ...ownAdapterOnly("\\.\\./"),
     ),
     forbidImports(["adapters/connectors/*/*/**/*.ts"], ...ownAdapterOnly("\\.\\./\\.\\./")),
+    forbidImports(["adapters/connectors/{neon,planetscale}/mod.ts"], {
+      group: ["**/postgres/*.ts", "**/postgres/connector/**", "**/mod.ts"],
+      message: "connect() of an HTTP entry uses src/entries/, and leaves the TCP driver out.",
+    }),
     ...DRIVER_LAYERS.map(driverLayer),
     // A store carries out what sharing/rules/ decides: it is where that state machine runs.
     forbidImports(
