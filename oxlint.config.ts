@@ -317,6 +317,15 @@ const config: OxlintConfig = {
       group: ["**/postgres/*.ts", "**/postgres/connector/**", "**/mod.ts"],
       message: "connect() of an HTTP entry uses src/entries/, and leaves the TCP driver out.",
     }),
+    // What an error of Vitess does to a transaction follows from its outcome, whose tables exist once.
+    forbidImports(["adapters/connectors/planetscale/{connection,failure}.ts"], {
+      ...CORE_TYPES_ONLY,
+      group: [
+        ...CORE_TYPES_ONLY.group ?? [],
+        "!**/src/outcomes",
+        "!**/src/outcomes/{classify-failure,vitess}.ts",
+      ],
+    }, ...ownAdapterOnly("\\.\\./").filter((pattern) => pattern !== CORE_TYPES_ONLY)),
     ...DRIVER_LAYERS.map(driverLayer),
     // A store carries out what sharing/rules/ decides: it is where that state machine runs.
     forbidImports(

@@ -189,7 +189,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
         await expect(begin(db, async (run) => {
           await run(INSERT);
           await run("insert into t values (2)").catch(() => {});
-        })).rejects.toThrow();
+        })).rejects.toThrow(/lost|is gone|rolled back|Failed query: commit/);
         expect(sent("insert into t values (2)")).toBe(1);
         expect(await kept()).toEqual([]);
       },
@@ -225,7 +225,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
             await run(INSERT);
             await run("select n from t").catch(() => {});
             await run("insert into t values (2)").catch(() => {});
-          })).rejects.toThrow();
+          })).rejects.toThrow(/lost|is gone|rolled back|Failed query: commit/);
           await db.query("insert into t values (3)");
           expect(await kept()).toEqual([3]);
         },

@@ -93,6 +93,7 @@ function objectLiteral(value: object, parameterNumber: number): string {
 function textOf(value: object): string {
   const json = hasMethod(value, "toJSON") ? value.toJSON("") : undefined;
   const isDocument = typeof json === "object" || kindOf(value) === "Error";
+  // oxlint-disable-next-line typescript/no-base-to-string -- the default text is recognized below
   const text = !isDocument && hasMethod(value, "toString") ? value.toString() : undefined;
   // MySQL reads the text `NaN` as 0.
   if (value instanceof Number) return jsonOf(value);

@@ -135,7 +135,9 @@ export function readOptions(
       setup: target === "replica" ? ["use @replica"] : [],
       fetch: options.fetch,
       cast: options.cast,
-      format: isClient(given) ? Reflect.get(given.config, "format") || undefined : undefined,
+      format: isClient(given)
+        ? (given.config as { format?: Format }).format || undefined
+        : undefined,
     },
     problems,
   };
