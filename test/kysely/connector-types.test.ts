@@ -10,9 +10,10 @@ import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type Double, startDouble } from "../neon/double.ts";
 
-const OF_PG = new pg.TypeOverrides();
-OF_PG.setTypeParser(20, BigInt);
-OF_PG.setTypeParser(1082, String);
+const OF_PG = {
+  getTypeParser: (type: number) =>
+    type === 20 ? BigInt : type === 1082 ? String : pg.types.getTypeParser(type, "text"),
+};
 const OF_POSTGRES_JS = {
   bigint: { to: 20, from: [20], parse: BigInt, serialize: String },
   date: { to: 1082, from: [1082], parse: String, serialize: String },
@@ -55,7 +56,9 @@ describe.skipIf(whyNoCluster())("Kysely with a connector's types", () => {
       expect(expected).toMatchObject([{ big: 9_007_199_254_740_993n, day: "2026-07-01" }]);
       expect(await selectOn(kysely).execute()).toEqual(expected);
       expect(await kysely.transaction().execute((tx) => selectOn(tx).execute())).toEqual(expected);
-      expect(await Array.fromAsync(selectOn(kysely).stream())).toEqual(expected);
+      const streamed: unknown[] = [];
+      for await (const row of selectOn(kysely).stream()) streamed.push(row);
+      expect(streamed).toEqual(expected);
       const dialect = new HoldfastDialect(db, { types: pg.types });
       expect(await selectOn(new Kysely({ dialect })).execute()).toMatchObject([{
         big: "9007199254740993",

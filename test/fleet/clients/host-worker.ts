@@ -23,7 +23,7 @@ const env = bindings as {
   Stores: Stores;
 };
 
-const db = connect(env.urls, optionsOf(env, durableObject(env.Coordinator)));
+const db = connect(env.urls, optionsOf({}, durableObject(env.Coordinator)));
 const Base: CoordinatorClass<object, DurableObject> = coordinator(db, DurableObject);
 export class Coordinator extends Base {}
 
