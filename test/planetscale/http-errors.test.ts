@@ -69,6 +69,7 @@ describe("classification of each runtime's fetch errors", () => {
     ["Node: unknown host", caused("ENOTFOUND"), "unavailable endpoint no"],
     ["Node: connect timeout", caused("UND_ERR_CONNECT_TIMEOUT"), "unavailable endpoint no"],
     ["Node: a certificate", caused("DEPTH_ZERO_SELF_SIGNED_CERT"), "misconfigured endpoint no"],
+    ["Bun: DNS", caused("DNSException"), "unavailable endpoint no"],
     ["Node: reset", caused("ECONNRESET"), "disconnected endpoint unknown"],
     [
       "Node: no route",

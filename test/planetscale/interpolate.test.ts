@@ -38,6 +38,7 @@ test.each<[string, unknown]>([
   ["a decimal", Object.assign(new Money(), { toJSON: () => "12.50" })],
   ["an instance with only toString", new Money()],
   ["a text that differs from its JSON", { toString: () => "it's", toJSON: () => "other" }],
+  ["a wrapper of a text", { value: "a-1", toString: () => "a-1" }],
   ["a URL", new URL("https://example.com/a?b")],
   ["URLSearchParams", new URLSearchParams("a=1")],
   ["boxed values", [Object("a"), Object(1.5), Object(true), Object(1n)]],
@@ -50,6 +51,7 @@ test.each<[string, unknown]>([
 
 test.each<[unknown, string]>([
   [{ toJSON: () => "12.50" }, "'12.50'"],
+  [{ id: 1, name: "Ann", toString: () => "Ann" }, `'{"id":1,"name":"Ann"}'`],
   [{ toString: "a" }, `'{"toString":"a"}'`],
   [Object.assign(new Money(), { toJSON: () => ({ a: 1 }) }), `'{"a":1}'`],
 ])(

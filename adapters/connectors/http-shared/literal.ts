@@ -86,19 +86,27 @@ function objectLiteral(value: object, parameterNumber: number): string {
 }
 
 /**
- * An object with a text of its own, such as a decimal, a URL or a Temporal value, is sent as `@planetscale/database`
- * sends it. Any other is sent as JSON, where that client sends `[object Object]`, and so is one whose `toJSON` gives a
- * document.
+ * An object that stands for one value, such as a decimal, a URL or a Temporal value, is sent as its text, as by
+ * `@planetscale/database`. Any other is a document, whose `toString` would lose fields.
  */
 function textOf(value: object): string {
   const json = hasMethod(value, "toJSON") ? value.toJSON("") : undefined;
-  const isDocument = typeof json === "object" || kindOf(value) === "Error";
-  // oxlint-disable-next-line typescript/no-base-to-string -- the default text is recognized below
-  const text = !isDocument && hasMethod(value, "toString") ? value.toString() : undefined;
-  // MySQL reads the text `NaN` as 0.
-  if (value instanceof Number) return jsonOf(value);
-  if (typeof text === "string" && !text.startsWith("[object ")) return text;
+  // MySQL would read the text of a boxed `NaN` as 0.
+  if (typeof json === "object" || kindOf(value) === "Error" || value instanceof Number) {
+    return jsonOf(value);
+  }
+  const text = hasMethod(value, "toString") ? value.toString() : undefined;
+  if (
+    typeof text === "string" && !text.startsWith("[object ") &&
+    (json !== undefined || isWholeIn(text, value))
+  ) return text;
   return typeof json === "string" ? json : jsonOf(value);
+}
+
+/** Whether an object's text is a number, or all that its fields hold. */
+function isWholeIn(text: string, value: object): boolean {
+  return /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text) || value instanceof String ||
+    Object.values(value).every((field) => typeof field === "function" || field === text);
 }
 
 function stringLiteral(text: string): string {

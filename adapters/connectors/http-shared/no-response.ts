@@ -15,7 +15,7 @@ import { requestLimit } from "./request-limit.ts";
  * failed. Other errors of TLS, such as a damaged record, may also come after the request.
  */
 const NOT_CONNECTED =
-  /^(ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_.*|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_SOCKET_CONNECTION_TIMEOUT|ERR_INVALID_URL|ERR_TLS_.*|.*CERT.*|UNABLE_TO_VERIFY_LEAF_SIGNATURE|ERR_SSL_.*(HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|UNRECOGNIZED_NAME))$/;
+  /^(ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_.*|EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL|EMFILE|ENFILE|UND_ERR_CONNECT_TIMEOUT|ERR_SOCKET_CONNECTION_TIMEOUT|ERR_INVALID_URL|ERR_TLS_.*|.*CERT.*|UNABLE_TO_VERIFY_LEAF_SIGNATURE|HOSTNAME_MISMATCH|INVALID_CA|DNS.*|ERR_SSL_.*(HANDSHAKE_FAILURE|PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|UNRECOGNIZED_NAME))$/;
 
 /**
  * Matches the message of a failed socket read or write. An established connection that loses its route or address can
@@ -42,7 +42,7 @@ const CODE_ALIASES: Readonly<Record<string, string>> = {
 const MAX_DEPTH = 4;
 
 /** Converts an error thrown by `fetch` to a `Failure`. */
-export function noResponse(error: unknown): Failure {
+export function noResponse(error: unknown, aliases: typeof CODE_ALIASES = CODE_ALIASES): Failure {
   const signal = frameworkSignal(error);
   if (signal !== undefined) return signal;
   const limit = requestLimit(error);
@@ -53,7 +53,7 @@ export function noResponse(error: unknown): Failure {
   const isUnsent = (NOT_CONNECTED.test(code ?? "") || NOT_CONNECTED_MESSAGES.test(text)) &&
     !ON_OPEN_CONNECTION.test(text);
   const phase = isUnsent ? "connecting" : "sent";
-  if (code !== undefined) return connectionFailure(CODE_ALIASES[code] ?? code, phase);
+  if (code !== undefined) return connectionFailure(aliases[code] ?? code, phase);
   const message = errors[0]?.message;
   return new Failure({
     origin: "network",

@@ -124,7 +124,8 @@ function withoutValues(message: string, hasValues: boolean): string {
 
 /** Converts an error that `fetch` threw. Where the runtime gives no code, it is `CONNECT` or `FETCH`. */
 export function fetchFailure(error: unknown): Failure {
-  const failure = noResponse(error);
+  // Programs may match the runtime's own code in this connector's `networkCode`.
+  const failure = noResponse(error, {});
   if (failure.origin !== "network" || failure.code !== undefined) return failure;
   return broken(failure, { code: failure.phase === "connecting" ? "CONNECT" : "FETCH" });
 }
