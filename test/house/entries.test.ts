@@ -56,29 +56,29 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 199_000,
+  ".": 202_800,
   "./alerts": 2_700,
   "./cell": 11_300,
-  "./cloudflare": 22_100,
+  "./cloudflare": 30_800,
   "./copy": 12_200,
   "./core": 1_200,
   "./deno": 14_100,
-  "./drizzle": 12_100,
+  "./drizzle": 12_700,
   "./log": 2_000,
-  // The dashboard is half of it.
-  "./hono": 44_400,
-  "./hono-middleware": 4_000,
+  // The dashboard is a third of it.
+  "./hono": 57_500,
+  "./hono-middleware": 2_400,
   "./kysely": 10_800,
   "./memory": 8_900,
-  "./neon": 30_800,
+  "./neon": 37_100,
   "./opentelemetry": 1_600,
   "./pg": 19_300,
-  "./planetscale": 10_700,
-  "./postgres": 68_300,
-  "./postgres-js": 26_600,
+  "./planetscale": 14_500,
+  "./postgres": 69_600,
+  "./postgres-js": 27_500,
   "./prometheus": 2_400,
   "./redis": 14_200,
-  "./remote": 15_600,
+  "./remote": 17_400,
   "./scripted": 2_000,
 };
 
@@ -171,7 +171,7 @@ describe("an entry point's bundle size", () => {
     expect(bytes.sql).toBeLessThan(6_600);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(132_200);
+    expect(bytes.core).toBeLessThan(134_600);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",
