@@ -32,7 +32,7 @@ export class Network {
    * The fault for the request that is being sent. `isInSession`: it needs the state of an earlier one. `isConnected`: the
    * service already has a database connection for it.
    */
-  nextFault(isInSession: boolean, isConnected = isInSession): FaultKind | undefined {
+  nextFault(isInSession: boolean, isConnected: boolean = isInSession): FaultKind | undefined {
     const sender = this.senders.getStore();
     const fault = sender?.call.fault;
     let kind = sender !== undefined && sender.requests++ === fault?.at ? fault.kind : undefined;
