@@ -1,22 +1,22 @@
 import { describe } from "vitest";
 import { freePort } from "../cluster/place.ts";
 import { type Double, startDouble } from "../planetscale/double.ts";
-import { type MariadbPair, startMariadb, whyNoMariadb } from "../planetscale/mariadb.ts";
+import { type MysqlPair, startMysql, whyNoMysql } from "../planetscale/mysql.ts";
 import { contractInVitest } from "./connector/in-vitest.ts";
 import { loadMinified } from "./minified.ts";
 
 const { planetscale, connectorContract } = await loadMinified();
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`PlanetScale's API over a real server, minified ${missing ?? ""}`, () => {
-  let pair: MariadbPair;
+  let pair: MysqlPair;
   let double: Double;
   contractInVitest(
     planetscale("mysql://nobody:none@nowhere.invalid/none"),
     async () => {
-      pair = await startMariadb();
+      pair = await startMysql();
       double = await startDouble(pair);
       return {
         connector: planetscale(double.url()),

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { whyNoCluster } from "../cluster/mod.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { SEED } from "../seed.ts";
 import type { Database } from "./callers/database.ts";
 import { Network } from "./callers/network.ts";
@@ -34,7 +34,7 @@ const PLANTED: readonly [string, (body: string) => string[], object][] = [
 ];
 
 describe.for(HOSTED)("%s", (name) => {
-  const obstacle = name === "neon" ? whyNoCluster() : whyNoMariadb();
+  const obstacle = name === "neon" ? whyNoCluster() : whyNoMysql();
   if (obstacle !== undefined) console.warn(obstacle);
 
   describe.skipIf(obstacle !== undefined)("concurrent callers", () => {

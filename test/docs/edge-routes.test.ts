@@ -11,7 +11,7 @@ import { bundleForEdge, type EdgeEnvironment, startEdge } from "../edge-runtime.
 import { installPacked, linkPackages, type PackedProject } from "../house/packed.ts";
 import { startDouble } from "../neon/double.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { blocksIn, isEdgeRoute } from "./blocks.ts";
 
 let project: PackedProject;
@@ -67,7 +67,7 @@ test.skipIf(whyNoCluster()).each([
   expect(await addAndList(example, { env, hosts })).toEqual(NOTES);
 });
 
-describe.skipIf(whyNoMariadb())("the MySQL route of docs/planetscale.md", () => {
+describe.skipIf(whyNoMysql())("the MySQL route of docs/planetscale.md", () => {
   const example = exampleOf("docs/planetscale.md", "holdfast/planetscale");
   const ground = planetscaleGround(example.schema.trim().split("\n"));
 

@@ -23,10 +23,10 @@ import { connect, planetscale } from "../../adapters/connectors/planetscale/mod.
 import { drizzleMySql, type HoldfastMySqlDatabase, migrate } from "../../adapters/drizzle/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { migrationsOf } from "./migrations.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const users = mysqlTable("users", {

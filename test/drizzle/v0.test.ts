@@ -13,7 +13,7 @@ import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { laggingGround } from "../cluster/lagging.ts";
 import { whyNoCluster } from "../cluster/mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 
 const users = pgTable("users", {
   id: serial().primaryKey(),
@@ -104,7 +104,7 @@ describe.skipIf(missing !== undefined)("Drizzle 0.x over PostgreSQL", () => {
   });
 });
 
-describe.skipIf(whyNoMariadb())("Drizzle 0.x over PlanetScale", () => {
+describe.skipIf(whyNoMysql())("Drizzle 0.x over PlanetScale", () => {
   const ground = planetscaleGround([
     "create table shelves as select 1 as id",
     "create table books as select 7 as id, 1 as shelf_id",

@@ -4,10 +4,10 @@ import { existsSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { integer, IS_MYSQL, whyNoMariadb } from "../planetscale/mariadb.ts";
+import { integer, IS_MYSQL, whyNoMysql } from "../planetscale/mysql.ts";
 import { type HttpApiFixture, startHttpApi } from "./fixture.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const FILE = "/tmp/holdfast-must-not-be-there-either";

@@ -9,7 +9,7 @@ import { connect, planetscale } from "../../adapters/connectors/planetscale/mod.
 import { HoldfastDialect } from "../../adapters/kysely/mod.ts";
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 
 interface Database {
   readonly people: {
@@ -21,7 +21,7 @@ interface Database {
   };
 }
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`Kysely over PlanetScale ${missing ?? ""}`, () => {

@@ -15,7 +15,7 @@ import { startCluster } from "../cluster/mod.ts";
 import { installPacked } from "../house/packed.ts";
 import { startDouble as startNeon } from "../neon/double.ts";
 import { startDouble as startPlanetscale } from "../planetscale/double.ts";
-import { startMariadb } from "../planetscale/mariadb.ts";
+import { startMysql } from "../planetscale/mysql.ts";
 import { COMPATIBILITY_DATE, startWorkerd } from "../workerd/workerd.ts";
 import { newestDrizzle1, ON_DRIZZLE_1, PROGRAMS, TOOLS } from "./packages.ts";
 
@@ -27,7 +27,7 @@ const { folder } = project;
 await using servers = new AsyncDisposableStack();
 const cluster = servers.adopt(await startCluster({ replicas: 1 }), (started) => started.stop());
 const neon = servers.use(await startNeon(cluster.primary.port));
-const mariadb = servers.adopt(await startMariadb(), (started) => started.stop());
+const mariadb = servers.adopt(await startMysql(), (started) => started.stop());
 const planetscale = servers.use(await startPlanetscale(mariadb));
 await cluster.primary.query("create table notes (id serial primary key, text text not null)");
 await cluster.waitCaughtUp();

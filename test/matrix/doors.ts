@@ -11,7 +11,7 @@ import {
   READER,
   startDouble as startPlanetscale,
 } from "../planetscale/double.ts";
-import { APP, type MariadbPair } from "../planetscale/mariadb.ts";
+import { APP, type MysqlPair } from "../planetscale/mysql.ts";
 import type { ConnectorName, Settings } from "./words.ts";
 
 /** What all have. */
@@ -42,7 +42,7 @@ export interface NeonDoors extends Ways {
 
 export interface PlanetscaleDoors extends Ways {
   readonly connector: "planetscale";
-  readonly pair: MariadbPair;
+  readonly pair: MysqlPair;
   readonly double: PlanetscaleDouble;
   /** The double's URL as a record of options. */
   readonly settingsOf: (password: string) => Settings;
@@ -94,7 +94,7 @@ async function neonDoors(cluster: Cluster): Promise<NeonDoors> {
   };
 }
 
-async function planetscaleDoors(pair: MariadbPair): Promise<PlanetscaleDoors> {
+async function planetscaleDoors(pair: MysqlPair): Promise<PlanetscaleDoors> {
   const [double, other] = [await startPlanetscale(pair), await startPlanetscale(pair)];
   const settingsOf = (password: string): Settings => ({ url: double.url({ ...APP, password }) });
   return {
@@ -116,7 +116,7 @@ async function planetscaleDoors(pair: MariadbPair): Promise<PlanetscaleDoors> {
 /** Opens a cell's. */
 export function openDoors(
   connector: ConnectorName,
-  { cluster, pair }: { readonly cluster: Cluster; readonly pair: MariadbPair },
+  { cluster, pair }: { readonly cluster: Cluster; readonly pair: MysqlPair },
 ): Promise<Doors> {
   if (connector === "postgres" || connector === "pooled") return postgresDoors(cluster);
   return connector === "neon" ? neonDoors(cluster) : planetscaleDoors(pair);

@@ -5,7 +5,7 @@
 
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type RedisServer, startRedis, whyNoRedis } from "../stores/redis-server.ts";
-import { type MariadbPair, startMariadb, whyNoMariadb } from "../planetscale/mariadb.ts";
+import { type MysqlPair, startMysql, whyNoMysql } from "../planetscale/mysql.ts";
 
 /** A user whose statements may take a tenth of a second. */
 export const SLOW = "slow";
@@ -15,13 +15,13 @@ export const CROWDED = "crowded";
 /** The servers. */
 export interface Ground extends AsyncDisposable {
   readonly cluster: Cluster;
-  readonly pair: MariadbPair;
+  readonly pair: MysqlPair;
   readonly redis: RedisServer;
 }
 
 /** What is missing on this machine, or `undefined`. */
 export function whyNoMatrix(): string | undefined {
-  const missing = [whyNoCluster(), whyNoMariadb(), whyNoRedis()].filter((why) => why !== undefined);
+  const missing = [whyNoCluster(), whyNoMysql(), whyNoRedis()].filter((why) => why !== undefined);
   return missing.length === 0 ? undefined : missing.join("; ");
 }
 
@@ -48,8 +48,8 @@ async function startPostgres(): Promise<Cluster> {
   return cluster;
 }
 
-async function startMysql(): Promise<MariadbPair> {
-  const pair = await startMariadb();
+async function startPreparedMysql(): Promise<MysqlPair> {
+  const pair = await startMysql();
   await pair.primary.query("use app");
   for (const text of [...TABLES, "create table journey (s varchar(100) character set utf8mb4)"]) {
     await pair.primary.query(text);
@@ -65,7 +65,7 @@ export async function startGround(): Promise<Ground> {
     started.defer(() => it.stop());
     return it;
   });
-  const mysql = startMysql().then((it) => {
+  const mysql = startPreparedMysql().then((it) => {
     started.defer(() => it.stop());
     return it;
   });

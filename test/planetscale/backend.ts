@@ -5,7 +5,7 @@
 
 import type { FieldPacket, ResultSetHeader } from "mysql2";
 import { type Connection, createConnection } from "mysql2/promise";
-import { IS_MYSQL } from "./mariadb.ts";
+import { IS_MYSQL } from "./mysql.ts";
 import { vitessType } from "./vitess-types.ts";
 
 /** What the API gives for a statement, without the session. */

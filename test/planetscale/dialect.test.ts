@@ -13,9 +13,9 @@ import type { Connection } from "../../src/ports/connector.ts";
 import { until } from "../cluster/wait.ts";
 import { READER } from "./double.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { integer, IS_MYSQL, whyNoMariadb } from "./mariadb.ts";
+import { integer, IS_MYSQL, whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`the MySQL dialect ${missing ?? ""}`, () => {

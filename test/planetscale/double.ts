@@ -20,7 +20,7 @@ import {
   type WireResult,
 } from "./backend.ts";
 import { cut, type Fault } from "./faults.ts";
-import { APP, type MariadbServer } from "./mariadb.ts";
+import { APP, type MysqlServer } from "./mysql.ts";
 import {
   errorOf,
   INTERRUPTED,
@@ -55,7 +55,7 @@ export const READER = { user: "reader", password: "r3ad/er:@" } as const;
 /** The double. */
 export class Double implements AsyncDisposable {
   readonly #server: Server;
-  readonly #servers: { readonly primary: MariadbServer; readonly replica: MariadbServer };
+  readonly #servers: { readonly primary: MysqlServer; readonly replica: MysqlServer };
   readonly #lines = new Map<string, Line>();
   readonly #busy = new Set<string>();
   readonly #free: Line[] = [];
@@ -70,7 +70,7 @@ export class Double implements AsyncDisposable {
   /** Told when a statement has arrived, before anything is done for it. */
   onArrival: ((query: string) => void) | undefined;
 
-  constructor(servers: { readonly primary: MariadbServer; readonly replica: MariadbServer }) {
+  constructor(servers: { readonly primary: MysqlServer; readonly replica: MysqlServer }) {
     this.#servers = servers;
     this.#server = createServer((request, response) => {
       this.#serve(request, response).catch((error: unknown) => {
@@ -303,8 +303,8 @@ function without(session: Session): Session {
 
 /** Starts a double over two servers. */
 export function startDouble(servers: {
-  readonly primary: MariadbServer;
-  readonly replica: MariadbServer;
+  readonly primary: MysqlServer;
+  readonly replica: MysqlServer;
 }): Promise<Double> {
   return new Double(servers).start();
 }

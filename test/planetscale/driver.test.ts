@@ -7,21 +7,21 @@ import * as v2 from "planetscale-database-2";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Double, READER, startDouble } from "./double.ts";
 import { cloudflarePage } from "./faults.ts";
-import { integer, type MariadbPair, startMariadb, whyNoMariadb } from "./mariadb.ts";
+import { integer, type MysqlPair, startMysql, whyNoMysql } from "./mysql.ts";
 
 /** What both versions take: a complete statement. */
 interface Executor {
   execute(query: string): Promise<v2.ExecutedQuery>;
 }
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`@planetscale/database against the double ${missing ?? ""}`, () => {
-  let pair: MariadbPair;
+  let pair: MysqlPair;
   let double: Double;
   beforeAll(async () => {
-    pair = await startMariadb();
+    pair = await startMysql();
     double = await startDouble(pair);
     await pair.primary.query("create table app.t (id bigint auto_increment primary key, s text)");
   }, 120_000);

@@ -9,9 +9,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { integer, IS_MYSQL, whyNoMariadb } from "./mariadb.ts";
+import { integer, IS_MYSQL, whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const SPECIAL_STRINGS = [

@@ -6,11 +6,11 @@ import { afterAll, beforeAll } from "vitest";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import type { Connection } from "../../src/ports/connector.ts";
 import { type Double, startDouble } from "./double.ts";
-import { type MariadbPair, startMariadb } from "./mariadb.ts";
+import { type MysqlPair, startMysql } from "./mysql.ts";
 
 /** The servers, once `beforeAll` has run. */
 export interface PlanetscaleGround {
-  readonly pair: MariadbPair;
+  readonly pair: MysqlPair;
   readonly double: Double;
   /** A connection to the primary. */
   connect(): Promise<Connection>;
@@ -18,14 +18,14 @@ export interface PlanetscaleGround {
 
 /** Sets them up for a file or a `describe`; `tables` are created before the first test. */
 export function planetscaleGround(tables: readonly string[] = []): PlanetscaleGround {
-  let pair: MariadbPair | undefined;
+  let pair: MysqlPair | undefined;
   let double: Double | undefined;
   const there = <T>(value: T | undefined): T => {
     if (value === undefined) throw new Error("beforeAll has not run");
     return value;
   };
   beforeAll(async () => {
-    pair = await startMariadb();
+    pair = await startMysql();
     double = await startDouble(pair);
     await pair.primary.query("use app");
     for (const table of tables) await pair.primary.query(table);

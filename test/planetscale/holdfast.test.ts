@@ -11,9 +11,9 @@ import { until } from "../cluster/wait.ts";
 import { READER } from "./double.ts";
 import { apiError, cloudflarePage } from "./faults.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { integer, IS_MYSQL, whyNoMariadb } from "./mariadb.ts";
+import { integer, IS_MYSQL, whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`a primary and its replicas ${missing ?? ""}`, () => {

@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { createHoldfast } from "../../mod.ts";
 import { planetscaleGround } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`a reserved connection to PlanetScale ${missing ?? ""}`, () => {

@@ -10,9 +10,9 @@ import { freePort } from "../cluster/place.ts";
 import { startWorkerd } from "../workerd/workerd.ts";
 import { planetscaleGround } from "./ground.ts";
 import { EXPECTED } from "./journey.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const PROGRAM = join(ROOT, "test", "planetscale", "journey-program.ts");

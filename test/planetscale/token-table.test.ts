@@ -8,9 +8,9 @@ import { createHoldfast } from "../../src/entries/create-holdfast.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import { apiError } from "./faults.ts";
 import { planetscaleGround } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`db.tokens.prepare() on MySQL ${missing ?? ""}`, () => {

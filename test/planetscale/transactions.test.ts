@@ -12,9 +12,9 @@ import { until } from "../cluster/wait.ts";
 import { type Fault, vitessError } from "./faults.ts";
 import { REFUSALS } from "./vttablet.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`transactions ${missing ?? ""}`, () => {

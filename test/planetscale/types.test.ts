@@ -9,9 +9,9 @@ import { castValue, planetscale } from "../../adapters/connectors/planetscale/mo
 import { answerOf } from "../../adapters/connectors/planetscale/reply.ts";
 import { createHoldfast } from "../../mod.ts";
 import { planetscaleGround, RUN } from "./ground.ts";
-import { whyNoMariadb } from "./mariadb.ts";
+import { whyNoMysql } from "./mysql.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const COLUMNS: Readonly<Record<string, readonly [type: string, given: unknown, read: unknown]>> = {

@@ -12,7 +12,7 @@ import type { Holdfast } from "../../mod.ts";
 import { until } from "../cluster/wait.ts";
 import { vitessError } from "./faults.ts";
 import { planetscaleGround } from "./ground.ts";
-import { APP, whyNoMariadb } from "./mariadb.ts";
+import { APP, whyNoMysql } from "./mysql.ts";
 import {
   INTERRUPTED,
   MAX_ROWS,
@@ -22,7 +22,7 @@ import {
   STATEMENT_ERRORS,
 } from "./vttablet.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const INSERT = "insert into t values (1)";

@@ -5,7 +5,7 @@ import { scripted } from "../../adapters/connectors/scripted/mod.ts";
 import { connect } from "../../adapters/postgres/mod.ts";
 import type { Holdfast } from "../../mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { startFar } from "../remote/far.ts";
 import { as, missing, tenants, WAYS } from "./tenants.ts";
 
@@ -87,7 +87,7 @@ describe.skipIf(missing)("result.command and rows as arrays", () => {
   });
 });
 
-describe.skipIf(whyNoMariadb())("result.command and rows as arrays on MySQL", () => {
+describe.skipIf(whyNoMysql())("result.command and rows as arrays on MySQL", () => {
   const ground = planetscaleGround(["create table entry (note text)"]);
 
   test("work over planetscale(), which rejects session settings", async () => {

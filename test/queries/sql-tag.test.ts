@@ -6,7 +6,7 @@ import { connect } from "../../adapters/postgres/mod.ts";
 import { createHoldfast, type Holdfast, sql, type SqlFragment } from "../../mod.ts";
 import { startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { SYNTAX_TEXTS } from "./tag-texts.ts";
 
 describe.skipIf(whyNoCluster())(`on PostgreSQL ${whyNoCluster() ?? ""}`, () => {
@@ -36,7 +36,7 @@ describe.skipIf(whyNoCluster())(`on PostgreSQL ${whyNoCluster() ?? ""}`, () => {
   });
 });
 
-describe.skipIf(whyNoMariadb())(`on PlanetScale ${whyNoMariadb() ?? ""}`, () => {
+describe.skipIf(whyNoMysql())(`on PlanetScale ${whyNoMysql() ?? ""}`, () => {
   const ground = planetscaleGround();
   let db: Holdfast;
   beforeAll(() => {

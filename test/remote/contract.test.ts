@@ -6,7 +6,7 @@ import { loadMinified } from "../contract/minified.ts";
 import { freePort } from "../cluster/place.ts";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { type Double, startDouble } from "../planetscale/double.ts";
-import { type MariadbPair, startMariadb, whyNoMariadb } from "../planetscale/mariadb.ts";
+import { type MysqlPair, startMysql, whyNoMysql } from "../planetscale/mysql.ts";
 import { type Far, startFar } from "./far.ts";
 
 const minified = await loadMinified();
@@ -39,18 +39,18 @@ describe.skipIf(missing)(
   },
 );
 
-const missingMysql = whyNoMariadb();
+const missingMysql = whyNoMysql();
 if (missingMysql) console.error(missingMysql);
 
 describe.skipIf(missingMysql)(
   `remote() over the real app and MariaDB ${missingMysql ?? ""}`,
   () => {
-    let pair: MariadbPair;
+    let pair: MysqlPair;
     let double: Double;
     let far: Far;
     const dialect = "mysql";
     contractInVitest(remote({ url: "https://nowhere.invalid", token: "t", dialect }), async () => {
-      pair = await startMariadb();
+      pair = await startMysql();
       double = await startDouble(pair);
       far = await startFar(planetscale(double.url()));
       return {

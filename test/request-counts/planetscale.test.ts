@@ -6,10 +6,10 @@ import { connect, planetscale } from "../../adapters/connectors/planetscale/mod.
 import { createHoldfast, type Holdfast } from "../../mod.ts";
 import { READER } from "../planetscale/double.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { requestCounter } from "./counter.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 const WHO = "select if(@@server_id = 2, 'replica', 'primary') as server";
 const ON_PRIMARY = { rows: [{ server: "primary" }] };
 const WRITE = "insert into note values (1)";

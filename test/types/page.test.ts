@@ -15,14 +15,14 @@ import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { formatted } from "../matrix/formatted.ts";
 import { type Double, startDouble } from "../neon/double.ts";
 import { planetscaleGround } from "../planetscale/ground.ts";
-import { whyNoMariadb } from "../planetscale/mariadb.ts";
+import { whyNoMysql } from "../planetscale/mysql.ts";
 import { EVERY_TYPE, expressionsOf, type TypeRow } from "./catalog.ts";
 import { kindOf, written } from "./kinds.ts";
 import { type DifferenceEntry, type TypeEntry, typesPage, type ValueEntry } from "./page.ts";
 import { DIFFERENCES, type Outcome, VALUES } from "./parameters.ts";
 import { OWN_TYPES, WITHOUT_VALUES } from "./samples.ts";
 
-const missing = whyNoCluster() ?? whyNoMariadb();
+const missing = whyNoCluster() ?? whyNoMysql();
 if (missing) console.error(missing);
 
 /** What people trip over, one value each. */

@@ -8,7 +8,7 @@ import { Client, DatabaseError, type Transaction } from "@planetscale/database";
 import { planetscale } from "../../../adapters/connectors/planetscale/mod.ts";
 import { until } from "../../cluster/mod.ts";
 import { startDouble } from "../../planetscale/double.ts";
-import { startMariadb } from "../../planetscale/mariadb.ts";
+import { startMysql } from "../../planetscale/mysql.ts";
 import {
   INTERRUPTED,
   ofMysql,
@@ -31,7 +31,7 @@ const ROLLBACKS: readonly string[] = [
 
 export async function startPlanetscale(): Promise<Database> {
   await using stack = new AsyncDisposableStack();
-  const pair = stack.adopt(await startMariadb(), (servers) => servers.stop());
+  const pair = stack.adopt(await startMysql(), (servers) => servers.stop());
   const double = stack.use(await startDouble(pair));
   const url = double.url();
   const client = new Client({ url });

@@ -6,10 +6,10 @@ import { remote } from "../../../adapters/connectors/remote/mod.ts";
 import { readMysqlParameters } from "../../../adapters/http/values/mysql-parameters.ts";
 import { createHoldfast, type Row } from "../../../mod.ts";
 import { planetscaleGround } from "../../planetscale/ground.ts";
-import { whyNoMariadb } from "../../planetscale/mariadb.ts";
+import { whyNoMysql } from "../../planetscale/mysql.ts";
 import { type HttpApiFixture, startHttpApi } from "../fixture.ts";
 
-const missing = whyNoMariadb();
+const missing = whyNoMysql();
 if (missing) console.error(missing);
 
 const SAMPLES = Object.entries({

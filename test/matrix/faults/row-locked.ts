@@ -1,7 +1,7 @@
 import { createConnection } from "mysql2/promise";
 import pg from "pg";
 import type { Cluster } from "../../cluster/mod.ts";
-import { APP } from "../../planetscale/mariadb.ts";
+import { APP } from "../../planetscale/mysql.ts";
 import type { Fault, Play } from "../fault.ts";
 
 const LOCK = "select n from locked for update";

@@ -1,4 +1,4 @@
-import { IS_MYSQL } from "../../planetscale/mariadb.ts";
+import { IS_MYSQL } from "../../planetscale/mysql.ts";
 import type { Fault } from "../fault.ts";
 import { SLOW } from "../ground.ts";
 

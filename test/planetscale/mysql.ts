@@ -52,7 +52,7 @@ function find(program: string): string | undefined {
 }
 
 /** Why neither MySQL nor MariaDB can be started on this machine, or `undefined` when one can. For skipped tests. */
-export function whyNoMariadb(): string | undefined {
+export function whyNoMysql(): string | undefined {
   const missing = PROGRAMS.filter((program) => find(program) === undefined);
   return IS_MYSQL || missing.length === 0
     ? undefined
@@ -60,7 +60,7 @@ export function whyNoMariadb(): string | undefined {
 }
 
 /** One running server. */
-export interface MariadbServer {
+export interface MysqlServer {
   readonly port: number;
   /** Runs a statement as root. */
   readonly query: (text: string) => Promise<readonly Record<string, unknown>[]>;
@@ -68,9 +68,9 @@ export interface MariadbServer {
 }
 
 /** A primary and its replica. */
-export interface MariadbPair {
-  readonly primary: MariadbServer;
-  readonly replica: MariadbServer;
+export interface MysqlPair {
+  readonly primary: MysqlServer;
+  readonly replica: MysqlServer;
   /** Resolves when the replica has all that the primary has written. */
   readonly waitCaughtUp: () => Promise<void>;
   readonly stop: () => Promise<void>;
@@ -95,7 +95,7 @@ async function startServer(
   folder: string,
   id: number,
   more: readonly string[],
-): Promise<MariadbServer> {
+): Promise<MysqlServer> {
   const port = await freePort();
   const command = asUser([
     IS_MYSQL ? MYSQLD : find("mariadbd") ?? "mariadbd",
@@ -208,11 +208,11 @@ const REPLICATION = IS_MYSQL
   };
 
 /** Starts both. */
-export async function startMariadb(): Promise<MariadbPair> {
+export async function startMysql(): Promise<MysqlPair> {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-mysql-"));
   chmodSync(folder, 0o777);
   const empty = emptyData(folder);
-  const start = (id: number, more: readonly string[]): Promise<MariadbServer> => {
+  const start = (id: number, more: readonly string[]): Promise<MysqlServer> => {
     const data = join(folder, String(id));
     makeFolder(`${data}-tmp`);
     run(["cp", "-a", empty, data]);
