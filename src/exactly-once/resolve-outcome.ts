@@ -148,7 +148,7 @@ export function unresolved(token: Token, doubt: HoldfastError, cause?: unknown):
   const isRefused = isHoldfastError(cause) && (cause.code === "USAGE" || isQueryError(cause));
   const why = isRefused
     ? `but that could not be looked up: ${cause.message}. Then`
-    : "and no primary could be asked for it in time:";
+    : "and its outcome is not known yet:";
   const error = new AmbiguousWriteError(
     `${doubt.message}. It carries a token, ${why} db.tokens.outcome(error.token) tells whether it is committed`,
     {

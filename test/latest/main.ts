@@ -27,8 +27,8 @@ const { folder } = project;
 await using servers = new AsyncDisposableStack();
 const cluster = servers.adopt(await startCluster({ replicas: 1 }), (started) => started.stop());
 const neon = servers.use(await startNeon(cluster.primary.port));
-const mariadb = servers.adopt(await startMysql(), (started) => started.stop());
-const planetscale = servers.use(await startPlanetscale(mariadb));
+const mysql = servers.adopt(await startMysql(), (started) => started.stop());
+const planetscale = servers.use(await startPlanetscale(mysql));
 await cluster.primary.query("create table notes (id serial primary key, text text not null)");
 await cluster.waitCaughtUp();
 

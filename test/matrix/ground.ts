@@ -1,5 +1,5 @@
 /**
- * What every cell stands on: a real PostgreSQL primary with a replica, and a real MariaDB primary with one; tables and
+ * What every cell stands on: a real PostgreSQL primary with a replica, and a real MySQL primary with one; tables and
  * users in them.
  */
 

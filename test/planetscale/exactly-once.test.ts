@@ -1,5 +1,5 @@
 /**
- * Writes with tokens on MySQL: MariaDB behind PlanetScale's API.
+ * Writes with tokens on MySQL: MySQL behind PlanetScale's API.
  */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";

@@ -1,5 +1,5 @@
 /**
- * What the tests of this folder stand on: two MariaDB servers and a double of PlanetScale's API over them.
+ * What the tests of this folder stand on: two MySQL servers and a double of PlanetScale's API over them.
  */
 
 import { afterAll, beforeAll } from "vitest";

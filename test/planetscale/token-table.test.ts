@@ -1,5 +1,5 @@
 /**
- * The table of tokens on MySQL over the years: MariaDB behind PlanetScale's API.
+ * The table of tokens on MySQL over the years: MySQL behind PlanetScale's API.
  */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** The functions of the `sql` tag on PostgreSQL, and on MariaDB behind PlanetScale's API. */
+/** The functions of the `sql` tag on PostgreSQL, and on MySQL behind PlanetScale's API. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";

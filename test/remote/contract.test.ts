@@ -43,7 +43,7 @@ const missingMysql = whyNoMysql();
 if (missingMysql) console.error(missingMysql);
 
 describe.skipIf(missingMysql)(
-  `remote() over the real app and MariaDB ${missingMysql ?? ""}`,
+  `remote() over the real app and MySQL ${missingMysql ?? ""}`,
   () => {
     let pair: MysqlPair;
     let double: Double;
