@@ -185,7 +185,7 @@ export class Session implements AsyncDisposable {
       prepare: options.prepare,
       idempotent: options.idempotent === true,
       onResult: options.onResult,
-      limit: options.limit,
+      limit: (options as QueryOptions).limit,
     });
     return await (call.readOnly || this.#bookmarks === undefined ? batch : this.#noting(batch));
   }

@@ -68,7 +68,11 @@ export function holdfastApp(db: Holdfast, options: HttpApiOptions): Hono {
   addFailover(app, api);
   addDashboard(app, api);
   addDocument(app, api);
-  app.onError((error) => errorResponse(error, report));
+  app.onError((error, c) => {
+    const response = errorResponse(error, report);
+    // Keeps the headers that the route has set, such as the bookmark.
+    return c.newResponse(response.body, response);
+  });
   app.notFound(() => errorResponse(new Refusal("NOT_FOUND", "There is no such route"), report));
   return app as unknown as Hono;
 }

@@ -37,6 +37,20 @@ export function planRoleCheck(endpoint: HealthEndpoint, operation: Operation): b
   return false;
 }
 
+/** After a wrong presumption, the endpoints to ask before a read that prefers the primary takes a replica. */
+export function stillToAsk(operation: Operation): HealthEndpoint[] | undefined {
+  const { scope: { client }, preference, hasAskedRoles } = operation;
+  if (preference.mode !== "primaryPreferred" || client.topology.epoch > 0 || hasAskedRoles) {
+    return undefined;
+  }
+  const all = [...client.endpoints.values()];
+  if (!all.some(({ presumption, member }) => presumption && member.role === "replica")) {
+    return undefined;
+  }
+  operation.hasAskedRoles = true;
+  return all.filter(({ member: { said, absence } }) => said === undefined && absence === undefined);
+}
+
 /** Whether a replica could answer the call, but must not. A lone one serves what it would serve a bare driver. */
 function dependsOnRole(operation: Operation): boolean {
   const { scope: { client }, work, preference, bookmark, pinnedConnection } = operation;
@@ -44,6 +58,7 @@ function dependsOnRole(operation: Operation): boolean {
   const isLone = client.endpoints.size === 1;
   if (work === "write") return !isLone;
   if (bookmark !== undefined || preference.maxLagMs !== undefined) return true;
+  if (preference.mode === "primaryPreferred") return !isLone;
   return preference.mode === "primary" &&
     !(isLone && preference === client.settings.readPreference);
 }

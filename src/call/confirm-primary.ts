@@ -21,7 +21,7 @@ import {
 } from "../topology/rules/confirmation.ts";
 import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
 import { aborted } from "./attempt-failures.ts";
-import { planRoleCheck, withdrawPresumption } from "./check-role.ts";
+import { planRoleCheck, stillToAsk, withdrawPresumption } from "./check-role.ts";
 import { unsent } from "./local-failure.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
@@ -49,6 +49,10 @@ export function awaitConfirmation(
     return verify(endpoint, operation, "it has not told its role")
       .then(() => void withdrawPresumption(scope.client));
   }
+  const asked = stillToAsk(operation)?.map((one) =>
+    verify(one, operation, "it has not told its role")
+  );
+  if (asked?.length) return Promise.all(asked).then(() => {});
   if (now < confirmation.renewAt && confirmation.topology === scope.client.topology) {
     return undefined;
   }

@@ -238,7 +238,7 @@ export interface Operation {
   ticket: AdmissionTicket | undefined;
   /** Whether the call has already searched all endpoints for a primary. */
   searched: boolean;
-  /** Whether it has asked for roles with its own credentials (`check-role.ts`). */
+  /** Whether it has asked for roles itself (`check-role.ts`). */
   hasAskedRoles?: boolean;
   /** The presumed primary, if the present attempt asks for its role in the same request. */
   checksRoleOf?: HealthEndpoint | undefined;

@@ -138,8 +138,6 @@ export type BatchOptions = Omit<TransactionOptions, "attempts"> & StatementOptio
    * as one message, or if the results were stored for its idempotency key.
    */
   readonly onResult?: (result: Result, index: number) => void;
-  /** @internal For the HTTP API. Not enumerable. */
-  readonly limit?: ResultLimit | undefined;
 };
 
 /** Defaults of a session for all its calls. */

@@ -34,6 +34,7 @@ function readFragment(
   statement: unknown,
   params: readonly unknown[] | undefined,
 ): GivenStatement {
+  if (statement instanceof Promise) refuseRunning();
   const inspector = new Inspector();
   if (!isSqlFragment(statement)) {
     const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
@@ -47,6 +48,15 @@ function readFragment(
   }
   inspector.finish();
   return { text: "", params: NO_PARAMS };
+}
+
+/** The tag of Neon's driver is lazy, so its users pass such promises to a batch. */
+function refuseRunning(): never {
+  const value = "a promise. db.sql and db.query run their statement at once, outside any batch";
+  const allowed = 'a text, or a fragment made by `sql` of import { sql } from "holdfast"';
+  throw Object.assign(new OptionError([{ path: "statement", value, allowed }]), {
+    executed: "unknown",
+  });
 }
 
 /** Reports the type of an invalid value, never the value itself: parameters are data. */

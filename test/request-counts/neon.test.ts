@@ -144,6 +144,7 @@ describe.skipIf(missing)(`requests to Neon ${missing ?? ""}`, () => {
   test.each<[string, (db: Holdfast) => Promise<unknown>]>([
     ["a read", (db) => db.query(WHO)],
     ["a write", (db) => db.query(`${WRITE} returning (${WHO})`)],
+    ["a read that prefers it", (db) => db.query(WHO, [], { readPreference: "primaryPreferred" })],
     ["execute()", (db) => db.execute(WHO)],
     ["a batch", async (db) => (await db.batch([WHO]))[0]],
     ["a transaction", (db) => db.transaction((tx) => tx.query(WHO))],

@@ -34,6 +34,17 @@ describe("batch() on a connector that sends statements one by one", () => {
     expect(results[1]).toMatchObject({ kind: "rows", rows: [{ ok: true }], servedBy: "a" });
   });
 
+  test("refuses promises, and says that their statements may have run", async () => {
+    const s = soloStage();
+    const running = s.db.sql`insert into t values (1)`;
+    expect(await errorOf(s, s.db.batch([running as never]))).toMatchObject({
+      code: "OPTION",
+      executed: "unknown",
+    });
+    await s.clock.runUntil(running);
+    expect(s.a.statements).toEqual([INSERT]);
+  });
+
   test("can use its own session state, but is rejected if that state is its only effect", async () => {
     const s = soloStage();
     await s.clock.runUntil(s.db.batch(["select set_config('a.b', 'c', true)", "select 1"]));

@@ -95,6 +95,7 @@ function textOf(value: object): string {
   if (typeof json === "object" || kindOf(value) === "Error" || value instanceof Number) {
     return jsonOf(value);
   }
+  // oxlint-disable-next-line typescript/no-base-to-string -- the default text is recognised below
   const text = hasMethod(value, "toString") ? value.toString() : undefined;
   if (
     typeof text === "string" && !text.startsWith("[object ") &&

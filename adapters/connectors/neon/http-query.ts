@@ -8,7 +8,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
-import { limitedText } from "../http-shared/limited-text.ts";
+import { limitedText } from "../http-shared/limited-response.ts";
 import type { RowReader } from "./values.ts";
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";

@@ -6,7 +6,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
-import { TOO_MANY_BYTES } from "../../../src/model/result-limit.ts";
+import { keptRows } from "../http-shared/limited-response.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
@@ -29,18 +29,8 @@ export function withValues(
   const { fields, command = "", rowsAffected, warning } = answer;
   const tag = command === "" ? "" : `${command} ${rowsAffected}`;
   const read = rowReader(fields, types, options);
-  const rows: Row[] = [];
-  try {
-    // The connector always requests rows as raw text.
-    for (const texts of answer.rows as unknown as readonly RawRow[]) {
-      const row = read(texts);
-      if (row !== undefined) rows.push(row);
-    }
-  } catch (failure) {
-    if ((failure as Failure).passOn === undefined) throw failure;
-    // It is too late to cancel the statement, as the limit asks.
-    rows.push(TOO_MANY_BYTES);
-  }
+  // The connector always requests rows as raw text.
+  const rows = keptRows(answer.rows as unknown as readonly RawRow[], read);
   return answerOf({ rows, fields, tag, warning });
 }
 

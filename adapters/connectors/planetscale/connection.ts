@@ -287,7 +287,7 @@ export class PlanetscaleConnection implements Connection {
 
   #handleReply(
     { session, error, result }: PlanetscaleReply,
-    { raw, rowMode, isBackground, hasValues = false }: StatementOptions,
+    { raw, rowMode, limit, isBackground, hasValues = false }: StatementOptions,
   ): Answer {
     if (session !== null) this.#session = session;
     if (error !== undefined) {
@@ -299,6 +299,7 @@ export class PlanetscaleConnection implements Connection {
         result,
         raw ? "raw" : isBackground ? undefined : this.#parts.target.cast,
         rowMode,
+        limit,
       );
     } catch (cause) {
       // The statement ran, but the result is malformed or the application's `cast` threw.

@@ -6,7 +6,7 @@
 
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
-import { limitedText } from "../http-shared/limited-text.ts";
+import { limitedText } from "../http-shared/limited-response.ts";
 import { sendOnce } from "../http-shared/send-once.ts";
 import { cacheBustedUrl, uncached } from "../../wire/uncached.ts";
 import { fetchFailure, transportFailure } from "./failure.ts";

@@ -4,7 +4,9 @@
  * @module
  */
 
-import type { Answer, Field, RawRow, Row, RowMode } from "../../../src/model/result.ts";
+import type { Answer, Field, Row, RowMode } from "../../../src/model/result.ts";
+import type { ResultLimit } from "../../../src/model/result-limit.ts";
+import { keptRows } from "../http-shared/limited-response.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import {
   holdsBytes,
@@ -13,6 +15,7 @@ import {
   readerOf,
   STRING_TYPES,
   textReaderOf,
+  unreadDocument,
 } from "./values.ts";
 
 /** An error in the API's format. */
@@ -91,14 +94,24 @@ export function parse(text: string): Readonly<Record<string, unknown>> | undefin
 export type ValueDecoding = PlanetscaleCast | "raw" | undefined;
 
 /** Converts the API's result to rows and fields. Throws if the result is malformed. */
-export function answerOf(result: unknown, decoding: ValueDecoding, rowMode?: RowMode): Answer {
+export function answerOf(
+  result: unknown,
+  decoding: ValueDecoding,
+  rowMode?: RowMode,
+  limit?: ResultLimit,
+): Answer {
   const { fields: parsed, rows, rowsAffected, insertId } = isObject(result) ? result : EMPTY;
   const fields = list(parsed).map(fieldOf);
   if (fields.length > 0) {
+    const decode = rowDecoder(fields, decoding, rowMode);
+    const filter = limit?.open(fields.map(toResultField));
     return {
-      rows: decoding === "raw"
-        ? readTexts(fields, list(rows)) as unknown[] as Row[] // callers of raw mode expect arrays
-        : readRows(fields, list(rows), decoding, rowMode),
+      rows: keptRows(list(rows), (row) => {
+        const values = valuesIn(row, fields.length);
+        if (filter === undefined) return decode(values, false);
+        const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+        return filter(bytes, (isLazy) => decode(values, isLazy && decoding === undefined));
+      }),
       fields: typeof decoding === "function" && rowMode === "array"
         ? withUncastValues(fields, list(rows))
         : fields.map(toResultField),
@@ -130,37 +143,29 @@ function withUncastValues(fields: readonly PlanetscaleField[], rows: readonly un
   });
 }
 
-function readRows(
+function rowDecoder(
   fields: readonly PlanetscaleField[],
-  rows: readonly unknown[],
-  cast: PlanetscaleCast | undefined,
+  decoding: ValueDecoding,
   rowMode: RowMode | undefined,
-): Row[] {
+): (values: readonly (string | null)[], isLazy: boolean) => Row {
+  const isRaw = decoding === "raw", cast = isRaw ? undefined : decoding;
   // The API omits the type of a NULL literal. Like PlanetScale's client, pass the type "NULL" to `cast`.
   const typed = cast === undefined ? fields : fields.map((field) => ({ type: "NULL", ...field }));
   const readers = typed.map((field) =>
-    cast === undefined ? readerOf(field) : (value: string) => cast(field, value)
+    cast === undefined
+      ? (isRaw ? textReaderOf : readerOf)(field)
+      : (value: string) => cast(field, value)
   );
   const nulls = typed.map((field) => cast === undefined ? null : cast(field, null));
-  return rows.map((row) => {
-    const read = newRow(rowMode);
-    const values = valuesIn(row, fields.length);
+  return (values, isLazy) => {
+    const row = newRow(isRaw ? "array" : rowMode);
     for (let column = 0; column < values.length; column++) {
-      const value = values[column] ?? null;
-      const name = fields[column]?.name ?? "";
-      setColumn(read, name, value === null ? nulls[column] : readers[column]?.(value));
+      const value = values[column] ?? null, field = fields[column];
+      const read = isLazy && field?.type === "JSON" ? unreadDocument : readers[column];
+      setColumn(row, field?.name ?? "", value === null ? nulls[column] : read?.(value));
     }
-    return read;
-  });
-}
-
-function readTexts(fields: readonly PlanetscaleField[], rows: readonly unknown[]): RawRow[] {
-  const readers = fields.map(textReaderOf);
-  return rows.map((row) =>
-    valuesIn(row, fields.length).map((value, column) =>
-      value === null ? null : readers[column]?.(value) ?? null
-    )
-  );
+    return row;
+  };
 }
 
 /** Splits a row into its values, as binary strings with one character per byte. */

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { UnreadValue } from "../../../src/model/result-limit.ts";
+import { hexOf } from "../../wire/hex.ts";
 import { parseDocument } from "../../wire/exact-json.ts";
 
 /** A column as the API reports it, with the API's names. */
@@ -74,9 +76,17 @@ export function textReaderOf(
   return charset === BINARY && type !== "JSON" ? hex : text;
 }
 
+/** A JSON value for a caller that copies it without parsing. */
+export function unreadDocument(value: string): UnreadValue {
+  return new UnreadValue(bytes(value), {
+    isDocument: true,
+    delimiter: undefined,
+    parse: parseDocument,
+  });
+}
+
 function hex(value: string): string {
-  const digits = Array.from(bytes(value), (byte) => byte.toString(16).padStart(2, "0"));
-  return `0x${digits.join("").toUpperCase()}`;
+  return `0x${hexOf(bytes(value)).slice(2).toUpperCase()}`;
 }
 
 function identity(value: string): string {

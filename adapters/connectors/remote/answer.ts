@@ -21,6 +21,7 @@ interface RemoteResultJson {
   readonly rowsAffected: number;
   readonly lastInsertId?: unknown;
   readonly command?: unknown;
+  readonly dialect?: unknown;
   readonly arrays?: ArrayTypes;
 }
 
@@ -39,7 +40,7 @@ export function answerFrom(
   );
   const command = typeof json.command === "string" ? json.command : "";
   try {
-    if (dialect === "postgres") {
+    if ((json.dialect ?? dialect) === "postgres") {
       const read = raw
         ? textsOf(fields, rows)
         : decode(fields, rows, rowMode, { zone: timestamp, arrays }).map((row, at) =>

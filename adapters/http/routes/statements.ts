@@ -9,6 +9,7 @@ import type { QueryBody } from "../../wire/statement.ts";
 import { BOOKMARK_HEADER } from "../../requests/bookmark-carrier.ts";
 import { refuseUnlisted } from "../access/allowed-statements.ts";
 import type { HttpApi, RouteApp, RouteContext } from "../http-api.ts";
+import { toProblem } from "../refusal.ts";
 import { runOne } from "../results/run-statements.ts";
 import { querySchema, resultSchema } from "../schemas/statement.ts";
 import { type RouteRequest, serve } from "../serve.ts";
@@ -58,11 +59,7 @@ async function handleStatement(
   const run = { api, caller, session, values: formatOf(call.body) };
   const body = { ...call.body, ...(await readParameters(run, [call.body]))[0] };
   const options = optionsOf(body, api.limits.timeoutMs);
-  const whole = async () => {
-    const limited = await runOne(run, body, options, method);
-    await setBookmarkHeader(c, session);
-    return limited;
-  };
+  const whole = () => withBookmark(c, session, runOne(run, body, options, method));
   if (method === "query" && acceptsNdjson(c)) {
     const setBookmark = () => setBookmarkHeader(c, session);
     const terms = { session, options: optionsOf(body, api.limits.streamMs), whole, setBookmark };
@@ -96,9 +93,25 @@ export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Pr
  * Adds the session's bookmark to the response. Getting a bookmark may cost a query on the primary, so the caller must
  * opt in by sending the bookmark header, which may be empty.
  */
-export async function setBookmarkHeader(c: RouteContext, session: Session): Promise<void> {
+async function setBookmarkHeader(c: RouteContext, session: Session): Promise<void> {
   if (c.req.header(BOOKMARK_HEADER) === undefined) return;
   // The statement has already succeeded, so a failure to get the bookmark must not fail the request.
   const bookmark = await session.bookmarkIfAvailable().catch(() => undefined);
   if (bookmark !== undefined) c.header(BOOKMARK_HEADER, bookmark);
+}
+
+/** Awaits statements, and sets the bookmark if they took effect. They may have, although their result is refused. */
+export async function withBookmark<T>(
+  c: RouteContext,
+  session: Session,
+  running: Promise<T>,
+): Promise<T> {
+  try {
+    const result = await running;
+    await setBookmarkHeader(c, session);
+    return result;
+  } catch (error) {
+    if (toProblem(error).problem.executed === "yes") await setBookmarkHeader(c, session);
+    throw error;
+  }
 }

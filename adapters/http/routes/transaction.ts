@@ -13,7 +13,7 @@ import { Refusal } from "../refusal.ts";
 import { transactionResultSchema, transactionSchema } from "../schemas/statement.ts";
 import { serve } from "../serve.ts";
 import { jsonResponse } from "../stream/text.ts";
-import { openSession, setBookmarkHeader } from "./statements.ts";
+import { openSession, withBookmark } from "./statements.ts";
 import { formatOf, readParameters } from "../values/request-values.ts";
 
 /** Adds `POST /transaction`. */
@@ -44,8 +44,7 @@ export function addTransaction(app: RouteApp, api: HttpApi): void {
     const session = await openSession(api, c);
     const terms = { ...options, timeoutMs: Math.min(timeoutMs, limits.timeoutMs) };
     const run = { api, caller, session, values: formatOf(body) };
-    const text = await runAll(run, await readParameters(run, statements), terms, body.readOnly);
-    await setBookmarkHeader(c, session);
-    return jsonResponse(api, { c, slot }, text);
+    const running = runAll(run, await readParameters(run, statements), terms, body.readOnly);
+    return jsonResponse(api, { c, slot }, await withBookmark(c, session, running));
   });
 }

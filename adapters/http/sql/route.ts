@@ -11,7 +11,7 @@ import type { HttpApi, RouteApp } from "../http-api.ts";
 import { JsonBuffer } from "../results/json-buffer.ts";
 import { runAll, runOne } from "../results/run-statements.ts";
 import { toProblem } from "../refusal.ts";
-import { openSession, setBookmarkHeader } from "../routes/statements.ts";
+import { openSession, withBookmark } from "../routes/statements.ts";
 import { exact } from "../schemas/exact.ts";
 import { serve } from "../serve.ts";
 import { jsonResponse } from "../stream/text.ts";
@@ -70,17 +70,16 @@ export function addSql(app: RouteApp, api: HttpApi): void {
     const { headers } = c.req.raw;
     const run = { api, caller, session, format: neonFormat(rowFormatOf(headers), statements) };
     const terms = { raw: true, timeoutMs: api.limits.timeoutMs };
-    let text: JsonBuffer;
-    if ("queries" in body) {
+    const answer = async (): Promise<JsonBuffer> => {
+      if (!("queries" in body)) {
+        const { result, limit } = await runOne(run, statementOf(body), terms);
+        return limit.body(result);
+      }
       const options = { ...terms, ...batchOptionsOf(headers) };
-      text = statements.length === 0
+      return statements.length === 0
         ? new JsonBuffer().write('{"results":[]}')
         : await runAll(run, statements.map(statementOf), options);
-    } else {
-      const { result, limit } = await runOne(run, statementOf(body), terms);
-      text = limit.body(result);
-    }
-    await setBookmarkHeader(c, session);
-    return jsonResponse(api, { c, slot }, text);
+    };
+    return jsonResponse(api, { c, slot }, await withBookmark(c, session, answer()));
   });
 }

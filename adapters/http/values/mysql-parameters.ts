@@ -21,6 +21,8 @@ const TOKENS =
 const NAME = /^(?:`[^`]*`|[a-z_\x80-\uffff])/i;
 const BEFORE_TABLE = /^(?:from|join|update|into|insert|replace|ignore)$/;
 const TAKES_BYTES = /^(?:hex|to_base64|bin_to_uuid|inet6_ntoa|uncompress)$/;
+/** Before parentheses whose value is one of their items. */
+const CHOOSES = /^(?:coalesce|ifnull|nullif|if|greatest|least)$/;
 
 /** What a placeholder is assigned to or compared with. */
 interface Target {
@@ -97,44 +99,68 @@ function valueFor(
   return Array.isArray(value) ? value.map(read) : read(value);
 }
 
-/** A pair of parentheses: the index of the opening one, and the commas so far. */
+/** A pair of parentheses, a CASE, or the select list of an insert. */
 interface Group {
+  /** The index of its first token. */
   readonly at: number;
+  /** Whether its items are the values of an inserted row. */
+  readonly isRow: boolean;
+  /** Its own target, if it passes one of its items on. */
+  readonly target: Target | undefined;
   commas: number;
 }
 
 /** The target of each placeholder. */
 function targetsOf(words: readonly string[]): Target[] {
-  const valuesAt = /^(?:insert|replace)$/.test(words[0] ?? "")
-    ? words.findIndex((word, i) => /^values?$/.test(word) && words[i + 1] === "(")
+  const rowsAt = /^(?:insert|replace)$/.test(words[0] ?? "")
+    ? words.findIndex((word, i) =>
+      /^(?:select|set)$/.test(word) || (/^values?$/.test(word) && words[i + 1] === "(")
+    )
     : -1;
-  const listed = words[valuesAt - 1] === ")"
-    ? words.slice(words.lastIndexOf("(", valuesAt) + 1, valuesAt - 1).filter((word) => word !== ",")
+  const listed = words[rowsAt - 1] === ")"
+    ? words.slice(words.lastIndexOf("(", rowsAt) + 1, rowsAt - 1).filter((word) => word !== ",")
     : undefined;
   const groups: Group[] = [];
-  const inGroup = ({ at, commas }: Group, isAlone: boolean): Target => {
+  const inGroup = ({ at, commas, isRow, target }: Group, isAlone: boolean): Target => {
     const before = words[at - 1] ?? "";
     if (before === "in") {
       return { column: columnOf(words[at - (words[at - 2] === "not" ? 3 : 2)]), isList: true };
     }
-    const isRow = valuesAt >= 0 && groups.length === 1 && (at === valuesAt + 1 || before === ",");
-    if (!isRow) return { isBinary: TAKES_BYTES.test(before) };
+    if (!isRow) return target ?? { isBinary: TAKES_BYTES.test(before) };
     return {
       column: listed ? columnOf(listed[commas]) : commas,
       isList: isAlone && listed?.length !== 1,
     };
   };
-  const targetAt = (i: number): Target => {
-    const before = words[i - 1] ?? "", after = words[i + 1] ?? "", group = groups.at(-1);
+  const targetAt = (i: number, after = words[i + 1] ?? ";"): Target => {
+    const before = words[i - 1] ?? "", group = groups.at(-1);
     if (/^[<=>!]/.test(before)) return { column: columnOf(words[i - 2]) };
     if (/^[<=>!]/.test(after)) return { column: columnOf(words[i + 2]) };
-    if (group && /^[(,][,)]$/.test(before + after)) return inGroup(group, before + after === "()");
-    return { isBinary: after === "as" && words[i + 2] === "binary" };
+    if (after === "as" && words[i + 2] === "binary") return { isBinary: true };
+    const isItem = /^(?:[(,]|select|then|else) (?:[,);]|as|from|where|on|when|else|end)$/.test(
+      `${before} ${after}`,
+    );
+    return group && isItem ? inGroup(group, before + after === "()") : {};
+  };
+  const groupAt = (at: number): Group => {
+    const before = words[at - 1] ?? "";
+    const isRow = rowsAt >= 0 && groups.length === 0 &&
+      (at === rowsAt || at === rowsAt + 1 || before === ",");
+    const isPlain = words[at] === "case" || /^(?:[(,=]|select|then|else)$/.test(before);
+    const target = isPlain
+      ? targetAt(at, ",")
+      : CHOOSES.test(before)
+      ? targetAt(at - 1, ",")
+      : undefined;
+    return { at, isRow, target, commas: 0 };
   };
   return words.flatMap((word, at) => {
     const group = groups.at(-1);
-    if (word === "(") groups.push({ at, commas: 0 });
-    else if (word === ")") groups.pop();
+    if (word === "(" || word === "case" || (word === "select" && at === rowsAt)) {
+      groups.push(groupAt(at));
+    } else if (
+      group && /^(?:\( \)|case end|select (?:from|where|on))$/.test(`${words[group.at]} ${word}`)
+    ) groups.pop();
     else if (word === "," && group) group.commas++;
     return word === "?" ? [targetAt(at)] : [];
   });

@@ -67,6 +67,8 @@ export async function withArrayTypes(
   results: readonly Result<unknown>[],
 ): Promise<readonly Result<unknown>[]> {
   if (values !== TYPED_FORMAT) return results;
+  // Only a client that expects PostgreSQL sends `typed`. It would read MySQL's type numbers as OIDs.
+  if (api.db.dialect === "mysql") return results.map((result) => ({ ...result, dialect: "mysql" }));
   return await api.catalog.describe(results, (query) => lookUp(api, session, query));
 }
 

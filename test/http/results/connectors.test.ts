@@ -248,6 +248,24 @@ describe.skipIf(missing)(`results ${missing ?? ""}`, { timeout: 60_000 }, () => 
     );
   });
 
+  test.each([["postgres", "query"], ["postgres", "sql"], ["neon", "transaction"]] as const)(
+    "a committed write with a refused result has a bookmark (%s, %s)",
+    async (way, route) => {
+      await using api = await start(way, { maxRows: 1 });
+      const statement = "insert into t values (1), (2) returning id";
+      const sent = {
+        query: { statement },
+        sql: { query: statement },
+        transaction: { statements: [{ statement }] },
+      };
+      const { body, headers } = await api.request(`POST /${route}`, sent[route], {
+        headers: { "holdfast-bookmark": "" },
+      });
+      expect(body.error).toMatchObject({ code: "TOO_LARGE", executed: "yes" });
+      expect(headers.get("holdfast-bookmark")).toMatch(/^hf1\./);
+    },
+  );
+
   test("NDJSON carries the bookmark of a write, and a stream hands it on", async () => {
     await using api = await start("postgres");
     const ask = async (statement: string, bookmark: string) =>

@@ -56,6 +56,10 @@ describe.skipIf(missing)(`MySQL's values over HTTP ${missing ?? ""}`, () => {
   test.each([
     `insert into copied values (${MARKS})`,
     `insert into \`copied\` (${NAMES.join()}) /* ? */ values (${MARKS})`,
+    `insert into copied select ${MARKS}`,
+    `insert into copied values (${MARKS.replaceAll("?", "(?)")})`,
+    `insert copied set ${NAMES.map((name) => `${name} = coalesce(?, null)`).join()}`,
+    `insert copied values (${MARKS.replaceAll("?", "case when 1 then ? end")})`,
     `replace copied set ${NAMES.map((name) => `\`${name}\` = ?`).join()}`,
   ])("a row can be sent back: %s", async (statement) => {
     const rows = await rowsOf("select * from original");
@@ -71,14 +75,24 @@ describe.skipIf(missing)(`MySQL's values over HTTP ${missing ?? ""}`, () => {
     }]);
   });
 
-  test("remote has the values of a direct client", async () => {
+  function remoteClient(dialect: "mysql" | "postgres") {
     const connector = remote({
       url: "http://localhost",
       token: api.tokens.admin,
-      dialect: "mysql",
+      dialect,
       fetch: async (url, init) => await api.app.request(url, init),
     });
-    await using far = createHoldfast({ endpoints: [{ id: "a", role: "primary", connector }] });
+    return createHoldfast({ endpoints: [{ id: "a", role: "primary", connector }] });
+  }
+
+  test("remote reads MySQL's values even if it expects PostgreSQL", async () => {
+    await using far = remoteClient("postgres");
+    const text = "select * from original";
+    expect((await far.query(text)).rows).toStrictEqual((await api.db.query(text)).rows);
+  });
+
+  test("remote has the values of a direct client", async () => {
+    await using far = remoteClient("mysql");
     const { rows } = await api.db.query("select * from original");
     await far.query("delete from copied");
     await far.query(`insert into copied values (${MARKS})`, Object.values(rows[0] ?? {}));

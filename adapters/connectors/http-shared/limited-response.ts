@@ -4,8 +4,14 @@
  * @module
  */
 
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Row } from "../../../src/model/result.ts";
 import type { Executed } from "../../../src/model/outcome.ts";
-import { type ResultLimit, TOO_MANY_ROWS } from "../../../src/model/result-limit.ts";
+import {
+  type ResultLimit,
+  TOO_MANY_BYTES,
+  TOO_MANY_ROWS,
+} from "../../../src/model/result-limit.ts";
 
 const QUOTE = 34, COMMA = 44, BRACKET = 91, BACKSLASH = 92;
 /** Each row has one array. These are for the others, such as the rows and fields of a batch's 1,000 statements. */
@@ -44,4 +50,20 @@ export async function limitedText(
   const whole = new Uint8Array(length);
   for (const chunk of chunks.reverse()) whole.set(chunk, length -= chunk.length);
   return new TextDecoder().decode(whole);
+}
+
+/** Reads the rows of a complete response, with a function that may apply a `RowFilter`. */
+export function keptRows<T>(given: readonly T[], read: (row: T) => Row | undefined): Row[] {
+  const rows: Row[] = [];
+  try {
+    for (const one of given) {
+      const row = read(one);
+      if (row !== undefined) rows.push(row);
+    }
+  } catch (error) {
+    if ((error as Partial<Failure> | undefined)?.passOn === undefined) throw error;
+    // It is too late to cancel the statement, as the limit asks.
+    rows.push(TOO_MANY_BYTES);
+  }
+  return rows;
 }
