@@ -4,7 +4,7 @@
  * @module
  */
 
-import { connectWith, isConnector } from "../../src/entries/connect.ts";
+import { connectWith, type Driver, isConnector } from "../../src/entries/connect.ts";
 import { OptionError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../src/options/types.ts";
@@ -49,25 +49,22 @@ export function connect(
   target: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
   options: ClientOptions = {},
 ): Holdfast {
-  return connectWith(
-    {
-      dialect: "postgres",
-      connectorOptions: "tls password prepare types timestamp transform",
-      misplaced: {
-        statement_timeout: "connect({ url, statementTimeoutMs })",
-        ssl: "connect({ url, tls })",
-      },
-      ifUnset: IF_UNSET,
-      ownOptions: CACHE_OPTIONS,
-      connectorOf: (one, path, first) =>
-        connectorOf(one, path, {
-          cached: options.cached,
-          fresh: first ? undefined : options.fresh,
-        }),
+  const driver: Driver = {
+    dialect: "postgres",
+    connectorOptions: "tls password prepare types timestamp transform",
+    misplaced: {
+      statement_timeout: "connect({ url, statementTimeoutMs })",
+      ssl: "connect({ url, tls })",
     },
-    target,
-    options,
-  );
+    ifUnset: IF_UNSET,
+    ownOptions: CACHE_OPTIONS,
+    connectorOf: (one, path, first) =>
+      connectorOf(one, path, {
+        cached: options.cached,
+        fresh: first ? undefined : options.fresh,
+      }),
+  };
+  return connectWith(driver, target, options);
 }
 
 const CACHE_OPTIONS = ["cached", "fresh"] as const;

@@ -89,6 +89,9 @@ describe.skipIf(missing)(`requests to PlanetScale ${missing ?? ""}`, () => {
   test("a list in the wrong order finds its primary", async () => {
     const open = () => counter.keep(connect([reader(), main()]));
     expect(await open().query(WHO)).toMatchObject(ON_PRIMARY);
+    expect(await open().query(WHO, [], { readPreference: "primaryPreferred" })).toMatchObject(
+      ON_PRIMARY,
+    );
     expect(await open().transaction((tx) => tx.query(WHO))).toMatchObject(ON_PRIMARY);
     expect(await open().query(WRITE)).toMatchObject({ servedBy: "db2" });
   });

@@ -18,7 +18,12 @@
  * @module
  */
 
-import { type ClientOptions, connectWith, isConnector } from "../../../src/entries/connect.ts";
+import {
+  type ClientOptions,
+  connectWith,
+  type Driver,
+  isConnector,
+} from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type {
   Connection,
@@ -53,18 +58,16 @@ export function connect(
   target: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
   options: ClientOptions = {},
 ): Holdfast {
-  return connectWith(
-    {
-      dialect: "postgres",
-      connectorOptions:
-        "password authToken sqlUrl webSocketUrl webSocket fetch types timestamp scalesToZero",
-      connectorOf: (one) =>
-        isConnector(one) ? one : neon(one instanceof URL ? one.href : one as NeonOptions),
-    },
-    target,
-    options,
-  );
+  return connectWith(DRIVER, target, options);
 }
+
+const DRIVER: Driver = {
+  dialect: "postgres",
+  connectorOptions:
+    "password authToken sqlUrl webSocketUrl webSocket fetch types timestamp scalesToZero",
+  connectorOf: (one) =>
+    isConnector(one) ? one : neon(one instanceof URL ? one.href : one as NeonOptions),
+};
 
 /** A connector to one Neon endpoint. */
 export interface NeonConnector extends Connector {

@@ -11,7 +11,12 @@
  * @module
  */
 
-import { type ClientOptions, connectWith, isConnector } from "../../../src/entries/connect.ts";
+import {
+  type ClientOptions,
+  connectWith,
+  type Driver,
+  isConnector,
+} from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type {
   Connection,
@@ -52,25 +57,23 @@ export function connect(
   targets: ConnectTarget | undefined | readonly (ConnectTarget | undefined)[],
   options: ClientOptions = {},
 ): Holdfast {
-  return connectWith(
-    {
-      dialect: "mysql",
-      connectorOptions: "host username password target fetch cast",
-      connectorOf(one, _path, first) {
-        if (isConnector(one)) return one;
-        const { target, problems } = readOptions(one instanceof URL ? one.href : one);
-        const isRepeated = first?.serverAddress?.database === target.username &&
-          first.serverAddress.hosts[0] === target.base && first.serverAddress.target === undefined;
-        return connectorTo(
-          isRepeated ? { ...target, isReplica: true, setup: ["use @replica"] } : target,
-          problems,
-        );
-      },
-    },
-    targets,
-    options,
-  );
+  return connectWith(DRIVER, targets, options);
 }
+
+const DRIVER: Driver = {
+  dialect: "mysql",
+  connectorOptions: "host username password target fetch cast",
+  connectorOf(one, _path, first) {
+    if (isConnector(one)) return one;
+    const { target, problems } = readOptions(one instanceof URL ? one.href : one);
+    const isRepeated = first?.serverAddress?.database === target.username &&
+      first.serverAddress.hosts[0] === target.base && first.serverAddress.target === undefined;
+    return connectorTo(
+      isRepeated ? { ...target, isReplica: true, setup: ["use @replica"] } : target,
+      problems,
+    );
+  },
+};
 
 /** A connector to one PlanetScale branch, or to its replicas. */
 export interface PlanetscaleConnector extends Connector {
