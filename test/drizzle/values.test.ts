@@ -186,7 +186,10 @@ describe.skipIf(missing !== undefined)("Drizzle's values over PostgreSQL", () =>
     const typed = new pg.Pool({ connectionString: url, types });
     const [mine, usual] = [drizzle(own), overPg({ client: typed })];
     const count = sql`select count(*) from kinds`, fields = { n: sql`count(*)` };
-    const expected = [(await usual.execute(count)).rows, await usual.select(fields).from(kinds)];
+    const expected = [
+      [await usual.execute(count)].flat()[0]?.rows,
+      await usual.select(fields).from(kinds),
+    ];
     await typed.end();
     expect([await mine.execute(count), await mine.select(fields).from(kinds)]).toEqual(expected);
   });

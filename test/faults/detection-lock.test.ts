@@ -34,7 +34,10 @@ test.skipIf(missing)(
     };
     const scope = {
       cancels: new Set(),
-      client: { settings: { probe: LIMIT, pool: { connectTimeoutMs: 10_000 } }, runtime: { clock: createWebClock() } },
+      client: {
+        settings: { probe: LIMIT, pool: { connectTimeoutMs: 10_000 } },
+        runtime: { clock: createWebClock() },
+      },
     };
     const endpoint = { connector: { ...real, connect }, member: { endpoint: {} } };
     expect(await lendingOf(scope as never, endpoint as never, own)).toBe("lent");

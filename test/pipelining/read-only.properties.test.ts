@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
+import { ResponseLimit } from "../../adapters/http/results/response-limit.ts";
 import { whyNoCluster } from "../cluster/mod.ts";
 import { type Client, Server } from "./stage.ts";
 
@@ -14,12 +15,7 @@ const ACT =
     if what = 'write' then insert into written values (id); end if;
     return id;
   end $$`;
-const LIMITS = {
-  raw: false,
-  maxRows: 10,
-  maxBytes: 1_000,
-  sizeOf: (row: object) => JSON.stringify(row).length,
-};
+const LIMITS = { maxRows: 10, maxResultBytes: 1_000 };
 
 const EXPECTED = {
   "plain read": (id: number) => ({ rows: [{ id }], attempts: 1 }),
@@ -37,10 +33,15 @@ function ask({ db }: Client, action: Action, id: number): Promise<unknown> {
   const params = action === "too many bytes"
     ? [id, action, 1_000_000, 8]
     : [id, action, 1, action === "too many rows" ? 11 : 1];
+  const limit = new ResponseLimit(LIMITS, { isReadOnly: true, ifCancelled: () => "yes" });
   const result = action === "plain read"
     ? db.query(TEXT, params)
-    : db.session().queryReadOnly(TEXT, params, { readOnly: true }, LIMITS);
-  return result.then((one) => typeof one === "string" ? { exceeds: one } : one, (error) => error);
+    : db.session().queryReadOnly(TEXT, params, { readOnly: true }, { raw: false, limit })
+      .then((one): unknown => one && JSON.parse(limit.body(one).text));
+  return result.catch((error: Error) => {
+    const exceeds = /more (rows|bytes) than the limit/.exec(error.message)?.[1];
+    return exceeds === undefined ? error : { exceeds };
+  });
 }
 
 describe.skipIf(whyNoCluster() !== undefined)("read-only queries in a pipeline", () => {
