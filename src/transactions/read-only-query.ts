@@ -43,7 +43,10 @@ export async function queryReadOnly(
     const isTaken = connection.runReadOnlyPipelined?.(statement, read, {
       expectsMore: pipeline.expectsMore,
       resolve: (answer) => pipeline.resolve(asBatchAnswer(answer)),
-      reject: (failure) => pipeline.reject(judge(failure)),
+      reject: (failure) =>
+        failure.passOn
+          ? pipeline.resolve(asBatchAnswer(failure.passOn))
+          : pipeline.reject(judge(failure)),
     }) === true;
     isSent ||= isTaken;
     return isTaken;
@@ -60,7 +63,9 @@ export async function queryReadOnly(
       try {
         return asBatchAnswer(await connection.runReadOnly?.(statement, read));
       } catch (thrown) {
-        throw judge(asFailure(thrown));
+        const failure = asFailure(thrown);
+        if (failure.passOn) return asBatchAnswer(failure.passOn);
+        throw judge(failure);
       }
     },
     runPipelined: isPlainRead ? runPipelined : undefined,
@@ -88,6 +93,7 @@ export async function queryReadOnly(
     );
     const answer = result.rows[0]?.answer;
     if (answer === undefined) return undefined;
+    if (answer instanceof Error) throw answer;
     return { ...result, kind: "rows", rows: answer.rows, fields: answer.fields, command: "SELECT" };
   } catch (error) {
     if (!isSent || !isHoldfastError(error)) throw error;
@@ -101,10 +107,10 @@ export async function queryReadOnly(
   }
 }
 
-/** The only row of the batch's answer. */
-type Wrapped = { readonly answer: Answer | undefined };
+/** The only row of the batch's answer. An error is the limit's refusal, which is no failed call of the endpoint. */
+type Wrapped = { readonly answer: Answer | Error | undefined };
 
-function asBatchAnswer(answer: Answer | undefined): Answer<Wrapped> {
+function asBatchAnswer(answer: Wrapped["answer"]): Answer<Wrapped> {
   return { rows: [{ answer }], fields: [], rowsAffected: 0 };
 }
 
