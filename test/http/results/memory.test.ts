@@ -12,7 +12,7 @@ import { configFor } from "../sql/config.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-/** It leaves room for garbage that is not collected yet. */
+/** For one request at a time. It leaves room for garbage that is not collected yet. */
 const MAX_RSS_GROWTH = 220_000_000;
 const HUGE = "repeat(repeat('x', 1000), 250000)";
 const ENDLESS = "select repeat('x', 2000), generate_series(1, 1000000000)";
@@ -22,6 +22,7 @@ type Route = typeof ROUTES[number];
 
 describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 120_000 }, () => {
   let cluster: Cluster, child: ChildProcess, tokens: Tokens, port: number, rssAtStart: number;
+  let maxGrowth = MAX_RSS_GROWTH;
   const message = async () => (await once(child, "message") as [number])[0];
   const peakRss = () => child.send("rss") ? message() : Promise.resolve(Infinity);
   beforeAll(async () => {
@@ -42,7 +43,7 @@ describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 12
   });
   afterEach(async () => {
     const growth = await peakRss() - rssAtStart;
-    if (growth > MAX_RSS_GROWTH) throw new Error(`The server's RSS has grown by ${growth} bytes`);
+    if (growth > maxGrowth) throw new Error(`The server's RSS has grown by ${growth} bytes`);
   });
 
   async function ask(route: Route, as: "read" | "write", statement: string, more: object = {}) {
@@ -132,14 +133,6 @@ describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 12
     expect(await cluster.primary.query("table t")).toEqual([]);
   });
 
-  test("ten results of 20 MB in UTF-16 are answered at once", async () => {
-    const statement = "select '€' || repeat('xxxxxxxxxx', 1000) from generate_series(1, 1000)";
-    const responses = await Promise.all(
-      Array.from({ length: 10 }, () => ask("query", "write", statement)),
-    );
-    for (const one of responses) expect(one).toEqual({ status: 200, megabytes: 10 });
-  });
-
   test("only the last result of a script counts", async () => {
     const script = "select repeat('x', 10000) from generate_series(1, 1100);".repeat(14) +
       "select 1";
@@ -166,5 +159,15 @@ describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 12
       megabytes: 150,
       executed: "yes",
     });
+  });
+
+  // The last test, because it raises the peak RSS: all ten responses are held at once.
+  test("ten results of 20 MB in UTF-16 are answered at once", async () => {
+    maxGrowth += 10 * 20_000_000;
+    const statement = "select '€' || repeat('xxxxxxxxxx', 1000) from generate_series(1, 1000)";
+    const responses = await Promise.all(
+      Array.from({ length: 10 }, () => ask("query", "write", statement)),
+    );
+    for (const one of responses) expect(one).toEqual({ status: 200, megabytes: 10 });
   });
 });
