@@ -12,8 +12,8 @@ import { configFor } from "../sql/config.ts";
 const missing = whyNoCluster();
 if (missing) console.error(missing);
 
-/** For one request at a time. It leaves room for garbage that is not collected yet. */
-const MAX_RSS_GROWTH = 220_000_000;
+/** For one request at a time: the size of `HUGE`, which must never be held. Uncollected garbage takes up to 200 MB. */
+const MAX_RSS_GROWTH = 250_000_000;
 const HUGE = "repeat(repeat('x', 1000), 250000)";
 const ENDLESS = "select repeat('x', 2000), generate_series(1, 1000000000)";
 const documentOf = (count: number): string => `('[' || repeat('{},', ${count}) || '{}]')::json`;
