@@ -76,6 +76,8 @@ test.skipIf(missing).each([2, 1])(
     });
     await write(db);
 
+    // The restart has ended the replication connection.
+    for (const follower of cluster.replicas.slice(0, -1)) await follower.waitStreamingFrom(primary);
     await using fresh = open(cluster, []);
     await fresh.discover();
     // Without a replica that follows the primary, a new client takes this for a failover.
