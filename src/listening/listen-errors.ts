@@ -81,6 +81,12 @@ export function listenError(thrown: unknown, endpoint: string | undefined): Hold
     : new UnavailableError(message, facts);
 }
 
+/** Whether a failed connect shows a database that is waking up. No probe may have found that yet. */
+export function showsWaking(thrown: unknown, { connector }: HealthEndpoint): boolean {
+  return connector.scalesToZero === true &&
+    classifyFailure(asFailure(thrown), "postgres").isThere === true;
+}
+
 /** Whether another attempt would fail in the same way, until somebody changes the configuration. */
 export function isLasting({ code, kind }: HoldfastError): boolean {
   return code === "USAGE" || kind === "misconfigured" || kind === "statement";

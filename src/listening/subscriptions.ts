@@ -7,9 +7,10 @@
 
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import { ClosedError, type HoldfastError } from "../errors.ts";
+import type { HealthEndpoint } from "../health/state.ts";
 import type { Notification } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
-import { isLasting, listenError } from "./listen-errors.ts";
+import { isLasting, listenError, showsWaking } from "./listen-errors.ts";
 import { ListeningConnection, selectPrimary } from "./listening-connection.ts";
 import type { ListeningScope, SubscriptionSet } from "./state.ts";
 import type { Subscriber } from "./subscriber.ts";
@@ -36,6 +37,7 @@ export class Subscriptions implements SubscriptionSet {
   readonly #changed = new Set<string>();
   #connection: ListeningConnection | undefined;
   #failures = 0;
+  #foundWaking = false;
   #running: Promise<void> | undefined;
   #wake: (() => void) | undefined;
 
@@ -102,11 +104,10 @@ export class Subscriptions implements SubscriptionSet {
 
   /** The life of one connection. Never rejects. */
   async #connectAndServe(): Promise<void> {
-    let id: string | undefined;
+    let endpoint: HealthEndpoint | undefined;
     try {
-      const endpoint = await selectPrimary(this.#scope, this, this.#failures > 0);
+      endpoint = await selectPrimary(this.#scope, this, this.#failures > 0);
       if (this.over) return;
-      id = endpoint.id;
       this.#connection = await ListeningConnection.open(this.#scope, this, endpoint, {
         onLost: () => this.#wake?.(),
         onNotification: (notification) => this.#deliver(notification),
@@ -117,7 +118,9 @@ export class Subscriptions implements SubscriptionSet {
       this.#connection?.destroy();
       this.#connection = undefined;
       this.#failures++;
-      if (!this.over) this.#fail(this.#subscribers(), this.lastError = listenError(thrown, id));
+      if (this.over) return;
+      this.#foundWaking ||= endpoint !== undefined && showsWaking(thrown, endpoint);
+      this.#fail(this.#subscribers(), this.lastError = listenError(thrown, endpoint?.id));
     }
   }
 
@@ -174,7 +177,7 @@ export class Subscriptions implements SubscriptionSet {
     const { bus, topology, endpoints } = this.#scope.client;
     const isFinal = isLasting(error) ||
       topology.lastPrimary === undefined && this.#failures >= MAX_FIRST_ATTEMPTS &&
-        ![...endpoints.values()].some(isWaking);
+        !this.#foundWaking && ![...endpoints.values()].some(isWaking);
     for (const one of subscribers) {
       if (one.state !== "starting") one.interrupt(error);
       else if (isFinal) void this.remove(one, error);

@@ -106,7 +106,11 @@ describe.skipIf(whyNoCluster())("over Neon's WebSocket", () => {
     const awake = until(() => hosted.double.sockets > 3, { what: "further attempts" });
     hosted.double.upgrade = { awake };
     hosted.double.fault = { kind: "asleep", awake };
-    await using db = connect(hosted.options(), { execution: { timeout: { connectionMs: 150 } } });
+    await using db = connect(hosted.options(), {
+      execution: { timeout: { connectionMs: 150 } },
+      // No probe fails meanwhile, so only the WebSocket shows that the compute is there.
+      probe: { timeoutMs: 10_000 },
+    });
     expect((await db.listen("jobs", () => {})).channel).toBe("jobs");
   });
 
