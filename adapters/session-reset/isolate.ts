@@ -219,7 +219,8 @@ async function resetWithin(
 /**
  * Runs a text that ends transactions itself. A pooler keeps the session until ReadyForQuery, so the reset goes in the same
  * request. If the text fails or the connector cannot do that, the reset follows, and reaches the session only if the
- * pooler has not passed it on.
+ * pooler has not passed it on. It cannot be pipelined: PgBouncer before 1.21 may give the response of a second request
+ * to another client (`adapters/postgres/connection/statements/shared-sync.ts`).
  */
 async function runCommitting(
   connection: Connection,
