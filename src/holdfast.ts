@@ -25,7 +25,7 @@ import { tick, type TickResult } from "./client/tick.ts";
 import { readStats } from "./client/statistics.ts";
 import type { Stats } from "./client/stats-types.ts";
 import { suspensionOf } from "./client/suspension.ts";
-import { close, noteWatched } from "./client/usage.ts";
+import { close, noteWatched, readEndTimeout } from "./client/usage.ts";
 import { ClosedError, UsageError } from "./errors.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
 import { EVENT_TYPES, type EventType, type HoldfastEvent } from "./model/event.ts";
@@ -81,6 +81,7 @@ export class Holdfast implements AsyncDisposable {
     this.#client = client;
     this.#has = has;
     this.#options = options;
+    this.sql = this.sql.bind(this);
     this.#source = sourceOfClient(client);
     this.#root = new Session(this.#source, has, NO_OPTIONS);
     this.#scoped = client.currentSession = new CurrentSession<Session>(client.runtime);
@@ -433,12 +434,22 @@ export class Holdfast implements AsyncDisposable {
    * calls and closes the request's connections; elsewhere, inside `withSession`, it does nothing.
    */
   close(): Promise<void> {
+    return this.#close();
+  }
+
+  /** `close()` under its name in pg and postgres.js. `timeout` is in seconds, and replaces `closeTimeoutMs`. */
+  async end(options?: { readonly timeout?: number | undefined }): Promise<void> {
+    await this.#close(readEndTimeout(options));
+  }
+
+  #close(timeoutMs: number = this.#client.settings.closeTimeoutMs): Promise<void> {
     const scoped = this.#scoped.get();
     const { persistentIO, here } = this.#client.runtime;
     if ((persistentIO || here === undefined) && scoped === undefined) {
-      return this.#closing ??= close(this.#client);
+      return this.#closing ??= close(this.#client, timeoutMs);
     }
-    return scopeOfRequest(scoped?.internals.source ?? this.#source)?.settle() ?? Promise.resolve();
+    return scopeOfRequest(scoped?.internals.source ?? this.#source)?.settle(timeoutMs) ??
+      Promise.resolve();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -36,6 +36,7 @@ export class ReservedConnection implements AsyncDisposable {
   /** @internal Made by `reserve()`. */
   constructor(reservation: Reservation) {
     this.#reservation = reservation;
+    this.sql = this.sql.bind(this);
   }
 
   /** The id of the connection's endpoint. */

@@ -67,6 +67,7 @@ export class Session implements AsyncDisposable {
     this.#has = has;
     this.#defaults = defaults;
     this.#bookmarks = bookmarks;
+    this.sql = this.sql.bind(this);
     this.#reads = new SessionReads(source.client, defaults, bookmarks);
   }
 

@@ -24,6 +24,7 @@ export class Transaction {
   constructor(open: OpenTransaction, savepoint?: Scope) {
     this.#open = open;
     this.#savepoint = savepoint;
+    this.sql = this.sql.bind(this);
   }
 
   /** The id of the endpoint that the transaction runs on. */

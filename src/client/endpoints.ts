@@ -282,7 +282,10 @@ export async function removeEndpoint(client: ClientState, endpoint: EndpointStat
  * Closes the client: calls under way may finish within the close timeout, the rest is cancelled,
  * and every connection is closed.
  */
-export async function closeClient(client: ClientState): Promise<void> {
+export async function closeClient(
+  client: ClientState,
+  timeoutMs: number = client.settings.closeTimeoutMs,
+): Promise<void> {
   client.closed = true;
   for (const endpoint of client.endpoints.values()) endpoint.recoveryTimer?.cancel();
   client.monitor.timer?.cancel();
@@ -290,14 +293,14 @@ export async function closeClient(client: ClientState): Promise<void> {
   const unfinished = client.capabilities.flatMap((one) => one.unfinished?.(client) ?? []);
   if (client.running > 0) unfinished.push(whenIdle(client));
   if (unfinished.length > 0) {
-    await wait(client, undefined, client.settings.closeTimeoutMs, Promise.all(unfinished));
+    await wait(client, undefined, timeoutMs, Promise.all(unfinished));
   }
   // A health check that is cut off leaves an error in the server's log.
   const probes = [...client.scope.pending.probes].filter(([{ health }]) =>
     health.state === "alive"
   );
   if (probes.length > 0 && client.runtime.background) {
-    const limitMs = Math.min(PROBE_CLOSE_MS, client.settings.closeTimeoutMs);
+    const limitMs = Math.min(PROBE_CLOSE_MS, timeoutMs);
     await wait(client, undefined, limitMs, Promise.all(probes.map(([, answer]) => answer)));
   }
   client.over = true;

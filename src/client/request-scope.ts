@@ -108,9 +108,9 @@ export class RequestScope implements IoScope {
    * Ends its subscriptions, waits for the calls under way within the close timeout, and closes the idle connections. It
    * stays usable.
    */
-  async settle(): Promise<void> {
-    const { runtime: { clock }, settings } = this.client;
-    const limitAt = clock.now() + settings.closeTimeoutMs;
+  async settle(timeoutMs: number): Promise<void> {
+    const { clock } = this.client.runtime;
+    const limitAt = clock.now() + timeoutMs;
     if (this.subscriptions !== undefined) await this.subscriptions.close();
     while (this.#isBusy && !this.over && clock.now() < limitAt) {
       await wait(this, undefined, POLL_MS);

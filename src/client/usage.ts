@@ -6,6 +6,7 @@
  * @module
  */
 
+import { UsageError } from "../errors.ts";
 import { closeClient } from "./endpoints.ts";
 import { planProbes } from "../health/monitor.ts";
 import { changesPrimary, hasListeners, probesForAll, worksWithoutCalls } from "./idle-duties.ts";
@@ -128,7 +129,15 @@ function closeIfIdle(client: ClientState): void {
 }
 
 /** Closes the client for good. */
-export function close(client: ClientState): Promise<void> {
+export function close(client: ClientState, timeoutMs?: number): Promise<void> {
   client.usage?.instance?.leave();
-  return closeClient(client);
+  return closeClient(client, timeoutMs);
+}
+
+/** The `timeout` of `end()` in milliseconds, at most the longest delay of a timer. */
+export function readEndTimeout(options: { readonly timeout?: unknown } = {}): number | undefined {
+  const timeout = typeof options === "object" ? options?.timeout ?? undefined : NaN;
+  if (timeout === undefined) return undefined;
+  if (typeof timeout === "number" && timeout >= 0) return Math.min(timeout * 1000, 2 ** 31 - 1);
+  throw new UsageError("end() takes nothing, or seconds: await db.end({ timeout: 5 })");
 }

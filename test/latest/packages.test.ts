@@ -25,16 +25,9 @@ test("every program is run", () => {
   expect(new Set(readdirSync(join(import.meta.dirname, "programs")))).toEqual(named);
 });
 
-// npm picks the newest release that Drizzle's range allows, also where neither is to be installed. If holdfast's range
-// excludes it, `npm install holdfast` fails with ERESOLVE for everybody.
-test("a peer dependency shared with Drizzle has no upper version limit", () => {
-  const theirs = {
-    ...peersOf("node_modules/drizzle-orm"),
-    ...peersOf("node_modules/drizzle-orm-1"),
-  };
-  const shared = Object.entries(PEERS).filter(([name]) => name in theirs);
-  expect(shared.map(([name]) => name)).toContain("postgres");
-  expect(shared.filter(([, range]) => !/^>=[\d.]+$/.test(range))).toEqual([]);
+// npm fails with ERESOLVE if an installed package is outside the range of an optional peer. Only "*" includes prereleases.
+test("no version of a peer dependency blocks an install", () => {
+  expect(new Set(Object.values(PEERS))).toEqual(new Set(["*"]));
 });
 
 test("newestDrizzle1() picks a release and ignores per-commit builds", () => {
