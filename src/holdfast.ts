@@ -26,7 +26,8 @@ import { readStats } from "./client/statistics.ts";
 import type { Stats } from "./client/stats-types.ts";
 import { suspensionOf } from "./client/suspension.ts";
 import { close, noteWatched, readEndTimeout } from "./client/usage.ts";
-import { ClosedError, UsageError } from "./errors.ts";
+import { closedError } from "./call/prepare-operation.ts";
+import { UsageError } from "./errors.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
 import { EVENT_TYPES, type EventType, type HoldfastEvent } from "./model/event.ts";
 import type { Result, Row } from "./model/result.ts";
@@ -461,7 +462,7 @@ export class Holdfast implements AsyncDisposable {
   }
 
   #refuseIfClosed(): void {
-    if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
+    if (this.#client.closed) throw closedError(this.#client);
   }
 }
 

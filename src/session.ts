@@ -6,7 +6,7 @@
 
 import type { Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
-import type { Call } from "./call/prepare-operation.ts";
+import { type Call, closedError } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
 import type { ReserveTerms } from "./call/take-connection.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
@@ -234,14 +234,14 @@ export class Session implements AsyncDisposable {
 
   /** Before a connection is reserved: throws if the session is closed, and returns what has to be waited for. */
   #begin(terms: () => ReserveTerms): Promise<unknown> | undefined {
-    if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
+    if (this.#client.closed) throw closedError(this.#client);
     this.#scope();
     startBackgroundTasks(this.#client);
     return this.#isReady() ? undefined : this.#ready(terms);
   }
 
   #transactionCall(options: TransactionOptions, keys: readonly string[]): MarkedTransaction {
-    if (this.#client.closed) throw new ClosedError("This holdfast was closed: create another one");
+    if (this.#client.closed) throw closedError(this.#client);
     this.#scope();
     this.#requireTenant();
     return readTransaction(

@@ -4,10 +4,14 @@
  * @module
  */
 
-import { connectWith, type Driver, isConnector } from "../../src/entries/connect.ts";
+import {
+  type ClientOptions as CommonOptions,
+  connectWith,
+  type Driver,
+  isConnector,
+} from "../../src/entries/connect.ts";
 import { OptionError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
-import type { HoldfastOptions } from "../../src/options/types.ts";
 import type { Connector } from "../../src/ports/connector.ts";
 import { type HyperdriveBinding, isBinding } from "./config/hyperdrive.ts";
 import type { PostgresOptions } from "./config/options.ts";
@@ -22,7 +26,7 @@ export type ConnectTarget = string | URL | HyperdriveBinding | PostgresOptions |
  * first target only.
  */
 export type ClientOptions =
-  & Omit<HoldfastOptions, "endpoints">
+  & CommonOptions
   & Pick<PostgresOptions, "cached" | "fresh">;
 
 /**

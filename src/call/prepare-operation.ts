@@ -6,7 +6,7 @@
  */
 
 import type { ResultLimit } from "../model/result-limit.ts";
-import { AbortedError, ClosedError, ParameterError, UsageError } from "../errors.ts";
+import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { MayDecode, RowMode } from "../model/result.ts";
@@ -106,7 +106,7 @@ export type InsideCall = Pick<
 export function prepareOperation(scope: CallScope, call: Call): Operation {
   const { client } = scope;
   if (client.closed && call.pinnedConnection?.lease === undefined) {
-    throw new ClosedError("This holdfast was closed: create another one, or close it later");
+    throw closedError(client);
   }
   if (call.signal?.aborted === true) {
     throw new AbortedError("The signal had fired before the call began: nothing was sent", {
@@ -245,6 +245,13 @@ class CallOperation implements Operation {
     this.refusesHedge = call.hedge === false;
     this.hedge = isRead ? hedgeOf(client, call) : undefined;
   }
+}
+
+/** The error of a new call of a closed client. */
+export function closedError({ deferredProblems }: CallClient): ClosedError | OptionError {
+  return deferredProblems === undefined
+    ? new ClosedError("This holdfast was closed: create another one, or close it later")
+    : new OptionError(deferredProblems);
 }
 
 /** The error of a call that was still running when `close()` ended. */

@@ -15,7 +15,7 @@ import type { ClientState, EndpointState } from "./client-state.ts";
 
 /** Starts the tasks. Does nothing the second time. */
 export function startBackgroundTasks(client: ClientState): void {
-  if (client.hasBackgroundTasks) return;
+  if (client.hasBackgroundTasks || client.closed) return;
   client.hasBackgroundTasks = true;
   client.usage = beginUsage(client);
   watchRecovery(client);

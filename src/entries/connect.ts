@@ -4,7 +4,7 @@
  * @module
  */
 
-import { OptionError, UsageError } from "../errors.ts";
+import { OptionError, type OptionProblem, UsageError } from "../errors.ts";
 import type { Holdfast } from "../holdfast.ts";
 import { LISTED } from "../model/endpoint.ts";
 import type { EndpointOptions, HoldfastOptions } from "../options/types.ts";
@@ -13,7 +13,15 @@ import { selectsReplica } from "../topology/presumed-primary.ts";
 import { createHoldfast } from "./create-holdfast.ts";
 
 /** The options of `connect`: those of `createHoldfast` except `endpoints`. */
-export type ClientOptions = Omit<HoldfastOptions, "endpoints">;
+export type ClientOptions = Omit<HoldfastOptions, "endpoints"> & {
+  /**
+   * If a URL is missing or invalid, each call fails with the `OptionError`, and `connect` does not throw it. For builds
+   * that load the module without its environment, such as `next build`.
+   *
+   * @default {false}
+   */
+  readonly deferUrlCheck?: boolean;
+};
 
 /** What differs between the entries. */
 export interface Driver {
@@ -39,20 +47,49 @@ export function connectWith(driver: Driver, target: unknown, options: ClientOpti
     );
   }
   refuseMisplaced(driver, options);
+  const { deferUrlCheck, ...others } = options;
+  for (const name of driver.ownOptions ?? []) Reflect.deleteProperty(others, name);
+  try {
+    const db = createHoldfast({ ...others, endpoints: endpointsOf(driver, target) });
+    db.isScopedByDefault = true;
+    return db;
+  } catch (error) {
+    if (!(error instanceof OptionError)) throw error;
+    if (deferUrlCheck !== true) throw new OptionError(error.problems.map(withAdvice));
+    // The client starts closed, so it never uses this connector. If another option is invalid, this throws again.
+    const unused: Connector = {
+      name: "none",
+      dialect: driver.dialect,
+      transport: "socket",
+      transactions: true,
+      streams: true,
+      connect: () => Promise.reject(error),
+    };
+    const db = connectWith({ ...driver, connectorOf: () => unused }, unused, others);
+    const { client } = db.sessionOfTools.internals;
+    client.closed = true;
+    client.deferredProblems = error.problems;
+    return db;
+  }
+}
+
+function endpointsOf(driver: Driver, target: unknown): EndpointOptions[] {
   let first: Connector | undefined;
   const connectorOf = (one: unknown, path: string): Connector => {
     const connector = driver.connectorOf(checkTarget(driver, one, path), path, first);
     first ??= connector;
     return connector;
   };
-  const endpoints = Array.isArray(target)
+  return Array.isArray(target)
     ? target.map((one, index) => connectorOf(one, `connect([…])[${index}]`)).map(listed)
     : [{ id: "db", connector: connectorOf(target, "connect(…)") }];
-  const all = { ...options, endpoints };
-  for (const name of driver.ownOptions ?? []) Reflect.deleteProperty(all, name);
-  const db = createHoldfast(all);
-  db.isScopedByDefault = true;
-  return db;
+}
+
+function withAdvice(problem: OptionProblem): OptionProblem {
+  const isUnset = /connect(?:or|\()(?!.*endpoint$)/.test(problem.path) &&
+    /^(?:undefined|null|missing|none$|"")/.test(problem.value);
+  const advice = " (for a build without it: connect(url, { deferUrlCheck: true }))";
+  return isUnset ? { ...problem, allowed: problem.allowed + advice } : problem;
 }
 
 /** Whether a target is a connector already. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { OptionProblem } from "../errors.ts";
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
 import type { CancelSet } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
@@ -48,6 +49,8 @@ export interface ObservabilityClient {
   readonly requestWatchdog: RequestWatchdog | undefined;
   /** The client was closed: no new call begins. */
   closed: boolean;
+  /** With `deferUrlCheck`: why the client has been closed from the start. */
+  deferredProblems?: readonly OptionProblem[];
   /** The close timeout is over: what still waited was cancelled. */
   over: boolean;
   /** The waits outside the pools, which closing cancels. */

@@ -216,3 +216,24 @@ describe("on() and stats()", () => {
     expect(text).not.toMatch(/hunter2|secret_table|insert/);
   });
 });
+
+describe("end()", () => {
+  test.each([
+    [undefined, 200],
+    [{ timeout: 0 }, 0],
+    [{ timeout: 1.5 }, 1_500],
+  ])("end(%o) gives a running call %i ms", async (options, limitMs) => {
+    const s = soloStage({ closeTimeoutMs: 200 });
+    next(s.a, "silence");
+    const write = caught(s.db.query(INSERT));
+    await s.clock.advance(10);
+    await s.clock.runUntil(s.db.end(options));
+    expect(s.clock.now()).toBe(10 + limitMs);
+    expect(await write).toMatchObject({ code: "AMBIGUOUS_WRITE" });
+    expect(s.a.open).toBe(0);
+  });
+
+  test.each([{ timeout: -1 }, { timeout: "5" }, 5, () => {}])("refuses %o", async (options) => {
+    await expect(soloStage().db.end(options as never)).rejects.toBeInstanceOf(UsageError);
+  });
+});
