@@ -415,6 +415,10 @@ const config: OxlintConfig = {
       regex: "^\\.\\./[^.q]",
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
+    forbidImports(["adapters/pg/config/*.ts"], {
+      group: ["**/{connectors,stores,cloudflare}/**", "**/mod.ts"],
+      message: "A configuration of pg becomes a client of holdfast's own driver.",
+    }),
     // pg-copy-streams speaks the protocol itself.
     forbidImports(["adapters/pg/{client-socket,copy-stream}.ts"], {
       group: ["**/{connectors,stores,cloudflare,connector}/**", "**/mod.ts"],

@@ -35,6 +35,7 @@ export async function bundleInto(folder: string): Promise<void> {
     entryFileNames: "[name].cjs",
     chunkFileNames: "chunks/[name].cjs",
     esModule: true,
+    exports: "named",
     strict: true,
     // Jest refuses `import()` unless Node is started with --experimental-vm-modules.
     dynamicImportInCjs: false,

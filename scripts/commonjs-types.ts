@@ -25,7 +25,9 @@ export function writeCommonJsTypes(folder: string): void {
     writeFileSync(file.replace(/\.ts$/, ".cts"), text);
 
   for (const file of files.filter((one) => !copied.has(one))) {
-    write(file, `${IGNORE}export * from "./${basename(file, ".d.ts")}.js";\n`);
+    const names = /\bas default\b/.test(readFileSync(file, "utf8")) ? ["*", "{ default }"] : ["*"];
+    const from = `"./${basename(file, ".d.ts")}.js"`;
+    write(file, names.map((name) => `${IGNORE}export ${name} from ${from};\n`).join(""));
   }
   for (const file of copied) {
     const text = readFileSync(file, "utf8").replaceAll(SPECIFIER, (line, specifier: string) => {

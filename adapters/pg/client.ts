@@ -5,16 +5,20 @@
  */
 
 import { nextTick } from "node:process";
-import pg, { type ClientConfig } from "pg";
+import pg from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
 import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
-import { ClientConnection } from "./connection.ts";
-import { warnOfIgnored } from "./ignored-options.ts";
+import { ClientConnection, type Membership } from "./connection.ts";
+import { reportAddress } from "./config/address.ts";
+import { warnOfIgnored } from "./config/ignored-options.ts";
+import { sharedSource, type Source } from "./config/owned-client.ts";
+import { copyConfig, isHoldfast, type Resolved, type Server } from "./config/resolve.ts";
+import type { ClientConfig } from "./config/types.ts";
 
-/** The options of {@link Client}. The address and credentials are configured on the holdfast client instead. */
+/** The options of `new Client(db, options)`. The address and credentials are configured on the holdfast client instead. */
 export interface ClientOptions
   extends
     HoldfastPgOptions,
@@ -29,27 +33,52 @@ export interface ClientOptions
  *
  * @example
  * ```ts
- * import { createHoldfast } from "holdfast";
  * import { Client } from "holdfast/pg";
- * import { postgres } from "holdfast/postgres";
  *
- * const db = createHoldfast({ endpoints: [{ id: "a", connector: postgres("postgres://app@db-a/shop") }] });
- * const client = new Client(db);
+ * const client = new Client("postgres://app@db-a/shop");
  * await client.connect();
  * const { rows } = await client.query("select * from users where id = $1", [1]);
  * await client.end();
  * ```
  */
 export class Client extends pg.Client {
+  /** The holdfast client that this client runs over. `undefined` if it was given a session. */
+  declare readonly holdfast?: Holdfast;
+
+  /**
+   * Creates a client from a configuration of `pg`. Clients with equal configurations share one holdfast client, which
+   * closes when the last of them ends.
+   */
+  constructor(config?: string | ClientConfig);
   /**
    * Creates a `pg` client that sends its queries through `db`. If `db` is a `Session`, every query uses that session.
    */
-  constructor(db: Holdfast | Session, options: ClientOptions = {}) {
-    const connection = new ClientConnection(groupForCurrentRequest(new ClientGroup(db, options)));
-    warnOfIgnored(options, "Client");
-    super(configOf({ ...options, connectionString: undefined }, connection));
-    attach(this, connection);
+  constructor(db: Holdfast | Session, options?: ClientOptions);
+  constructor(first?: string | ClientConfig | Holdfast | Session, options: ClientOptions = {}) {
+    const given = isHoldfast(first) ? membershipOf({ db: first, options }) : undefined;
+    if (given !== undefined) warnOfIgnored(options, "Client");
+    const config = isHoldfast(first) ? { ...options, ...NO_ADDRESS } : copyConfig(first);
+    const connection = new ClientConnection(() => given ?? joinShared(serverOf(this, config)));
+    // A pool passes its own `connection`.
+    super({ connection, ...config } as ClientConfig);
+    if (!("connection" in config)) adopt(this, config, given);
   }
+}
+
+/** Keeps `pg.Client` from reading the TLS files that an ignored connection string names. */
+const NO_ADDRESS = { connectionString: undefined, ssl: false };
+
+function membershipOf(source: Source): Membership {
+  return { ...source, group: groupForCurrentRequest(new ClientGroup(source.db, source.options)) };
+}
+
+/** Joins the clients outside a pool that have the same configuration. */
+export function joinShared(server: Server): Membership {
+  return membershipOf(sharedSource(server));
+}
+
+function serverOf(client: pg.Client, config: ClientConfig): Server {
+  return { config, resolved: client as unknown as Resolved };
 }
 
 function groupForCurrentRequest(group: ClientGroup): ClientGroup {
@@ -62,38 +91,58 @@ function groupForCurrentRequest(group: ClientGroup): ClientGroup {
 }
 
 const ONE_REQUEST = "In Workers a client of holdfast/pg belongs to one request: " +
-  "create or check out one in each request, and keep only new Pool(db) at module scope";
+  "create or check out one in each request, and keep only the Pool at module scope";
 
-/** Returns the class of a pool's clients. `base` is `pg.Client` or the application's subclass of it. */
+/** How the clients of a pool find their group. */
+export interface PoolOfClients {
+  /** The group of a pool that was given a holdfast client or a session. */
+  given(): Membership | undefined;
+  /** The group for a client's configuration. */
+  join(server: Server): Membership;
+}
+
+/** Returns the class of a pool's clients. `base` may be the application's subclass of `pg.Client`. */
 export function clientClass(
-  groupOf: () => ClientGroup,
-  base: typeof pg.Client = pg.Client,
+  pool: PoolOfClients,
+  base: typeof pg.Client = Client,
 ): typeof pg.Client {
+  // An application's subclass receives even an ignored connection string, since it may use that.
+  const ignored = base === Client || base === pg.Client ? NO_ADDRESS : { ssl: false };
   return class Client extends base {
-    constructor(config?: string | ClientConfig) {
-      const given = typeof config === "object" ? config : {};
-      const connection = new ClientConnection(groupOf());
-      // Omit the connection string, because `pg.Client` would read the TLS files that it names. An application's
-      // subclass still receives the string, since the subclass may use it.
-      const connectionString = base === pg.Client ? undefined : given.connectionString;
-      super(configOf({ ...given, connectionString }, connection));
+    constructor(first?: string | ClientConfig) {
+      const given = pool.given();
+      const config = { ...copyConfig(first), ...(given && ignored) };
+      const connection = new ClientConnection(() => given ?? pool.join(serverOf(this, config)));
+      const connected: ClientConfig & { connection: object } = { ...config, connection };
+      super(connected);
       if ("native" in this) {
         throw new UsageError(
           "The Client of pg.native opens its own connections, bypassing holdfast: omit the option Client",
         );
       }
-      attach(this, connection);
+      if (Object.is(this.connection, connection)) adopt(this, config, given);
     }
   };
 }
 
-/** Builds the configuration of a `pg.Client`. `pg` supports the `connection` option, although its types omit it. */
-function configOf(
-  given: ClientConfig,
-  connection: ClientConnection,
-): ClientConfig & { readonly connection: ClientConnection } {
+/** Completes a client that was created with a `ClientConnection`, which `pg` takes although its types omit that. */
+function adopt(client: pg.Client, config: ClientConfig, given: Membership | undefined): void {
+  const connection = client.connection as unknown as ClientConnection;
+  const { replication, connectionParameters } = client as unknown as Resolved;
+  if (given !== undefined) {
+    for (const one of [client, connectionParameters]) reportAddress(one, given.group.session);
+  } else if (replication || (config.stream && typeof config.stream !== "function")) {
+    // The replication protocol and a single socket can be neither routed nor retried, so `pg` keeps them.
+    return void Object.assign(client, { connection: new pg.Client(config).connection });
+  }
   // holdfast enforces `query_timeout`, because the timer in `pg` cancels nothing and leaves the transaction open.
-  return { ...given, ssl: false, query_timeout: undefined, connection };
+  config.query_timeout = Number(connectionParameters.query_timeout);
+  connectionParameters.query_timeout = false;
+  Object.defineProperty(client, "holdfast", {
+    configurable: true,
+    get: () => "session" in connection.membership.db ? connection.membership.db : undefined,
+  });
+  attach(client, connection);
 }
 
 function attach(client: pg.Client, connection: ClientConnection): void {

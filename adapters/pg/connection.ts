@@ -15,6 +15,7 @@ import type { ClientGroup } from "./client-group.ts";
 import { ClientSession, type RunResult } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
 import { ClientSocket } from "./client-socket.ts";
+import type { Source } from "./config/owned-client.ts";
 import { isCopyStream, runCopyStream } from "./copy-stream.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { emitResult, emitSafely, type RawStatementResult } from "./messages.ts";
@@ -26,12 +27,22 @@ import { fieldsOf, toPgError } from "./to-pg-error.ts";
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
 
+/** The group of a `pg` client, and what its end has to close. */
+export interface Membership {
+  readonly db: Source["db"];
+  readonly group: ClientGroup;
+  readonly close?: Source["close"];
+}
+
 /** The object that a `pg` client sees as its `connection`. */
 export class ClientConnection extends EventEmitter implements SessionListener {
   /** The SQL text of each named statement. `pg` reads and writes this record. */
   readonly parsedStatements: Record<string, string> = {};
   readonly submittedNamedStatements: Record<string, string> = {};
-  readonly stream: ClientSocket = new ClientSocket(() => this.end());
+  readonly stream: ClientSocket = new ClientSocket((error?: Error) => {
+    if (error !== undefined && !this.#isEnded) this.emit("error", error);
+    this.end();
+  });
   /** `pg.Client.end()` reads this flag to decide whether there is a connection to close. */
   _connecting = false;
   /** Whether the client has a `notice` listener. The client assigns this function. */
@@ -42,8 +53,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   leavePool: () => void = noop;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
   freePlace: (() => void) | undefined;
-  readonly #group: ClientGroup;
-  readonly #session: ClientSession;
+  readonly #join: () => Membership;
+  #joined: (Membership & { readonly session: ClientSession }) | undefined;
   #keepAlive: KeepAlive | undefined;
   #texts = new Map<string, string>();
   #bound: BoundStatement | undefined;
@@ -56,10 +67,25 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Statements submitted while another was running, which happens with the `pipeline` option of `pg`. */
   readonly #waiting: (BoundStatement & QueuedCall)[] = [];
 
-  constructor(group: ClientGroup) {
+  /** `join` is called at the first use, so that a client that never connects holds nothing. */
+  constructor(join: () => Membership) {
     super();
-    this.#group = group;
-    this.#session = new ClientSession(group, this);
+    this.#join = join;
+  }
+
+  get membership(): Membership & { readonly session: ClientSession } {
+    if (this.#joined !== undefined) return this.#joined;
+    const joined = this.#join();
+    this._connecting = true;
+    return this.#joined = { ...joined, session: new ClientSession(joined.group, this) };
+  }
+
+  get #group(): ClientGroup {
+    return this.membership.group;
+  }
+
+  get #session(): ClientSession {
+    return this.membership.session;
   }
 
   /**
@@ -74,13 +100,18 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     // The pool's connection timeout may call `end()` before the client has added its listeners. Emit `end` again, so
     // that the client receives the event.
     if (this.#isEnded) return nextTick(() => this.emit("end"));
-    this.#keepAlive = new KeepAlive(this.#group.session);
-    this.#group.count("clients", 1);
-    this.#session.connect().then(() => emitSafely(() => this.#ready()), (error: unknown) => {
+    const fail = (error: unknown): void => {
       if (this.#isEnded) return;
       this.emit("error", toPgError(error));
       this.end();
-    });
+    };
+    try {
+      this.#keepAlive = new KeepAlive(this.#group.session);
+    } catch (error) {
+      return nextTick(fail, error);
+    }
+    this.#group.count("clients", 1);
+    this.#session.connect().then(() => emitSafely(() => this.#ready()), fail);
   }
 
   /** Handles a Query message of the simple protocol, which has no parameters. */
@@ -143,7 +174,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this.#setRef(true);
   }
 
-  /** Lets the process exit if `allowExitOnIdle` is set. The pool calls this method for every idle client. */
+  /** Lets the process exit. A `Pool` calls this method for every idle client, so there it needs `allowExitOnIdle`. */
   unref(): void {
     this.#setRef(false);
   }
@@ -159,7 +190,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       for (const event of ["end", "close"]) this.stream.emit(event);
       this.emit("end");
     };
-    const cleared = this.#session.end();
+    const { session, close } = this.#joined ?? {};
+    const cleared = close ? Promise.resolve(session?.end()).then(close) : session?.end();
     if (cleared === undefined) nextTick(ended);
     else void cleared.then(() => nextTick(ended));
   }
@@ -183,11 +215,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** Whether the client belongs to a Workers request other than the current request. */
   get belongsToOtherRequest(): boolean {
-    return this.#group.request?.isHere() === false;
+    return this.#joined?.group.request?.isHere() === false;
   }
 
   claimProcess(): number | undefined {
-    return this.#session.claimProcess();
+    return this.#joined?.session.claimProcess();
   }
 
   notified({ channel, payload, processId }: Notification): void {
@@ -232,9 +264,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 
   #setRef(keepsAlive: boolean): void {
-    if (!this.#group.allowExitOnIdle) return;
+    if (this.freePlace !== undefined && !this.#group.allowExitOnIdle) return;
     this.#keepAlive?.setRef(keepsAlive);
-    this.#session.setRef(keepsAlive);
+    this.#joined?.session.setRef(keepsAlive);
   }
 
   #run(bound: BoundStatement & QueuedCall): void {

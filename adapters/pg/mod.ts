@@ -1,9 +1,25 @@
 /**
- * A `pg.Pool` and a `pg.Client` that run their queries through holdfast, for libraries built on `pg`.
+ * The module `pg`, with a `Pool` and a `Client` that run their queries through holdfast.
  *
  * @module
  */
 
+export type * from "pg";
+export {
+  Connection,
+  DatabaseError,
+  defaults,
+  escapeIdentifier,
+  escapeLiteral,
+  Query,
+  Result,
+  TypeOverrides,
+  types,
+} from "pg";
+export type { ClientConfig, HoldfastConfig, PoolConfig } from "./config/types.ts";
+// oxlint-disable-next-line import/no-default-export -- as `pg` has one
+export { pg as default } from "./module.ts";
+export { type PgModule, withHoldfast } from "./module.ts";
 export { Client, type ClientOptions } from "./client.ts";
 export type { HoldfastPgOptions } from "./client-group.ts";
 export { Pool, type PoolOptions } from "./pool.ts";

@@ -6,18 +6,24 @@
 
 import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
-import pg, { type PoolClient, type PoolConfig } from "pg";
+import pg, { type PoolClient } from "pg";
+import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { clientClass } from "./client.ts";
+import { clientClass, joinShared } from "./client.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
-import { ClientConnection } from "./connection.ts";
+import { ClientConnection, type Membership } from "./connection.ts";
 import { RequestPools } from "./request-pools.ts";
-import { warnOfIgnored } from "./ignored-options.ts";
+import { reportAddress } from "./config/address.ts";
+import { warnOfIgnored } from "./config/ignored-options.ts";
+import { PoolServer } from "./config/pool-server.ts";
+import { ownSource, type Source } from "./config/owned-client.ts";
+import { copyConfig, isHoldfast } from "./config/resolve.ts";
+import type { PoolConfig } from "./config/types.ts";
 import { Checkouts } from "./waiting/checkouts.ts";
 import { followSuspension } from "./suspension.ts";
 
-/** The options of {@link Pool}. The address and credentials are configured on the holdfast client instead. */
+/** The options of `new Pool(db, options)`. The address and credentials are configured on the holdfast client instead. */
 export interface PoolOptions extends
   HoldfastPgOptions,
   Pick<
@@ -48,8 +54,7 @@ export interface PoolOptions extends
  *
  * Any statement other than a read without session state pins its client to one connection. A released client keeps that
  * connection while session state may remain, for example after `set`, `listen` or an advisory lock. `max` limits the
- * number of clients. Each client can have a connection, unless the holdfast client has a lower `pool.max`. `end()`
- * leaves the holdfast client open; close it with `db.close()`.
+ * number of clients. Each client can have a connection, unless the holdfast client has a lower `pool.max`.
  *
  * As with `pg`, clients keep the process alive until `idleTimeoutMillis` expires or `end()` is called, or with
  * `allowExitOnIdle` until they are released. Once a pool exists, the holdfast client's idle connections no longer keep
@@ -57,63 +62,103 @@ export interface PoolOptions extends
  *
  * @example
  * ```ts
- * import { createHoldfast } from "holdfast";
  * import { Pool } from "holdfast/pg";
- * import { postgres } from "holdfast/postgres";
  *
- * const db = createHoldfast({
- *   endpoints: [
- *     { id: "a", role: "primary", connector: postgres("postgres://app@db-a/shop") },
- *     { id: "b", role: "replica", connector: postgres("postgres://app@db-b/shop") },
- *   ],
- *   readPreference: "secondaryPreferred",
+ * const pool = new Pool({
+ *   connectionString: "postgres://app@db-a/shop",
+ *   holdfast: { replicas: ["postgres://app@db-b/shop"], readPreference: "secondaryPreferred" },
  * });
- * const pool = new Pool(db);
  * const { rows } = await pool.query("select * from users where id = $1", [1]);
  * ```
  */
 export class Pool extends pg.Pool {
   /** The per-request pools in Workers. `undefined` in other runtimes, or if this pool belongs to a single request. */
-  readonly #requests: RequestPools | undefined;
-  readonly #checkouts: Checkouts | undefined;
+  #requests: RequestPools | undefined;
+  #checkouts: Checkouts | undefined;
   /** Whether the caller has a current session that differs from the session in which the pool was created. */
-  readonly #isInOtherSession: () => boolean;
+  #isInOtherSession = (): boolean => false;
+  /** Set if the pool was given a configuration. As in `pg`, that is not read before the pool's first use. */
+  readonly #server: PoolServer | undefined;
+  #started: Membership | undefined;
 
+  /** Creates a pool from a configuration of `pg`. It has its own holdfast client, which `end()` closes. */
+  constructor(config?: PoolConfig);
   /**
    * Creates a pool on a holdfast client, or on a session that all its queries then use, such as `db.session({
-   * readPreference: "nearest" })`.
+   * readPreference: "nearest" })`. `end()` leaves the holdfast client open.
    */
-  constructor(db: Holdfast | Session, options: PoolOptions = {}) {
-    // Internally, a per-request pool receives its `ClientGroup` as `db`.
-    const group = db instanceof ClientGroup ? db : new ClientGroup(db, options);
-    const { runtime, currentSession } = group.session.client;
-    warnOfIgnored(options, "Pool");
-    super({
-      ...options,
-      // With this option `pg` unrefs its idle timers, which would otherwise keep the process alive after `db.close()`.
-      // The clients implement the application's `allowExitOnIdle` themselves. The value is false in Workers, where
-      // timers may lack `unref()`.
-      allowExitOnIdle: runtime.persistentIO,
-      Client: clientClass(() => this.#requests?.open().group ?? group, options.Client),
-    });
-    const creatingSession = currentSession?.get();
-    this.#isInOtherSession = () =>
-      runtime.persistentIO && (currentSession?.get() ?? creatingSession) !== creatingSession;
-    group.session.raiseDefaultPoolMax(this.options.max);
+  constructor(db: Holdfast | Session, options?: PoolOptions);
+  constructor(first?: PoolConfig | Holdfast | Session, options: PoolOptions = {}) {
+    if (first instanceof pg.Pool) {
+      throw new UsageError("Expected a configuration of pg or a holdfast client, not a pool");
+    }
+    const config: PoolConfig = isHoldfast(first) ? options : copyConfig(first);
+    super(config);
     // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces
     // an idle client that lost its connection.
     this.on("error", noop);
+    const Client = clientClass({
+      given: () => this.#server ? undefined : this.#membership(),
+      join: (server) => this.#server?.admits(server) ? this.#membership() : joinShared(server),
+    }, config.Client as typeof pg.Client | undefined);
+    Object.assign(this, { Client });
+    if (isHoldfast(first)) {
+      warnOfIgnored(options, "Pool");
+      this.options.Client = Client;
+      reportAddress(this.options, this.#start({ db: first, options }).group.session);
+    } else this.#server = new PoolServer(this.options);
+  }
+
+  /** The holdfast client that the pool runs over, for `stats()`, events and sessions. */
+  get holdfast(): Holdfast {
+    const { db } = this.#ensureStarted();
+    this.#server?.expose();
+    if ("session" in db) return db;
+    throw new UsageError("This pool was given a session: use the holdfast client that created it");
+  }
+
+  #ensureStarted(): Membership {
+    return this.#started ?? this.#start(ownSource((this.#server as PoolServer).current));
+  }
+
+  #membership(): Membership {
+    const { db, group } = this.#ensureStarted();
+    return { db, group: this.#requests?.open().group ?? group };
+  }
+
+  #start(source: Source, group = new ClientGroup(source.db, source.options)): Membership {
+    const { runtime, currentSession } = group.session.client;
+    // With this option `pg` unrefs its idle timers, which would otherwise keep the process alive after `db.close()`.
+    // The clients implement the application's `allowExitOnIdle` themselves. The value is false in Workers, where
+    // timers may lack `unref()`.
+    if (source.close === undefined || group.allowExitOnIdle) {
+      this.options.allowExitOnIdle = runtime.persistentIO;
+    }
+    const creatingSession = currentSession?.get();
+    this.#isInOtherSession = () =>
+      runtime.persistentIO && (currentSession?.get() ?? creatingSession) !== creatingSession;
+    group.session.raiseDefaultPoolMax(Number(this.options.max));
     if (group.spansRequests) {
       this.#requests = new RequestPools(this, group, (requestGroup) => {
-        const pool = new Pool(requestGroup as unknown as Session, options);
+        const pool = new Pool();
+        Object.assign(pool, {
+          options: this.options,
+          log: Reflect.get(this, "log"),
+          Client: Reflect.get(this, "Client"),
+        });
+        pool.#start({ db: source.db, options: source.options }, requestGroup);
         requestGroup.hasConnectHook = () =>
-          this.listenerCount("connect") > 0 || options.onConnect !== undefined;
+          this.listenerCount("connect") > 0 || this.options.onConnect !== undefined;
         return pool;
       });
-      return;
-    }
+    } else this.#followClients(group);
+    return this.#started = { ...source, group };
+  }
+
+  /** Adds the pool's listeners, ahead of those that the application has added by now. */
+  #followClients(group: ClientGroup): void {
     const checkouts = this.#checkouts = new Checkouts(this, group);
-    this.on("connect", (client) => {
+    this.prependListener("connect", (client: PoolClient) => {
       const connection = connectionOf(client);
       if (connection === undefined) return;
       connection.freePlace = () => checkouts.freePlace(client);
@@ -122,9 +167,9 @@ export class Pool extends pg.Pool {
       connection.leavePool = () => remove(this, client);
     });
     group.hasConnectHook = () =>
-      this.listenerCount("connect") > 1 || options.onConnect !== undefined;
-    this.on("acquire", (client) => connectionOf(client)?.acquire());
-    this.on("release", (error, client) => {
+      this.listenerCount("connect") > 1 || this.options.onConnect !== undefined;
+    this.prependListener("acquire", (client: PoolClient) => connectionOf(client)?.acquire());
+    this.prependListener("release", (error: unknown, client: PoolClient) => {
       checkouts.released(client);
       const action = error ? "remove" : connectionOf(client)?.release() ?? "keep";
       // `pg.Pool` removes a released client that has `_ending` set.
@@ -145,6 +190,7 @@ export class Pool extends pg.Pool {
     ) => void,
   ): void;
   override connect(callback?: Parameters<Pool["connect"]>[0]): Promise<PoolClient> | void {
+    if (!this.ending) this.#ensureStarted();
     if (this.#requests !== undefined) return connectInRequest(this.#requests, callback);
     const { waitingCount } = this;
     const connected = callback === undefined
@@ -167,10 +213,12 @@ export class Pool extends pg.Pool {
   /** Ends the pool as `end()` does, and calls `callback` instead of returning a promise. */
   override end(callback: () => void): void;
   override end(callback?: () => void): Promise<void> | void {
-    if (this.#requests === undefined && !this.#isInOtherSession()) {
+    const close = this.#started?.close;
+    const endsAll = this.#requests === undefined && !this.#isInOtherSession();
+    if (endsAll && (close === undefined || this.ending)) {
       return callback === undefined ? super.end() : super.end(callback);
     }
-    const ended = this.#requests?.end() ?? Promise.resolve();
+    const ended = (endsAll ? super.end() : this.#requests?.end())?.then(close) ?? Promise.resolve();
     return callback === undefined ? ended : void ended.then(() => nextTick(callback));
   }
 }

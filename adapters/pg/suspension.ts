@@ -13,8 +13,8 @@ import { type NativeSession, suspensionOf } from "../../src/entries/native-sessi
  * Arranges for idle connections to close before Vercel suspends the instance, if the application calls
  * `attachDatabasePool`. Has no effect outside a Vercel request.
  *
- * Every version of `attachDatabasePool` adds a `release` listener, so any new `release` listener is treated as that
- * call. The pool must therefore add its own listeners before it calls this function.
+ * Every version of `attachDatabasePool` adds a `release` listener, so any `release` listener beside the pool's own one
+ * is treated as that call.
  */
 export function followSuspension(
   pool: Pool,
@@ -34,10 +34,12 @@ export function followSuspension(
   pool.on("remove", () => {
     if (pool.totalCount === 0) client.suspension?.onPause.delete(removeIdle);
   });
-  (pool as NodeJS.EventEmitter).on("newListener", (event) => {
+  const attach = (event: unknown): void => {
     const suspension = event === "release" ? suspensionOf(client) : undefined;
     if (suspension === undefined) return;
     suspension.idleMs = pool.options.idleTimeoutMillis || suspension.idleMs;
     suspension.attach();
-  });
+  };
+  if (pool.listenerCount("release") > 2) attach("release");
+  (pool as NodeJS.EventEmitter).on("newListener", attach);
 }

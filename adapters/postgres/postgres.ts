@@ -70,7 +70,8 @@ function merged(
 /** The maximum number of parameters per statement, as in postgres.js. The protocol allows 65,535. */
 const MAX_PARAMS = 65_533;
 
-function connectorTo(
+/** Creates the connector of resolved options. */
+export function connectorTo(
   target: Target,
   problems: readonly ConnectorProblem[],
   logins: Logins,

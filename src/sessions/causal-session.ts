@@ -54,6 +54,9 @@ export class OwnWrites {
   /** The writes on former primaries, and what is settled of those that are no longer among them. */
   readonly #earlier: Written[] = [];
   #settled: WritesState = "kept";
+  /** Counts the writes of sessions of other clients too, which this one has to read like its own. */
+  shared: { count: number } | undefined;
+  #sharedSeen = 0;
 
   constructor(client: SessionClient, scope: () => SessionScope) {
     this.#client = client;
@@ -96,6 +99,7 @@ export class OwnWrites {
     if (!isDoubtful && loneReplica(this.#client.topology) !== undefined) return;
     this.#followCluster();
     this.#written++;
+    if (this.shared) this.#sharedSeen = ++this.shared.count;
     this.#noteUncovered();
     this.#writtenAt = this.#client.runtime.clock.now();
     if (this.#pinMs === 0) return;
@@ -108,6 +112,12 @@ export class OwnWrites {
   /** What the next read needs, if its preference allows a replica. */
   need(): ReadNeed {
     this.#followCluster();
+    if (this.shared && this.shared.count > this.#sharedSeen) {
+      this.#sharedSeen = this.shared.count;
+      this.#written++;
+      this.#writtenAt = this.#client.runtime.clock.now();
+      if (this.#hasNoPositions) this.#pin();
+    }
     if (this.#isPinned()) return "primary";
     if (this.#covered === this.#written || this.#hasNoPositions || this.#pinMs === 0) {
       return this.#bookmark;

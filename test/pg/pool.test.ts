@@ -64,10 +64,8 @@ describe.skipIf(missing)(`the Pool of holdfast/pg ${missing ?? ""}`, () => {
     await pool.end();
   });
 
-  test("rejects a URL, pg options or a pg.Pool in place of a holdfast client", () => {
-    for (const other of [cluster.primary.url(), { connectionString: "postgres://db-a" }, real]) {
-      expect(() => new Pool(other as unknown as Holdfast)).toThrow(/Expected a holdfast client/);
-    }
+  test("rejects a pg.Pool in place of a configuration or a holdfast client", () => {
+    expect(() => new Pool(new pg.Pool() as unknown as Holdfast)).toThrow(/not a pool/);
   });
 
   test("is an instance of pg.Pool, with a default max of 10", () => {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Socket } from "node:net";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { TlsPlan } from "./tls.ts";
 
@@ -15,6 +16,8 @@ export interface Address {
   readonly tls: TlsPlan;
   /** The idle time before the first TCP keep-alive probe. 0 disables the probes. */
   readonly keepAliveMs: number;
+  /** Returns a connecting socket of the application's own. */
+  readonly dial?: () => Socket;
 }
 
 /**

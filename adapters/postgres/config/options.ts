@@ -172,8 +172,8 @@ export interface Target {
    */
   readonly hyperdrive: HyperdriveTarget | undefined;
   readonly database: string | undefined;
-  /** Whether `channel_binding=require` is set. */
-  readonly bindsChannel: boolean;
+  /** Whether `channel_binding=require` is set. `prefer`: bind if possible, and accept any login. */
+  readonly bindsChannel: boolean | "prefer";
   readonly prepare: boolean;
   readonly scalesToZero: boolean;
   readonly followAt: string | undefined;

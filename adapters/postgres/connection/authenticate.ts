@@ -26,7 +26,10 @@ export function beginAuthentication(
   const binding = bindsChannel ? certificateHash(socket) : undefined;
   const isVerified = isCertificateVerified(tls, socket);
   return {
-    authentication: new Authentication(account, bindsChannel ? { binding, isVerified } : undefined),
+    authentication: new Authentication(
+      account,
+      bindsChannel === true ? { binding, isVerified } : { binding },
+    ),
     // With channel binding, the server counts as verified only after the SCRAM exchange.
     isServerKnown: binding === undefined && (tls.on ? isVerified : isLoopback(host)),
   };

@@ -29,7 +29,7 @@ const SMALL_READ_BUFFER_BYTES = 4_096;
  * overwritten or freed.
  */
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
-  const socket = dial(address);
+  const socket = address.dial?.() ?? dial(address);
   deadline.onProgress();
   // A socket without a listener for `error` ends the process.
   socket.on("error", () => {});

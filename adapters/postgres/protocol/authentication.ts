@@ -21,12 +21,12 @@ export interface Account {
   readonly database: string;
 }
 
-/** The TLS state that `channel_binding=require` depends on. */
+/** The TLS state that channel binding depends on. */
 export interface Channel {
   /** The hash of the server's certificate, if the runtime exposes it. */
   readonly binding: Buffer | undefined;
-  /** TLS has verified the certificate and its name. */
-  readonly isVerified: boolean;
+  /** TLS has verified the certificate and its name. Absent if binding is not required. */
+  readonly isVerified?: boolean;
 }
 
 /** The authentication of one connection. */
@@ -38,7 +38,7 @@ export class Authentication {
   #scram: Scram | undefined;
 
   /**
-   * `channel` is given for `channel_binding=require`. Cleartext and MD5 passwords are then refused, and a login that
+   * With `channel_binding=require`, cleartext and MD5 passwords are refused, and a login that
    * cannot use channel binding needs a verified certificate.
    */
   constructor(account: Account, channel: Channel | undefined) {
@@ -70,7 +70,9 @@ export class Authentication {
     if (this.#scram !== undefined) {
       return this.#continueScram(this.#scram, type, data.toString(), out);
     }
-    if (this.#channel !== undefined && (type === CLEAR_TEXT || type === MD5)) throw unbound();
+    if (this.#channel?.isVerified !== undefined && (type === CLEAR_TEXT || type === MD5)) {
+      throw unbound();
+    }
     switch (type) {
       case OK:
         if (this.#channel?.isVerified === false) throw unbound();

@@ -1,0 +1,44 @@
+/**
+ * The address that a pool or a `pg` client reports. OpenTelemetry and Sentry put it on each span.
+ *
+ * @module
+ */
+
+import type { NativeSession } from "../../../src/entries/native-session.ts";
+import { accountOf } from "../../postgres/config/environment.ts";
+
+/** The fields of an address, as `pg` names them. */
+export interface Address {
+  readonly host: string | undefined;
+  readonly port: number | undefined;
+  readonly database: string | undefined;
+  readonly user: string | undefined;
+}
+
+/** The address of the primary, or else of the first endpoint. What its connector does not tell is `undefined`. */
+export function addressOf({ client }: NativeSession): Address {
+  const endpoints = [...client.endpoints.values()];
+  const endpoint = endpoints.find(({ member }) => member.role === "primary") ?? endpoints[0];
+  const { hosts = [], user, database } = endpoint?.connector.serverAddress ?? {};
+  const name = endpoint?.member.endpoint.host?.name ?? hosts[0] ?? endpoint?.id ?? "";
+  const hostPort = /^https?:\/\//.test(name) ? new URL(name).host : name;
+  const [, host = hostPort, port] = /^\[?(.*?)\]?:(\d{1,5})$/.exec(hostPort) ?? [];
+  return {
+    host,
+    port: port === undefined ? undefined : Number(port),
+    database: database || (user && accountOf({ user, password: undefined }, database).database),
+    user,
+  };
+}
+
+/** Makes the address fields of `target` follow a failover. A value that is assigned later replaces its field. */
+export function reportAddress(target: object, session: NativeSession): void {
+  for (const name of ["host", "port", "database", "user"] as const) {
+    Object.defineProperty(target, name, {
+      configurable: true,
+      enumerable: true,
+      get: () => addressOf(session)[name],
+      set: (value: unknown) => void Object.defineProperty(target, name, { value, writable: true }),
+    });
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * The holdfast client of a pool or a `pg` client that was given a configuration. A pool has its own. Clients outside a
+ * pool share one if their configurations are equal, because Sequelize, Knex and pg-pool create many.
+ *
+ * @module
+ */
+
+import { OptionError } from "../../../src/errors.ts";
+import type { Holdfast } from "../../../src/holdfast.ts";
+import type { Session } from "../../../src/session.ts";
+import { connect } from "../../postgres/connect.ts";
+import { isWorkerd } from "../../postgres/connection/workerd.ts";
+import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
+import type { GroupOptions } from "../client-group.ts";
+import { connectorOf } from "./connector.ts";
+import { sharingKey } from "./key.ts";
+import { resolveReplica, type Server } from "./resolve.ts";
+import type { PoolConfig } from "./types.ts";
+
+/** What a pool or a `pg` client runs over. */
+export interface Source {
+  readonly db: Holdfast | Session;
+  readonly options: GroupOptions;
+  /** To be called once, at the end. Absent if the application closes `db`. */
+  readonly close?: () => Promise<void>;
+}
+
+/** The connect timeout where `pg` has none and there is no other server to try (our choice). */
+const CONNECT_MS = 30_000;
+/** The most entries in each of the two maps (our choice). An evicted entry stays valid for those who have it. */
+const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
+
+const shared = new Map<string, { readonly db: Holdfast; users: number }>();
+/** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
+const writeCounters = new Map<string, { count: number }>();
+
+/** Creates a holdfast client for one pool. */
+export function ownSource(current: () => Server): Source {
+  const db = create(current);
+  return { db, options: optionsOf(current()), close: () => close(db) };
+}
+
+/** Finds or creates the holdfast client of a configuration. Its last user closes it. */
+export function sharedSource(server: Server): Source {
+  const key = sharingKey(server);
+  const entry = entryOf(shared, key, () => ({ db: create(() => server), users: 0 }));
+  entry.users++;
+  return {
+    db: entry.db,
+    options: optionsOf(server),
+    async close() {
+      if (--entry.users > 0) return;
+      // In Workers only the request's connections close, and the next request need not read the catalog again.
+      if (!isWorkerd && shared.get(key) === entry) shared.delete(key);
+      await close(entry.db);
+    },
+  };
+}
+
+function create(current: () => Server): Holdfast {
+  const { config, resolved: { host, port, database } } = current();
+  const given = config.holdfast ?? {};
+  const { replicas = [], prepare: _p, redactErrors: _r, cached: _c, scalesToZero: _s, ...options } =
+    given;
+  if (typeof given !== "object" || Array.isArray(given) || !Array.isArray(replicas)) {
+    const allowed = "{ replicas: [url], …options }";
+    throw new OptionError([{ path: "holdfast", value: "of another form", allowed }]);
+  }
+  const primary = connectorOf(current);
+  const others = replicas.map((_, index) => connectorOf(() => resolveReplica(current(), index)));
+  const connectionMs = toMs(config.connectionTimeoutMillis) || (others.length > 0 ? 0 : CONNECT_MS);
+  const db = connect(others.length > 0 ? [primary, ...others] : primary, {
+    ...options,
+    pool: { ...lifetimesOf(config), ...options.pool },
+    execution: {
+      ...options.execution,
+      timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
+    },
+  });
+  const counter = entryOf(writeCounters, `${host}:${port}/${database}`, () => ({ count: 0 }));
+  const writes = db.sessionOfTools.internals.bookmarks?.own;
+  if (writes !== undefined) writes.shared = counter;
+  return db;
+}
+
+/** The connections outlive the pool's clients, so the pool's limits have to apply to them as well. */
+function lifetimesOf({ idleTimeoutMillis, maxLifetimeSeconds }: PoolConfig): object {
+  return {
+    ...(idleTimeoutMillis !== undefined && { idleTimeoutMs: toMs(idleTimeoutMillis) }),
+    ...(maxLifetimeSeconds && { maxLifetimeMs: toMs(maxLifetimeSeconds * 1000) }),
+  };
+}
+
+function optionsOf({ config, resolved }: Server): GroupOptions {
+  const { prepare = false, redactErrors = false, execution } = config.holdfast ?? {};
+  return {
+    prepare,
+    redactErrors,
+    query_timeout: toMs(resolved.connectionParameters.query_timeout || config.query_timeout) ||
+      execution?.timeout?.queryMs,
+    connectionTimeoutMillis: toMs(config.connectionTimeoutMillis),
+    allowExitOnIdle: (config as PoolConfig).allowExitOnIdle || undefined,
+  };
+}
+
+/** `pg` passes a duration to `setTimeout`, which also takes a text or a fraction. */
+function toMs(value: unknown): number {
+  return Math.min(Math.max(Math.ceil(Number(value)) || 0, 0), MAX_TIMEOUT_MS);
+}
+
+/** Inside a session `db.close()` would leave the client open. */
+function close(db: Holdfast): Promise<void> {
+  const current = db.scoped();
+  return current.get() === undefined ? db.close() : current.run(undefined, () => db.close());
+}
+
+function entryOf<Entry>(map: Map<string, Entry>, key: string, create: () => Entry): Entry {
+  const entry = map.get(key) ?? create();
+  map.delete(key);
+  map.set(key, entry);
+  const [oldest = key] = map.keys();
+  if (map.size > MAX_ENTRIES) map.delete(oldest);
+  return entry;
+}

@@ -1,0 +1,92 @@
+/**
+ * The object that `import pg from "pg"` gives, with holdfast's `Pool` and `Client`.
+ *
+ * @module
+ */
+
+import original from "pg";
+import type * as Pg from "pg";
+import type { Holdfast } from "../../src/holdfast.ts";
+import type { Session } from "../../src/session.ts";
+import { Client as OwnClient } from "./client.ts";
+import { copyConfig, isHoldfast } from "./config/resolve.ts";
+import type * as Config from "./config/types.ts";
+import { Pool as OwnPool } from "./pool.ts";
+
+/** The exports of `pg`, with holdfast's `Pool` and `Client`. */
+export interface PgModule extends Omit<typeof original, "Pool" | "Client" | "native"> {
+  /** The class of pools. */
+  Pool: typeof OwnPool;
+  /** The class of clients. */
+  Client: typeof OwnClient;
+  /** As without pg-native. TypeORM would otherwise prefer that driver, and bypass holdfast. */
+  native: null;
+}
+
+/** The exports of `pg`, with holdfast's `Pool` and `Client`. */
+export const pg: PgModule = { ...original, Pool: OwnPool, Client: OwnClient, native: null };
+
+// oxlint-disable-next-line typescript/no-namespace -- programs write `pg.PoolClient` with the default import
+export declare namespace pg {
+  type Pool = OwnPool;
+  type Client = OwnClient;
+  type PoolConfig = Config.PoolConfig;
+  type ClientConfig = Config.ClientConfig;
+  type ConnectionConfig = Config.ClientConfig;
+  type BindConfig = Pg.BindConfig;
+  type ClientBase = Pg.ClientBase;
+  type Connection = Pg.Connection;
+  type CustomTypesConfig = Pg.CustomTypesConfig;
+  type DatabaseError = Pg.DatabaseError;
+  type Defaults = Pg.Defaults;
+  type Events = Pg.Events;
+  type ExecuteConfig = Pg.ExecuteConfig;
+  type FieldDef = Pg.FieldDef;
+  type MessageConfig = Pg.MessageConfig;
+  type Notification = Pg.Notification;
+  type PoolClient = Pg.PoolClient;
+  type PoolOptions = Pg.PoolOptions;
+  type Query = Pg.Query;
+  type QueryParse = Pg.QueryParse;
+  type QueryResultBase = Pg.QueryResultBase;
+  type QueryResultRow = Pg.QueryResultRow;
+  type Result = Pg.Result;
+  type Submittable = Pg.Submittable;
+  type TypeOverrides = Pg.TypeOverrides;
+  type QueryConfigValues<T> = Pg.QueryConfigValues<T>;
+  type QueryConfig<I = Value[]> = Pg.QueryConfig<I>;
+  type QueryArrayConfig<I = Value[]> = Pg.QueryArrayConfig<I>;
+  type QueryResult<R extends QueryResultRow = Value> = Pg.QueryResult<R>;
+  type QueryArrayResult<R extends Value[] = Value[]> = Pg.QueryArrayResult<R>;
+  type ResultBuilder<R extends QueryResultRow = Value> = Pg.ResultBuilder<R>;
+}
+
+/** The type of a column's value, which `pg` leaves open. */
+type Value = Pg.QueryResultRow[string];
+
+/**
+ * Returns the module with a default for the field `holdfast`, for libraries that drop unknown fields of a
+ * configuration: `new Sequelize(url, { dialectModule: withHoldfast({ replicas }) })`. Given a holdfast client or a
+ * session, all pools and clients of the module run over that one.
+ */
+export function withHoldfast(holdfast: Config.HoldfastConfig | Holdfast | Session): PgModule {
+  const argumentsOf = (given: unknown, options: unknown): [Holdfast, object] => {
+    if (isHoldfast(given)) return [given, options] as [Holdfast, object];
+    const config = copyConfig(given as Config.ClientConfig);
+    const all: unknown[] = isHoldfast(holdfast) ? [holdfast, config] : [{ holdfast, ...config }];
+    return all as [Holdfast, object];
+  };
+  return {
+    ...pg,
+    Pool: class Pool extends OwnPool {
+      constructor(given?: unknown, options?: unknown) {
+        super(...argumentsOf(given, options));
+      }
+    },
+    Client: class Client extends OwnClient {
+      constructor(given?: unknown, options?: unknown) {
+        super(...argumentsOf(given, options));
+      }
+    },
+  };
+}
