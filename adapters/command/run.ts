@@ -12,7 +12,14 @@ import { manifest } from "./manifest.ts";
 import { isHealthy, type StatsResponse, statusText } from "./status-table.ts";
 import { runQuery } from "./query.ts";
 import { failOver, isolateOrRelease } from "./admin-commands.ts";
-import { currentTerminal, print, printDiagnostic, tokenFrom, urlFrom } from "./terminal.ts";
+import {
+  apiInEnvFiles,
+  currentTerminal,
+  print,
+  printDiagnostic,
+  tokenFrom,
+  urlFrom,
+} from "./terminal.ts";
 import { escapeControls } from "./text.ts";
 import { printNewToken } from "./token.ts";
 import { watch } from "./watch.ts";
@@ -33,7 +40,12 @@ export async function run(args: readonly string[]): Promise<ExitCode> {
 }
 
 async function dispatch({ subcommand, url, tokenFile, json }: CommandLine): Promise<ExitCode> {
-  const api = (): ApiClient => createApiClient(urlFrom(url), tokenFrom(tokenFile));
+  const api = (): ApiClient => {
+    // A command that may change something does not take its target from the folder that it happens to run in.
+    const onlyReads = subcommand.name === "status" || subcommand.name === "watch";
+    const found = onlyReads && (url ?? tokenFile) === undefined ? apiInEnvFiles(json) : undefined;
+    return createApiClient(urlFrom(url ?? found?.url), tokenFrom(tokenFile, found?.token));
+  };
   switch (subcommand.name) {
     case "help":
       print(HELP.trimEnd());

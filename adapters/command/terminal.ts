@@ -7,6 +7,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { createInterface } from "node:readline/promises";
+import { EnvFiles } from "./env-files.ts";
 import { CommandError, EXIT } from "./exit-code.ts";
 import type { Terminal } from "./text.ts";
 
@@ -51,13 +52,25 @@ export async function promptYesNo(question: string): Promise<boolean> {
   }
 }
 
+/** The HTTP API's URL and token from `.env` files: both or neither, so that no token is sent to another API's URL. */
+export function apiInEnvFiles(json: boolean): { url: string; token: string } | undefined {
+  if (process.env["HOLDFAST_URL"] || process.env["HOLDFAST_TOKEN"]) return undefined;
+  const files = new EnvFiles();
+  const [url, token] = [files.get("HOLDFAST_URL"), files.get("HOLDFAST_TOKEN")];
+  if (url === undefined || token === undefined) return undefined;
+  if (!json) printDiagnostic(`Using HOLDFAST_URL from ${url.source}`);
+  return { url: url.value, token: token.value };
+}
+
+const NOT_FROM_FILES = "Only status and watch read .env, and only for both URL and token";
+
 /** The HTTP API's URL, from `--url` or `HOLDFAST_URL`. */
 export function urlFrom(given: string | undefined): string {
   const url = given ?? process.env["HOLDFAST_URL"] ?? "";
   if (url !== "") return url;
   throw new CommandError(
     EXIT.usage,
-    "The HTTP API's URL is missing: pass --url, or set HOLDFAST_URL",
+    `The HTTP API's URL is missing: pass --url, or set HOLDFAST_URL. ${NOT_FROM_FILES}`,
   );
 }
 
@@ -65,13 +78,19 @@ export function urlFrom(given: string | undefined): string {
  * Reads the HTTP API's bearer token from the `--token-file` file, or else from `HOLDFAST_TOKEN`. There is no `--token`
  * option, because other users can read command-line arguments in the process list.
  */
-export function tokenFrom(file: string | undefined): string {
-  const token = (file === undefined ? process.env["HOLDFAST_TOKEN"] : read(file))?.trim() ?? "";
+export function tokenFrom(
+  file: string | undefined,
+  variable: string | undefined = process.env["HOLDFAST_TOKEN"],
+): string {
+  const token = (file === undefined ? variable : read(file))?.trim() ?? "";
   if (/^[\x21-\x7e]+$/.test(token)) return token;
   if (token !== "") {
     throw new CommandError(EXIT.usage, "The token contains invalid characters");
   }
-  throw new CommandError(EXIT.usage, "There is no token: set HOLDFAST_TOKEN, or pass --token-file");
+  throw new CommandError(
+    EXIT.usage,
+    `There is no token: set HOLDFAST_TOKEN, or pass --token-file. ${NOT_FROM_FILES}`,
+  );
 }
 
 function read(file: string): string {

@@ -34,7 +34,7 @@ describe.each([
         () => db.transaction((tx) => tx.query("select 1")),
         () => db.batch(["select 1"]),
         () => db.reserve(),
-        () => db.stream("select 1").next(),
+        ...db.dialect === "postgres" ? [() => db.stream("select 1").next()] : [],
         () => db.listen("a", () => {}),
         () => db.discover(),
         () => db.withSession(() => db.query("select 1")),

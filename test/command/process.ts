@@ -34,8 +34,8 @@ export interface Running {
 export type Environment = Readonly<Record<string, string>>;
 
 /** Starts `holdfast …` without a terminal. */
-export function start(args: readonly string[], env: Environment = {}): Running {
-  return follow(spawn(process.execPath, [MAIN, ...args], { env: { ...clean(), ...env } }));
+export function start(args: readonly string[], env: Environment = {}, cwd?: string): Running {
+  return follow(spawn(process.execPath, [MAIN, ...args], { cwd, env: { ...clean(), ...env } }));
 }
 
 export function run(args: readonly string[], env: Environment = {}): Promise<Ended> {

@@ -11,7 +11,7 @@ export const TENANT_FILES: Readonly<Record<string, string>> = {
   "tenants.ts": `
 import { connect } from "holdfast/postgres";
 import { headers } from "next/headers";
-export const db = connect(process.env.DATABASE_URLS?.split(" ")[0], { requireTenant: "app.tenant" });
+export const db = connect(process.env.DATABASE_URLS?.split(" ")[0], { requireTenant: "app.tenant", deferUrlCheck: true });
 export const tenant = {
   role: "member",
   settings: async () => ({ "app.tenant": (await headers()).get("tenant") ?? "" }),

@@ -49,14 +49,16 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
       const path = join("node_modules", name);
       cpSync(join(from, path), join(folder, path), { recursive: true, dereference: true });
     }
-    const urls = ground.cluster.nodes.map((node) => node.url()).join(" ");
-    writeFileSync(join(folder, ".env"), `DATABASE_URLS="${urls}"\nNEXT_TELEMETRY_DISABLED=1\n`);
+    // Built without the URLs, as in a Dockerfile.
+    writeFileSync(join(folder, ".env"), "NEXT_TELEMETRY_DISABLED=1\n");
     // By default Next.js asks a hosted service for advisories.
     const config = "export default { experimental: { agentUpgrade: false } };";
     writeFileSync(join(folder, "next.config.js"), config);
     const next = join(folder, "node_modules/next/dist/bin/next");
     const built = await run("node", [next, "build"], folder);
     if (built.code !== 0) throw new Error(`next build: ${built.stdout}${built.stderr}`);
+    const urls = ground.cluster.nodes.map((node) => node.url()).join(" ");
+    writeFileSync(join(folder, ".env.local"), `DATABASE_URLS="${urls}"\n`);
     const port = await freePort();
     url = `http://127.0.0.1:${port}/`;
     child = spawn("node", [next, "start", "-p", `${port}`, "-H", "127.0.0.1"], {

@@ -4,9 +4,9 @@
  * @module
  */
 
-import process from "node:process";
+import { EnvFiles } from "../env-files.ts";
 import { CommandError, EXIT, type ExitCode } from "../exit-code.ts";
-import { currentTerminal, print } from "../terminal.ts";
+import { currentTerminal, print, printDiagnostic } from "../terminal.ts";
 import { escapeControls } from "../text.ts";
 import { findingsOf } from "./checks/all.ts";
 import type { Application, InspectedServer, Inspection } from "./facts.ts";
@@ -37,10 +37,14 @@ export interface Diagnosis {
 
 /** Inspects the databases and prints the report. */
 export async function runDoctor(args: DoctorArguments, json: boolean): Promise<ExitCode> {
-  const { inspections, findings, exitCode } = await diagnose(urlsOf(args), args.application);
+  const { urls, sources } = urlsOf(args);
+  for (const [name, source] of json ? [] : Object.entries(sources ?? {})) {
+    printDiagnostic(`Using ${name} from ${source}`);
+  }
+  const { inspections, findings, exitCode } = await diagnose(urls, args.application);
   print(
     json
-      ? escapeControls(JSON.stringify({ servers: inspections.map(toJson), findings }))
+      ? escapeControls(JSON.stringify({ servers: inspections.map(toJson), findings, sources }))
       : reportOf(inspections, findings, currentTerminal()),
   );
   return exitCode;
@@ -83,22 +87,28 @@ function exitCodeOf(
   return inspections.some((result) => "servers" in result) ? EXIT.failure : EXIT.unreachable;
 }
 
-function urlsOf({ urls }: DoctorArguments): readonly string[] {
-  return (urls.length === 0 ? ["DATABASE_URL"] : urls).map(urlOf);
-}
-
 /**
- * Resolves an argument that names an environment variable. Passing a name instead of a URL keeps the password out of
- * the process list and the shell history.
+ * Resolves the arguments that name a variable, and says where those that a `.env` file has are from. Passing a name
+ * instead of a URL keeps the password out of the process list and the shell history.
  */
-function urlOf(given: string): string {
-  if (!/^[A-Z_][A-Z0-9_]*$/.test(given)) return given;
-  const url = process.env[given] ?? "";
-  if (url !== "") return url;
-  throw new CommandError(
-    EXIT.usage,
-    `The database URL is missing: pass it as an argument, or set ${given}`,
-  );
+function urlsOf(
+  args: DoctorArguments,
+): { urls: string[]; sources: Record<string, string> | undefined } {
+  let files: EnvFiles | undefined;
+  let sources: Record<string, string> | undefined;
+  const urls = (args.urls.length === 0 ? ["DATABASE_URL"] : args.urls).map((given) => {
+    if (!/^[A-Z_][A-Z0-9_]*$/.test(given)) return given;
+    const found = (files ??= new EnvFiles()).get(given);
+    if (found === undefined) {
+      throw new CommandError(
+        EXIT.usage,
+        `The database URL is missing: pass it as an argument, or set ${given} in the environment, or in .env.local or .env of this folder`,
+      );
+    }
+    if (found.source !== undefined) (sources ??= {})[given] = found.source;
+    return found.value;
+  });
+  return { urls, sources };
 }
 
 /**
