@@ -2,13 +2,11 @@
  * Chooses the connection for each statement of a `pg` client. A plain read (a read that leaves no session state) runs
  * on any connection, as with `db.query`. Any other statement pins the client to one connection, called its "own
  * connection" below. The client keeps that connection until the client is released, or longer if session state may
- * remain.
+ * remain. Settings pin no connection if they can be carried (`settings/`).
  *
  * @module
  */
 
-import { setImmediate } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
@@ -16,43 +14,47 @@ import type { TransactionState } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { IdleHolder } from "./idle-holders.ts";
 import type { RawStatementResult } from "./messages.ts";
-import {
-  inSession,
-  type NativeSession,
-  type Reservation,
-  type StatementListener,
-} from "../../src/entries/native-session.ts";
-import { OwnConnection } from "./own-connection.ts";
+import type { NativeSession, Reservation } from "../../src/entries/native-session.ts";
+import { ConnectionHolder, type HoldingClient } from "./reserved/connection-holder.ts";
+import type { OwnConnection } from "./reserved/own-connection.ts";
+import { CarriedSettings, type Evaluate, isRejection } from "./settings/carried-settings.ts";
+import { commandsOf } from "./settings/commands.ts";
+import type { SettingCommand } from "../../src/statement/session/setting-commands.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
 import type { SessionNeeds } from "./state/needs.ts";
 import { hasEffects } from "./state/keywords.ts";
 import { type BoundStatement, StatementOptions } from "./statement-options.ts";
 import { withinLimits } from "./waiting/caller-limits.ts";
-import { isTimeout, toFatalError, toPgError, toQueryTimeout } from "./to-pg-error.ts";
+import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 
 /** The result of a single statement, or one result for each statement of a script. */
 export type RunResult = Result<RawRow> | readonly RawStatementResult[];
 
-/**
- * The longest wait for a connection that is reserved only in case the application reads `client.processID`, the
- * backend's process ID (our choice). After this time the client continues without a connection.
- */
-const CONNECT_MS = 1_000;
+const PLAIN_READ: SessionNeeds = {
+  connection: false,
+  isPlainRead: true,
+  effects: { sets: false, holds: false },
+  readsSequence: false,
+  mayFreeResources: false,
+  changesSchema: false,
+  definesState: false,
+  definesSharedState: false,
+  callsUnlisted: false,
+  cancels: false,
+};
 
-/** Runs the statements of one `pg` client, and reserves and releases its own connection. */
-export class ClientSession implements IdleHolder, StatementListener {
+/** Runs the statements of one `pg` client. */
+export class ClientSession implements HoldingClient {
   readonly #group: ClientGroup;
   readonly #listener: SessionListener;
   #cancel: ClientCancel;
   #options: StatementOptions;
   /** The holdfast session that issued the latest statement. */
   #caller: NativeSession;
-  #own: OwnConnection | undefined;
-  /** Whether `#own` is a spare: held only in case the application next reads `processID` or calls `currval()`. */
-  #isSpare = false;
+  readonly #carried = new CarriedSettings();
+  readonly #holder: ConnectionHolder;
   /**
    * Describes the statement that is running on an unreserved connection: whether the client keeps that connection
    * afterwards, whether it does so permanently, and the backend's process ID.
@@ -60,12 +62,9 @@ export class ClientSession implements IdleHolder, StatementListener {
   #unreserved: { keeps: boolean; permanently: boolean; processId: number | undefined } | undefined;
   /** The failures of all attempts of the current statement, unredacted. */
   #failures: Failure[] = [];
-  /** True until the client's first checkout. */
-  #isNew = true;
   /** Whether `requireTenant` accepted the caller that began the open transaction. */
   #beganWithTenant = false;
   #isRunning = false;
-  #isReleased = false;
   /** Set when the client's server session was lost or could not be opened. */
   #loss: SessionLoss | undefined;
   #lastProcessId: number | undefined;
@@ -74,8 +73,13 @@ export class ClientSession implements IdleHolder, StatementListener {
     this.#group = group;
     this.#listener = listener;
     this.#caller = group.session;
+    this.#holder = new ConnectionHolder(group, this, listener, this.#carried);
     this.#cancel = new ClientCancel(group.session.signal);
     this.#options = new StatementOptions(group, this, this.#signal);
+  }
+
+  get #own(): OwnConnection | undefined {
+    return this.#holder.own;
   }
 
   get #signal(): AbortSignal {
@@ -90,57 +94,22 @@ export class ClientSession implements IdleHolder, StatementListener {
     return this.#loss?.isFinal === true;
   }
 
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  get isAborted(): boolean {
+    return this.#signal.aborted;
+  }
+
   /** Implements `client.connect()`. Rejects if the database is unreachable. */
-  async connect(): Promise<void> {
-    // The database has been reached then. The first statement waits instead, within its caller's limits.
-    if (this.#group.session.isPrimaryBusy) return;
-    await this.#group.checkReachable();
-    if (!this.#group.connectsEagerly) return;
-    // The `processID` getter is synchronous, so it can only take a connection that is already open. Grow the pool to
-    // one connection per client, as in `pg`.
-    await this.#takeSpare(this.#group.session.growTowards(this.#group.usage.clients));
+  connect(): Promise<void> {
+    return this.#holder.connect();
   }
 
-  /**
-   * Reserves a connection at checkout if `processID` may need one. Returns `undefined` if there is nothing to wait for.
-   * Never rejects.
-   */
+  /** Called at checkout. Returns `undefined` if there is nothing to wait for. Never rejects. */
   ensureConnection(): Promise<void> | undefined {
-    const isNew = this.#isNew;
-    this.#isNew = false;
-    if (isNew || this.#own !== undefined || this.#isRunning || this.#loss !== undefined) {
-      return undefined;
-    }
-    const { session, facts } = this.#group;
-    const availability = session.primaryConnection;
-    // Reserve nothing if the checkout would have to queue for a connection. Also reserve nothing if a connection is
-    // idle, unless the application is known to read `processID`: another client could take the idle connection first.
-    if (availability === "queue" || availability === "idle" && !facts.readsProcessIds) {
-      return undefined;
-    }
-    return this.#group.connectsEagerly ? this.#takeSpare() : undefined;
-  }
-
-  async #takeSpare(opened?: Promise<void>): Promise<void> {
-    const { session, options: { connectionTimeoutMillis } } = this.#group;
-    const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
-    // Load the catalog (the list of database objects that may leave session state) before reserving. Otherwise the
-    // first statement might have to release the reserved connection so that the catalog query can run.
-    const loaded = this.#group.catalog.load();
-    if (loaded !== undefined || opened !== undefined) {
-      await Promise.race([
-        Promise.all([loaded, opened]),
-        sleep(timeoutMs, undefined, { ref: false }),
-      ]);
-    }
-    const reservation = (session.isIdleInDoubt ? undefined : session.reserveIdle(this)) ??
-      await session.reserve({ timeoutMs }, this).catch(() => undefined);
-    if (reservation === undefined) return;
-    const isLate = this.#signal.aborted || this.#own !== undefined || this.#isRunning;
-    if (isLate) return void reservation.release(false);
-    this.#take(reservation);
-    this.#isSpare = true;
-    this.#markIdle();
+    return this.#loss === undefined ? this.#holder.ensureConnection() : undefined;
   }
 
   /**
@@ -155,13 +124,13 @@ export class ClientSession implements IdleHolder, StatementListener {
       return this.#unreserved.processId;
     }
     const idle = this.#own === undefined ? this.#group.session.reserveIdle(this) : undefined;
-    const own = idle === undefined ? this.#own : this.#take(idle);
+    const own = idle === undefined ? this.#own : this.#holder.take(idle);
     this.#lastProcessId = own?.reservation.processId;
     if (this.#lastProcessId !== undefined) {
-      this.#isSpare = false;
+      this.#holder.isSpare = false;
       own?.keepPermanently();
     }
-    if (!this.#isRunning) this.#markIdle();
+    if (!this.#isRunning) this.#holder.markIdle();
     return this.#lastProcessId;
   }
 
@@ -175,14 +144,18 @@ export class ClientSession implements IdleHolder, StatementListener {
     const refusal = this.#tenantRefusal(plan) ?? checkPrisma(this.#group, this.#caller, bound.text);
     if (refusal !== undefined) return Promise.reject(toPgError(refusal, [], false));
     const limiting = this.#limitingSession(plan);
-    if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#releaseOwn();
-    if (catalog.needsOf(plan).readsSequence) this.#isSpare = false;
+    if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#holder.release();
+    if (catalog.needsOf(plan).readsSequence) this.#holder.isSpare = false;
     // Release a spare that was kept for `currval()` or `lastval()`, since this statement calls neither. Otherwise a
     // busy client would keep the connection forever.
-    if (this.#isSpare && this.#own?.state.hasSequences === true) this.#releaseOwn();
+    if (this.#holder.isSpare && this.#own?.state.hasSequences && !this.#own.applied.isOnSession) {
+      this.#holder.release();
+    }
     // A pinned client must not wait for the catalog query, which may itself be waiting for the client's connection.
-    const updated = this.#own === undefined || this.#isSpare ? catalog.update(plan) : undefined;
-    if (updated !== undefined && this.#group.usesAllConnections) this.#releaseOwn();
+    const updated = this.#own === undefined || this.#holder.isSpare
+      ? catalog.update(plan)
+      : undefined;
+    if (updated !== undefined && this.#group.usesAllConnections) this.#holder.release();
     this.#isRunning = true;
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     if (limiting !== session) this.#cancel.follow(limiting.signal);
@@ -209,9 +182,9 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** Called when the client is checked out of the pool. */
   acquire(): void {
-    this.#isReleased = false;
+    this.#holder.isReleased = false;
     if (this.#own !== undefined) this.#own.wasReleased = true;
-    if (!this.#isRunning) this.#markIdle();
+    if (!this.#isRunning) this.#holder.markIdle();
   }
 
   /**
@@ -219,7 +192,7 @@ export class ClientSession implements IdleHolder, StatementListener {
    * pool.
    */
   release(isBusy: boolean): ReleaseAction {
-    this.#isReleased = true;
+    this.#holder.isReleased = true;
     return isBusy && this.#loss?.isCancel !== true ? "keep" : this.idle();
   }
 
@@ -229,29 +202,12 @@ export class ClientSession implements IdleHolder, StatementListener {
    * one transaction.
    */
   idle(): ReleaseAction {
-    const own = this.#own;
-    if (!this.#isReleased) {
-      this.#markIdle();
+    if (!this.#holder.isReleased) {
+      this.#holder.markIdle();
       return "keep";
     }
     if (this.#loss !== undefined) return this.#loss.isCancel ? "remove" : "lost";
-    if (own === undefined) return "keep";
-    own.wasReleased = true;
-    const { state, isInTransaction } = own;
-    if (own.mayHaveFreedResources) {
-      void own.checkResources().then(() => this.#releaseOwnIfUnused(own));
-    }
-    if (!state.holds && !isInTransaction) {
-      if (state.sets && this.#group.lacksConnections) return "remove";
-      if (!state.sets && !state.hasSequences) this.#releaseOwn();
-      else if (!state.sets && !this.#isSpare) this.#keepAsSpare(own);
-    }
-    this.#markIdle();
-    return "keep";
-  }
-
-  releaseIfAwaited(): void {
-    if (this.#own?.isNeeded === false && this.#own.reservation.isAwaited) this.#releaseOwn();
+    return this.#holder.afterRelease();
   }
 
   /** Sets whether the client's own connection, if any, keeps the process alive. */
@@ -261,7 +217,7 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   /** Ends the client. Resolves when its own connection has been reset or closed. */
   end(): Promise<void> | undefined {
-    const own = this.#detach();
+    const own = this.#holder.detach();
     // Release before aborting. An abort drops the connection, whose locks then remain until the server notices.
     if (own !== undefined && !this.#isRunning) return own.release(false).then(() => this.end());
     this.#cancel.destroy();
@@ -282,7 +238,7 @@ export class ClientSession implements IdleHolder, StatementListener {
   }
 
   keep(reservation: Reservation): void {
-    const own = this.#take(reservation);
+    const own = this.#holder.take(reservation);
     own.state.hasSequences = this.#unreserved?.keeps === true;
     if (this.#unreserved?.permanently === true) own.keepPermanently();
   }
@@ -291,19 +247,70 @@ export class ClientSession implements IdleHolder, StatementListener {
     this.#caller.noteWrite(isDoubtful);
   }
 
+  lostIdle(error: Error, fatal: Error | undefined): void {
+    this.#lose(error, false, fatal);
+  }
+
   #send(plan: Plan, bound: BoundStatement): Promise<RunResult> {
+    const { catalog, session } = this.#group;
+    const commands = commandsOf(plan);
+    const mayCarry = commands?.every((one) => one !== undefined) && this.#loss === undefined &&
+      this.#own?.isInTransaction !== true && session.appliesSettings;
+    return mayCarry
+      ? this.#carry(plan, bound, commands)
+      : this.#route(plan, bound, catalog.needsOf(plan));
+  }
+
+  /** Runs a text that only changes settings. If they cannot be carried, it is sent as it is, and pins the client. */
+  async #carry(
+    plan: Plan,
+    bound: BoundStatement,
+    commands: readonly SettingCommand[],
+  ): Promise<RunResult> {
+    const own = this.#own;
+    let rejection: unknown;
+    try {
+      // A session that may have other settings is the only place where all of them are known.
+      const isPinned = own?.state.sets === true && await own.applied.keepsSession();
+      const result = !isPinned &&
+        await this.#carried.change(commands, bound, this.#caller.settings, this.#evaluate);
+      if (result) return result;
+    } catch (error) {
+      if (!isRejection(error)) {
+        if (this.#loss === undefined) this.#loseWith(plan, error as Error);
+        throw error;
+      }
+      // An invalid value or name. Other errors may be those of the evaluation only.
+      if (/^(?:22|42704|55P02)/.test(error.sqlState ?? "")) throw error;
+      rejection = error;
+    }
+    this.#unreserved = undefined;
+    return await this.#route(plan, bound, this.#group.catalog.needsOf(plan)).catch(
+      (error: unknown) => {
+        throw isRefusal(error) ? rejection ?? error : error;
+      },
+    );
+  }
+
+  readonly #evaluate: Evaluate = async (bound, settings) => {
+    const plan = this.#group.session.planOf(bound.text);
+    const result = await this.#route(plan, { ...bound, evaluation: { settings } }, PLAIN_READ);
+    return ("rows" in result ? result : result.at(-1)) as Result<RawRow>;
+  };
+
+  #route(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
     const group = this.#group;
     const caller = this.#caller;
-    const needs = group.catalog.needsOf(plan);
-    if (this.#isSpare && !this.#needsOwn(needs)) this.#releaseOwn();
-    if (this.#own !== undefined) group.idleHolders.delete(this);
-    this.#isSpare = false;
+    const needsOwn = this.#needsOwn(needs) || this.#prefersOwn(needs);
+    if (this.#holder.isSpare && !needsOwn) this.#holder.release();
+    if (this.#own !== undefined) group.idleHolders.delete(this.#holder);
+    this.#holder.isSpare = false;
     if (needs.cancels) group.repeatCancel(bound.text, bound.values);
-    if (this.#own !== undefined || this.#loss !== undefined || this.#needsOwn(needs)) {
+    if (this.#own !== undefined || this.#loss !== undefined || needsOwn) {
       return this.#runOnOwn(plan, bound, needs);
     }
     this.#unreserved = { keeps: !needs.isPlainRead, permanently: false, processId: undefined };
-    const usual = this.#options.of(bound, plan, caller);
+    const usual = this.#options.unreserved(bound, plan, caller, this.#carried);
     if (needs.isPlainRead || plan.classification.intent !== "read") {
       return caller.query(bound.text, bound.values, usual);
     }
@@ -322,6 +329,20 @@ export class ClientSession implements IdleHolder, StatementListener {
       this.#group.session.hasSessions;
   }
 
+  /**
+   * Whether the statement should use a connection that keeps the carried settings, which is faster than sending them
+   * each time. Not if it may run on a replica, or if connections are scarce.
+   */
+  #prefersOwn({ isPlainRead }: SessionNeeds): boolean {
+    const hasThem = this.#own?.applied.isOnSession === true;
+    if (!hasThem && !this.#carried.wereSent) return false;
+    const { session, options, request } = this.#group;
+    if (!this.#holder.maySpareSettings || !hasThem && (request || session.isPrimaryBusy)) {
+      return false;
+    }
+    return hasThem && !isPlainRead || this.#caller.modeOf(options.readPreference) === "primary";
+  }
+
   /** Runs a statement on the client's own connection, reserving a connection first if necessary. */
   async #runOnOwn(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
     const loss = this.#loss;
@@ -335,19 +356,32 @@ export class ClientSession implements IdleHolder, StatementListener {
       const ready = plan.classification.intent === "transaction" ? undefined : limiting.ready();
       if (ready !== undefined) await ready;
       const options = this.#options.of(bound, plan, limiting);
-      const settings = own.settingsFor(plan, this.#caller.settings);
-      const outcome = await own.run(plan, bound, needs, { ...options, settings });
+      const callers = own.settingsFor(plan, this.#caller.settings);
+      const { applied, isInTransaction, isNeeded } = own;
+      const forSession = isNeeded || needs.connection || hasEffects(needs.effects) ||
+        this.#prefersOwn(needs);
+      if (!isInTransaction && !applied.isCurrent(forSession)) {
+        await applied.update(forSession, {
+          ...options,
+          mayMove: !isNeeded && !needs.readsSequence,
+        });
+      }
+      const isEvaluation = bound.evaluation !== undefined;
+      const settings = isEvaluation && !applied.isOnSession
+        ? bound.evaluation.settings
+        : applied.localFor(plan, callers, isInTransaction);
+      const outcome = await own.run(plan, bound, needs, { ...options, settings, isEvaluation });
+      applied.note(plan);
       if (own.mayHaveFreedResources && this.#group.lacksConnections) await own.checkResources();
       return outcome;
     } catch (error) {
       // An aborted caller cannot roll back or unlock. Close the connection so that the next caller inherits nothing.
-      const { isAborted } = this.#cancel;
-      if (isAborted) void own?.reservation.release(true);
-      const isLost = isAborted ||
-        (own?.reservation.isLost ?? !(isHoldfastError(error) && error.code === "USAGE"));
+      const isUnusable = this.#cancel.isAborted || own?.applied.hasFailed === true;
+      if (isUnusable) void own?.reservation.release(true);
+      const isLost = isUnusable || (own?.reservation.isLost ?? !isRefusal(error));
       if (isLost && this.#loss === undefined) {
         if (this.#isPrerequisite(plan) || own?.isNeeded) this.#loseWith(plan, error as Error);
-        else this.#releaseOwn();
+        else this.#holder.release();
       }
       throw error;
     }
@@ -360,7 +394,7 @@ export class ClientSession implements IdleHolder, StatementListener {
 
   #loseWith({ control }: Plan, error: Error): void {
     const wasOpen = this.#own?.isInTransaction === true;
-    if (this.#isSpare) this.#releaseOwn();
+    if (this.#holder.isSpare) this.#holder.release();
     this.#lose(error, wasOpen || control?.movesBoundary === true);
     if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
@@ -381,7 +415,7 @@ export class ClientSession implements IdleHolder, StatementListener {
       ...(limitMs === undefined ? {} : { timeoutMs: limitMs }),
       ...(intent === "read" && session.hasOnlyReplicas ? { readPreference: "nearest" } : {}),
     }, this);
-    if (this.#own === undefined && !this.#signal.aborted) return this.#take(reservation);
+    if (this.#own === undefined && !this.#signal.aborted) return this.#holder.take(reservation);
     void reservation.release(false);
     this.#signal.throwIfAborted();
     // The application read `processID` during the wait, which reserved another connection.
@@ -413,66 +447,17 @@ export class ClientSession implements IdleHolder, StatementListener {
       void own.reservation.release(true);
       return this.#lose(new Error("The caller aborted"), own.isInTransaction);
     }
-    this.#releaseOwn();
+    this.#holder.release();
     this.#cancel = new ClientCancel(this.#group.session.signal);
     this.#options = new StatementOptions(this.#group, this, this.#signal);
-  }
-
-  #take(reservation: Reservation): OwnConnection {
-    // In Workers, a request's connection limit grows with the number of objects that have called `join()`. Each client
-    // joins, so that each client can have a connection.
-    this.#group.request?.join(this);
-    const own = this.#own = new OwnConnection(this.#group, reservation);
-    const { client } = reservation;
-    reservation.listeners.add(
-      inSession(client, (notification) => this.#listener.notified(notification)),
-    );
-    reservation.noticeListeners.add(inSession(client, (notice) => this.#listener.noticed(notice)));
-    void reservation.closed.then((error) => {
-      // A running statement reports the loss itself.
-      if (error === undefined || this.#own !== own || this.#isRunning) return;
-      if (own.isNeeded) this.#lose(error, false, toFatalError(reservation.idleFailure, error));
-      else this.#releaseOwn();
-    });
-    return own;
-  }
-
-  /** Marks the own connection as idle, so that it can be reclaimed if the client does not need it. */
-  #markIdle(): void {
-    const own = this.#own;
-    if (own === undefined) return;
-    own.reservation.setDispensable(this.#isReleased || !own.isNeeded);
-    if (!own.isNeeded) this.#group.idleHolders.add(this);
-  }
-
-  /** Keeps the connection for this turn of the event loop, in case a `pool.query` calls `lastval()` after an insert. */
-  #keepAsSpare(own: OwnConnection): void {
-    this.#isSpare = true;
-    setImmediate(() => {
-      if (this.#own === own && this.#isSpare) this.#releaseOwn();
-    });
-  }
-
-  #releaseOwnIfUnused(own: OwnConnection): void {
-    if (this.#own === own && this.#isReleased && !this.#isRunning && !own.isNeeded) {
-      this.#releaseOwn();
-    }
-  }
-
-  #releaseOwn(): void {
-    void this.#detach()?.release(false);
-  }
-
-  #detach(): OwnConnection | undefined {
-    const own = this.#own;
-    this.#own = undefined;
-    this.#isSpare = false;
-    this.#group.idleHolders.delete(this);
-    return own;
   }
 
   #lose(error: Error, endsTransaction: boolean, fatal?: Error): void {
     const report = (): void => this.#listener.lost(fatal);
     this.#loss = new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
   }
+}
+
+function isRefusal(error: unknown): boolean {
+  return isHoldfastError(error) && error.code === "USAGE";
 }

@@ -4,6 +4,9 @@
  * @module
  */
 
+import type { SessionSettings } from "../../src/model/session-settings.ts";
+import type { Connection } from "../../src/ports/connector.ts";
+import { type CarriedSettings, withCallers } from "./settings/carried-settings.ts";
 import type { Transfer } from "../../src/model/transfer.ts";
 import type {
   NativeOptions,
@@ -20,6 +23,8 @@ export interface BoundStatement {
   readonly protocol: "simple" | "unnamed" | "named";
   /** The data transfer of a COPY. Allowed only inside a transaction. */
   readonly transfer?: Transfer;
+  /** Set if the statement only evaluates carried settings. It holds the settings to run it with. */
+  readonly evaluation?: { readonly settings: SessionSettings | undefined };
 }
 
 /** Builds the options of a client's statements, and caches them per protocol. */
@@ -28,6 +33,10 @@ export class StatementOptions {
   readonly #listener: StatementListener;
   readonly #signal: AbortSignal;
   readonly #cache: { [Protocol in BoundStatement["protocol"]]?: NativeOptions } = {};
+  /** The last result of `unreserved`, and what it was made of. */
+  #carrying:
+    | (Record<"usual" | "caller" | "carried", object> & { options: NativeOptions })
+    | undefined;
 
   constructor(group: ClientGroup, listener: StatementListener, signal: AbortSignal) {
     this.#group = group;
@@ -48,5 +57,32 @@ export class StatementOptions {
     };
     const callerTimeoutMs = this.#group.timeoutOf(caller);
     return callerTimeoutMs === undefined ? cached : { ...cached, timeoutMs: callerTimeoutMs };
+  }
+
+  /** As `of`, with the client's carried settings, for a statement on an unreserved connection. */
+  unreserved(
+    bound: BoundStatement,
+    plan: Plan,
+    caller: NativeSession,
+    carried: CarriedSettings,
+  ): NativeOptions {
+    const usual = this.of(bound, plan, caller);
+    if (bound.evaluation !== undefined) {
+      // A replica may lack a role that was just created.
+      const readPreference = this.#group.statefulReadPreference(caller);
+      return { ...usual, ...bound.evaluation, readPreference, isEvaluation: true };
+    }
+    if (carried.current === undefined) return usual;
+    if (
+      this.#carrying?.usual !== usual || this.#carrying.caller !== caller ||
+      this.#carrying.carried !== carried.current
+    ) {
+      const settingsOn = (connection: Connection) =>
+        withCallers(carried.toSendOn(connection), caller.settings);
+      const settings = withCallers(carried.current, caller.settings);
+      const options = { ...usual, settings, native: { ...usual.native, settingsOn } };
+      this.#carrying = { usual, caller, carried: carried.current, options };
+    }
+    return this.#carrying.options;
   }
 }

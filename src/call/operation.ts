@@ -53,7 +53,7 @@ export function runOn<R>(
     return transfer.portal.emulate(transfer, statement, run) as Promise<Answer<R>>;
   }
   return batch === undefined
-    ? connection.run<R>(statement.text, statement.params, runOptionsFor(operation))
+    ? connection.run<R>(statement.text, statement.params, runOptionsFor(operation, connection))
     : runBatchOn<R>(connection, batch, runOptionsFor(operation));
 }
 
@@ -114,16 +114,23 @@ async function runBatchOn<R>(
  * Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
  * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
  */
-export function runOptionsFor(operation: Operation): RunOptions {
-  const { rowMode, settings, limit } = operation;
+export function runOptionsFor(operation: Operation, connection?: Connection): RunOptions {
+  const { rowMode, native, limit } = operation;
+  const settings = connection && native?.settingsOn
+    ? native.settingsOn(connection)
+    : operation.settings;
   let how = optionsOfFirstCopy(operation);
   if (rowMode !== undefined) how = { ...how, rowMode };
   if (limit !== undefined) how = { ...how, limit };
-  if (settings !== undefined) how = withSettings(how, operation);
+  if (settings !== undefined) how = withSettings(how, operation, settings);
   return operation.isSecondCopy ? { ...how, readOnly: true } : how;
 }
 
-function withSettings(how: RunOptions, { plan, statement, settings }: Operation): RunOptions {
+function withSettings(
+  how: RunOptions,
+  { plan, statement }: Operation,
+  settings: RunOptions["settings"],
+): RunOptions {
   const { control, classification: { statements, queryType, intent } } = plan;
   // The query that sets them takes a snapshot, after which the isolation level cannot be chosen.
   const setsMode = statements === 1 && control?.needsOther === "SET TRANSACTION";
@@ -207,5 +214,6 @@ export function sendPipelined(
   }
   if (operation.settings && endpoint.connector.appliesSettings !== true) return false;
   if (batch !== undefined) return batch.runPipelined?.(lease.connection, pipeline) === true;
-  return lease.connection.runPipelined?.(text, params, runOptionsFor(operation), pipeline) === true;
+  const how = runOptionsFor(operation, lease.connection);
+  return lease.connection.runPipelined?.(text, params, how, pipeline) === true;
 }

@@ -147,6 +147,8 @@ export interface NativeStatement {
   readonly onFailure?: ((failure: Failure) => void) | undefined;
   /** Is told of the connection that the statement is sent on, unless other statements share it. */
   readonly onSent?: ((endpoint: HealthEndpoint, lease: Lease) => void) | undefined;
+  /** Returns those of the call's settings that this connection does not have already. */
+  readonly settingsOn?: ((connection: Connection) => SessionSettings | undefined) | undefined;
   /** Is offered the connection after the statement has ended on it, and returns whether it has taken it. */
   readonly keeps?: ((endpoint: HealthEndpoint, lease: Lease) => boolean) | undefined;
 }

@@ -48,6 +48,10 @@ export interface NativeOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly readPreference: QueryOptions["readPreference"];
+  /** They replace the session's settings. */
+  readonly settings?: SessionSettings | undefined;
+  /** It only evaluates transaction-local settings, and so counts as a read. */
+  readonly isEvaluation?: boolean;
 }
 
 /** One session, as one pool uses it. */
@@ -113,6 +117,10 @@ export class NativeSession {
     return this.#endpoints.some(({ connector }) => connector.transactions);
   }
 
+  get appliesSettings(): boolean {
+    return this.#endpoints.every(({ connector }) => connector.appliesSettings === true);
+  }
+
   get hasOnlyReplicas(): boolean {
     return this.#endpoints.every(({ member }) => member.role === "replica");
   }
@@ -151,7 +159,8 @@ export class NativeSession {
   query(
     text: string,
     params: readonly unknown[],
-    { native, timeoutMs, signal, readPreference }: NativeOptions,
+    { native, timeoutMs, signal, readPreference, settings = this.settings, isEvaluation }:
+      NativeOptions,
   ): Promise<Result<RawRow>> {
     const { run, reads } = this.#parts;
     return run(() => ({
@@ -161,7 +170,9 @@ export class NativeSession {
       native,
       timeoutMs,
       signal,
-      settings: this.settings,
+      settings,
+      intent: isEvaluation ? "read" : undefined,
+      isControl: isEvaluation,
       ...reads.where(readPreference),
     }));
   }

@@ -11,6 +11,24 @@ export interface SessionSettings {
   readonly entries: readonly (readonly [name: string, value: string])[];
   /** Equal for equal settings. */
   readonly key: string;
+  /** In a transaction block: they are applied by SET LOCAL, since a query would take the transaction's snapshot. */
+  readonly takesNoSnapshot?: boolean;
+}
+
+/** They are sent with every call (our choices). */
+export const MAX_SETTINGS = 100;
+export const MAX_SETTINGS_LENGTH = 1_000_000;
+
+/** `undefined`: there are none. */
+export function settingsOf(
+  values: Iterable<readonly [string, string]>,
+): SessionSettings | undefined {
+  const entries = [...values].sort(([a], [b]) => b === "role" || (a !== "role" && a < b) ? -1 : 1);
+  return entries.length === 0 ? undefined : { entries, key: entries.flat().join("\0") };
+}
+
+export function isWithinLimits({ entries, key }: SessionSettings): boolean {
+  return entries.length <= MAX_SETTINGS && key.length <= MAX_SETTINGS_LENGTH;
 }
 
 /** The message for a statement whose settings differ from those of the open transaction. */

@@ -5,16 +5,18 @@
  * @module
  */
 
-import type { SessionSettings } from "../model/session-settings.ts";
+import {
+  isWithinLimits,
+  MAX_SETTINGS,
+  MAX_SETTINGS_LENGTH,
+  type SessionSettings,
+  settingsOf,
+} from "../model/session-settings.ts";
 import { tenantRefusal } from "../sessions/require-tenant.ts";
 import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
 import { Inspector } from "./inspector.ts";
-
-/** They are sent with every call (our choices). */
-const MAX_SETTINGS = 100;
-const MAX_LENGTH = 1_000_000;
 
 /** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
 const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;
@@ -47,14 +49,14 @@ export function readSettings(
     add(`options.settings.${shown}`, folded(name), value);
   }
   if ("role" in given) add("options.role", "role", role);
-  const entries = [...values].sort(([a], [b]) => b === "role" || (a !== "role" && a < b) ? -1 : 1);
-  const key = entries.flat().join("\0");
-  if (entries.length > MAX_SETTINGS || key.length > MAX_LENGTH) {
-    const allowed = `at most ${MAX_SETTINGS} settings, of ${MAX_LENGTH} characters together`;
+  const all = settingsOf(values);
+  if (all !== undefined && !isWithinLimits(all)) {
+    const allowed =
+      `at most ${MAX_SETTINGS} settings, of ${MAX_SETTINGS_LENGTH} characters together`;
     inspector.refuse("options.settings", settings, allowed);
   }
   inspector.finish();
-  return entries.length === 0 ? undefined : { entries, key };
+  return all;
 }
 
 /** Reads `requireTenant`. Problems are added to the inspector. */

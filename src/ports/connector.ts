@@ -310,6 +310,8 @@ export interface Connection {
   readonly isPooled?: boolean;
   /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
   readonly clearsByDiscard?: boolean;
+  /** @internal The value that the server last reported for a setting that poolers track too. `name` is in lower case. */
+  reported?(name: string): string | undefined;
   /**
    * @internal Taken and cleared by the next `run…` call. If that begins outside a transaction, the server that it reaches
    * is asked for its position first. If the check fails, so does the call, and no transaction stays open.

@@ -15,13 +15,14 @@ import type { Failure } from "../model/failure.ts";
 import type { Executed } from "../model/outcome.ts";
 import type { Row } from "../model/result.ts";
 import type { ExclusiveUse } from "../model/transfer.ts";
-import type { Notice, Notification, TransactionState } from "../ports/connector.ts";
+import type { Connection, Notice, Notification, TransactionState } from "../ports/connector.ts";
 import { tellQuietly } from "../observability/event-bus.ts";
 import { findPrimaryAgain, isReplacedPrimary, type PinnedResult } from "./pinned-statement.ts";
 import type { Lease } from "../pool/lease.ts";
 import { SessionChanges } from "./restore-session.ts";
 import { planFor } from "../statement/statement-cache.ts";
 import type { Pool } from "../pool/pool.ts";
+import { lendingOf } from "../health/detect-pooler.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
 import { isBegunOnReadOnly, plainBeginCommand } from "./begin.ts";
 import { mayDeferBegin, runsSteps } from "./steps.ts";
@@ -84,6 +85,8 @@ export class Reservation {
   exclusiveUse: ExclusiveUse | undefined;
   /** For the application's own reservation: the error of a statement whose caller has other settings. */
   otherSettings: (() => UsageError | undefined) | undefined;
+  /** The statements that a connection has to run before it replaces the present one. */
+  setUp: (() => readonly ReservedCall[]) | undefined;
   readonly #scope: SessionScope;
   readonly #terms: ReserveTerms;
   readonly #pinned: PinnedConnection;
@@ -133,8 +136,12 @@ export class Reservation {
     return this.#pinned.endpoint && declaredId(this.#pinned.endpoint.id);
   }
 
+  get connection(): Connection | undefined {
+    return this.#pinned.lease?.connection;
+  }
+
   get processId(): number | undefined {
-    return this.#pinned.lease?.connection.processId;
+    return this.connection?.processId;
   }
 
   get transactionState(): TransactionState {
@@ -143,6 +150,13 @@ export class Reservation {
 
   setRef(keepsAlive: boolean): void {
     this.#pinned.lease?.connection.setRef?.(keepsAlive);
+  }
+
+  /** Whether session state stays with its connection. Only outside a transaction. */
+  async keepsSession(): Promise<boolean> {
+    const { endpoint, lease } = this.#pinned;
+    return !endpoint || !lease ||
+      await lendingOf(this.#scope, endpoint, lease.connection) === "kept";
   }
 
   get isLost(): boolean {
@@ -428,16 +442,27 @@ export class Reservation {
   /** `isLate`: a pooler has lent it a replica without the session's writes. So it has no session of its own to lose. */
   async #replaceConnection(left: () => number, isLate = false): Promise<void> {
     const { endpoint, lease } = this.#pinned;
+    let terms = this.#terms;
     this.#limits.stop();
     this.#changes = new SessionChanges();
     this.replacements++;
     this.#detach();
     if (endpoint !== undefined && lease !== undefined) {
       this.#scope.poolOf(endpoint).release(lease, isLate, this.client.runtime.clock.now());
-      if (isLate) return await this.open(left(), { ...this.#terms, preference: FROM_PRIMARY });
-      await wait(this.#scope, this.#terms.signal, left(), findPrimaryAgain(this.#scope, endpoint));
+      const { signal } = terms;
+      if (isLate) terms = { ...terms, preference: FROM_PRIMARY };
+      else await wait(this.#scope, signal, left(), findPrimaryAgain(this.#scope, endpoint));
     }
-    await this.open(left());
+    await this.open(left(), terms);
+    const { begin } = this.#statements;
+    this.#statements.begin = undefined;
+    try {
+      for (const call of this.setUp?.() ?? []) await this.#runOnce({ ...call, timeoutMs: left() });
+    } catch (error) {
+      this.#loseBy(error);
+      throw error;
+    }
+    this.#statements.begin = begin;
   }
 
   #setIdle(endpoint: HealthEndpoint, { connection }: Lease): void {

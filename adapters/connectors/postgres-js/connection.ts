@@ -28,7 +28,7 @@ import {
   HealthChecks,
   type HealthCheckState,
 } from "../../postgres/admin/health-checks.ts";
-import { LocalSettings } from "../../postgres/admin/local-settings.ts";
+import { LocalSettings, TRACKED } from "../../postgres/admin/local-settings.ts";
 import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
 import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
 import { hasUnknownOutcome, uncacheable } from "../../postgres/config/hyperdrive.ts";
@@ -201,6 +201,12 @@ export class PostgresJsConnection implements Connection {
    */
   get toldRole(): Role | undefined {
     return this.#process && this.#reportedRole;
+  }
+
+  reported(name: string): string | undefined {
+    if (!TRACKED.test(name)) return undefined;
+    for (const [given, value] of this.#reported) if (given.toLowerCase() === name) return value;
+    return undefined;
   }
 
   get #reportedRole(): Role | undefined {

@@ -11,6 +11,10 @@ import { clientFailure } from "../protocol/failure.ts";
 import type { TransactingConnection } from "./transaction-blocks.ts";
 import type { Refusals } from "./refusals.ts";
 
+/** The settings whose reports hold behind a pooler too. */
+export const TRACKED: RegExp =
+  /^(?:timezone|datestyle|(?:server|client)_encoding|standard_conforming_strings)$/i;
+
 /** A write for a proxy that goes by the first word or by the syntax tree. It locks nothing, and runs on a standby. */
 export const LIKE_A_WRITE = "(select now() for update)";
 
@@ -89,6 +93,8 @@ export class LocalSettings {
     }
     const commands = this.#refusals?.splitsPipelines
       ? [...setLocalCommands(settings), { text: LIKE_A_WRITE, params: [] }]
+      : settings.takesNoSnapshot
+      ? setLocalCommands(settings)
       : [settingsQuery(settings)];
     for (const { text, params } of commands) await this.#connection.runQuery(text, false, params);
     this.#applied = settings.key;

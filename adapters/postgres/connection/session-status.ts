@@ -5,6 +5,7 @@
  */
 
 import type { Role } from "../../../src/model/endpoint.ts";
+import { TRACKED } from "../admin/local-settings.ts";
 import type { BackendKey } from "../protocol/cancel-request.ts";
 import type { OutputSettings } from "../types/date-styles.ts";
 
@@ -43,7 +44,8 @@ export class SessionStatus implements OutputSettings {
   /** `DateStyle` or `TimeZone` may have been set since the last Sync. The server reports them only at the next Sync. */
   isOutputChanging = false;
   extraFloatDigits = 1;
-  readonly #parameters = new Map<string, string>();
+  /** The `TRACKED` settings, by their names in lower case. */
+  readonly parameters: Map<string, string> = new Map();
 
   constructor(isPooled: boolean) {
     this.isPooled = isPooled;
@@ -87,15 +89,15 @@ export class SessionStatus implements OutputSettings {
   }
 
   get dateStyle(): string | undefined {
-    return this.isOutputChanging ? undefined : this.#parameters.get("DateStyle");
+    return this.isOutputChanging ? undefined : this.parameters.get("datestyle");
   }
 
   get timeZone(): string | undefined {
-    return this.isOutputChanging ? "" : this.#parameters.get("TimeZone");
+    return this.isOutputChanging ? "" : this.parameters.get("timezone");
   }
 
   get isUtf8(): boolean {
-    return this.#parameters.get("server_encoding") === "UTF8";
+    return this.parameters.get("server_encoding") === "UTF8";
   }
 
   #role: Role | undefined;
@@ -114,6 +116,6 @@ export class SessionStatus implements OutputSettings {
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
     if (name === "DateStyle") this.isIso = value.startsWith("ISO");
     if (name === "TimeZone") this.isUtc = UTC.test(value);
-    if (/^(?:TimeZone|DateStyle|server_encoding)$/.test(name)) this.#parameters.set(name, value);
+    if (TRACKED.test(name)) this.parameters.set(name.toLowerCase(), value);
   }
 }

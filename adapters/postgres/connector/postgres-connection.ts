@@ -139,6 +139,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return this.#pipeline.status.pipelining === "split";
   }
 
+  reported(name: string): string | undefined {
+    return this.#pipeline.status.parameters.get(name);
+  }
+
   get isPooled(): boolean {
     return this.#pipeline.status.isPooled;
   }

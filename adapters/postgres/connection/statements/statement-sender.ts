@@ -228,7 +228,7 @@ export class StatementSender implements PlanningContext {
   #writeSettings(step: Step): void {
     const settings = this.missingSettings(step);
     if (settings === undefined) return;
-    const commands = this.status.pipelining === "split"
+    const commands = this.status.pipelining === "split" || settings.takesNoSnapshot
       ? setLocalCommands(settings)
       : [settingsQuery(settings)];
     for (const { text, params } of commands) {

@@ -5,23 +5,27 @@
  */
 
 import { setImmediate } from "node:timers";
-import { UsageError } from "../../src/errors.ts";
-import type { Answer, RawRow, Result } from "../../src/model/result.ts";
-import { OTHER_SETTINGS, type SessionSettings } from "../../src/model/session-settings.ts";
-import type { Plan } from "../../src/statement/statement-cache.ts";
-import type { ClientGroup } from "./client-group.ts";
-import type { RawStatementResult } from "./messages.ts";
-import type { NativeOptions, Reservation } from "../../src/entries/native-session.ts";
-import { SessionStateTracker, STILL_HOLDS } from "./state/tracker.ts";
-import type { CatalogRow } from "./state/catalog-query.ts";
-import type { SessionNeeds } from "./state/needs.ts";
-import type { BoundStatement } from "./statement-options.ts";
+import { UsageError } from "../../../src/errors.ts";
+import type { Answer, RawRow, Result } from "../../../src/model/result.ts";
+import { OTHER_SETTINGS, type SessionSettings } from "../../../src/model/session-settings.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
+import type { ClientGroup } from "../client-group.ts";
+import type { RawStatementResult } from "../messages.ts";
+import type { NativeOptions, Reservation } from "../../../src/entries/native-session.ts";
+import { SessionStateTracker, STILL_HOLDS } from "../state/tracker.ts";
+import type { CatalogRow } from "../state/catalog-query.ts";
+import type { SessionNeeds } from "../state/needs.ts";
+import { AppliedSettings } from "../settings/applied-settings.ts";
+import type { CarriedSettings } from "../settings/carried-settings.ts";
+import { commandsOf } from "../settings/commands.ts";
+import type { BoundStatement } from "../statement-options.ts";
 
 const COMMITS = /\b(?:commit|end)\b/i;
 
 /** Runs a client's statements on its reserved connection, and tracks the session state that they leave. */
 export class OwnConnection {
   readonly reservation: Reservation;
+  readonly applied: AppliedSettings;
   readonly state: SessionStateTracker = new SessionStateTracker();
   /**
    * Whether a transaction was open after the last response. Unlike `reservation.transactionState`, this flag keeps its
@@ -44,7 +48,8 @@ export class OwnConnection {
   #hasChangedSchema = false;
   #hasDefinedSharedState = false;
 
-  constructor(group: ClientGroup, reservation: Reservation) {
+  constructor(group: ClientGroup, reservation: Reservation, carried: CarriedSettings) {
+    this.applied = new AppliedSettings(reservation, carried);
     this.#group = group;
     this.reservation = reservation;
   }
@@ -90,9 +95,7 @@ export class OwnConnection {
     plan: Plan,
     { values: params, transfer }: BoundStatement,
     needs: SessionNeeds,
-    { native, timeoutMs, signal, settings }: NativeOptions & {
-      readonly settings: SessionSettings | undefined;
-    },
+    { native, timeoutMs, signal, settings, isEvaluation }: NativeOptions,
   ): Promise<Result<RawRow> | readonly RawStatementResult[]> {
     const { reservation, state } = this;
     const { text, classification: { intent, statements } } = plan;
@@ -119,8 +122,10 @@ export class OwnConnection {
       settings,
       mayMove,
       mayDefer,
+      intent: isEvaluation ? "read" as const : undefined,
     };
     state.note(needs, intent === "transaction");
+    state.sets ||= commandsOf(plan)?.some(Boolean) === true;
     this.#hasChangedSchema ||= needs.changesSchema;
     this.#hasDefinedSharedState ||= needs.definesSharedState;
     this.#count();

@@ -1,0 +1,164 @@
+/**
+ * Applies a client's carried settings to its reserved connection. Where the server session belongs to the connection,
+ * they are set for the session, so that every statement behaves as with `pg`. Behind a transaction pooler they are set
+ * for each transaction.
+ *
+ * @module
+ */
+
+import type { NativeOptions, Reservation } from "../../../src/entries/native-session.ts";
+import { UsageError } from "../../../src/errors.ts";
+import { type SessionSettings, settingsOf } from "../../../src/model/session-settings.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
+import type { ReservedCall } from "../../../src/transactions/reserved-statement.ts";
+import { setLocalCommands } from "../../postgres/admin/local-settings.ts";
+import { type CarriedSettings, missingOn, withCallers } from "./carried-settings.ts";
+import { commandsOf } from "./commands.ts";
+
+/** `null` restores the default. */
+type Assignment = readonly [name: string, value: string | null];
+
+/** The carried settings on one reserved connection. */
+export class AppliedSettings {
+  /** Whether a setting was set for the server session. */
+  isOnSession = false;
+  /** Whether `update` has failed, so that the settings of the server session are unknown. */
+  hasFailed = false;
+  readonly #reservation: Reservation;
+  readonly #client: CarriedSettings;
+  /** The client's settings at the last `update`. */
+  #carried: SessionSettings | undefined;
+  /** The carried settings that the server session has, and those that are sent with each transaction. */
+  #ofSession: SessionSettings | undefined;
+  #local: SessionSettings | undefined;
+
+  constructor(reservation: Reservation, client: CarriedSettings) {
+    this.#client = client;
+    this.#reservation = reservation;
+    reservation.setUp = () =>
+      this.#callsFor(missingOn(reservation.connection, this.#ofSession)?.entries ?? []);
+  }
+
+  /** Whether session state stays with the connection. Called outside a transaction. */
+  async keepsSession(): Promise<boolean> {
+    const { connection = this } = this.#reservation;
+    const { pooled } = this.#client;
+    if (!pooled.has(connection) && await this.#reservation.keepsSession()) return true;
+    pooled.add(connection);
+    return false;
+  }
+
+  /** Called after a statement has succeeded. */
+  note(plan: Plan): void {
+    if (this.#carried === undefined || !discardsAll(plan)) return;
+    this.#client.current =
+      this.#carried =
+      this.#ofSession =
+      this.#local =
+        undefined;
+  }
+
+  /** Whether `update` has nothing to do. */
+  isCurrent(forSession: boolean): boolean {
+    return this.#client.current?.key === this.#carried?.key && !(forSession && this.#local);
+  }
+
+  /** Called outside a transaction. `forSession`: the settings are set for the server session where that is possible. */
+  async update(
+    forSession: boolean,
+    options: NativeOptions & { readonly mayMove: boolean },
+  ): Promise<void> {
+    const reservation = this.#reservation;
+    const carried = this.#client.current;
+    const missing = missingOn(reservation.connection, carried);
+    this.#carried = carried;
+    this.hasFailed = true;
+    if (this.isOnSession || missing && forSession && await this.keepsSession()) {
+      const calls = this.#callsFor(difference(this.#ofSession, carried));
+      this.#ofSession = carried;
+      this.#local = undefined;
+      const native = { ...options.native, protocol: "unnamed" } as const;
+      for (const call of calls) await reservation.run({ ...options, ...call, native });
+    } else {
+      this.#ofSession = settingsOf(
+        carried?.entries.filter((one) => !missing?.entries.includes(one)) ?? [],
+      );
+      this.#local = missing;
+    }
+    this.hasFailed = false;
+  }
+
+  /** Returns the settings to send with a statement. Throws a `UsageError` if they would not have the right effect. */
+  localFor(
+    plan: Plan,
+    callers: SessionSettings | undefined,
+    isInTransaction: boolean,
+  ): SessionSettings | undefined {
+    const local = this.#local;
+    if (local === undefined) return callers;
+    const { control, classification: { statements, queryType } } = plan;
+    if (discardsAll(plan) && !isInTransaction) return callers;
+    const crosses = control?.movesBoundary &&
+      (statements > 1 || control.endsOther && control.leavesOpen);
+    const carried = local.entries.map(([name]) => name);
+    const changes = commandsOf(plan)?.some((command) =>
+      command?.names.some((name) => name === "all" || carried.includes(String(name).toLowerCase()))
+    );
+    if (crosses || changes) {
+      throw new UsageError(
+        `Behind a pooler in transaction mode, this client's settings (${
+          carried.join(", ")
+        }) are set for each transaction. ` +
+          "Nothing was sent: " + (crosses
+            ? "send BEGIN and COMMIT by themselves"
+            : "change them by a SET or RESET of its own outside a transaction, or use set local"),
+      );
+    }
+    const settings = withCallers(local, callers) as SessionSettings;
+    // LOCK and SET TRANSACTION have to precede the transaction's snapshot.
+    const isQuery = /^(?:select|insert|update|delete)$/.test(queryType);
+    return isInTransaction && !isQuery ? { ...settings, takesNoSnapshot: true } : settings;
+  }
+
+  #callsFor(assignments: readonly Assignment[]): ReservedCall[] {
+    if (assignments.length === 0) return [];
+    this.isOnSession = true;
+    // As a read it is repeated if the connection turns out to be dead.
+    const how = { raw: true, native: { protocol: "unnamed" }, intent: "read" } as const;
+    // pgpool-II sends a SET to all servers of the session, but a query to only one.
+    if (this.#reservation.connection?.clearsByDiscard) {
+      return assignments.map((one) => ({ ...how, text: commandFor(one), params: [] }));
+    }
+    const calls = assignments.map((_, at) =>
+      `pg_catalog.set_config($${2 * at + 1}, $${2 * at + 2}, false)`
+    );
+    return [{ ...how, text: `select ${calls.join(", ")}`, params: assignments.flat() }];
+  }
+}
+
+/** Whether the text is a DISCARD ALL. */
+function discardsAll(plan: Plan): boolean {
+  return plan.classification.statements === 1 && commandsOf(plan)?.[0]?.tag === "DISCARD";
+}
+
+/** The assignments that lead from one set of settings to another. The login's own role makes them. */
+function difference(
+  from: SessionSettings | undefined,
+  to: SessionSettings | undefined,
+): Assignment[] {
+  const before = new Map(from?.entries);
+  const after = new Map(to?.entries);
+  const removed = [...before.keys()].filter((name) => name === "role" || !after.has(name));
+  return [
+    ...removed.reverse().map((name) => [name, null] as const),
+    ...[...after].filter(([name, value]) => name === "role" || before.get(name) !== value),
+  ];
+}
+
+function commandFor([name, value]: Assignment): string {
+  if (value === null) return `reset "${name.replaceAll(".", '"."')}"`;
+  return setLocalCommands({ entries: [[name, value]], key: "" })[0]?.text.replace(
+    "set local",
+    "set",
+  ) ?? "";
+}

@@ -1,0 +1,172 @@
+/**
+ * The settings that a `pg` client has set, and that are applied wherever its statements run.
+ *
+ * A statement that only changes settings is sent in its transaction-local form. The server checks it and returns the
+ * resulting values, and nothing stays on the connection.
+ *
+ * @module
+ */
+
+import { type HoldfastError, isHoldfastError } from "../../../src/errors.ts";
+import type { RawRow, Result } from "../../../src/model/result.ts";
+import {
+  isWithinLimits,
+  type SessionSettings,
+  settingsOf,
+} from "../../../src/model/session-settings.ts";
+import type { Connection } from "../../../src/ports/connector.ts";
+import type { SettingCommand } from "../../../src/statement/session/setting-commands.ts";
+import type { RawStatementResult } from "../messages.ts";
+import type { BoundStatement } from "../statement-options.ts";
+
+/** Such a name needs no escaping, and the server does not shorten it. */
+const NAME = /^[a-z_]\w{0,62}(?:\.[a-z_]\w{0,62})*$/i;
+/** These take effect before, after or between transactions, or cannot be set again with the same result. */
+const NOT_CARRIED =
+  /^(?:(?:default_)?transaction_\w+|(?:log|tcp)_\w+|\w+_preload_libraries|idle_session_timeout|client_connection_check_interval|session_authorization|temp_buffers|seed|all)$/;
+/** holdfast reads SQL texts and results by these values, so no others are carried. */
+const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
+  ["client_encoding", "UTF8"],
+  ["standard_conforming_strings", "on"],
+]);
+
+/** Runs a statement that leaves no state with the given settings, and resolves to its last result. */
+export type Evaluate = (
+  bound: BoundStatement,
+  settings: SessionSettings | undefined,
+) => Promise<Result<RawRow>>;
+
+/** The carried settings of one client. */
+export class CarriedSettings {
+  current: SessionSettings | undefined;
+  /** Whether they had to be sent with the last statement, on a connection that could have kept them. */
+  wereSent = false;
+  /** The connections that may lead through a transaction pooler. An inconclusive test is too slow to repeat. */
+  readonly pooled: WeakSet<object> = new WeakSet();
+
+  /** Returns those that have to be sent with a statement on an unreserved connection. */
+  toSendOn(connection: Connection): SessionSettings | undefined {
+    const missing = missingOn(connection, this.current);
+    this.wereSent = missing !== undefined && connection.processId !== undefined;
+    return missing;
+  }
+
+  /**
+   * Evaluates a text of `commands`, and resolves to the results that the text itself would have. `undefined`: its
+   * settings cannot be carried. Nothing changes then, nor after an error.
+   */
+  async change(
+    commands: readonly SettingCommand[],
+    bound: BoundStatement,
+    callers: SessionSettings | undefined,
+    evaluate: Evaluate,
+  ): Promise<Result<RawRow> | RawStatementResult[] | undefined> {
+    const values = new Map(this.current?.entries);
+    const changes = changesOf(commands, bound, [...values.keys()]);
+    if (changes === undefined) return undefined;
+    // A value that is no longer valid, such as a dropped role, must not fail its own reset.
+    for (const { name, resets } of changes) if (resets) values.delete(name);
+    const query = commands.find(({ tag }) => tag === "SELECT");
+    const result = await evaluate(
+      query ? { ...bound, text: query.local, protocol: "unnamed" } : scriptOf(changes),
+      withCallers(settingsOf(values), callers),
+    );
+    const row = result.rows[0] ?? [];
+    if (row.length !== changes.length) return undefined;
+    const hasRole = callers?.entries.at(-1)?.[0] === "role";
+    let dependsOnRole = false;
+    for (const [at, { name, resets }] of changes.entries()) {
+      const value = row[at];
+      if (typeof value !== "string" || value !== (ONLY_VALUES.get(name) ?? value)) return undefined;
+      dependsOnRole ||= (hasRole || values.has("role")) && name !== "role" && !resets;
+      // After its reset a custom setting still exists, which it may not on another connection.
+      if (resets && !name.includes(".")) values.delete(name);
+      else values.set(name, value);
+    }
+    const next = settingsOf(values);
+    if (next !== undefined && !isWithinLimits(next)) return undefined;
+    // The role is applied last, so the login's own role must be allowed to set the others.
+    if (dependsOnRole && !await canApply(next, evaluate)) return undefined;
+    this.current = next;
+    return query
+      ? result
+      : commands.map(({ tag }) => ({ command: tag, rows: [], fields: [], rowsAffected: 0 }));
+  }
+}
+
+interface Change extends Pick<SettingCommand, "resets" | "local"> {
+  readonly name: string;
+}
+
+function changesOf(
+  commands: readonly SettingCommand[],
+  { values, protocol }: BoundStatement,
+  carried: readonly string[],
+): Change[] | undefined {
+  const isAlone = commands.length === 1;
+  if (!isAlone && protocol !== "simple") return undefined;
+  const changes: Change[] = [];
+  for (const { tag, names, resets, local } of commands) {
+    if (tag === "SELECT" ? !isAlone : values.length > 0) return undefined;
+    const isAll = isAlone && tag === "RESET" && names[0] === "all";
+    for (const given of isAll ? carried.filter((name) => name !== "role") : names) {
+      const name = typeof given === "number" ? values[given] : given;
+      if (typeof name !== "string" || !NAME.test(name) || NOT_CARRIED.test(name.toLowerCase())) {
+        return undefined;
+      }
+      changes.push({ name: name.toLowerCase(), resets, local });
+    }
+  }
+  return changes;
+}
+
+/** A script is one transaction. It reads with `set_config()`, which fails if the role may not call that function. */
+function scriptOf(changes: readonly Change[]): BoundStatement {
+  const sets = changes.map(({ name, resets, local }) =>
+    resets ? `set local "${name.replaceAll(".", '"."')}" to default; ` : `${local}; `
+  );
+  const reads = changes.map(({ name }) =>
+    `pg_catalog.set_config('${name}', pg_catalog.current_setting('${name}'), true)`
+  );
+  return { text: `${sets.join("")}select ${reads.join(", ")}`, values: [], protocol: "simple" };
+}
+
+function canApply(settings: SessionSettings | undefined, evaluate: Evaluate): Promise<boolean> {
+  const entries = [["role", null], ...settings?.entries ?? []];
+  const calls = entries.map((_, at) =>
+    `pg_catalog.set_config($${2 * at + 1}, $${2 * at + 2}, true)`
+  );
+  return evaluate({
+    text: `select ${calls.join(", ")}`,
+    values: entries.flat(),
+    protocol: "unnamed",
+  }, undefined)
+    .then(() => true, (error: unknown) => isRejection(error) ? false : Promise.reject(error));
+}
+
+/** Whether the error is about the statement, not about the connection or the caller's limits. */
+export function isRejection(error: unknown): error is HoldfastError {
+  return isHoldfastError(error) &&
+    (error.kind === "statement" || error.sqlState === "57014" || error.code === "USAGE");
+}
+
+/** The settings without those that the server has reported with the same value. */
+export function missingOn(
+  connection: Connection | undefined,
+  settings: SessionSettings | undefined,
+): SessionSettings | undefined {
+  const missing = settings?.entries.filter(([name, value]) =>
+    connection?.reported?.(name) !== value
+  );
+  return missing?.length === settings?.entries.length ? settings : settingsOf(missing ?? []);
+}
+
+/** Adds the settings of the caller's holdfast session, which take precedence. */
+export function withCallers(
+  carried: SessionSettings | undefined,
+  callers: SessionSettings | undefined,
+): SessionSettings | undefined {
+  return carried && callers
+    ? settingsOf(new Map([...carried.entries, ...callers.entries]))
+    : carried ?? callers;
+}
