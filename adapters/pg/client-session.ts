@@ -389,7 +389,8 @@ export class ClientSession implements HoldingClient {
 
   /** If a `begin` or `set` is lost, the statements queued behind it must not run. */
   #isPrerequisite(plan: Plan): boolean {
-    return plan.control?.movesBoundary || hasEffects(this.#group.catalog.needsOf(plan).effects);
+    return plan.control?.movesBoundary || commandsOf(plan)?.some(Boolean) ||
+      hasEffects(this.#group.catalog.needsOf(plan).effects);
   }
 
   #loseWith({ control }: Plan, error: Error): void {

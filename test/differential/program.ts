@@ -37,6 +37,8 @@ export type Trait =
   | "session"
   /** With `session`: it only reads or ends such state. */
   | "leavesNothing"
+  /** With `session`: that state is a setting, which `holdfast/pg` carries if it is set outside a transaction. */
+  | "carried"
   /** It leaves state in the session through a function, view, trigger or policy. */
   | "hidden"
   /** It begins or ends a transaction or savepoint. */

@@ -17,7 +17,6 @@ import type { CatalogRow } from "../state/catalog-query.ts";
 import type { SessionNeeds } from "../state/needs.ts";
 import { AppliedSettings } from "../settings/applied-settings.ts";
 import type { CarriedSettings } from "../settings/carried-settings.ts";
-import { commandsOf } from "../settings/commands.ts";
 import type { BoundStatement } from "../statement-options.ts";
 
 const COMMITS = /\b(?:commit|end)\b/i;
@@ -125,7 +124,7 @@ export class OwnConnection {
       intent: isEvaluation ? "read" as const : undefined,
     };
     state.note(needs, intent === "transaction");
-    state.sets ||= commandsOf(plan)?.some(Boolean) === true;
+    state.sets ||= this.applied.mayBeChangedBy(plan);
     this.#hasChangedSchema ||= needs.changesSchema;
     this.#hasDefinedSharedState ||= needs.definesSharedState;
     this.#count();

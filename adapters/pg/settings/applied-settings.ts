@@ -48,6 +48,12 @@ export class AppliedSettings {
     return false;
   }
 
+  /** Whether the text, sent as it is, may leave the server session with other settings than the carried ones. */
+  mayBeChangedBy(plan: Plan): boolean {
+    return this.#carried !== undefined && commandsOf(plan)?.some(Boolean) === true &&
+      !discardsAll(plan);
+  }
+
   /** Called after a statement has succeeded. */
   note(plan: Plan): void {
     if (this.#carried === undefined || !discardsAll(plan)) return;

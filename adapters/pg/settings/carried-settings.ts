@@ -61,6 +61,7 @@ export class CarriedSettings {
     callers: SessionSettings | undefined,
     evaluate: Evaluate,
   ): Promise<Result<RawRow> | RawStatementResult[] | undefined> {
+    if (this.current === undefined && commands.every(({ resets }) => resets)) return undefined;
     const values = new Map(this.current?.entries);
     const changes = changesOf(commands, bound, [...values.keys()]);
     if (changes === undefined) return undefined;

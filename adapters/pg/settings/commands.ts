@@ -10,7 +10,10 @@ import { splitStatements } from "../../../src/statement/statements.ts";
 export function commandsOf(
   { text, classification }: Plan,
 ): readonly (SettingCommand | undefined)[] | undefined {
-  if (!classification.leavesState) return undefined;
+  if (
+    !classification.leavesState && classification.statements === 1 &&
+    classification.intent !== "session"
+  ) return undefined;
   const { tokens, complete } = scan(text, "postgres");
   return complete
     ? splitStatements(tokens, "postgres").map((span) => readSettingCommand(span, text))

@@ -39,6 +39,10 @@ export function readSettingCommand(span: Span, text: string): SettingCommand | u
 
 function readSet(span: Span, text: string, isReset: boolean): SettingCommand | undefined {
   const { tokens, from, to } = span;
+  // It also ends a SET ROLE.
+  if (wordAt(span, from + 1) === "session" && wordAt(span, from + 2) === "authorization") {
+    return { tag: "RESET", names: ["session_authorization", "role"], resets: true, local: "" };
+  }
   const hasScope = !isReset && wordAt(span, from + 1) === "session" && isName(tokens[from + 2]);
   const first = from + (hasScope ? 2 : 1);
   let at = first + 1;

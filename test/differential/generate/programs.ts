@@ -38,6 +38,15 @@ const TENANTS: readonly Tenant[] = [
   { role: "north", settings: { "app.tenant": "south", search_path: "south, shop, public" } },
 ];
 
+/** Settings that `holdfast/pg` carries. The first three are those of Knex, Prisma and Sequelize. */
+const ON_CONNECT: readonly string[] = [
+  "set search_path to north, shop, public",
+  "select set_config('DateStyle', 'ISO', false)",
+  "SET standard_conforming_strings=on;SET client_min_messages TO warning;SET TIME ZONE INTERVAL '+05:30' HOUR TO MINUTE;",
+  "set app.tenant = 'south'",
+  "set role north; set datestyle = 'SQL, DMY'",
+];
+
 /** Shows all that a tenant sets. */
 const WHO: Statement = {
   ...fragment(`select current_user, shop.tenant(), current_schema, to_timestamp(0)::text,
@@ -55,7 +64,11 @@ function orWho(statement: Statement): Statement {
 
 /** Programs about one to three topics. Every third has faults: locks of others, timeouts and lost connections. */
 export function programs(setting: Setting): fc.Arbitrary<Program> {
-  const hasSessions = setting.surface === "pool" && !hasProxy(setting.topology);
+  // pgpool-II sends only a single SET to all of its servers.
+  const onConnect = ON_CONNECT.filter((text) =>
+    setting.topology !== "pgpool" || /^set [^;]*$/.test(text)
+  );
+  if (!hasProxy(setting.topology)) onConnect.push("select shop.enter('south')");
   // With Neon's driver, a cursor that reaches `query_timeout` throws out of the event loop.
   const hasOwnLimit = setting.topology !== "neon" || setting.surface !== "pool";
   const ownLimit = hasOwnLimit ? ["query_timeout" as const] : [];
@@ -73,7 +86,7 @@ export function programs(setting: Setting): fc.Arbitrary<Program> {
       const some = fc.oneof({ weight: 4, arbitrary: step }, ...statements.series.map(inSeries));
       return fc.record({
         limit: rarely(hasFaults, 4, "lock_timeout", "statement_timeout", ...ownLimit),
-        onConnect: rarely(hasSessions, 8, "set search_path = north", "select shop.enter('south')"),
+        onConnect: rarely(setting.surface === "pool", 2, ...onConnect),
         hearsNotices: fc.constantFrom(false, false, false, true),
         steps: fc.array(some, { minLength: 12, maxLength: 20 }).map((steps) => steps.flat()),
       });

@@ -8,13 +8,15 @@ import { type Fragment, fragment, MARK, type Trait } from "../program.ts";
 import { all, type Topic, withEach } from "./topic.ts";
 
 export const LEAVES_NOTHING: readonly Trait[] = ["session", "leavesNothing"];
+const CARRIED: readonly Trait[] = ["session", "carried"];
 
 /** Every way to change a setting. */
 export function setters(name: string, ...values: readonly string[]): Fragment[] {
+  const sets: readonly Trait[] = /^default_|encoding|conforming/.test(name) ? ["session"] : CARRIED;
   return values.flatMap((value) => [
-    fragment(`set ${name} = '${value}'`, ["session"]),
+    fragment(`set ${name} = '${value}'`, sets),
     fragment(`set local ${name} = '${value}'`, ["local"]),
-    fragment(`select set_config('${name}', ¤, false)`, ["session"], value),
+    fragment(`select set_config('${name}', ¤, false)`, sets, value),
     fragment(`select set_config('${name}', ¤, true)`, ["local"], value),
     fragment("select shop.run(¤)", ["hidden"], `set ${name} = '${value}'`),
   ]).concat(fragment(`reset ${name}`, LEAVES_NOTHING));
@@ -24,7 +26,7 @@ export function setters(name: string, ...values: readonly string[]): Fragment[] 
 const customSettings: Topic = {
   expressions: [
     ...all([], "shop.tenant()", "nullif(current_setting('app.tenant', true), '')"),
-    ...withEach("set_config('app.tenant', ¤, false)", ["session"], "north"),
+    ...withEach("set_config('app.tenant', ¤, false)", CARRIED, "north"),
     ...withEach("shop.enter(¤)", ["hidden"], "north", "south"),
     ...all(
       ["hidden"],
@@ -66,7 +68,7 @@ const rolesAndSchemas: Topic = {
   ],
   statements: [
     ...setters("search_path", "north", "south"),
-    ...all(["session"], "set role north", "set role south", "set schema 'north'"),
+    ...all(CARRIED, "set role north", "set role south", "set schema 'north'"),
     fragment("reset role", LEAVES_NOTHING),
     fragment("set local role south", ["local"]),
     ...all([], "show search_path", "select body from shop.doc order by 1"),

@@ -232,6 +232,14 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
             ends(difference, /^(?:57014|55P03|timeout)$/));
     },
   },
+  "Pooled settings": {
+    matches: (difference) =>
+      difference.point.setting.topology === "pooler" &&
+      difference.point.program.onConnect !== undefined &&
+      (isRefused(difference) && isAbout(difference, "control") ||
+        ends(difference, /^/, /^(?:25001|2D000)$/) &&
+          mentions(difference.point.statements, /vacuum|concurrently|commit/i)),
+  },
   "Process id": {
     matches: ({ aspect, actual, point: { setting, ownHistory } }) =>
       aspect === "processID" && String(actual) === "none,right" &&

@@ -79,7 +79,9 @@ async function runEachOnce(
   program: Program,
   patienceMs: number,
 ): Promise<Verdict> {
-  const { operator, topology, url } = servers;
+  const { operator, topology } = servers;
+  // Behind PgBouncer `pg` loses a client's settings.
+  const url = topology === "pooler" && program.onConnect ? servers.primaryUrl : servers.url;
   const scene = { setting: { surface, topology }, program, operator };
 
   await operator.reset(program.limit);

@@ -281,8 +281,11 @@ export class Run {
         return marks.at(-1);
       })
     );
+    const carries = this.#scene.setting.surface === "pool";
     const traits: Event[] = statements.flatMap((one) =>
-      one.traits.filter((trait) => trait !== "session" || !has(one, "leavesNothing"))
+      one.traits.filter((trait) =>
+        trait !== "session" || !(has(one, "leavesNothing") || carries && has(one, "carried"))
+      )
     );
     if (statements.some((one) => has(one, "ddl") && has(one, "hidden"))) {
       traits.push("redefined to leave state");

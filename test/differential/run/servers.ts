@@ -23,6 +23,7 @@ export interface Servers extends AsyncDisposable {
   readonly topology: Topology;
   /** The primary's, or its pooler's, for the role `app`. */
   readonly url: string;
+  readonly primaryUrl: string;
   readonly replicaUrl: string | undefined;
   readonly neon: NeonAddress | undefined;
   readonly operator: Operator;
@@ -65,6 +66,7 @@ export async function startServers(topology: Topology): Promise<Servers> {
     get url() {
       return asApp((pooler ?? pgpool ?? primary).url());
     },
+    primaryUrl: asApp(primary.url()),
     replicaUrl: pgpool ? undefined : replica && asApp(replica.url()),
     neon: proxy?.options("app"),
     operator,
