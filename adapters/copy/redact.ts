@@ -6,19 +6,27 @@
 
 import type { ServerFields } from "../postgres/protocol/error-fields.ts";
 
-const QUOTED = /["«»][^]*["«»]/;
-/** SQLSTATEs whose messages quote data: class 22, except `bad_copy_file_format`, which quotes only column names. */
-const DATA_EXCEPTION = /^22(?!P04)/;
+/** From the first quotation mark to the last, since a value may contain them. A type or an expected token may precede. */
+const QUOTED =
+  /^((?:invalid input value for enum [^:]*:|Expected .*?but found)?[^"«»]*)["«»][^]*["«»]/;
+/** The details of a malformed array that quote only its punctuation. */
+const ONLY_PUNCTUATION = /^[^"]*"[{}[\]=,\\]"[^"]*$/;
+/** SQLSTATEs whose messages quote data: class 22, except those that name encodings, columns or a sequence. */
+const DATA_EXCEPTION = /^22(?!P04|P05|021|00H)/;
 
 /** Removes quoted values from the message and the detail, and truncates `where` after the line number and column. */
 export function withoutData(fields: ServerFields): ServerFields {
-  const { code = "", message, detail, where } = fields;
-  const location = where?.match(/^COPY [^:\n]*/m)?.[0];
-  const quotesData = DATA_EXCEPTION.test(code);
+  const { code = "", message, detail, where, position } = fields;
+  // Japanese and Korean begin with the table.
+  const location = where?.match(/^(?:COPY |\S+(?:のCOPY| 복사))[^:\n]*/m)?.[0];
+  // An error with a position is about the statement's own text.
+  const quotesData = DATA_EXCEPTION.test(code) && position === undefined;
+  const hidden = (text: string): string => text.replace(QUOTED, '$1"..."');
   return {
     ...fields,
     ...(location !== undefined && { where: location }),
-    ...(quotesData && message !== undefined && { message: message.replace(QUOTED, '"..."') }),
-    ...(quotesData && detail !== undefined && { detail: detail.replace(QUOTED, '"..."') }),
+    ...(quotesData && message !== undefined && { message: hidden(message) }),
+    ...(quotesData && detail !== undefined && !ONLY_PUNCTUATION.test(detail) &&
+      { detail: hidden(detail) }),
   };
 }

@@ -89,7 +89,7 @@ function toProblem(error: HoldfastError): Problem {
   const { sqlState, problems } = detailed;
   return {
     code,
-    message,
+    message: code === "QUERY" ? message : withoutAddresses(message),
     executed,
     ...(kind === undefined ? {} : { kind }),
     ...(endpoint === undefined ? {} : { endpoint }),
@@ -105,6 +105,11 @@ function toProblem(error: HoldfastError): Problem {
       })),
     }),
   };
+}
+
+/** Removes what `src/outcomes/address.ts` has added: a remote caller is not told internal addresses. */
+function withoutAddresses(message: string): string {
+  return message.replace(/ at (?<=(?:ndpoint "[^"]*"|\(\w+) at )\S*\w/g, "");
 }
 
 function reportOf(error: HoldfastError & SubclassFields): ServerReport {

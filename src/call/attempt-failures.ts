@@ -7,6 +7,7 @@
 
 import { isCold, type Permits, queued } from "../pool/rules/permits.ts";
 import { POOL_CLOSED, QUEUE_FULL, QUEUE_TOO_SLOW, usageOf } from "../pool/pool-failure.ts";
+import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
 import { isAlive } from "../health/probe.ts";
 import { reportSilence } from "../health/record-attempt.ts";
@@ -30,17 +31,17 @@ export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): Loca
   const { permits, counts: { refusal } } = scope.poolOf(endpoint);
   const usage = usageOf(permits);
   if (!isCold(permits)) {
-    const why = refusal === undefined
-      ? ""
-      : `, and no new one can be opened: ${redact(refusal.message, [])}`;
-    const message =
-      `No connection to endpoint "${endpoint.id}" came free within ${acquireTimeoutMs} ms (${usage})${why}`;
+    const why = refusal === undefined ? "" : `, and no new one can be opened: ${redact(refusal)}`;
+    const message = `No connection to endpoint "${endpoint.id}"${
+      refusal ? atAddress(endpoint) : ""
+    } came free within ${acquireTimeoutMs} ms (${usage})${why}`;
     return Object.assign(unsent("exhausted", message, refusal), { isMove: !isAcquireTimeoutGiven });
   }
   // Connecting may only be slow: the circuit breaker counts it if a probe gets no answer either.
   reportSilence(scope, endpoint, isAlive(scope, endpoint));
-  const message =
-    `Endpoint "${endpoint.id}" had given no connection after ${acquireTimeoutMs} ms (${usage})`;
+  const message = `Endpoint "${endpoint.id}"${
+    atAddress(endpoint)
+  } had given no connection after ${acquireTimeoutMs} ms (${usage})`;
   return unsent("unavailable", message);
 }
 
@@ -192,6 +193,6 @@ export function connectionEnded(connection: Connection): Promise<LocalFailure> {
 }
 
 function endedWith(told: Failure | undefined): LocalFailure {
-  const why = told === undefined ? "" : `: ${told.message}`;
+  const why = told === undefined ? "" : `: ${redact(told)}`;
   return unsent("disconnected", `The connection had ended meanwhile${why}`, told);
 }

@@ -62,11 +62,15 @@ function noteFailure(
   operation: Operation,
   { outcome, message, failure }: ClassifiedFailure,
 ): void {
-  const params = secretsOf(operation);
   if (outcome.scope === "endpoint") {
     recordFailedRequest(endpoint, failure);
-    const said = saidBy(failure, params);
-    recordError(endpoint, { kind: outcome.kind, message: redact(message, params), said });
+    const secrets = secretsOf(operation);
+    const said = saidBy(failure, secrets);
+    recordError(endpoint, {
+      kind: outcome.kind,
+      message: failure ? redact(failure, secrets) : message,
+      said,
+    });
   } else if (outcome.scope === "statement") endpoint.lastError = undefined;
   // A new client has no other sign that this endpoint was the primary, and is worth waiting for.
   if (outcome.kind === "readOnly" && outcome.isThere && endpoint.answeredAt === -Infinity) {

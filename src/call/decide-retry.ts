@@ -60,7 +60,7 @@ export function decideRetry(
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
     return { action: "fail", because: "an earlier attempt may have run" };
   }
-  const isLasting = lastingCause(saidBy(failed.failure, [])) !== undefined;
+  const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
   const decision = decide({
     isLasting,
     outcome,

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Secrets } from "../outcomes/redact.ts";
 import type { Answer } from "../model/result.ts";
 import type { Safety } from "../model/statement.ts";
 import type { RunText } from "../model/transfer.ts";
@@ -144,9 +145,12 @@ function withSettings(
 }
 
 /** The values that no error of the call may show. Those of the application's own settings may be a user's claims. */
-export function secretsOf({ statement: { params }, settings }: Operation): readonly unknown[] {
+export function secretsOf({ statement: { params }, plan, batch, settings }: Operation): Secrets {
   const own = settings?.entries.filter(([name]) => name.includes("."));
-  return own === undefined ? params : [...params, ...own.map(([, value]) => value)];
+  return {
+    text: batch?.statements.map(({ text }) => text).join() ?? plan.text,
+    params: own === undefined ? params : [...params, ...own.map(([, value]) => value)],
+  };
 }
 
 function optionsOfFirstCopy(operation: Operation): RunOptions {

@@ -19,14 +19,15 @@ import {
   UnreplicatedWriteError,
   UsageError,
 } from "../errors.ts";
-import { REQUEST_LIMIT, type ServerReport } from "../model/failure.ts";
+import { type Failure, REQUEST_LIMIT, type ServerReport } from "../model/failure.ts";
 import type { Executed, OutcomeKind } from "../model/outcome.ts";
 import type { Member } from "../model/topology.ts";
 import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import { poolerRefusal } from "../outcomes/pooler.ts";
 import { redact } from "../outcomes/redact.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
-import { saidBy } from "../outcomes/error-details.ts";
+import { atAddress } from "../outcomes/address.ts";
+import { causeOf, saidBy } from "../outcomes/error-details.ts";
 import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
 import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -48,7 +49,7 @@ export function toError(
   const { outcome, failure } = failed;
   const reported = failed.earlier ?? failure;
   if (reported !== undefined) operation.native?.onFailure?.(reported);
-  const said = messageOf(failed, secretsOf(operation));
+  const said = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
   const executed = executedAfterAll(operation, outcome.executed);
   const plain: ErrorFacts = {
     executed,
@@ -64,13 +65,14 @@ export function toError(
   const cause: unknown = operation.signal?.aborted === true
     ? operation.signal.reason
     : plain.sqlState !== undefined && failure?.origin === "server" && !isRefusal
-    ? new QueryError(said, failure.code, reportOf(failure.report, operation), plain)
-    : undefined;
+    ? new QueryError(said, failure.code, reportOf(failure, operation), plain)
+    : causeOf(failure?.origin === "network" ? failure : failed.earlier, secretsOf(operation));
   const facts: ErrorFacts = cause === undefined ? plain : { ...plain, cause };
   if (failure !== undefined && isOtherRequestIo(failure)) {
     return new UsageError(OTHER_REQUEST, facts);
   }
-  const where = `on endpoint "${endpoint.id}"${
+  const at = outcome.executed === "no" && outcome.kind !== "readOnly" ? atAddress(endpoint) : "";
+  const where = `on endpoint "${endpoint.id}"${at}${
     operation.attempts > 1 ? ` (attempt ${operation.attempts})` : ""
   }`;
   // The endpoint is another holdfast (`remote`): its message already has all of this.
@@ -82,7 +84,7 @@ export function toError(
       outcome.executed === "unknown" && operation.pinnedConnection === undefined &&
       operation.batch === undefined;
     const answer = isAnswer
-      ? new QueryError(said, failure.code, reportOf(failure.report, operation), facts)
+      ? new QueryError(said, failure.code, reportOf(failure, operation), facts)
       : undefined;
     const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
     return new AmbiguousWriteError(
@@ -90,10 +92,18 @@ export function toError(
       answer === undefined ? facts : { cause: answer, ...facts },
     );
   }
+  const unavailable = (): HoldfastError => {
+    // Advice follows the first sentence, and stays at the end.
+    const text = said.replace(
+      /(?=\. [A-Z])|$/,
+      () => ` ${where}; no further attempt, because ${because}`,
+    );
+    return new UnavailableError(worded(text), facts);
+  };
   switch (outcome.kind) {
     case "statement":
     case "cancelled":
-      return new QueryError(said, failure?.code, reportOf(failure?.report, operation), facts);
+      return new QueryError(said, failure?.code, reportOf(failure, operation), facts);
     case "conflict":
       return new ConflictError(
         worded(`${said}; nothing of it was kept: run the whole transaction again`),
@@ -141,33 +151,17 @@ export function toError(
     case "readOnly":
       // A session that made itself read-only is refused the same way on a primary.
       if (operation.pinnedConnection?.lease !== undefined || endpoint.member.role === "primary") {
-        return new QueryError(said, failure?.code, reportOf(failure?.report, operation), facts);
+        return new QueryError(said, failure?.code, reportOf(failure, operation), facts);
       }
-      return new UnavailableError(
-        worded(`${said} ${where}; no further attempt, because ${because}`),
-        facts,
-      );
+      return unavailable();
     case "unavailable":
     case "disconnected":
     case "overloaded":
     case "misconfigured":
-      return new UnavailableError(
-        worded(`${said} ${where}; no further attempt, because ${because}`),
-        facts,
-      );
+      return unavailable();
     default:
       return outcome.kind satisfies never;
   }
-}
-
-/**
- * Only messages of the database are redacted. Our own contain no parameter: a limit in them that equals a parameter by
- * chance has to stay readable.
- */
-function messageOf({ message, failure }: ClassifiedFailure, params: readonly unknown[]): string {
-  const isOurs = failure === undefined || failure.isRedacted === true ||
-    (failure.origin === "network" && failure.code !== undefined);
-  return isOurs ? message : redact(message, params);
 }
 
 /** Whether any attempt may have run the statement. Of a transaction without a commit, nothing is kept. */
@@ -223,8 +217,9 @@ export function noEndpointError(
     m.role === "unknown" && lastErrorOfMember(client, m) !== undefined
   );
   if (unasked !== undefined) {
-    const cause = `Endpoint "${unasked.endpoint.id}": ${
-      shortOf(lastErrorOfMember(client, unasked))
+    const { id } = unasked.endpoint;
+    const cause = `Endpoint "${id}"${atAddress(client.endpoints.get(id))}: ${
+      lastErrorOfMember(client, unasked)?.message
     }`;
     const others =
       `. Not every endpoint could be asked for its role, and ${wanted} is needed: ${map}`;
@@ -266,39 +261,27 @@ function lastErrorOfMember(client: CallClient, { endpoint }: Member): LastError 
 
 /** Each endpoint with its role and its last failure. */
 export function describeEndpoints(client: CallClient, members: readonly Member[]): string {
-  return members.map((member) => described(client, member)).join(", ");
+  let length = 0;
+  return members.map((member) => {
+    const { endpoint: { id }, role, draining } = member;
+    const error = lastErrorOfMember(client, member);
+    const at = error || role === "unknown" ? atAddress(client.endpoints.get(id)) : "";
+    const said = error ? `: ${length < MAX_REASONS_LENGTH ? error.message : error.kind}` : "";
+    length += said.length;
+    return `${id} (${role}${at}${draining ? ", draining" : ""}${said})`;
+  }).join(", ");
 }
 
-function described(client: CallClient, member: Member): string {
-  const lastError = lastErrorOfMember(client, member);
-  const said = lastError === undefined ? "" : `: ${shortOf(lastError)}`;
-  return `${member.endpoint.id} (${member.role}${member.draining ? ", draining" : ""}${said})`;
-}
-
-function shortOf(lastError: LastError | undefined): string {
-  return lastError?.message.slice(0, MAX_REASON_LENGTH) ?? "";
-}
-
-/** The longest part of each endpoint's failure: the message stays readable with a hundred endpoints (our choice). */
-const MAX_REASON_LENGTH = 200;
+/** After so many characters of failures, further endpoints show only the kind of theirs (our choice). */
+const MAX_REASONS_LENGTH = 2_000;
 
 /** The database's report of an error may contain parameter values. */
-function reportOf(report: ServerReport | undefined, operation: Operation): ServerReport {
-  if (report === undefined) return {};
-  const params = secretsOf(operation);
-  return {
-    ...report,
-    ...(report.detail === undefined ? {} : { detail: withoutRow(redact(report.detail, params)) }),
-    ...(report.hint === undefined ? {} : { hint: redact(report.hint, params) }),
-  };
-}
-
-/**
- * A broken constraint's detail shows the row as the database wrote it, which may be spelled otherwise than
- * the parameter it came from: `Key (id)=(7) …`, `Failing row contains (7, Ann)`. Placeholders may stay.
- */
-function withoutRow(detail: string): string {
-  return detail.replace(/(=|contains )\((?!(?:\$\d+(?:, )?)+\))[^]*\)/, "$1(…)");
+function reportOf(failure: Failure | undefined, operation: Operation): ServerReport {
+  const report = { ...failure?.report };
+  for (const field of ["detail", "hint"] as const) {
+    if (failure && report[field]) report[field] = redact(failure, secretsOf(operation), field);
+  }
+  return report;
 }
 
 /** The second half of the message of an `AmbiguousWriteError`: what is known, and how to find out more. */

@@ -105,8 +105,8 @@ export async function probeConnection(
     const isNews = !scope.over && endpoint.answeredAt <= startedAt;
     if (isNews) {
       recordFailedRequest(endpoint, failure);
-      const said = saidBy(failure, []);
-      recordError(endpoint, { kind, message: redact(failure.message, []), said });
+      const said = saidBy(failure);
+      recordError(endpoint, { kind, message: redact(failure), said });
     }
     const answered = failure.origin === "server" && kind !== "unavailable" &&
       kind !== "disconnected";
@@ -135,13 +135,13 @@ function noteStall(
 }
 
 /** The endpoint has answered with a refusal that only concerns this probe. It keeps the role that it has. */
-function withoutCredentials(endpoint: HealthEndpoint, { message }: Failure): ProbeResult {
+function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeResult {
   const { role, said } = endpoint.member;
   const report = said?.report ?? (role === "primary" || role === "replica" ? { role } : undefined);
   if (report !== undefined) endpoint.lastError = undefined;
   else {recordError(endpoint, {
       kind: "misconfigured",
-      message: redact(message, []),
+      message: redact(failure),
       said: { networkCode: CREDENTIALS_FAILED },
     });}
   return { alive: true, report, failed: undefined };

@@ -16,6 +16,7 @@ import {
 import type { HealthEndpoint } from "../health/state.ts";
 import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
+import { atAddress } from "../outcomes/address.ts";
 import { saidBy } from "../outcomes/error-details.ts";
 import { redact } from "../outcomes/redact.ts";
 import { asFailure } from "../pool/pool-failure.ts";
@@ -70,12 +71,14 @@ export function notOnPrimary({ id, connector }: HealthEndpoint): HoldfastError {
 }
 
 /** The error for what a connection has failed with. */
-export function listenError(thrown: unknown, endpoint: string | undefined): HoldfastError {
+export function listenError(thrown: unknown, on: HealthEndpoint | undefined): HoldfastError {
   if (isHoldfastError(thrown)) return thrown;
   const failure = asFailure(thrown);
+  const endpoint = on?.id;
+  const at = on && failure.phase === "connecting" ? atAddress(on, on.connector.direct) : "";
   const { kind } = classifyFailure(failure, "postgres");
-  const facts = { kind, ...saidBy(failure, []), ...(endpoint === undefined ? {} : { endpoint }) };
-  const message = `Cannot listen on endpoint "${endpoint}": ${redact(failure.message, [])}`;
+  const facts = { kind, ...saidBy(failure), ...(endpoint === undefined ? {} : { endpoint }) };
+  const message = `Cannot listen on endpoint "${endpoint}"${at}: ${redact(failure)}`;
   return kind === "statement"
     ? new QueryError(message, facts.sqlState, {}, facts)
     : new UnavailableError(message, facts);

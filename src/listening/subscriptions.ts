@@ -120,7 +120,7 @@ export class Subscriptions implements SubscriptionSet {
       this.#failures++;
       if (this.over) return;
       this.#foundWaking ||= endpoint !== undefined && showsWaking(thrown, endpoint);
-      this.#fail(this.#subscribers(), this.lastError = listenError(thrown, endpoint?.id));
+      this.#fail(this.#subscribers(), this.lastError = listenError(thrown, endpoint));
     }
   }
 
@@ -160,7 +160,7 @@ export class Subscriptions implements SubscriptionSet {
       await connection.toggle(channels);
       for (const channel of channels) this.#changed.add(channel);
     } catch (thrown) {
-      const error = listenError(thrown, connection.endpoint.id);
+      const error = listenError(thrown, connection.endpoint);
       // A name that the database's encoding lacks (class 22) must not interrupt the other channels.
       if (error.sqlState?.startsWith("22") !== true) throw error;
       if (channels.length === 1) return this.#fail(this.#subscribers(channels), error);

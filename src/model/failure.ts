@@ -79,7 +79,7 @@ export interface FailureFacts {
   readonly retryAfterMs?: number;
   /** The outcome, if the failure was judged already: the endpoint leads to another holdfast, which did that. */
   readonly judged?: Outcome;
-  /** @internal The message is that of another holdfast, and holds no parameter. */
+  /** @internal The message is that of this or another holdfast, and holds no parameter. */
   readonly isRedacted?: boolean | undefined;
   /**
    * An error that the caller gets as it is, and not wrapped. Frameworks throw such errors from `fetch` as

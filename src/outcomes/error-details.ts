@@ -4,14 +4,15 @@
  * @module
  */
 
-import { redact } from "./redact.ts";
+import { QueryError } from "../errors.ts";
+import { redact, type Secrets } from "./redact.ts";
 import type { ReportedErrorFields } from "../model/error.ts";
 import type { Failure } from "../model/failure.ts";
 
-/** The details of a failure. `params` are the statement's parameters, which the server may quote. */
+/** The details of a failure. */
 export function saidBy(
   failure: Failure | undefined,
-  params: readonly unknown[],
+  secrets?: Secrets,
 ): ReportedErrorFields {
   if (failure === undefined || failure.code === undefined) return {};
   if (failure.origin === "network") return { networkCode: failure.code };
@@ -23,13 +24,18 @@ export function saidBy(
     sqlState: failure.code,
     severity,
     routine,
-    ...(where === undefined ? {} : { where: withoutData(redact(where, params)) }),
+    ...(where === undefined ? {} : { where: redact(failure, secrets, "where") }),
   };
 }
 
-/** `COPY t, line 2, column n: "…"` and `JSON data, line 1: …` end with a quote of the data. */
-function withoutData(where: string): string {
-  return where.replace(/^((?:COPY|JSON data)\b[^:\n]*):.*$/gm, "$1");
+/** What ended a connection, as the `cause` of an error: the database's error, or the network's with its `code`. */
+export function causeOf(failure: Failure | undefined, secrets?: Secrets): Error | undefined {
+  if (failure === undefined) return undefined;
+  const message = redact(failure, secrets);
+  const said = saidBy(failure, secrets);
+  return said.sqlState === undefined
+    ? Object.assign(new Error(message), { code: failure.code })
+    : new QueryError(message, said.sqlState, {}, said);
 }
 
 /** The details of an error, for another error that replaces it. */

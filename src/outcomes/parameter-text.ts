@@ -1,5 +1,5 @@
 /**
- * Every text in which a parameter's value may appear in a database's message.
+ * Finds the values of parameters in a database's message, in every form in which it may write them.
  *
  * @module
  */
@@ -15,8 +15,46 @@ const MAX_BYTES = 2_048;
 /** A key that may also be a column's name. Other keys (an address, a number) count as data. */
 const PLAIN_KEY = /^[A-Za-z_]\w*$/;
 
+/**
+ * A longer value is recognised by its beginning. PostgreSQL shortens values to 64 bytes, which are at least 16
+ * characters.
+ */
+const KEY_LENGTH = 16;
+
+/** After so many comparisons, all that follows the beginning of a long value counts as that value. */
+const MAX_COMPARED = 10_000_000;
+
+/** A sparse array: for each index of `text` below `limit`, the longest value that begins there. `param` counts from 1. */
+export function findValues(
+  text: string,
+  params: readonly unknown[],
+  limit: number,
+): { readonly end: number; readonly param: number }[] {
+  const found: ReturnType<typeof findValues> = [];
+  const searched = text.slice(0, limit + KEY_LENGTH);
+  const seen = new Set<string>();
+  let compared = 0;
+  params.forEach((param, index) =>
+    textsOf(param, (value) => {
+      const key = value.slice(0, KEY_LENGTH);
+      if (key === "" || !searched.includes(key) || seen.has(value)) return;
+      seen.add(value);
+      for (
+        let at = -1, end = 0;
+        end < text.length && (at = searched.indexOf(key, at + 1)) >= 0 && at < limit;
+      ) {
+        end = compared > MAX_COMPARED && value !== key ? text.length : at + key.length;
+        while (end - at < value.length && text[end] === value[end - at]) end++;
+        compared += end - at;
+        if (end > (found[at]?.end ?? 0)) found[at] = { end, param: index + 1 };
+      }
+    })
+  );
+  return found;
+}
+
 /** Calls `found` with each text of `value`; the same one may come more than once. */
-export function textsOf(value: unknown, found: (text: string) => void, depth = 0): void {
+function textsOf(value: unknown, found: (text: string) => void, depth = 0): void {
   if (typeof value === "string") textsOfString(value, found);
   else if (typeof value === "bigint" || Number.isFinite(value)) found(String(value));
   else if (isPackedColumn(value)) value[1].forEach((one) => textsOf(one, found));
@@ -26,9 +64,11 @@ export function textsOf(value: unknown, found: (text: string) => void, depth = 0
 
 function textsOfString(value: string, found: (text: string) => void): void {
   found(value);
-  // The text's forms inside a JSON document, an array or an SQL literal.
+  // The text's forms inside a JSON document, an array, an SQL literal or an identifier.
   const escaped = JSON.stringify(value).slice(1, -1);
   if (escaped !== value) found(escaped);
+  if (value.includes("\\")) found(value.replace(/['\\]/g, "$&$&"));
+  if (value.includes('"')) found(value.replaceAll('"', '""'));
   if (value.includes("'")) {
     found(value.replaceAll("'", "''"));
     found(escaped.replaceAll("'", "\\'"));

@@ -1,165 +1,148 @@
 /**
- * Redaction: removes parameter values from a database's message, so that the error can be logged (law 9).
+ * Redaction: removes parameter values from the texts of a failure, so that its error can be logged (law 9). Names and
+ * the database's constant words stay, even if a parameter equals them.
  *
  * @module
  */
 
-import { textsOf } from "./parameter-text.ts";
+import type { Failure } from "../model/failure.ts";
+import { findValues } from "./parameter-text.ts";
 
-/** The longest text that is returned. A longer message is a dump. */
+/** The longest foreign text that is returned. A longer message is a dump. */
 export const MAX_TEXT = 4_096;
 
-/** A value of this length or more is removed everywhere, a shorter one only between delimiters. */
-const MIN_ANYWHERE = 3;
+/** The failed statement. The names in its text are no secret, its values are. */
+export interface Secrets {
+  readonly text: string;
+  readonly params: readonly unknown[];
+}
 
-/**
- * A longer value is recognised by its beginning, and removed as far as the text matches it. PostgreSQL shortens
- * values to 64 bytes followed by "..." (`ExecBuildSlotValueDescription`), and 64 bytes are at least 16
- * characters.
- */
-const KEY_LENGTH = 16;
+/** The SQLSTATE classes whose primary messages quote only names. */
+const ONLY_NAMES = /^(?:2[358]|4[04]|5[37])...$/;
+/** The codes whose messages set values apart: most SQLSTATEs but those of XML, and MySQL's but "unknown" and SIGNAL. */
+const MARKS_VALUES = /^(?!2200[MN]|1105|164)\d/;
+/** The routines that do not, whatever the code: procedural languages, other servers, and a few functions. */
+const WORDS_FREELY = /^(?:exec_stmt_|pl[yptv]|pgfdw|dblink|to_ascii|do_util)|xml/i;
+/** A quotation, which may contain its own mark. It ends before the words that lead to the next one. */
+const QUOTATION = /(["'`])[^]*?(?:\1(?=[\s,.:;](?:(?!\1)[^])*\s\1|(?![a-z\d]|[^]*?\1))|$)/gi;
+/** A value of one or two characters counts only between these. */
+const OPENS = /(?:["'`({,]|, )$/;
+const CLOSES = /^(?:["'`)},«“”]|\s?»)/;
+/** What comes before a name, in a message that quotes values as well. */
+const BEFORE_NAME =
+  /\b(?:column|constraint|encoding|enum|for key|in|parameter|relation|sequence|table) $/i;
+/** What comes before a number that is no value. */
+const BEFORE_NUMBER =
+  /(?:(?:varying|char(?:acter)?|bit|numeric|time(?:stamp)?|interval)\((?:\d+,)?|\b(?:precision|scale|line|errno|sqlstate) )$/;
 
-/**
- * If more values than this share a beginning, they are no longer compared one by one. The length of the longest
- * is removed instead, so that a bulk insert of similar keys stays fast.
- */
-const MAX_SHARING = 64;
+/** One text of a failure, with `$1` in place of the first parameter's value, and so on. */
+export function redact(
+  failure: Failure,
+  secrets: Secrets = { text: "", params: [] },
+  field: "message" | "detail" | "hint" | "where" = "message",
+): string {
+  const { code = "", report = {}, origin } = failure;
+  const given = field === "message" ? failure.message : report[field] ?? "";
+  if (failure.isRedacted === true || origin === "network" && code !== "") return given;
+  const isFree = field !== "where" &&
+    (!MARKS_VALUES.test(code) || WORDS_FREELY.test(report.routine ?? ""));
+  const hasNoValue = !isFree && report.routine !== undefined &&
+    (field === "message" ? ONLY_NAMES.test(code) : field === "hint" && code === "42703");
+  const text = field === "where"
+    ? given.replace(/^((?:COPY|JSON data)\b[^:\n]*):.*$/gm, "$1")
+    : given;
+  const shown = field === "detail" ? withoutRow(text, code, secrets.params) : undefined;
+  // The database's own sentence around a row has only names.
+  const isDone = hasNoValue || shown !== undefined && !isFree && ONLY_NAMES.test(code);
+  const rest = shown ?? text;
+  return replaced(rest, isDone ? [] : secrets.params, valueTest(rest, isFree, failure, secrets));
+}
 
-/**
- * Replaces every occurrence of a parameter's value in `text` by its placeholder, `$1` for the first.
- *
- * Strings, numbers, bigints, dates (ISO and PostgreSQL's form), bytes (hexadecimal), and objects
- * and arrays as JSON and value by value. Values shorter than three characters are replaced only
- * between quotes, parentheses or commas, as in `(id)=(7)`. Where values overlap, all of them go. The
- * result is cut after {@link MAX_TEXT} characters.
- */
-export function redact(text: string, params: readonly unknown[]): string {
-  const needles = new Needles();
-  const searched = text.slice(0, MAX_TEXT + KEY_LENGTH);
-  for (const [index, value] of params.entries()) {
-    // Only what occurs is kept, so the memory depends on the message, and not on the values of a bulk insert.
-    textsOf(value, (found) => {
-      if (searched.includes(found.slice(0, KEY_LENGTH))) needles.add(found, index + 1);
-    });
-  }
-  if (needles.count === 0) return cut(text);
+/** Whether a part of the text that equals a parameter is that parameter, and not a name or a constant. */
+type ValueTest = (start: number, end: number) => boolean;
 
-  let redacted = "";
+/** `isFree`: the text has no known form, as after a RAISE, so any word may be a value. */
+function valueTest(
+  text: string,
+  isFree: boolean,
+  { code = "", report, origin }: Failure,
+  secrets: Secrets,
+): ValueTest {
+  // One mark for all languages, directly before the value even in French, and no apostrophes.
+  const isPadded = /^[^»]*?«\s/.test(text);
+  const plain = text.slice(0, 2 * MAX_TEXT).replace(/«\s/g, isPadded ? ' "' : "$&").replace(
+    /[«»„“”]/g,
+    '"',
+  )
+    .replace(/(?<=[a-z])'(?=\p{L})/gu, "’");
+  const quotations = [...plain.matchAll(QUOTATION)];
+  const ownWords =
+    /^Parameter \d+ (?:is .*|cannot [^:]*:)/.exec(origin === "client" ? text : "")?.[0].length ?? 0;
+  let names: Set<string> | undefined;
+  const isName = (word: string): boolean => {
+    names ??= new Set(
+      [secrets.text, report?.schema, report?.table, report?.column, report?.constraint]
+        .join().toLowerCase().match(/[\p{L}_][\p{L}\w]*/gu),
+    );
+    return names.has(word.toLowerCase());
+  };
+  const lead = (at: number): string => plain.slice(Math.max(0, at - 64), at);
+  return (start, end) => {
+    const [before, value, after] = [
+      lead(start),
+      text.slice(start, end),
+      plain.slice(end, end + 64),
+    ];
+    if (end <= ownWords || /^\d+$/.test(value) && BEFORE_NUMBER.test(before)) return false;
+    if (value.length < 3 && !(OPENS.test(before) && CLOSES.test(text.slice(end, end + 2)))) {
+      return false;
+    }
+    // Neither a name nor a constant has punctuation, or follows the prefix of bytes.
+    if (/[^\p{L}\w -]/u.test(value) || /[\\0]x$/.test(before)) return true;
+    const quotation = quotations.find(({ index, 0: all }) =>
+      index < start && start < index + all.length
+    );
+    const mayQuoteData = isFree || /^(?:22...|42601|\d{4})$/.test(code);
+    if (quotation && mayQuoteData && !BEFORE_NAME.test(lead(quotation.index))) return true;
+    const word = `${/[\p{LC}\w]*$/u.exec(before)?.[0]}${value}${/^[\p{LC}\w]*/u.exec(after)?.[0]}`;
+    // "user" is no value in "users". It may be one in "id_user", which a function has put together.
+    if (isFree) {
+      return word === value || !isName(word) && !/^(?:\p{L}\p{Ll}{1,14}|\d{1,5})$/u.test(word);
+    }
+    if (isName(word) || word !== value && !/\d\D+\d/.test(value)) return false;
+    // Without quotes the database shows only numbers, and a value after a colon. An operator has its types there.
+    return quotation !== undefined || /\d/.test(value) ||
+      /[:=] ?$/.test(before) && !/^ \w/.test(after) && report?.routine !== "op_error";
+  };
+}
+
+/** Replaces the values that pass the test, overlapping ones as one, and limits the length. */
+function replaced(text: string, params: readonly unknown[], isValue?: ValueTest): string {
+  let result = "";
   let copiedTo = 0;
-  for (const span of coveredBy(needles, searched)) {
-    redacted += `${text.slice(copiedTo, span.start)}$${span.param}`;
-    copiedTo = span.end;
-  }
-  const rest = text.slice(copiedTo, Math.max(copiedTo, MAX_TEXT));
-  return cut(copiedTo + rest.length < text.length ? `${redacted}${rest}…` : redacted + rest);
-}
-
-/** The places of parameters in the text, in order. Overlapping ones are merged. */
-function coveredBy(needles: Needles, text: string): Span[] {
-  const spans: Span[] = [];
-  for (let at = 0; at < Math.min(text.length, MAX_TEXT); at += 1) {
-    const match = needles.longestAt(text, at);
-    const last = spans.at(-1);
-    if (match === undefined || isLimit(text, match)) continue;
-    if (last === undefined || last.end <= at) spans.push(match);
-    else if (match.end > last.end) last.end = match.end;
-  }
-  return spans;
+  findValues(text, params, MAX_TEXT).forEach(({ end, param }, start) => {
+    if (end <= copiedTo || isValue?.(start, end) === false) return;
+    if (start >= copiedTo) result += `${text.slice(copiedTo, start)}$${param}`;
+    copiedTo = end;
+  });
+  const isCut = text.length > Math.max(copiedTo, MAX_TEXT);
+  return result + text.slice(copiedTo, MAX_TEXT) + (isCut ? "…" : "");
 }
 
 /**
- * Whether the number belongs to a type, as in `character varying(255)` and `precision 10, scale 2`. It is then
- * no value, even if a parameter is the same.
+ * Hides the row in `Key (id)=(7) …` and `Failing row contains (7, Ann)`, unless it consists of parameters: the database
+ * may spell a value otherwise, and adds stored ones. `undefined`: there is no row.
  */
-function isLimit(text: string, { start, end }: Span): boolean {
-  return /^\d+$/.test(text.slice(start, end)) &&
-    /(?:\b(?:varying|character|char|varchar|bit|numeric|time|timestamp|interval)\((?:\d+,)?|\b(?:precision|scale) )$/
-      .test(text.slice(Math.max(0, start - 24), start));
-}
-
-function cut(text: string): string {
-  return text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text;
-}
-
-/** A part of the text that shows a parameter. */
-interface Span {
-  readonly start: number;
-  end: number;
-  readonly param: number;
-}
-
-/** The texts to search for: short values as a whole, long ones by their beginning. */
-class Needles {
-  count = 0;
-  /** By length, then by text: one lookup for each length and position, however many values there are. */
-  readonly #whole = new Map<number, Map<string, number>>();
-  readonly #beginnings = new Map<string, Sharing>();
-
-  add(text: string, param: number): void {
-    if (text === "") return;
-    this.count += 1;
-    if (text.length > KEY_LENGTH) {
-      const key = text.slice(0, KEY_LENGTH);
-      const sharing = this.#beginnings.get(key) ?? { values: [], longest: 0 };
-      this.#beginnings.set(key, sharing);
-      if (sharing.values.length <= MAX_SHARING) sharing.values.push({ text, param });
-      sharing.longest = Math.max(sharing.longest, text.length);
-      return;
-    }
-    const same = this.#whole.get(text.length) ?? new Map<string, number>();
-    this.#whole.set(text.length, same);
-    if (!same.has(text)) same.set(text, param);
-  }
-
-  longestAt(text: string, at: number): Span | undefined {
-    let longest: Span | undefined;
-    for (const [length, known] of this.#whole) {
-      const param = known.get(text.slice(at, at + length));
-      const end = at + length;
-      if (param === undefined || (longest !== undefined && longest.end >= end)) continue;
-      if (length < MIN_ANYWHERE && !isDelimited(text, at, end)) continue;
-      longest = { start: at, end, param };
-    }
-    const beginning = this.#beginningAt(text, at);
-    return longest === undefined || (beginning !== undefined && beginning.end > longest.end)
-      ? beginning
-      : longest;
-  }
-
-  #beginningAt(text: string, at: number): Span | undefined {
-    if (this.#beginnings.size === 0) return undefined;
-    const sharing = this.#beginnings.get(text.slice(at, at + KEY_LENGTH));
-    if (sharing === undefined) return undefined;
-    const many = sharing.values.length > MAX_SHARING;
-    let longest: Span | undefined;
-    for (const { text: value, param } of sharing.values) {
-      const end = many
-        ? Math.min(text.length, at + sharing.longest)
-        : at + commonLength(text, at, value);
-      if (longest === undefined || end > longest.end) longest = { start: at, end, param };
-    }
-    return longest;
-  }
-}
-
-/** Long values with the same beginning. */
-interface Sharing {
-  readonly values: { readonly text: string; readonly param: number }[];
-  longest: number;
-}
-
-/** The length of the match with `value` at this position. Its beginning is known to match. */
-function commonLength(text: string, at: number, value: string): number {
-  let length = KEY_LENGTH;
-  while (length < value.length && text[at + length] === value[length]) length += 1;
-  // `text[…]` past its end is undefined and never equal: the loop ends there.
-  return length;
-}
-
-/** Whether quotes, parentheses or the commas of a row enclose the text: `"x"`, `=(x)`, `(1, x, null)`. */
-function isDelimited(text: string, start: number, end: number): boolean {
-  const before = text[start - 1] ?? "";
-  const after = text[end] ?? "";
-  const opened = "\"'`({,".includes(before) || text.slice(start - 2, start) === ", ";
-  return before !== "" && after !== "" && opened && "\"'`)},".includes(after);
+function withoutRow(detail: string, code: string, params: readonly unknown[]): string | undefined {
+  const isWholeRow = /^(?:23502|23514|44000)$/.test(code) && !/^(?:Partition k|K)ey/.test(detail);
+  const start = detail.search(
+    isWholeRow ? /(?<=\()/ : /(?<==\(|\) = \(|(?<!the failing row )contains \()/,
+  );
+  const end = detail.lastIndexOf(")");
+  if (start < 0 || end < start) return undefined;
+  const head = detail.slice(0, start);
+  const between = `) conflicts with existing key${head.slice("Key".length)}`;
+  const rows = detail.slice(start, end).split(between, 2).map((row) => replaced(row, params))
+    .map((row) => /^(?:\$\d+(?:, |$))+$/.test(row) ? row : "…");
+  return head + rows.join(between) + detail.slice(end);
 }

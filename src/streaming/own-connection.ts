@@ -11,6 +11,7 @@ import { delayBefore } from "../call/rules/retry-delay.ts";
 import { isHoldfastError, UsageError } from "../errors.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
+import { transferLost } from "../transactions/reserve-loss.ts";
 import { tellRerun } from "../transactions/retry-transaction.ts";
 import { isPlainRead, refuseConnector, type SessionHost, type TransferCall } from "./host.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
@@ -73,7 +74,9 @@ export async function runOnOwnConnection<T>(
       const mayRetry = !activity.hasBegun && error.executed === "no" &&
         (isWrite || TRANSIENT.test(error.kind ?? "") && attempt < retry.maxAttempts &&
             lastingCause(error) === undefined && withdraw(client.budget, clock.now()));
-      if (!mayRetry) throw giveUp(error);
+      const { idleFailure } = reservation;
+      const wasIdle = idleFailure !== undefined && error.code === "UNAVAILABLE";
+      if (!mayRetry) throw giveUp(wasIdle ? transferLost(error, idleFailure) : error);
       const deadlineAt = clock.now() + terms.timeoutMs;
       await refuseAfterCrashes(scope, { breaks, signal, deadlineAt }, () => giveUp(error));
       if (isWrite) readOnly = false;

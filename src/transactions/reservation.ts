@@ -31,7 +31,7 @@ import {
   cannotHold,
   diedIdle,
   type Loss,
-  LOST,
+  lostEarlier,
   noLongerPrimary,
   RELEASED,
   wroteAfterAll,
@@ -414,9 +414,7 @@ export class Reservation {
   /** The error of a statement on a lost connection. The first one gets the reason, later ones a `ClosedError`. */
   #lostError(executed: Executed = "no"): HoldfastError {
     const loss = this.#loss;
-    if (loss === undefined || this.#isLossReported) {
-      return new ClosedError(LOST, loss === undefined ? {} : { cause: loss("no") });
-    }
+    if (loss === undefined || this.#isLossReported) return lostEarlier(loss?.("no"));
     this.#isLossReported = true;
     return loss(executed);
   }
@@ -468,7 +466,7 @@ export class Reservation {
   #setIdle(endpoint: HealthEndpoint, { connection }: Lease): void {
     connection.onLost = () => {
       this.idleFailure = connection.endedBy;
-      this.#lose(diedIdle(endpoint), "broken");
+      this.#lose(diedIdle(endpoint, connection.endedBy), "broken");
     };
     const { listens, locks } = this.#changes;
     const isDispensable = this.#isDispensable || listens && !locks;

@@ -14,7 +14,8 @@ import {
   UnavailableError,
 } from "../errors.ts";
 import type { Executed } from "../model/outcome.ts";
-import { saidIn } from "../outcomes/error-details.ts";
+import type { Failure } from "../model/failure.ts";
+import { causeOf, saidBy, saidIn } from "../outcomes/error-details.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
 /** Creates the error; `executed`: whether the statement ran during which the connection was lost. */
@@ -55,13 +56,13 @@ export function noLongerPrimary(endpoint: HealthEndpoint): Loss {
   };
 }
 
-export function diedIdle(endpoint: HealthEndpoint): Loss {
+export function diedIdle(endpoint: HealthEndpoint, endedBy: Failure | undefined): Loss {
+  const cause = causeOf(endedBy);
   const message =
-    `The connection reserved on endpoint "${endpoint.id}" was lost while nothing ran on it: ${UNDONE}. ` +
-    "Reserve another one";
-  return (executed) => {
-    return new UnavailableError(message, { ...facts(endpoint, executed), kind: "disconnected" });
-  };
+    `The connection reserved on endpoint "${endpoint.id}" was lost while nothing ran on it` +
+    `${cause ? ` (${cause.message})` : ""}: ${UNDONE}. Reserve another one`;
+  const said = { ...saidBy(endedBy), cause, kind: "disconnected" } as const;
+  return (executed) => new UnavailableError(message, { ...facts(endpoint, executed), ...said });
 }
 
 /** A read lost its connection, and its second copy was refused because it writes. */
@@ -72,8 +73,25 @@ export function wroteAfterAll(lost: HoldfastError): HoldfastError {
 
 export const RELEASED: string =
   "The reserved connection was released: nothing more can run on it. Reserve another one";
-export const LOST: string =
+
+/** The error of every statement after the one that has reported the loss. */
+export function lostEarlier(cause: Error | undefined, what: string = LOST): HoldfastError {
+  return new ClosedError(cause ? `${what}. What ended it: ${cause.message}` : what, { cause });
+}
+
+const LOST =
   "The reserved connection is gone, and all that belonged to its session: reserve another one";
+export const TRANSACTION_LOST: string =
+  "The transaction's connection was lost; nothing of it is kept and nothing more can run in it";
+
+/** In place of `diedIdle`, for a caller that has reserved nothing itself. */
+export function transferLost(error: HoldfastError, endedBy: Failure): HoldfastError {
+  const cause = causeOf(endedBy);
+  const message =
+    `A stream or COPY lost its connection to endpoint "${error.endpoint}" while it waited for the ` +
+    `application (${cause?.message}): it has committed nothing. Start it again`;
+  return new UnavailableError(message, Object.assign({ cause }, error) as ErrorFacts);
+}
 
 /** The connector has no sessions. */
 export function cannotHold(connector = ""): string {

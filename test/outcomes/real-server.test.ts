@@ -215,9 +215,7 @@ describe.skipIf(missing)("redact() on a real server", () => {
       ["set timezone = 'UTC'", "insert into r values ($1, $2, $3, $4, $5, $6, null)"],
       params,
     );
-    expect(redact(failure.report?.detail ?? "", params)).toBe(
-      'Failing row contains ($1, $2..., $3..., {"pin": $4, "$4": "$4"}, $5+00, \\x$6..., null).',
-    );
+    expect(redact(failure, { text: "", params }, "detail")).toBe("Failing row contains (…).");
   });
 });
 

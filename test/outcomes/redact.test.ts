@@ -1,7 +1,66 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { packColumn } from "../../src/model/packed-column.ts";
-import { MAX_TEXT, redact } from "../../src/outcomes/redact.ts";
+import { Failure, type ServerReport } from "../../src/model/failure.ts";
+import { MAX_TEXT, redact as redactFailure } from "../../src/outcomes/redact.ts";
+
+function failure(code: string, message: string, report: ServerReport = {}): Failure {
+  return new Failure({
+    origin: "server",
+    phase: "answering",
+    connection: "usable",
+    code,
+    message,
+    report,
+  });
+}
+
+/** Redacts the message of a RAISE. */
+function redact(text: string, params: readonly unknown[]): string {
+  return redactFailure(failure("P0001", text), { text: "", params });
+}
+
+describe("messages of MySQL, and translated ones", () => {
+  test.each([
+    ["22P02", "ungültige Eingabesyntax für Typ integer: »%«", ["für", "Typ", "integer"]],
+    ["22P02", "syntaxe en entrée invalide pour l'énumération mood : « % »", ["pour", "mood"]],
+    ["22003", "el valor «%» está fuera de rango para el tipo integer", ["valor", "rango"]],
+    ["22P02", 'неверный синтаксис для типа integer: "%"', ["для", "тип"]],
+    ["22003", '値"%"は型integerの範囲外です', ["範囲外"]],
+    ["42704", "le rôle « % » n'existe pas", ["existe", "pas"]],
+    ["1062", "Duplicate entry '%' for key 'users.email' (errno 1062)", [
+      "entry",
+      "key",
+      "user",
+      "email",
+      1062,
+    ]],
+    ["1366", "Incorrect integer value: '%' for column 'email' at row 1", [
+      "value",
+      "column",
+      "email",
+      1,
+    ]],
+    ["1105", 'could not map [VARCHAR("%")] to a keyspace id', ["key", "space"]],
+  ])("%s %s", (code, template, words) => {
+    for (const value of ["x", "secret", "Ann Lee", `a "b" 'c' «d»`, "秘密です", "4711"]) {
+      const secrets = { text: "insert into users (email)", params: [value, ...words] };
+      expect(redactFailure(failure(code, template.replace("%", value)), secrets))
+        .toBe(template.replace("%", "$$1"));
+    }
+  });
+
+  test.each([
+    ["23502", "Fehlgeschlagene Zeile enthält (%)."],
+    ["23514", "失敗した行は(%)を含みます"],
+    ["23505", "La clé « (lower(email))=(%) » existe déjà."],
+  ])("hides stored values in %s %s", (code, template) => {
+    const detail = template.replace("%", "a)=(b, stored");
+    expect(redactFailure(failure(code, "", { detail }), undefined, "detail")).toBe(
+      template.replace("%", "…"),
+    );
+  });
+});
 
 describe("redact()", () => {
   test.each([
@@ -19,6 +78,7 @@ describe("redact()", () => {
       "NaN, which SQL does not know",
     ],
     ["a string without delimiters", "value hunter2 is bad", ["hunter2"], "value $1 is bad"],
+    ["values that touch", "no AnnLee", ["Ann", "Lee"], "no $1$2"],
     ["every occurrence", "bob and bob", ["bob"], "$1 and $1"],
     ["a number", "Key (id)=(1234) already exists.", [1234], "Key (id)=($1) already exists."],
     ["a bigint", "(9007199254740993)", [9007199254740993n], "($1)"],
@@ -32,7 +92,7 @@ describe("redact()", () => {
       "relation x7 at 7",
     ],
     ["the longest value first", "secretive secret", ["secret", "secretive"], "$2 $1"],
-    ["overlapping values as one", "abcdef", ["abcd", "cdef"], "$1"],
+    ["overlapping values as one", "ab cd ef", ["ab cd", "cd ef"], "$1"],
     ["a value that contains another", "x abcdef y", ["cde", "abcdef"], "x $2 y"],
     ["the first of equal values", "twin", ["twin", "twin"], "$1"],
     ["a quoted literal", "near 'O''Hara'", ["O'Hara"], "near '$1'"],
@@ -83,7 +143,9 @@ describe("redact()", () => {
 
   test("replaces the whole value when many values share a prefix", () => {
     const many = Array.from({ length: 1_000 }, (_, n) => `0192f0a0-bbbb-7ccc-${n + 1_000}`);
-    expect(redact("Key (id)=(0192f0a0-bbbb-7ccc-1999) exists", many)).toBe("Key (id)=($1) exists");
+    expect(redact("Key (id)=(0192f0a0-bbbb-7ccc-1999) exists", many)).toBe(
+      "Key (id)=($1000) exists",
+    );
   });
 
   test("tolerates values that cannot be serialised", () => {
@@ -98,7 +160,7 @@ describe("redact()", () => {
     .string({ unit: fc.constantFrom("a", "b", "c", " ", '"', "'", "(", ")", "\\"), maxLength: 24 })
     .filter((text) => text.length >= 3);
 
-  test("leaves no value of three or more characters, however the values overlap", () => {
+  test("leaves no value of three or more characters that stands by itself", () => {
     fc.assert(
       fc.property(
         fc.array(value, { minLength: 1, maxLength: 5 }),
@@ -107,10 +169,10 @@ describe("redact()", () => {
         (values, between, order) => {
           let text = "";
           for (const n of order) {
-            text += `${between.next().value ?? ""}${values[n % values.length]}`;
+            text += `${between.next().value ?? ""} ${values[n % values.length]} `;
           }
           const pieces = redact(text, values).split(/\$\d/);
-          for (const piece of pieces) for (const v of values) expect(piece).not.toContain(v);
+          for (const piece of pieces) for (const v of values) expect(piece).not.toContain(` ${v} `);
         },
       ),
     );

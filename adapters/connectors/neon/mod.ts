@@ -92,6 +92,8 @@ export function neon(options: string | NeonOptions): NeonConnector {
 
 function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]): NeonConnector {
   const { host, port = 5432, database, user, options } = target;
+  const urls = [target.sqlUrl, target.webSocketUrl].filter((url) => URL.canParse(url))
+    .map((url) => new URL(url).origin);
   return {
     name: "neon",
     dialect: "postgres",
@@ -105,7 +107,7 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     hasPortals: true,
     listens: target.authToken === undefined,
     problems,
-    serverAddress: { hosts: [`${host}:${port}`], database, user, options },
+    serverAddress: { hosts: [`${host}:${port}`], urls, database, user, options },
     scalesToZero: target.scalesToZero,
     hasFixedRole: true,
     // The new connector inherits no state: no pending cancel requests, lag measurements or list of refused queries.

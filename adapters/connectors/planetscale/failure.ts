@@ -34,7 +34,14 @@ export function clientFailure(
   code: string,
   connection: "usable" | "broken",
 ): Failure {
-  return new Failure({ origin: "client", phase: "connecting", code, message, connection });
+  return new Failure({
+    origin: "client",
+    phase: "connecting",
+    code,
+    message,
+    connection,
+    isRedacted: true,
+  });
 }
 
 /** The failure for a statement on a closed or broken connection. It reports the statement as not sent. */

@@ -51,6 +51,8 @@ export function serverAddressOf(target: PostgresJsTarget): ServerAddress | undef
     newInstance(target).options;
   return {
     hosts: path ? [path] : host.map((name, i) => `${name}:${port[i] ?? port[0]}`),
+    // postgres.js may take a part of an unescaped password for the host, which no error may name then.
+    ...(/^[^/]*\/\/[^/?#@]*[/?#@].*@/s.test(target.url ?? "") && { urls: [] }),
     database,
     user,
     options: String(connection["options"] ?? ""),

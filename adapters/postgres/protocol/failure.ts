@@ -1,6 +1,5 @@
 /**
- * Translates connection and server errors into a {@link Failure}. The driver's messages name no host or port, because
- * no part of the URL may be exposed.
+ * Translates connection and server errors into a {@link Failure}. The core adds host and port to the caller's error.
  *
  * @module
  */
@@ -32,6 +31,7 @@ const MESSAGES: Readonly<Record<string, string>> = {
   EHOSTUNREACH: "No route leads to the server",
   ENETUNREACH: "The server's network cannot be reached",
   ENOTFOUND: "The server's name is not known",
+  ENOENT: "The socket file does not exist",
   EAI_AGAIN: "The DNS lookup failed",
   TLS_HANDSHAKE:
     "The TLS handshake failed. Workers trust public certificate authorities and this host's name only: for a private authority use Hyperdrive",
@@ -117,7 +117,6 @@ export function serverFailure(
 /** Appends a remedy to PgBouncer's terse error messages. */
 function explained(message: string): string {
   if (/^unsupported startup parameter(?: in options)?: \w/.test(message)) {
-    // Keep the remedy short: an endpoint's status shows only 200 characters of an error message.
     return `${message}. Set it for the role (alter role … set), or name it in PgBouncer's ignore_startup_parameters, ` +
       "where it has no effect";
   }
@@ -139,14 +138,20 @@ export function outdatedFailure(fields: ServerFields): Failure {
   });
 }
 
-/** A failure in the client, for example a parameter that cannot be encoded. */
+/** A failure in the client. Its message may hold foreign text only without a `code`, or with `PARAMETER`. */
 export function clientFailure(
   message: string,
   code: string | undefined,
   phase: FailurePhase,
   connection: "usable" | "broken",
 ): Failure {
-  return new Failure({ origin: "client", phase, ...(code && { code }), message, connection });
+  return new Failure({
+    origin: "client",
+    phase,
+    ...(code && { code, isRedacted: code !== "PARAMETER" }),
+    message,
+    connection,
+  });
 }
 
 /** The failure of a valid pipelined statement that certainly did not run. */

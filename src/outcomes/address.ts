@@ -1,0 +1,30 @@
+/**
+ * The address of an endpoint in the message of an error. `adapters/wire/problem-of.ts` removes it by its form.
+ *
+ * @module
+ */
+
+import type { Connector } from "../ports/connector.ts";
+
+/**
+ * ` at host:port`, to follow the endpoint's quoted id or its role in a list. Empty if the address is unknown, or if the
+ * id has it, as that of one of several hosts does.
+ */
+export function atAddress(
+  endpoint: { readonly id: string; readonly connector: Connector } | undefined,
+  connector: Connector | undefined = endpoint?.connector,
+): string {
+  const { hosts = [], urls = hosts } = connector?.serverAddress ?? {};
+  const all = [...new Set(urls.map(hostAndPort))];
+  const isShown = all.length > 0 && !all.some((one) => endpoint?.id.includes(one));
+  return isShown ? ` at ${all.join().replaceAll(" ", "%20")}` : "";
+}
+
+function hostAndPort(address: string): string {
+  const [, scheme, host = ""] = /^(\w+):\/\/([^/?#]*)/.exec(address) ?? [];
+  if (scheme) return /:\d+$/.test(host) ? host : `${host}:${/[ps]s$/.test(scheme) ? 443 : 80}`;
+  return address.replace(/^(\/.*):(\d+)$/, "$1/.s.PGSQL.$2").replace(
+    /^([^[/]*:.*)(:\d+)$/,
+    "[$1]$2",
+  );
+}
