@@ -28,10 +28,8 @@ const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
 
 /** The group of a `pg` client, and what its end has to close. */
-export interface Membership {
-  readonly db: Source["db"];
+export interface Membership extends Omit<Source, "options"> {
   readonly group: ClientGroup;
-  readonly close?: Source["close"];
 }
 
 /** The object that a `pg` client sees as its `connection`. */
@@ -111,7 +109,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       return nextTick(fail, error);
     }
     this.#group.count("clients", 1);
-    this.#session.connect().then(() => emitSafely(() => this.#ready()), fail);
+    const connect = (): Promise<void> =>
+      this.#isEnded ? Promise.resolve() : this.#session.connect();
+    const connected = this.membership.reach?.()?.then(connect) ?? connect();
+    connected.then(() => emitSafely(() => this.#ready()), fail);
   }
 
   /** Handles a Query message of the simple protocol, which has no parameters. */

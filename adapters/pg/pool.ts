@@ -122,8 +122,8 @@ export class Pool extends pg.Pool {
   }
 
   #membership(): Membership {
-    const { db, group } = this.#ensureStarted();
-    return { db, group: this.#requests?.open().group ?? group };
+    const { db, reach, group } = this.#ensureStarted();
+    return { db, reach, group: this.#requests?.open().group ?? group };
   }
 
   #start(source: Source, group = new ClientGroup(source.db, source.options)): Membership {
@@ -190,8 +190,16 @@ export class Pool extends pg.Pool {
     ) => void,
   ): void;
   override connect(callback?: Parameters<Pool["connect"]>[0]): Promise<PoolClient> | void {
-    if (!this.ending) this.#ensureStarted();
-    if (this.#requests !== undefined) return connectInRequest(this.#requests, callback);
+    let ofRequest: pg.Pool | undefined;
+    try {
+      if (!this.ending) this.#ensureStarted();
+      ofRequest = this.#requests?.open().pool;
+    } catch (error) {
+      return callback ? callback(error as Error, undefined, noop) : Promise.reject(error);
+    }
+    if (ofRequest !== undefined) {
+      return callback ? ofRequest.connect(callback) : ofRequest.connect();
+    }
     const { waitingCount } = this;
     const connected = callback === undefined
       ? super.connect().then(whenConnected)
@@ -221,20 +229,6 @@ export class Pool extends pg.Pool {
     const ended = (endsAll ? super.end() : this.#requests?.end())?.then(close) ?? Promise.resolve();
     return callback === undefined ? ended : void ended.then(() => nextTick(callback));
   }
-}
-
-function connectInRequest(
-  requests: RequestPools,
-  callback: Parameters<Pool["connect"]>[0] | undefined,
-): Promise<PoolClient> | void {
-  let pool: pg.Pool;
-  try {
-    ({ pool } = requests.open());
-  } catch (error) {
-    if (callback === undefined) return Promise.reject(error);
-    return callback(error as Error, undefined, noop);
-  }
-  return callback === undefined ? pool.connect() : pool.connect(callback);
 }
 
 function whenConnected(client: PoolClient): PoolClient | Promise<PoolClient> {

@@ -19,7 +19,10 @@ import { passwordOf, type Resolved, type Server } from "./resolve.ts";
 const KEEP_ALIVE_MS = 60_000;
 
 /** `current` is asked again at each login, because programs rotate passwords and certificates. */
-export function connectorOf(current: () => Server): Connector {
+export function connectorOf(
+  current: () => Server,
+  onPasswordError: (error: unknown) => void,
+): Connector {
   const { config, resolved } = current();
   const { host } = resolved;
   const port = String(resolved.port);
@@ -53,7 +56,9 @@ export function connectorOf(current: () => Server): Connector {
       const login = current().resolved;
       if (!login.user) throw new TypeError("name a user in the configuration, or in PGUSER");
       target.address.tls = tlsOf(login, address.host);
-      return { user: login.user, password: await passwordOf(login) };
+      const password = passwordOf(login);
+      password.catch(onPasswordError);
+      return { user: login.user, password: await password };
     },
     bindsChannel: config.enableChannelBinding ? "prefer" as const : false,
     prepare: true,

@@ -12,7 +12,7 @@ import { connect } from "../../postgres/connect.ts";
 import { isWorkerd } from "../../postgres/connection/workerd.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
-import { connectorOf } from "./connector.ts";
+import { FirstLogin, reachAny } from "./first-login.ts";
 import { sharingKey } from "./key.ts";
 import { resolveReplica, type Server } from "./resolve.ts";
 import type { PoolConfig } from "./types.ts";
@@ -23,41 +23,45 @@ export interface Source {
   readonly options: GroupOptions;
   /** To be called once, at the end. Absent if the application closes `db`. */
   readonly close?: () => Promise<void>;
+  /** What `connect()` has to wait for before it uses `db`. */
+  readonly reach?: (() => Promise<void> | undefined) | undefined;
 }
+
+type Owned = Required<Omit<Source, "options">>;
 
 /** The connect timeout where `pg` has none and there is no other server to try (our choice). */
 const CONNECT_MS = 30_000;
 /** The most entries in each of the two maps (our choice). An evicted entry stays valid for those who have it. */
 const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
 
-const shared = new Map<string, { readonly db: Holdfast; users: number }>();
+const shared = new Map<string, Owned & { users: number }>();
 /** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
 const writeCounters = new Map<string, { count: number }>();
 
 /** Creates a holdfast client for one pool. */
 export function ownSource(current: () => Server): Source {
-  const db = create(current);
-  return { db, options: optionsOf(current()), close: () => close(db) };
+  return { ...create(current), options: optionsOf(current()) };
 }
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
   const key = sharingKey(server);
-  const entry = entryOf(shared, key, () => ({ db: create(() => server), users: 0 }));
+  const entry = entryOf(shared, key, () => ({ ...create(() => server), users: 0 }));
   entry.users++;
   return {
     db: entry.db,
+    reach: entry.reach,
     options: optionsOf(server),
     async close() {
       if (--entry.users > 0) return;
       // In Workers only the request's connections close, and the next request need not read the catalog again.
       if (!isWorkerd && shared.get(key) === entry) shared.delete(key);
-      await close(entry.db);
+      await entry.close();
     },
   };
 }
 
-function create(current: () => Server): Holdfast {
+function create(current: () => Server): Owned {
   const { config, resolved: { host, port, database } } = current();
   const given = config.holdfast ?? {};
   const { replicas = [], prepare: _p, redactErrors: _r, cached: _c, scalesToZero: _s, ...options } =
@@ -66,10 +70,12 @@ function create(current: () => Server): Holdfast {
     const allowed = "{ replicas: [url], …options }";
     throw new OptionError([{ path: "holdfast", value: "of another form", allowed }]);
   }
-  const primary = connectorOf(current);
-  const others = replicas.map((_, index) => connectorOf(() => resolveReplica(current(), index)));
-  const connectionMs = toMs(config.connectionTimeoutMillis) || (others.length > 0 ? 0 : CONNECT_MS);
-  const db = connect(others.length > 0 ? [primary, ...others] : primary, {
+  const logins = [current, ...replicas.map((_, index) => () => resolveReplica(current(), index))]
+    .map((server) => new FirstLogin(server));
+  const connectors = logins.map(({ connector }) => connector);
+  const connectionMs = toMs(config.connectionTimeoutMillis) ||
+    (replicas.length > 0 ? 0 : CONNECT_MS);
+  const db = connect(replicas.length > 0 ? connectors : connectors[0], {
     ...options,
     pool: { ...lifetimesOf(config), ...options.pool },
     execution: {
@@ -78,9 +84,16 @@ function create(current: () => Server): Holdfast {
     },
   });
   const counter = entryOf(writeCounters, `${host}:${port}/${database}`, () => ({ count: 0 }));
-  const writes = db.sessionOfTools.internals.bookmarks?.own;
-  if (writes !== undefined) writes.shared = counter;
-  return db;
+  const { bookmarks, client: { settings } } = db.sessionOfTools.internals;
+  if (bookmarks !== undefined) bookmarks.own.shared = counter;
+  return {
+    db,
+    // In Workers a login belongs to one request, and is sent together with its first statement.
+    reach: isWorkerd ? undefined : () => reachAny(logins, settings.execution.timeout.connectionMs),
+    async close() {
+      await Promise.all([close(db), ...logins.map((login) => login.close())]);
+    },
+  };
 }
 
 /** The connections outlive the pool's clients, so the pool's limits have to apply to them as well. */
