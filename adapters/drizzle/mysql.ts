@@ -6,11 +6,7 @@
 
 import type { entityKind } from "drizzle-orm";
 import * as core from "drizzle-orm/mysql-core";
-import {
-  drizzle as proxyDrizzle,
-  MySqlRemoteDatabase,
-  MySqlRemoteSession,
-} from "drizzle-orm/mysql-proxy";
+import * as proxy from "drizzle-orm/mysql-proxy";
 import { type Holdfast, type Session, UsageError } from "../../mod.ts";
 import { sessionOf } from "../query-builders/session.ts";
 import {
@@ -22,7 +18,14 @@ import {
 } from "./config.ts";
 import { mysqlCodecs } from "./mysql-codecs.ts";
 import { type HoldfastMySqlResultHKT, mysqlRows, rowsForCodecs } from "./mysql-result.ts";
-import { type ByRelease, type ExportOf, isV1, type NoSchema, type Schema } from "./release.ts";
+import {
+  type ByRelease,
+  type ExportOf,
+  exportOf,
+  isV1,
+  type NoSchema,
+  type Schema,
+} from "./release.ts";
 import { sessionClass } from "./session.ts";
 
 /** In this mode Drizzle 0.x builds relational queries without lateral joins, which PlanetScale does not support. */
@@ -30,7 +33,7 @@ const MODE = "planetscale";
 
 const MySqlSession = /* @__PURE__ */ sessionClass({
   core,
-  remoteSession: MySqlRemoteSession,
+  remoteSession: proxy.MySqlRemoteSession,
   transactionNames: ["MySqlTransaction", "MySqlAsyncTransaction"],
   extraTransactionArgs: [MODE],
   // The connector decodes the values, so that its `cast` applies.
@@ -53,7 +56,7 @@ declare const DatabaseV0: ByRelease<ExportOf<typeof core, "MySqlDatabase">, Miss
 declare const DatabaseV1: ByRelease<MissingClass, ExportOf<typeof core, "MySqlAsyncDatabase">>;
 
 /** The proxy driver's prepared query type, which the database class of Drizzle 0.x takes as second type argument. */
-type PreparedQueries = ReturnType<MySqlRemoteDatabase["select"]> extends infer Builder
+type PreparedQueries = ReturnType<proxy.MySqlRemoteDatabase["select"]> extends infer Builder
   ? Builder extends core.MySqlSelectBuilder<infer _Selection, infer Kind> ? Kind : never
   : never;
 
@@ -67,12 +70,15 @@ interface MySqlDatabaseClass {
 
 // The proxy driver's class serves as the base class because its name is the same in Drizzle 0.x and 1.x. It differs
 // from Drizzle's generic database class only in its result type.
-const MySqlDatabase: MySqlDatabaseClass = MySqlRemoteDatabase as never;
+const MySqlDatabase: MySqlDatabaseClass = /* @__PURE__ */ exportOf(
+  proxy,
+  "MySqlRemoteDatabase",
+) as never;
 
 /** The `codecs` option of Drizzle 1.x. With Drizzle 0.x this type is empty. */
 export type MySqlCodecs = Pick<
-  NonNullable<Parameters<typeof proxyDrizzle>[1]>,
-  "codecs" & keyof NonNullable<Parameters<typeof proxyDrizzle>[1]>
+  NonNullable<Parameters<typeof proxy.drizzle>[1]>,
+  "codecs" & keyof NonNullable<Parameters<typeof proxy.drizzle>[1]>
 >;
 
 /** The Drizzle database object that {@link drizzleMySql} returns. */
@@ -104,7 +110,7 @@ export function drizzleMySql<F extends Schema = NoSchema>(
   }
   const internals = createInternals(
     client,
-    proxyDrizzle,
+    proxy.drizzle,
     config,
     () => isV1(core) ? mysqlCodecs(core) : undefined,
   );

@@ -6,7 +6,7 @@
 
 import type { BatchItem, BatchResponse } from "drizzle-orm/batch";
 import * as core from "drizzle-orm/pg-core";
-import { drizzle as proxyDrizzle, PgRemoteDatabase, PgRemoteSession } from "drizzle-orm/pg-proxy";
+import * as proxy from "drizzle-orm/pg-proxy";
 import { type Holdfast, type Session, UsageError } from "../../mod.ts";
 import { connectorTypes } from "../query-builders/connector-types.ts";
 import { parametersOf, rawOptions } from "../query-builders/pg-rows.ts";
@@ -20,12 +20,19 @@ import {
 } from "./config.ts";
 import { pgCodecs } from "./pg-codecs.ts";
 import { DATES_AS_TEXT, type HoldfastPgResultHKT, pgRows, pgValues } from "./pg-result.ts";
-import { type ByRelease, type ExportOf, isV1, type NoSchema, type Schema } from "./release.ts";
+import {
+  type ByRelease,
+  type ExportOf,
+  exportOf,
+  isV1,
+  type NoSchema,
+  type Schema,
+} from "./release.ts";
 import { type HoldfastSession, sessionClass } from "./session.ts";
 
 const PgSession = /* @__PURE__ */ sessionClass({
   core,
-  remoteSession: PgRemoteSession,
+  remoteSession: proxy.PgRemoteSession,
   transactionNames: ["PgTransaction", "PgAsyncTransaction"],
   extraTransactionArgs: [],
   options: /* @__PURE__ */ rawOptions("exceptDates"),
@@ -44,12 +51,12 @@ type PgDatabaseClass = ExportOf<typeof core, ByRelease<"PgDatabase", "PgAsyncDat
 
 // The proxy driver's class serves as the base class because its name is the same in Drizzle 0.x and 1.x. It differs
 // from Drizzle's generic database class only in its result type.
-const PgDatabase: PgDatabaseClass = PgRemoteDatabase as never;
+const PgDatabase: PgDatabaseClass = /* @__PURE__ */ exportOf(proxy, "PgRemoteDatabase") as never;
 
 /** The `codecs` option of Drizzle 1.x. With Drizzle 0.x this type is empty. */
 export type PgCodecs = Pick<
-  NonNullable<Parameters<typeof proxyDrizzle>[1]>,
-  "codecs" & keyof NonNullable<Parameters<typeof proxyDrizzle>[1]>
+  NonNullable<Parameters<typeof proxy.drizzle>[1]>,
+  "codecs" & keyof NonNullable<Parameters<typeof proxy.drizzle>[1]>
 >;
 
 /** The Drizzle database object that {@link drizzle} returns. It adds `batch()` to Drizzle's usual methods. */
@@ -98,7 +105,7 @@ export function drizzle<F extends Schema = NoSchema>(
   }
   const internals = createInternals(
     client,
-    proxyDrizzle,
+    proxy.drizzle,
     config,
     () => isV1(core) ? pgCodecs(core) : undefined,
   );

@@ -146,6 +146,9 @@ function adopt(client: pg.Client, config: ClientConfig, given: Membership | unde
 }
 
 function attach(client: pg.Client, connection: ClientConnection): void {
+  if (!Reflect.has(client, "unref")) {
+    throw new UsageError("holdfast/pg needs pg 8.7 or later: npm install pg@8");
+  }
   connection.wantsNotices = () => client.listenerCount("notice") > 0;
   // `processID` is not enumerable: reading it reserves a connection, which printing or copying a client must not do.
   Object.defineProperty(client, "processID", {

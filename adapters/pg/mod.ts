@@ -15,7 +15,7 @@ export {
   Result,
   TypeOverrides,
   types,
-} from "pg";
+} from "./unchanged.ts";
 export type { ClientConfig, HoldfastConfig, PoolConfig } from "./config/types.ts";
 // oxlint-disable-next-line import/no-default-export -- as `pg` has one
 export { pg as default } from "./module.ts";

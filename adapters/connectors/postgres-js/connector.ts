@@ -76,7 +76,12 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
   const invalid = timestampProblems(target.options.timestamp);
   if (invalid.length > 0) return invalid;
   try {
-    newInstance(target);
+    const sql = newInstance(target);
+    // postgres.js does not export its version. `sslnegotiation` came with 3.4.8, and `batch` with 4.
+    if (!Reflect.has(sql.options, "sslnegotiation") && !("batch" in sql)) {
+      const value = "a release of postgres.js that reports success for a write whose commit fails";
+      return [{ path: "", value, allowed: "postgres 3.4.8 or later: npm install postgres@3.4.9" }];
+    }
   } catch {
     // The error is not reported, because it may quote the URL with its password.
     const allowed = "a URL and options that postgres.js accepts";

@@ -5,6 +5,7 @@
  */
 
 import { z } from "@hono/zod-openapi";
+import { UsageError } from "../../../mod.ts";
 import type { Problem, ProblemBody } from "../../wire/problem.ts";
 import { STATUSES } from "../../wire/problem-of.ts";
 import { REFUSAL_STATUS } from "../refusal.ts";
@@ -27,6 +28,15 @@ const KINDS = [
 ] as const;
 const executed = z.enum(["no", "unknown", "yes"]);
 
+/** `z.int()`, the first use of zod 4 when `holdfast/hono` loads. */
+function integer(): z.ZodInt {
+  if (z.int !== undefined) return z.int();
+  throw new UsageError(
+    "holdfast/hono needs zod 4 or later: npm install zod@4 @hono/zod-openapi@1. " +
+      'The middleware alone needs neither: import it from "holdfast/hono-middleware"',
+  );
+}
+
 /** The schema of `ProblemBody`. */
 export const problemBodySchema: z.ZodType<ProblemBody> = exact<ProblemBody>(
   z.object({
@@ -36,9 +46,9 @@ export const problemBodySchema: z.ZodType<ProblemBody> = exact<ProblemBody>(
       executed,
       kind: z.enum(KINDS).optional(),
       endpoint: z.string().optional(),
-      attempts: z.int().optional(),
+      attempts: integer().optional(),
       retryAfterMs: z.number().optional(),
-      statement: z.int().optional(),
+      statement: integer().optional(),
       database: z.looseObject({ code: z.string() }).optional(),
       problems: z.array(z.object({ path: z.string(), message: z.string() })).optional(),
     }),

@@ -4,7 +4,9 @@
  * @module
  */
 
-import type { MeterProvider, TracerProvider } from "@opentelemetry/api";
+import * as api from "@opentelemetry/api";
+import type { Meter, MeterProvider, TracerProvider } from "@opentelemetry/api";
+import { UsageError } from "../../../mod.ts";
 
 /** The options of `toOpenTelemetry()`. */
 export interface OpenTelemetryOptions {
@@ -35,3 +37,14 @@ export type PoolMeterOptions = Pick<OpenTelemetryOptions, "meterProvider">;
 
 /** The name of the OpenTelemetry instrumentation scope. */
 export const SCOPE = "holdfast";
+
+/** The meter of the given provider, or of the global one. */
+export function meterOf({ meterProvider }: PoolMeterOptions): Meter {
+  // An import by name would fail when the module loads, without naming a version.
+  if (api.metrics === undefined) {
+    throw new UsageError(
+      "holdfast/opentelemetry needs @opentelemetry/api 1.3 or later: npm install @opentelemetry/api@1",
+    );
+  }
+  return (meterProvider ?? api.metrics.getMeterProvider()).getMeter(SCOPE);
+}

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { type BatchObservableResult, metrics, type Observable } from "@opentelemetry/api";
+import type { BatchObservableResult, Observable } from "@opentelemetry/api";
 import type { Holdfast } from "../../../mod.ts";
-import { type PoolMeterOptions, SCOPE } from "./options.ts";
+import { meterOf, type PoolMeterOptions } from "./options.ts";
 
 /**
  * Reports `db.client.connection.count`, `.max` and `.pending_requests` for each endpoint's connection pool whenever
@@ -18,7 +18,7 @@ export function meterPools(
   db: Pick<Holdfast, "stats">,
   options: PoolMeterOptions = {},
 ): () => void {
-  const meter = (options.meterProvider ?? metrics.getMeterProvider()).getMeter(SCOPE);
+  const meter = meterOf(options);
   const count = meter.createObservableUpDownCounter("db.client.connection.count", {
     description: "The number of connections that are currently in the state of the attribute.",
     unit: "{connection}",

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { type Attributes, context, metrics, SpanKind, trace as spans } from "@opentelemetry/api";
+import { type Attributes, context, SpanKind, trace as spans } from "@opentelemetry/api";
 import type { TracedCall, Tracer } from "../../../mod.ts";
 import { attributesOf, spanName } from "./attributes.ts";
-import { type OpenTelemetryOptions, SCOPE } from "./options.ts";
+import { meterOf, type OpenTelemetryOptions, SCOPE } from "./options.ts";
 import { CallSpan, type SpanInit } from "./span.ts";
 
 /** The histogram's bucket boundaries in seconds, as the semantic conventions recommend. */
@@ -29,8 +29,7 @@ const BUCKETS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10];
  */
 export function toOpenTelemetry(options: OpenTelemetryOptions = {}): Tracer {
   const tracer = (options.tracerProvider ?? spans.getTracerProvider()).getTracer(SCOPE);
-  const durations = (options.meterProvider ?? metrics.getMeterProvider())
-    .getMeter(SCOPE)
+  const durations = meterOf(options)
     .createHistogram("db.client.operation.duration", {
       description: "Duration of database client operations.",
       unit: "s",

@@ -1,0 +1,41 @@
+/**
+ * The exports of `pg` that holdfast passes on. They are read from its default export, because an ES module cannot import
+ * them by name before `pg` 8.15.
+ *
+ * @module
+ */
+
+import pg from "pg";
+import type * as Pg from "pg";
+
+/** `pg.Connection`. */
+export const Connection: typeof pg.Connection = pg.Connection;
+/** An instance of `pg.Connection`. */
+export type Connection = Pg.Connection;
+/** `pg.DatabaseError`. */
+export const DatabaseError: typeof pg.DatabaseError = pg.DatabaseError;
+/** An instance of `pg.DatabaseError`. */
+export type DatabaseError = Pg.DatabaseError;
+/** `pg.defaults`. */
+export const defaults: typeof pg.defaults = pg.defaults;
+/** `pg.escapeIdentifier`. */
+export const escapeIdentifier: typeof pg.escapeIdentifier = pg.escapeIdentifier;
+/** `pg.escapeLiteral`. */
+export const escapeLiteral: typeof pg.escapeLiteral = pg.escapeLiteral;
+/** `pg.Query`. */
+export const Query: typeof pg.Query = pg.Query;
+/** An instance of `pg.Query`. */
+export type Query<R extends pg.QueryResultRow = Value, I extends Value[] = Value> = Pg.Query<R, I>;
+/** `pg.Result`. */
+export const Result: typeof pg.Result = pg.Result;
+/** An instance of `pg.Result`. */
+export type Result<R extends pg.QueryResultRow = Value> = Pg.Result<R>;
+/** `pg.TypeOverrides`. */
+export const TypeOverrides: typeof pg.TypeOverrides = pg.TypeOverrides;
+/** An instance of `pg.TypeOverrides`. */
+export type TypeOverrides = Pg.TypeOverrides;
+/** `pg.types`. */
+export const types: typeof pg.types = pg.types;
+
+/** The type of a column's value, which `pg` leaves open. */
+type Value = pg.QueryResultRow[string];
