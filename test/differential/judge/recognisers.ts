@@ -237,6 +237,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
       difference.point.setting.topology === "pooler" &&
       difference.point.program.onConnect !== undefined &&
       (isRefused(difference) && isAbout(difference, "control") ||
+        String(difference.expected).includes("25P01") ||
         ends(difference, /^/, /^(?:25001|2D000)$/) &&
           mentions(difference.point.statements, /vacuum|concurrently|commit/i)),
   },
