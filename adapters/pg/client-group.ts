@@ -66,6 +66,8 @@ export class ConnectionUsage {
   clients = 0;
   /** The number of clients that keep a connection because of its session state. */
   statefulClients = 0;
+  /** Shared by the groups without a session of their own, so that many new clients read the catalog once. */
+  catalog: Catalog | undefined;
 }
 
 const FACTS = new WeakMap<object, ClientFacts>();
@@ -122,7 +124,8 @@ export class ClientGroup {
     const owner = client.runtime.persistentIO || this.spansRequests ? client : session.scope;
     this.usage = USAGE.get(owner) ?? new ConnectionUsage();
     USAGE.set(owner, this.usage);
-    this.catalog = new Catalog(session, this.facts.catalog);
+    const catalog = new Catalog(session, this.facts.catalog);
+    this.catalog = "session" in db ? this.usage.catalog ??= catalog : catalog;
     this.allowExitOnIdle = options.allowExitOnIdle ?? client.settings.pool.allowExitOnIdle === true;
     this.timeoutMs = options.query_timeout || MAX_TIMEOUT_MS;
     // This flag lets clients connect before their first statement. It is false in a Workers request, which saves a

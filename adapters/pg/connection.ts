@@ -51,6 +51,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   leavePool: () => void = noop;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
   freePlace: (() => void) | undefined;
+  /** Set by `end()` while it resets or closes the server session. */
+  cleared: Promise<void> | undefined;
   readonly #join: () => Membership;
   #joined: (Membership & { readonly session: ClientSession }) | undefined;
   #keepAlive: KeepAlive | undefined;
@@ -192,7 +194,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       this.emit("end");
     };
     const { session, close } = this.#joined ?? {};
-    const cleared = close ? Promise.resolve(session?.end()).then(close) : session?.end();
+    const cleared = this.cleared = close
+      ? Promise.resolve(session?.end()).then(close)
+      : session?.end();
     if (cleared === undefined) nextTick(ended);
     else void cleared.then(() => nextTick(ended));
   }

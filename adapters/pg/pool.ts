@@ -226,7 +226,12 @@ export class Pool extends pg.Pool {
     if (endsAll && (close === undefined || this.ending)) {
       return callback === undefined ? super.end() : super.end(callback);
     }
-    const ended = (endsAll ? super.end() : this.#requests?.end())?.then(close) ?? Promise.resolve();
+    // `pg` does not wait for the ends of its clients, and closing would cut their connections off.
+    const clients = [...Reflect.get(this, "_clients") as PoolClient[]];
+    const ended = (endsAll ? super.end() : this.#requests?.end())?.then(async () => {
+      for (const client of clients) await connectionOf(client)?.cleared;
+      await close?.();
+    }) ?? Promise.resolve();
     return callback === undefined ? ended : void ended.then(() => nextTick(callback));
   }
 }

@@ -94,6 +94,13 @@ const users = pgTable("users", { id: integer() });
 export const found: Promise<{ id: number | null }[]> = drizzle(db).select().from(users).where(eq(users.id, 1));
 // @ts-expect-error: the types are there, and not \`any\`.
 db.query(1);
+import pg, { type PoolClient, type PoolConfig, types } from "holdfast/pg";
+const config: pg.PoolConfig & PoolConfig = { ssl: true, types, holdfast: { replicas: [] } };
+export const pool: pg.Pool = new pg.Pool(config);
+export const client: Promise<pg.PoolClient & PoolClient> = pool.connect();
+export const result: Promise<pg.QueryResult<{ id: number }>> = pool.query("");
+// @ts-expect-error: so are those of the default export.
+new pg.Pool({ holdfast: 1 });
 `;
   const OF_ESM = `import type { Holdfast } from "holdfast";
 import { db } from "./typed.js";

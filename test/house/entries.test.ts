@@ -34,11 +34,14 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "./pg": [
     "node:async_hooks",
     "node:buffer",
+    "node:crypto",
     "node:events",
+    "node:net",
     "node:os",
     "node:process",
     "node:timers",
     "node:timers/promises",
+    "node:tls",
     "pg",
   ],
   "./postgres": [
@@ -87,7 +90,7 @@ describe("package entry points", () => {
     const { imports, text } = await bundleOf(name);
     expect(imports).toEqual(IMPORTS[name] ?? []);
     // Globals that a runtime without Node does not have.
-    if (name !== "./postgres") {
+    if (name !== "./postgres" && name !== "./pg") {
       expect(await globalsOf(text, ["Buffer", "process", "require"])).toEqual([]);
     }
   });

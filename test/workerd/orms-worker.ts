@@ -18,6 +18,8 @@ const db = connect([String(env["PRIMARY"]), String(env["REPLICA"])], {
 });
 const pool = new Pool(db);
 const single = new Pool(db.session({ readPreference: "primary" }), { max: 1 });
+const config = { connectionString: String(env["PRIMARY"]) };
+const configured = new Pool(config);
 const prisma = await new PrismaPg(pool).connect();
 const notes = pgTable("notes", { id: text().primaryKey() });
 
@@ -110,6 +112,13 @@ const DEEDS: Record<string, (orm: Orm, id: string, ctx: ExecutionContext) => unk
       return sleep(600_000);
     }),
 
+  configured: async () => {
+    const all = [configured, new Pool(config), await new Client(config).connect()];
+    return await Promise.all(all.map(async (one) => {
+      await one.query("select pg_backend_pid()");
+      return await valueOf(one, "select 1").finally(() => one.end());
+    }));
+  },
   checkout: async () => {
     const fresh = connect(String(env["PRIMARY"]));
     await new Pool(fresh).connect();

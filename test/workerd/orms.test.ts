@@ -83,6 +83,15 @@ describe.skipIf(missing)(`ORMs at module scope in workerd ${missing ?? ""}`, () 
       });
     });
 
+    test("a configuration works at module scope, and for a pool or a client in each request", async () => {
+      const all = await Promise.all(
+        Array.from({ length: 5 }, () => ask(path, { deed: "configured" })),
+      );
+      all.push(await ask(path, { deed: "configured" }));
+      expect(all).toEqual(all.map(() => [1, 1, 1]));
+      await noneLeft();
+    });
+
     test("end() in a request ends its clients, and not the pool", async () => {
       const all = await Promise.all(Array.from({ length: 5 }, () => ask(path, { deed: "end" })));
       expect(all).toEqual(all.map(() => [1, 0, 2]));
