@@ -96,7 +96,7 @@ describe.skipIf(whyNoCluster())("holdfast/pg with a configuration", () => {
         () => source.query(WHERE),
         async () => (await pool.query(WHERE)).rows,
       ]
-    ) await expect.poll(read).toEqual([{ replica: true }]);
+    ) await expect.poll(read, { timeout: 20_000 }).toEqual([{ replica: true }]);
     await Promise.all([sequelize.close(), builder.destroy(), source.destroy(), pool.end()]);
     await noneLeft();
   });

@@ -116,7 +116,9 @@ const DEEDS: Record<string, (orm: Orm, id: string, ctx: ExecutionContext) => unk
     const all = [configured, new Pool(config), await new Client(config).connect()];
     return await Promise.all(all.map(async (one) => {
       await one.query("select pg_backend_pid()");
-      return await valueOf(one, "select 1").finally(() => one.end());
+      const value = await valueOf(one, "select 1");
+      await one.end();
+      return value;
     }));
   },
   checkout: async () => {

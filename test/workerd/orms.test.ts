@@ -124,7 +124,7 @@ describe.skipIf(missing)(`ORMs at module scope in workerd ${missing ?? ""}`, () 
   test("a query or a checkout at global scope fails with an explanation", async () => {
     expect(await ask("/bare", { deed: "global scope" })).toEqual([
       expect.stringContaining("run its statements in a handler"),
-      expect.stringContaining("keep only new Pool(db) at module scope"),
+      expect.stringContaining("keep only the Pool at module scope"),
       0,
     ]);
   });

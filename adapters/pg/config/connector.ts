@@ -33,7 +33,14 @@ export function connectorOf(
     : config.keepAliveInitialDelayMillis || KEEP_ALIVE_MS;
   const problems: ConnectorProblem[] = [];
   const tls = (name: string): TlsPlan => tlsOf(resolved, name);
-  const [address, ...others] = addressesOf({ host, port }, keepAliveMs, tls, problems);
+  const [address] = addressesOf({ host, port }, keepAliveMs, tls, problems);
+  if (host.includes(",")) {
+    problems.push({
+      path: "host",
+      value: "a list",
+      allowed: "one host, and others in holdfast.replicas",
+    });
+  }
   // In the startup message a NUL ends a value, and what follows would be read as another parameter.
   for (const [path, text] of Object.entries({ database, ...startup })) {
     if (!String(text).includes("\0")) continue;
@@ -41,10 +48,10 @@ export function connectorOf(
   }
   const isHyperdrive = isHyperdriveHost(host);
   if (isHyperdrive) warnOfCache({ cached });
-  const isFollowed = !isHyperdrive && others.length === 0 && !host.startsWith("/");
+  const isFollowed = !isHyperdrive && !host.startsWith("/");
   const target = {
     address: { ...address, ...(config.stream && { dial: () => dial({ config, resolved }) }) },
-    others,
+    others: [],
     sessionType: undefined,
     hyperdrive: isHyperdrive
       ? { binding: undefined, cached: cached ?? true, fresh: undefined }

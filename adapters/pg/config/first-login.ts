@@ -33,7 +33,7 @@ export class FirstLogin {
     const plain = this.#plain = connectorOf(current, (error) => this.#credentialsError = error);
     const connect: Connector["connect"] = async (options) =>
       this.#take() ?? await plain.connect(options);
-    this.connector = { ...plain, connect: Object.assign(connect, plain.connect) };
+    this.connector = { ...plain, connect };
   }
 
   /** Concurrent callers share one attempt. */
