@@ -155,6 +155,7 @@ export type {
   Trend,
   UnansweredProbe,
 } from "./src/model/topology.ts";
+export type { LoggedQuery, QueryLogOptions } from "./src/observability/query-log.ts";
 export type { Trace, TracedAttempt, TracedCall, Tracer } from "./src/ports/trace.ts";
 export type {
   Connection,

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { forCaller } from "./async/caller-stack.ts";
 import { checkHealth, type HealthQuestion } from "./client/check-health.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import type { EventOf } from "./observability/event-bus.ts";
@@ -216,7 +217,7 @@ export class Holdfast implements AsyncDisposable {
     }
     const session = this.#open(options, false, this.#scoped.get());
     // Awaited in the session: the query of an ORM begins only then.
-    const result = await this.#scoped.run(session, async () => await work(session));
+    const result = await this.#scoped.run(session, async () => await work(session), true);
     const run = this.#scoped.keeping(session);
     if (run === undefined) return result;
     const body = this.#client.runtime.bodyIn?.(run, result) as T | undefined; // of the same kind
@@ -272,7 +273,7 @@ export class Holdfast implements AsyncDisposable {
   ): Promise<Subscription> {
     this.#refuseIfClosed();
     const { listenOn } = required(this.#has, "listening");
-    return await listenOn(this.#source, channel, listener, options);
+    return await forCaller(listenOn(this.#source, channel, listener, options));
   }
 
   /** The table that holds the tokens of exactly-once writes. */
@@ -356,7 +357,7 @@ export class Holdfast implements AsyncDisposable {
   ): Promise<FailoverReport> {
     this.#refuseIfClosed();
     const { changePrimary } = required(this.#has, "failover");
-    return await changePrimary(this.#client, from, to, options?.timeoutMs);
+    return await forCaller(changePrimary(this.#client, from, to, options?.timeoutMs));
   }
 
   /**
@@ -383,10 +384,10 @@ export class Holdfast implements AsyncDisposable {
     this.#refuseIfClosed();
     const hosts = this.#hosts(endpointId);
     const { isolateEverywhere } = required(this.#has, "sharing");
-    return await inScope(
+    return await forCaller(inScope(
       this.#client,
       () => isolateEverywhere(this.#client, endpointId, hosts, type),
-    );
+    ));
   }
 
   /** Holds an endpoint's circuit open until `release`: this process sends it no calls. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { forAnyCaller } from "./async/caller-stack.ts";
 import { streamingOf } from "./dispatch/capabilities.ts";
 import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
@@ -77,12 +78,15 @@ export class ReservedConnection implements AsyncDisposable {
   ): Promise<Result<R>> {
     const call = readSql(this.#reservation.client, statement, params);
     const given = readStatement(options);
-    return this.#reservation.run<R>({ mayDecode: given.mayDecode, ...call, ...given });
+    return this.#reservation.run<R>(
+      { mayDecode: given.mayDecode, ...call, ...given },
+      forAnyCaller,
+    );
   }
 
   /** @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement. */
   async begin(text: string): Promise<void> {
-    await this.#reservation.run({ text, params: [], mayDefer: true });
+    await this.#reservation.run({ text, params: [], mayDefer: true }, forAnyCaller);
   }
 
   /** The same as `query`, because every statement runs on this connection. */
@@ -126,14 +130,14 @@ export class ReservedConnection implements AsyncDisposable {
     if (client.dialect === "mysql") {
       const results: Result[] = [];
       for (const one of statementTexts(text, "mysql")) {
-        results.push(await this.#reservation.run({ ...call, text: one }));
+        results.push(await this.#reservation.run({ ...call, text: one }, forAnyCaller));
       }
       return results;
     }
     const { rows, servedBy, attempts, elapsedMs } = await this.#reservation.run<Answer>({
       ...call,
       isScript: true,
-    });
+    }, forAnyCaller);
     return rows.map(({ rows: own, fields, rowsAffected, command = "" }) => ({
       kind: fields.length > 0 ? "rows" : "command",
       rows: own,

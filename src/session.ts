@@ -4,6 +4,7 @@
  * @module
  */
 
+import { withCallerStack } from "./async/caller-stack.ts";
 import type { Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import { type Call, closedError } from "./call/prepare-operation.ts";
@@ -392,13 +393,13 @@ export class Session implements AsyncDisposable {
     return this.#source.current();
   }
 
-  /**
-   * Not an async function, because that would cost every query another promise. Errors of `makeCall` become
-   * rejections.
-   */
+  /** Not async, which would cost every query another promise. Errors of `makeCall` become rejections. */
   #run<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {
     if (this.#isReady()) return this.#runNow<R>(makeCall);
-    return this.#ready(makeCall).then((call) => this.#runNow<R>(() => call));
+    return (async () => {
+      const call = await this.#ready(makeCall);
+      return await this.#runNow<R>(() => call);
+    })();
   }
 
   #isReady(): boolean {
@@ -424,7 +425,7 @@ export class Session implements AsyncDisposable {
       scope = this.#scope();
       call = makeCall();
     } catch (error) {
-      return Promise.reject(error);
+      return Promise.reject(withCallerStack(error));
     }
     startBackgroundTasks(this.#client);
     const result = send<R>(scope, this.#has, call);

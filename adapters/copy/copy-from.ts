@@ -4,6 +4,7 @@
  * @module
  */
 
+import { withCallerStack } from "../../src/async/caller-stack.ts";
 import type { Result } from "../../src/model/result.ts";
 import type { Sql } from "../../src/options/statement.ts";
 import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
@@ -72,7 +73,7 @@ export async function copyFrom(
     if (result === undefined) throw activity.reason as Error; // the COPY was stopped early
     return result;
   } catch (error) {
-    throw activity.errorFor(error);
+    throw withCallerStack(activity.errorFor(error));
   } finally {
     activity.end();
     source.close();

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { addFrames } from "../../src/async/caller-stack.ts";
 import type { Sql } from "../../src/options/statement.ts";
 import { BufferedIterator } from "../../src/streaming/buffered-iterator.ts";
 import { isPlainRead, type RunInside } from "../../src/streaming/host.ts";
@@ -47,10 +48,14 @@ export function copyTo(
     };
     return runTransfer(host, { plan, options, activity, work });
   });
+  // No stack leads from `pull` to the reader of a web stream.
+  const caller = new Error();
   let isCancelled = false;
   return new ReadableStream<CopyChunk>({
     async pull(controller) {
-      const next = await chunks.next();
+      const next = await chunks.next().catch((error: unknown) => {
+        throw addFrames(error, caller);
+      });
       if (isCancelled) return;
       if (next.done === true) controller.close();
       else controller.enqueue(next.value);

@@ -57,6 +57,12 @@ export async function runAsBatch<Item>(
     }
   }
   await Promise.allSettled(outcomes);
-  if (failedIndex !== undefined) await outcomes[failedIndex];
+  try {
+    if (failedIndex !== undefined) await outcomes[failedIndex];
+  } catch (error) {
+    // Drizzle has made this error around holdfast's, in a function that the application did not await.
+    if (error instanceof Error && isHoldfastError(error.cause)) Error.captureStackTrace?.(error);
+    throw error;
+  }
   return await Promise.all(outcomes);
 }

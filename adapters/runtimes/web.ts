@@ -8,6 +8,7 @@
  */
 
 import type { Runtime } from "../../src/ports/runtime.ts";
+import { print } from "./print.ts";
 import { asyncLocal } from "./async-local.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { bodyIn } from "./body-context.ts";
@@ -26,6 +27,7 @@ export const webRuntime: Runtime = {
   bufferOf,
   asyncLocal,
   bodyIn,
+  print,
   persistentIO: true,
   background: true,
   invocation: vercelInvocation,

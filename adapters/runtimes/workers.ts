@@ -9,6 +9,7 @@
  */
 
 import type { Clock, Runtime } from "../../src/ports/runtime.ts";
+import { print } from "./print.ts";
 import { asyncLocalClass, builtinModule, isolateLocal } from "./async-local.ts";
 import { replaceBody } from "./body-context.ts";
 import { bufferOf } from "./buffer-of.ts";
@@ -74,6 +75,7 @@ export const workersRuntime: Runtime = {
   bufferOf,
   asyncLocal: isolateLocal,
   bodyIn: replaceBody,
+  print,
   persistentIO: false,
   background: false,
   here,
@@ -90,6 +92,7 @@ export const durableObjectRuntime: Runtime = {
   bufferOf,
   asyncLocal: isolateLocal,
   bodyIn: replaceBody,
+  print,
   persistentIO: true,
   background: false,
   signer: webSigner,

@@ -26,6 +26,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   outlier: "OutlierOptions",
   retryBudget: "RetryBudgetOptions",
   hedge: "HedgeOptions",
+  logQueries: "QueryLogOptions",
   sharing: "SharingOptions",
   alerts: "AlertOptions",
   alertRule: "AlertRule",

@@ -53,6 +53,8 @@ export interface Call {
   /** Replaces the client's setting; `false`: no hedged read. */
   readonly hedge?: HedgeStrategy | false | undefined;
   readonly trace?: Trace | undefined;
+  /** It is our own question, which the query log leaves out. */
+  readonly isUnlogged?: boolean;
   /** Runs instead of `text` and `params`, which then only serve messages. */
   readonly batch?: Batch | undefined;
   /** It is a part of a stream, or a COPY. Only on a pinned connection. */

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { withCallerStack } from "../async/caller-stack.ts";
 import type { Answer, Result, Row } from "../model/result.ts";
 import { callerContext } from "../async/caller-context.ts";
 import {
@@ -32,12 +33,20 @@ import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope, ClassifiedFailure, Operation } from "./state.ts";
 import { refuseAfterCrashes } from "./retry/crashes.ts";
 
-/** Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline. */
-export function query<R = Row>(scope: CallScope, call: Call): Promise<Result<R>> {
+/**
+ * Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline.
+ *
+ * @param isForCaller as `forCaller(query(…))`, without another promise
+ */
+export function query<R = Row>(
+  scope: CallScope,
+  call: Call,
+  isForCaller = false,
+): Promise<Result<R>> {
   try {
-    return run<R>(scope.client, prepareOperation(scope, call)); // classify
+    return run<R>(scope.client, prepareOperation(scope, call), isForCaller); // classify
   } catch (error) {
-    return Promise.reject(error);
+    return Promise.reject(isForCaller ? withCallerStack(error) : error);
   }
 }
 
@@ -55,11 +64,15 @@ export async function retryQuery(
     scope.client.hooks.ended?.(scope, operation);
     throw error;
   }
-  return await run(scope.client, operation);
+  return await run(scope.client, operation, false);
 }
 
 /** Every call in flight holds this function's variables, so the steps that need more of them are functions of their own. */
-async function run<R>(client: CallClient, operation: Operation): Promise<Result<R>> {
+async function run<R>(
+  client: CallClient,
+  operation: Operation,
+  isForCaller: boolean,
+): Promise<Result<R>> {
   const presence = beginCall(client, operation, operation.deadlineAt);
   try {
     let ready = client.hooks.begin?.(operation.scope, operation);
@@ -91,7 +104,7 @@ async function run<R>(client: CallClient, operation: Operation): Promise<Result<
   } catch (error) {
     // The BEGIN of a transaction is not a call of its own: the transaction reports when it gives up.
     if (operation.pinnedConnection === undefined) reportGivenUp(client, operation.attempts, error);
-    throw error;
+    throw isForCaller ? withCallerStack(error) : error;
   } finally {
     client.hooks.ended?.(operation.scope, operation);
     endCall(client, operation, presence);

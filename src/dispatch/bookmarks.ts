@@ -5,6 +5,7 @@
  * @module
  */
 
+import { forCaller } from "../async/caller-stack.ts";
 import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
 import { checkBookmark, verify, writtenBy } from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
@@ -104,7 +105,7 @@ export class Bookmarks {
   /** Settles as `asked` does, or throws the call's error at the limit; nothing was sent then. */
   async within<T>({ timeoutMs, signal }: WaitLimit, asked: Promise<T>): Promise<T> {
     const how = await wait(this.#source.current(), signal, timeoutMs, asked);
-    if (how === "done") return await asked;
+    if (how === "done") return await forCaller(asked);
     if (how === "closed") {
       throw new ClosedError("This holdfast was closed before the call could begin");
     }
@@ -133,7 +134,7 @@ export class Bookmarks {
         if (!(error instanceof UnavailableError) || isOlder || waits === MAX_WAITS) throw error;
         // A call, so that it waits by the same options and in the same queue as the others.
         const call = { text: "select 1", params: [], onPrimary: true, timeoutMs: left(), signal };
-        await query(scope, { ...call, mayOnlyRead: false }).catch((cause: unknown) => {
+        await query(scope, { ...call, mayOnlyRead: false }, true).catch((cause: unknown) => {
           throw cause instanceof AbortedError || cause instanceof ClosedError ? cause : error;
         });
       }

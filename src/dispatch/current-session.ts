@@ -87,8 +87,10 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
    * Timers, sockets and listeners that `work` has started keep the session for good, and their calls must not fail for
    * an abort of long ago. So its `signal` holds only until the promise that `work` returns has settled. So does
    * `withoutTenant` outside a request, which would otherwise exempt every request of a server that `work` has started.
+   *
+   * @param isAwaited the result may be another promise, through which the stack of an error reaches the caller
    */
-  run<T>(session: S | undefined, work: () => T): T {
+  run<T>(session: S | undefined, work: () => T, isAwaited = false): T {
     this.#local ??= this.#runtime.asyncLocal?.();
     if (this.#local === undefined) throw new UsageError(NO_STORAGE);
     const frame: Frame<S> = { session, phase: "calling" };
@@ -105,8 +107,17 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
         withoutTenant: false,
       });
     };
+    if (isAwaited) return ending(result, end) as T;
     result.then(end, end);
     return result;
+  }
+}
+
+async function ending(work: Promise<unknown>, end: () => void): Promise<unknown> {
+  try {
+    return await work;
+  } finally {
+    end();
   }
 }
 

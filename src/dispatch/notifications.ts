@@ -4,6 +4,7 @@
  * @module
  */
 
+import { forCaller } from "../async/caller-stack.ts";
 import type { Reservation } from "../transactions/reservation.ts";
 import { ExhaustedError, type HoldfastError } from "../errors.ts";
 import type { Notification } from "../ports/connector.ts";
@@ -33,10 +34,12 @@ export class Notifications implements AsyncIterableIterator<Notification> {
 
   /** The next notification. Rejects once if the connection was lost, or too many notifications were unread. */
   next(): Promise<IteratorResult<Notification, undefined>> {
-    return new Promise((resolve, reject) => {
-      this.#asking.push({ resolve, reject });
-      this.#answer();
-    });
+    return forCaller(
+      new Promise((resolve, reject) => {
+        this.#asking.push({ resolve, reject });
+        this.#answer();
+      }),
+    );
   }
 
   /** Ends the iteration. The connection stays reserved and keeps listening. */

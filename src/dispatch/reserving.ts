@@ -4,6 +4,7 @@
  * @module
  */
 
+import { addFrames, forCaller, withCallerStack } from "../async/caller-stack.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
 import { wait } from "../async/wait.ts";
@@ -50,9 +51,11 @@ export async function reserveFor<T>(
   const limitMs = Math.min(terms.maxDurationMs, MAX_MS);
   // A running function cannot be ended, so its connection is taken away.
   const how = await wait(scope, terms.signal, limitMs, working);
-  if (how !== "done") throw await endReason(reservation);
+  if (how !== "done") throw withCallerStack(await endReason(reservation));
   try {
     return await working;
+  } catch (error) {
+    throw addFrames(error);
   } finally {
     await reservation.release(false);
   }
@@ -60,7 +63,7 @@ export async function reserveFor<T>(
 
 /** Reserves a connection until it is released. */
 export async function reserveOne(scope: IoScope, terms: ReserveTerms): Promise<Reservation> {
-  const reservation = await reserve(scope, terms);
+  const reservation = await forCaller(reserve(scope, terms));
   reservation.otherSettings = settingsGuard(scope.client, terms.settings);
   return reservation;
 }

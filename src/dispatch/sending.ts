@@ -4,6 +4,7 @@
  * @module
  */
 
+import { forCaller, forCallerOf } from "../async/caller-stack.ts";
 import { type Capabilities, required } from "./capabilities.ts";
 import { query } from "../call/query.ts";
 import type { BatchCall } from "../transactions/batch.ts";
@@ -32,7 +33,7 @@ function sendTraced<R>(
   call: Call | MarkedCall,
 ): Promise<Result<R>> {
   const { client } = scope;
-  const describe = () => statementOf(client, call.text);
+  const describe = () => statementOf(client, call);
   return traced(client, describe, undefined, (trace) => sendNow<R>(scope, has, { ...call, trace }));
 }
 
@@ -42,8 +43,8 @@ function sendNow<R>(
   call: Call | MarkedCall,
 ): Promise<Result<R>> {
   return "token" in call
-    ? required(has, "exactlyOnce").writeOnce<R>(scope, call)
-    : query<R>(scope, call);
+    ? forCaller(required(has, "exactlyOnce").writeOnce<R>(scope, call))
+    : query<R>(scope, call, true);
 }
 
 /** Runs a transaction, which is a function of the caller's. */
@@ -57,9 +58,13 @@ export function sendTransaction<T>(
   const describe = () => togetherOf(scope.client, "transaction");
   return traced(scope.client, describe, undefined, (trace) => {
     const call = trace === undefined ? asked : { ...asked, trace };
-    return token === undefined
-      ? required(has, "transactions").runTransaction(scope, call, work)
-      : required(has, "exactlyOnce").runFunctionOnce(scope, call, token, work);
+    return forCallerOf(
+      work,
+      (inside) =>
+        token === undefined
+          ? required(has, "transactions").runTransaction(scope, call, inside)
+          : required(has, "exactlyOnce").runFunctionOnce(scope, call, token, inside),
+    );
   });
 }
 
@@ -70,13 +75,15 @@ export function sendBatch(
   texts: readonly GivenStatement[],
   asked: BatchCall & { readonly token: Token | undefined },
 ): Promise<Result[]> {
-  const describe = () => togetherOf(scope.client, "batch", texts.map(({ text }) => text));
+  const describe = () => togetherOf(scope.client, "batch", texts);
   const { token } = asked;
   return traced(scope.client, describe, undefined, (trace) => {
     const call = trace === undefined ? asked : { ...asked, trace };
     // As for a single write, the option for all writes leaves an idempotent one without a key.
-    return token === undefined || !token.explicit && call.idempotent === true
-      ? required(has, "transactions").runBatch(scope, texts, call)
-      : required(has, "exactlyOnce").runBatchOnce(scope, texts, { ...call, token });
+    return forCaller(
+      token === undefined || !token.explicit && call.idempotent === true
+        ? required(has, "transactions").runBatch(scope, texts, call)
+        : required(has, "exactlyOnce").runBatchOnce(scope, texts, { ...call, token }),
+    );
   });
 }

@@ -202,6 +202,7 @@ export class NativeSession {
       intent: "read",
       idempotent: true,
       hedge: false,
+      isUnlogged: true,
       native: { protocol: "simple" },
       timeoutMs,
       signal: this.signal,

@@ -8,8 +8,10 @@ import type { OptionProblem } from "../errors.ts";
 import type { RequestWatchdog } from "../async/request-watchdog.ts";
 import type { CancelSet } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
+import type { BoundText } from "../model/transaction.ts";
+import type { Transfer } from "../model/transfer.ts";
 import type { Topology } from "../model/topology.ts";
-import type { Trace, Tracer } from "../ports/trace.ts";
+import type { Trace, TracedCall } from "../ports/trace.ts";
 import type { AlertSink } from "../ports/observer.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Plans } from "../statement/statement-cache.ts";
@@ -26,9 +28,23 @@ export interface AlertSettings {
   readonly intervalMs: number;
 }
 
+/** A statement with its literals and values, which the application's tracer never gets. */
+export interface TracedSource extends BoundText {
+  readonly transfer?: Transfer | undefined;
+  readonly isUnlogged?: boolean;
+}
+
+/** The application's tracer, or the query log around it. */
+export type ClientTracer = (
+  call: TracedCall,
+  parent: Trace | undefined,
+  sources: readonly TracedSource[],
+  runtime: Runtime,
+) => Trace | undefined;
+
 /** The settings that this folder reads. */
 export interface ObservabilitySettings {
-  readonly tracer: Tracer | undefined;
+  readonly tracer: ClientTracer | undefined;
   readonly alerts: AlertSettings;
 }
 

@@ -13,7 +13,13 @@ import type {
   ObservabilityClient,
   ObservabilityEndpoint,
   ObservabilityOperation,
+  TracedSource,
 } from "./state.ts";
+
+interface Described {
+  readonly call: TracedCall;
+  readonly sources: readonly TracedSource[];
+}
 
 /**
  * Runs a call within a trace of its own. `work` passes the trace to the statements and attempts of
@@ -21,7 +27,7 @@ import type {
  */
 export function traced<T>(
   client: ObservabilityClient,
-  tell: () => TracedCall,
+  tell: () => Described,
   parent: Trace | undefined,
   work: (trace: Trace | undefined) => Promise<T>,
 ): Promise<T> {
@@ -31,11 +37,14 @@ export function traced<T>(
 
 /** Begins a trace that its caller ends with `endTrace`. */
 export function beginTrace(
-  { settings: { tracer } }: ObservabilityClient,
-  tell: () => TracedCall,
+  { settings: { tracer }, runtime }: ObservabilityClient,
+  tell: () => Described,
   parent: Trace | undefined,
 ): Trace | undefined {
-  return tracer && quietly(() => tracer.begin(tell(), parent));
+  return tracer && quietly(() => {
+    const { call, sources } = tell();
+    return tracer(call, parent, sources, runtime);
+  });
 }
 
 /** Ends a trace, whatever the tracer does. */
@@ -59,16 +68,21 @@ async function runTraced<T>(
 }
 
 /** The tracer's description of one statement. */
-export function statementOf({ plans, dialect }: ObservabilityClient, text: string): TracedCall {
+export function statementOf(
+  { plans, dialect }: ObservabilityClient,
+  source: TracedSource,
+): Described {
+  const { text } = source;
   const plan = planFor(plans, text, dialect);
   plan.summary ??= summarize(text, dialect);
-  return {
+  const call: TracedCall = {
     kind: "statement",
     dialect,
     summary: plan.summary,
     statements: plan.classification.statements,
     text: () => withoutLiterals(text, dialect),
   };
+  return { call, sources: [source] };
 }
 
 /**
@@ -79,18 +93,19 @@ export function statementOf({ plans, dialect }: ObservabilityClient, text: strin
 export function togetherOf(
   client: ObservabilityClient,
   kind: "batch" | "transaction",
-  texts: readonly string[] = [],
-): TracedCall {
+  sources: readonly TracedSource[] = [],
+): Described {
   const { dialect } = client;
-  const [first, ...others] = texts;
+  const [first, ...others] = sources;
   if (first !== undefined && others.length === 0) return statementOf(client, first);
-  return {
+  const call: TracedCall = {
     kind,
     dialect,
     summary: "",
-    statements: texts.length,
-    text: () => texts.map((text) => withoutLiterals(text, dialect)).join("; "),
+    statements: sources.length,
+    text: () => sources.map(({ text }) => withoutLiterals(text, dialect)).join("; "),
   };
+  return { call, sources };
 }
 
 /**
@@ -121,7 +136,8 @@ export function tellAttempt(
   );
 }
 
-function quietly<T>(work: () => T): T | undefined {
+/** The result of `work`, or `undefined` if it throws. */
+export function quietly<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch {

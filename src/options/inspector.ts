@@ -4,6 +4,7 @@
  * @module
  */
 
+import { capture } from "../async/caller-stack.ts";
 import { OptionError, type OptionProblem } from "../errors.ts";
 import { NUMBERS, type OptionPath } from "./generated/numbers.ts";
 import { allowedBy } from "./row.ts";
@@ -81,7 +82,7 @@ export class Inspector {
 
   /** Throws an `OptionError` with all problems, if there is any. */
   finish(): void {
-    if (this.problems.length > 0) throw new OptionError(this.problems);
+    if (this.problems.length > 0) throw capture(new OptionError(this.problems));
   }
 }
 

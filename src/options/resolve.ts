@@ -10,6 +10,8 @@ import type { Strategy } from "../routing/balance/strategy.ts";
 import { OUTLIER_DEFAULTS } from "../health/rules/outlier-detection.ts";
 import type { ConfiguredEndpoint, Settings } from "../client/settings.ts";
 import { CLUSTER_DEFAULTS } from "../model/cluster-rules.ts";
+import { type QueryLogOptions, withQueryLog } from "../observability/query-log.ts";
+import type { ClientTracer } from "../observability/state.ts";
 import type { Tracer } from "../ports/trace.ts";
 import type { Observer } from "../ports/observer.ts";
 import { BUDGET_DEFAULTS, type BudgetOptions } from "../call/rules/retry-budget.ts";
@@ -37,6 +39,7 @@ import {
   OUTLIER_KEYS,
   POOL_KEYS,
   PROBE_KEYS,
+  QUERY_LOG_KEYS,
   RETRY_BUDGET_KEYS,
   TIMEOUT_KEYS,
 } from "./generated/keys.ts";
@@ -108,7 +111,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     tenantRefusal: has.sessionSettings?.readRequired(inspector, given["requireTenant"]),
     closeTimeoutMs: inspector.number("closeTimeoutMs", given["closeTimeoutMs"]) ?? 0,
     observer: read("observer", readObserver),
-    tracer: read("tracer", readTracer),
+    tracer: readQueryLog(inspector, given["logQueries"], read("tracer", readTracer)),
   } satisfies Settings;
   refuseWithoutCapability(inspector, given, settings, has);
   refuseHedgeWithoutRetry(inspector, settings.hedge, settings.execution.retry);
@@ -237,9 +240,29 @@ function readObserver(inspector: Inspector, value: unknown): Observer | undefine
   return undefined;
 }
 
-function readTracer(inspector: Inspector, value: unknown): Tracer | undefined {
+function readQueryLog(
+  inspector: Inspector,
+  value: unknown,
+  tracer: ClientTracer | undefined,
+): ClientTracer | undefined {
+  if (value === undefined || value === false) return tracer;
+  const given = value === true ? {} : typeof value === "function" ? { write: value } : value;
+  if (typeof given !== "object" || given === null || Array.isArray(given)) {
+    inspector.refuse("logQueries", value, "true, false, a function or { slowMs, values, write }");
+    return tracer;
+  }
+  inspector.group("logQueries", given, QUERY_LOG_KEYS);
+  const { values = false, write }: QueryLogOptions = given;
+  if (typeof values !== "boolean") inspector.refuse("logQueries.values", values, "true or false");
+  if (write !== undefined && typeof write !== "function") {
+    inspector.refuse("logQueries.write", write, "a function");
+  }
+  return withQueryLog(tracer, given);
+}
+
+function readTracer(inspector: Inspector, value: unknown): ClientTracer | undefined {
   const begins = typeof value === "object" && value !== null && "begin" in value;
-  if (begins) return value as Tracer;
+  if (begins) return (call, parent) => (value as Tracer).begin(call, parent);
   inspector.refuse("tracer", value, "an object with a function `begin`");
   return undefined;
 }

@@ -8,8 +8,7 @@ import type { ClientState } from "../client/client-state.ts";
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Dialect } from "../model/statement.ts";
-import { isSqlFragment, type SqlFragment } from "../statement/tag/fragment.ts";
-import { render } from "../statement/tag/render.ts";
+import { isSqlFragment, render, type SqlFragment } from "../statement/tag/fragment.ts";
 import { Inspector } from "./inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */

@@ -8,6 +8,7 @@
 import type { Strategy, StrategyName } from "../routing/balance/strategy.ts";
 import type { RoleName, Tags } from "../model/endpoint.ts";
 import type { ReadPreferenceMode } from "../model/read-preference.ts";
+import type { LoggedQuery, QueryLogOptions } from "../observability/query-log.ts";
 import type { Tracer } from "../ports/trace.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { Observer } from "../ports/observer.ts";
@@ -337,4 +338,9 @@ export interface HoldfastOptions {
   readonly observer?: Observer;
   /** Traces every call and its attempts: `toOpenTelemetry()` from `holdfast/opentelemetry`. */
   readonly tracer?: Tracer;
+  /**
+   * Logs each statement with its duration and endpoint. `true` prints a line for each, and a function receives a record.
+   * @default {false}
+   */
+  readonly logQueries?: boolean | ((query: LoggedQuery) => unknown) | QueryLogOptions;
 }

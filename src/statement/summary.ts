@@ -14,7 +14,7 @@ const MAX_SUMMARY_LENGTH = 255;
 /** The part of a text that is summarised. The rows of a bulk insert add nothing. */
 const MAX_SUMMED_UP = 4_000;
 /** The longest text that is shown. */
-const MAX_SHOWN = 10_000;
+export const MAX_SHOWN = 10_000;
 
 /**
  * The operations and their tables, in order and as they are written: `SELECT orders customers`, `insert shipped

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { forCaller } from "../async/caller-stack.ts";
 import type { Sink } from "../model/transfer.ts";
 import type { Activity } from "./activity.ts";
 
@@ -49,13 +50,15 @@ export class BufferedIterator<T> implements AsyncIterableIterator<T>, Sink<T> {
       this.#activity.idleChecks = 0;
       return Promise.resolve({ value, done: false });
     }
-    if (this.#isProduced || this.#isDone) return this.#finish();
-    return new Promise((resolve) => {
-      this.#readers.push(resolve);
-      this.#activity.awaitServer();
-      this.#empty();
-      this.#producing ??= this.#run();
-    });
+    if (this.#isProduced || this.#isDone) return forCaller(this.#finish());
+    return forCaller(
+      new Promise((resolve) => {
+        this.#readers.push(resolve);
+        this.#activity.awaitServer();
+        this.#empty();
+        this.#producing ??= this.#run();
+      }),
+    );
   }
 
   /** Resolves when the connection is free again. */

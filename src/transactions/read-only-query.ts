@@ -72,7 +72,7 @@ export async function queryReadOnly(
   };
   const { timeoutMs, signal, preference, bookmark } = call;
   try {
-    const describe = () => statementOf(client, given.text);
+    const describe = () => statementOf(client, given);
     const result = await traced(
       client,
       describe,

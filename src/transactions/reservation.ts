@@ -215,7 +215,10 @@ export class Reservation {
   }
 
   /** Runs one statement, after those already asked for. */
-  run<R = Row>(call: ReservedCall): Promise<PinnedResult<R>> {
+  run<R = Row>(
+    call: ReservedCall,
+    wrap?: <T>(turn: Promise<T>) => Promise<T>,
+  ): Promise<PinnedResult<R>> {
     if (this.#isReleased) return Promise.reject(new ClosedError(RELEASED));
     if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
     const refusal = this.otherSettings?.();
@@ -223,8 +226,9 @@ export class Reservation {
     const turn = this.#lastStatement.then(() =>
       this.#deferBegin<R>(call) ?? this.#runInTurn<R>(call)
     );
+    const result = wrap?.(turn) ?? turn; // first: its caller goes on before the next statement
     this.#lastStatement = turn.then(noop, noop);
-    return turn;
+    return result;
   }
 
   /** Sends a BEGIN that still waits for a statement. Never rejects: if it fails, the connection is lost. */
@@ -399,7 +403,7 @@ export class Reservation {
     if (isOutside && call.native === undefined && client.dialect === "postgres") {
       this.noteHiddenState();
     }
-    const tell = () => statementOf(client, call.text);
+    const tell = () => statementOf(client, call);
     try {
       return await traced(client, tell, undefined, (trace) => {
         return this.#statements.run<R>(endpoint, { ...call, trace });

@@ -127,7 +127,7 @@ export class ReservedRun {
     const { begin } = this;
     const calls: [PinnedCall, ...PinnedCall[]] = [call];
     if (begin !== undefined) {
-      const describe = () => statementOf(scope.client, begin.text);
+      const describe = () => statementOf(scope.client, begin);
       const trace = beginTrace(scope.client, describe, undefined);
       const native = call.native && { ...call.native, protocol: "unnamed" as const };
       calls.unshift({ ...call, text: begin.text, params: [], trace, ...(native && { native }) });

@@ -78,7 +78,7 @@ export class Savepoints {
   }
 
   /** Runs `work` under a savepoint, after the savepoints that the same scope asked for before. */
-  run<T>(handle: Scope | undefined, work: (scope: Scope) => Promise<T>): Promise<T> {
+  async run<T>(handle: Scope | undefined, work: (scope: Scope) => Promise<T>): Promise<T> {
     const maker = this.#callerOf(handle);
     const scope: Scope = { maker, state: "waiting", isHandleUsed: false };
     const before = this.#lastIn.get(ownerOf(maker));
@@ -86,11 +86,13 @@ export class Savepoints {
     const turn = before === undefined ? undefined : this.#unfinished.get(before);
     let finish = (): void => {};
     this.#unfinished.set(scope, new Promise<void>((resolve) => finish = resolve));
-    return this.#runAfter(turn, scope, work).finally(() => {
+    try {
+      return await this.#runAfter(turn, scope, work);
+    } finally {
       this.#unfinished.delete(scope);
       this.#resume(maker);
       finish();
-    });
+    }
   }
 
   /** Waits for all savepoints, also for those that their callers did not await. Never rejects. */

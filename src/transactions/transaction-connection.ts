@@ -312,7 +312,7 @@ export class TransactionConnection {
   #trace(statements: readonly QueuedStatement[]): void {
     const { client } = this.#scope;
     for (const statement of statements) {
-      const describe = () => statementOf(client, statement.call.text);
+      const describe = () => statementOf(client, statement.call);
       statement.trace ??= beginTrace(client, describe, this.#call.trace);
     }
   }

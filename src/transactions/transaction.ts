@@ -9,6 +9,7 @@
  * @module
  */
 
+import { forAnyCaller, forCaller } from "../async/caller-stack.ts";
 import { declaredId } from "../model/endpoint.ts";
 import {
   AbortedError,
@@ -80,7 +81,7 @@ export class OpenTransaction {
     if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
     const refusal = this.#otherSettings();
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (this.#savepoints === undefined) return this.#gather(call) as Promise<Result<R>>;
+    if (this.#savepoints === undefined) return forCaller(this.#gather(call)) as Promise<Result<R>>;
     const { plans, dialect } = this.client;
     const { intent, callsUnknown } = planFor(plans, call.text, dialect).classification;
     return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, () => {
@@ -107,7 +108,7 @@ export class OpenTransaction {
     this.#savepoints ??= new Savepoints({
       clock: this.client.runtime.clock,
       context: this.client.runtime.asyncLocal?.(),
-      inTurn: (task) => this.#inTurn(task),
+      inTurn: (task) => forAnyCaller(this.#inTurn(task)),
       last: () => this.#lastStatement,
       send: (text) => this.#runNow({ text, params: [] }),
       isOpen: () => this.#connection.state === "open",

@@ -6,7 +6,7 @@ import { neon } from "../../adapters/connectors/neon/mod.ts";
 import { remote } from "../../adapters/connectors/remote/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Connector, createHoldfast, type Holdfast, sql, type SqlFragment } from "../../mod.ts";
-import { render } from "../../src/statement/tag/render.ts";
+import { render } from "../../src/statement/tag/fragment.ts";
 import {
   type Cluster,
   ORDINARY,

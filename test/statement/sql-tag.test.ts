@@ -3,8 +3,7 @@ import { expect, test } from "vitest";
 import { UsageError } from "../../src/errors.ts";
 import { analyse } from "../../src/statement/placeholders.ts";
 import { sql, type SqlFragment } from "../../src/statement/sql-tag.ts";
-import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
-import { render } from "../../src/statement/tag/render.ts";
+import { isSqlFragment, render } from "../../src/statement/tag/fragment.ts";
 import { tokenize } from "../../src/statement/lexer.ts";
 
 const text = (fragment: SqlFragment): string => render(fragment, "postgres").text;

@@ -10,7 +10,7 @@ import { remote } from "../../adapters/connectors/remote/mod.ts";
 import { copyFrom } from "../../adapters/copy/mod.ts";
 import { connect, postgres } from "../../adapters/postgres/mod.ts";
 import { type Connector, type Holdfast, type HoldfastError, sql } from "../../mod.ts";
-import { render } from "../../src/statement/tag/render.ts";
+import { render } from "../../src/statement/tag/fragment.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
 import { type Double, startDouble } from "../neon/double.ts";
 import { VERSIONS } from "../postgres-js/versions.ts";

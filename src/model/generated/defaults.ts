@@ -89,6 +89,8 @@ export const RETRY_BUDGET_NUMBERS = { ratio: 0.2, minRetriesPerSecond: 10 };
 
 export const HEDGE_NUMBERS = { afterMs: undefined, minMs: 5 };
 
+export const QUERY_LOG_NUMBERS = { slowMs: 0 };
+
 export const SHARING_NUMBERS = {
   timeoutMs: 500,
   coldWaitMs: 100,

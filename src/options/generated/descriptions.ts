@@ -109,6 +109,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
     "Retries that are always allowed, however few calls there are (Finagle).",
   "hedge.afterMs": "A read without a response for this long is sent to a second endpoint too.",
   "hedge.minMs": 'With `after: "p95"`: the shortest time before a second attempt (Finagle: 1 ms).',
+  "logQueries.slowMs": "Logs only the statements that took at least this long.",
   "sharing.timeoutMs": "The timeout of a request to the store; no call waits for it.",
   "sharing.coldWaitMs":
     "How long the first calls of a new isolate wait for the shared state; 0: not at all.",

@@ -30,6 +30,7 @@ export const HOLDFAST_KEYS: readonly string[] = [
   "closeTimeoutMs",
   "observer",
   "tracer",
+  "logQueries",
 ];
 
 export const ENDPOINT_KEYS: readonly string[] = [
@@ -143,6 +144,8 @@ export const OUTLIER_KEYS: readonly string[] = [
 export const RETRY_BUDGET_KEYS: readonly string[] = ["ratio", "minRetriesPerSecond"];
 
 export const HEDGE_KEYS: readonly string[] = ["afterMs", "after", "minMs"];
+
+export const QUERY_LOG_KEYS: readonly string[] = ["slowMs", "values", "write"];
 
 export const SHARING_KEYS: readonly string[] = [
   "timeoutMs",

@@ -72,6 +72,7 @@ export type OptionPath =
   | "retryBudget.minRetriesPerSecond"
   | "hedge.afterMs"
   | "hedge.minMs"
+  | "logQueries.slowMs"
   | "sharing.timeoutMs"
   | "sharing.coldWaitMs"
   | "sharing.quietSyncMs"
@@ -145,6 +146,7 @@ export const NUMBERS: Readonly<Record<OptionPath, NumberRow>> = {
   "retryBudget.minRetriesPerSecond": { default: 10, unit: "count", range: [0, 100_000] },
   "hedge.afterMs": { default: undefined, unit: "ms", range: [1, 2_147_483_647] },
   "hedge.minMs": { default: 5, unit: "ms", range: [1, 2_147_483_647] },
+  "logQueries.slowMs": { default: 0, unit: "ms", range: [0, 2_147_483_647] },
   "sharing.timeoutMs": { default: 500, unit: "ms", range: [1, 2_147_483_647] },
   "sharing.coldWaitMs": { default: 100, unit: "ms", range: [0, 10_000] },
   "sharing.quietSyncMs": { default: 10_000, unit: "ms", range: [100, 20_000] },

@@ -14,8 +14,7 @@ import { hasMethod } from "../../model/parameter-rule.ts";
 import { tokenize } from "../lexer.ts";
 import { isWord } from "../span.ts";
 import { EMPTY, identifier, join, raw } from "./compose.ts";
-import { isSqlFragment, type SqlFragment, template as sql } from "./fragment.ts";
-import { MAX_PARAMS } from "./render.ts";
+import { isSqlFragment, MAX_PARAMS, type SqlFragment, template as sql } from "./fragment.ts";
 
 interface Column {
   readonly name: SqlFragment;

@@ -5,13 +5,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import {
-  checkedText,
-  fragment,
-  isSqlFragment,
-  type RewritableFragment,
-  type SqlFragment,
-} from "./fragment.ts";
+import { checkedText, fragment, isSqlFragment, type SqlFragment } from "./fragment.ts";
 
 /** `sql.identifier` */
 export function identifier(...names: readonly string[]): SqlFragment {
@@ -53,12 +47,4 @@ export function direction(given: string | null | undefined): SqlFragment {
     return raw(word.toLowerCase() || "asc");
   }
   throw new UsageError('sql.direction takes "asc" or "desc", and was given something else');
-}
-
-/** The same fragment, with a function that may give it another form. */
-export function withRewrite(
-  plain: SqlFragment,
-  rewrite: NonNullable<RewritableFragment["rewrite"]>,
-): RewritableFragment {
-  return Object.freeze({ ...plain, rewrite });
 }

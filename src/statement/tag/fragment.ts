@@ -7,6 +7,7 @@
 import { UsageError } from "../../errors.ts";
 import { FRAGMENT } from "../../model/parameter-rule.ts";
 import type { Dialect } from "../../model/statement.ts";
+import { isWordPart } from "../chars.ts";
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
 export interface SqlFragment {
@@ -16,6 +17,11 @@ export interface SqlFragment {
   readonly parts: readonly string[];
   /** The values: nested fragments and parameters. */
   readonly values: readonly unknown[];
+  /**
+   * Returns the SQL text with placeholders, and the parameter values. `console.log` shows the same.
+   * @default dialect {"postgres"}
+   */
+  toSQL(dialect?: Dialect): { readonly text: string; readonly params: readonly unknown[] };
 }
 
 /** The statement into which a fragment is being rendered. */
@@ -63,10 +69,116 @@ export function fragment(
   values: readonly unknown[],
   kind: "text" | "identifier" = "text",
 ): SqlFragment {
-  return Object.freeze({
-    [FRAGMENT]: true,
-    kind,
-    parts: Object.freeze([...parts]),
-    values: Object.freeze([...values]),
-  });
+  return Object.freeze(new Fragment(kind, Object.freeze([...parts]), Object.freeze([...values])));
+}
+
+/** The same fragment, with a function that may give it another form. */
+export function withRewrite(
+  { kind, parts, values }: SqlFragment,
+  rewrite: NonNullable<RewritableFragment["rewrite"]>,
+): RewritableFragment {
+  return Object.freeze(Object.assign(new Fragment(kind, parts, values), { rewrite }));
+}
+
+/** Node, Deno, Bun and workerd print what this method returns. */
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
+class Fragment implements SqlFragment {
+  readonly [FRAGMENT] = true;
+  readonly kind;
+  readonly parts;
+  readonly values;
+
+  constructor(kind: SqlFragment["kind"], parts: readonly string[], values: readonly unknown[]) {
+    this.kind = kind;
+    this.parts = parts;
+    this.values = values;
+  }
+
+  toSQL(dialect: Dialect = "postgres"): ReturnType<SqlFragment["toSQL"]> {
+    if (dialect === "postgres" || dialect === "mysql") {
+      return render(fragment(["", ""], [this]), dialect);
+    }
+    throw new UsageError('toSQL() takes "postgres" or "mysql"');
+  }
+
+  [INSPECT](): object {
+    try {
+      return this.toSQL();
+    } catch {
+      return { parts: this.parts, values: this.values }; // a query with it says what is wrong
+    }
+  }
+}
+
+/** The most parameters that every connector to PostgreSQL sends. */
+export const MAX_PARAMS = 65_533;
+
+/** The present position in one nested fragment. */
+interface FragmentCursor {
+  readonly of: SqlFragment;
+  next: number;
+}
+
+/**
+ * Renders a fragment: the text with the dialect's placeholders (`$1`, `$2`, … or `?`), and its parameters.
+ * Throws a `UsageError` for a fragment that contains itself, which only a forged one can.
+ *
+ * At the first parameter too many it starts over with `isOverLimit`, so that lists and inserts pack their values.
+ */
+export function render(
+  whole: SqlFragment,
+  dialect: Dialect,
+  isOverLimit = false,
+): { readonly text: string; readonly params: readonly unknown[] } {
+  const params: unknown[] = [];
+  const open: FragmentCursor[] = [{ of: whole, next: 0 }];
+  let text = "";
+  let isAfterNumber = false;
+  /** Whether the last part ends like a word. Reading that from `text` would copy all of it each time. */
+  let isAfterWord = false;
+  const write = (part: string): void => {
+    if (part === "") return;
+    // Without the space, `${limit}0` would become the tenth parameter.
+    text += isAfterNumber && isWordPart(part.charCodeAt(0)) ? ` ${part}` : part;
+    isAfterNumber = false;
+    isAfterWord = isWordPart(part.charCodeAt(part.length - 1));
+  };
+  for (let place = open.at(-1); place !== undefined; place = open.at(-1)) {
+    const { of: { parts, values, kind }, next } = place;
+    if (kind === "identifier") write(parts.map((name) => quote(name, dialect)).join("."));
+    else write(parts[next] ?? "");
+    place.next++;
+    if (kind === "identifier" || next >= values.length) {
+      open.pop();
+      continue;
+    }
+    const value = values[next];
+    if (isSqlFragment(value)) {
+      if (open.length >= MAX_DEPTH) {
+        throw new UsageError(`SQL fragments nest deeper than ${MAX_DEPTH}`);
+      }
+      const { rewrite }: RewritableFragment = value;
+      open.push({ of: rewrite?.({ dialect, textBefore: text, isOverLimit }) ?? value, next: 0 });
+    } else {
+      params.push(value);
+      if (dialect === "mysql") text += "?";
+      else if (params.length > MAX_PARAMS && !isOverLimit) return render(whole, dialect, true);
+      else {
+        text += `${isAfterWord ? " " : ""}$${params.length}`;
+        isAfterNumber = true;
+        isAfterWord = true;
+      }
+    }
+  }
+  return { text, params };
+}
+
+/** The deepest nesting. It is enough for any list that is built in a loop. */
+const MAX_DEPTH = 100_000;
+
+function quote(name: string, dialect: Dialect): string {
+  return dialect === "mysql"
+    ? `\`${name.replaceAll("`", "``")}\``
+    : `"${name.replaceAll('"', '""')}"`;
 }

@@ -6,8 +6,8 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import { join, raw, withRewrite } from "./compose.ts";
-import { type SqlFragment, template as sql } from "./fragment.ts";
+import { join, raw } from "./compose.ts";
+import { type SqlFragment, template as sql, withRewrite } from "./fragment.ts";
 
 /** A shorter list saves little as an array, and postgres.js 3 cannot write an array of an enum (our choice). */
 const MIN_PACKED = 100;

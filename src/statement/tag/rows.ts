@@ -7,8 +7,14 @@
 import { UsageError } from "../../errors.ts";
 import { jsonOf } from "../../model/parameter-rule.ts";
 import { bulkInsert } from "./bulk-insert.ts";
-import { identifier, join, raw, withRewrite } from "./compose.ts";
-import { fragment, isSqlFragment, type SqlFragment, template as sql } from "./fragment.ts";
+import { identifier, join, raw } from "./compose.ts";
+import {
+  fragment,
+  isSqlFragment,
+  type SqlFragment,
+  template as sql,
+  withRewrite,
+} from "./fragment.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "./name-length.ts";
 
 /** `sql.insert` */
