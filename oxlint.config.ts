@@ -111,10 +111,12 @@ const CORE_TYPES_ONLY: ImportPattern = {
     "!**/src/time/**",
     "!**/src/ports",
     "!**/src/ports/**",
+    "!**/src/statement",
+    "!**/src/statement/**",
     "!**/src/errors.ts",
   ],
   message:
-    "An adapter imports only model/, time/, ports/ and errors.ts of the core (src/README.md, law 8).",
+    "An adapter imports only model/, time/, ports/, statement/ and errors.ts of the core (src/README.md, law 8).",
 };
 
 /** An adapter's imports; `up` leads from the file to the folder of all adapters of its kind. */
@@ -427,8 +429,13 @@ const config: OxlintConfig = {
     }),
     // What is built on a holdfast, and not under one, has what users have.
     forbidImports(["adapters/{http,telemetry,command,wire}/**/*.ts"], {
-      group: ["**/src/**", "**/{connectors,postgres,stores,cloudflare}/**"],
-      message: "What is built on a holdfast uses mod.ts, and adapters/wire/.",
+      group: [
+        "**/src/**",
+        "!**/src/statement",
+        "!**/src/statement/lexer.ts",
+        "**/{connectors,postgres,stores,cloudflare}/**",
+      ],
+      message: "What is built on a holdfast uses mod.ts, the lexer, and adapters/wire/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
     forbidImports(["adapters/command/doctor/collect/**/*.ts"], {

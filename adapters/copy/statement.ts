@@ -8,7 +8,7 @@ import { UsageError } from "../../src/errors.ts";
 import { readSql, type Sql } from "../../src/options/statement.ts";
 import { type Plan, planFor } from "../../src/statement/statement-cache.ts";
 import type { TransferHost } from "../../src/streaming/host.ts";
-import { tokenize } from "../postgres/connection/sql/tokens.ts";
+import { copyDirections } from "../../src/statement/copy.ts";
 
 /** Where the data of a COPY comes from, or goes to. */
 export type Direction = "from stdin" | "to stdout";
@@ -16,13 +16,7 @@ export type Direction = "from stdin" | "to stdout";
 /** Returns the direction of a single COPY from or to the client, or `undefined` for any other text. */
 export function directionOf({ text, classification }: Plan): Direction | undefined {
   if (classification.queryType !== "copy" || classification.statements !== 1) return undefined;
-  let depth = 0;
-  const words = tokenize(text).map((token) => token.kind === "plain" ? token.text : "?");
-  const at = words.findIndex((word) => {
-    depth += word === "(" ? 1 : word === ")" ? -1 : 0;
-    return depth === 0 && (word === "from" || word === "to");
-  });
-  const found = `${words[at]} ${words[at + 1]}`;
+  const [found] = copyDirections(text);
   return found === "from stdin" || found === "to stdout" ? found : undefined;
 }
 

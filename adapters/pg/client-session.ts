@@ -19,12 +19,11 @@ import type { NativeSession, Reservation } from "../../src/entries/native-sessio
 import { ConnectionHolder, type HoldingClient } from "./reserved/connection-holder.ts";
 import type { OwnConnection } from "./reserved/own-connection.ts";
 import { CarriedSettings, type Evaluate, isRejection } from "./settings/carried-settings.ts";
-import { commandsOf } from "./settings/commands.ts";
-import type { SettingCommand } from "../../src/statement/session/setting-commands.ts";
+import { commandsOf, type SettingCommand } from "./settings/commands.ts";
+import { hasEffects } from "../../src/statement/session/code.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
 import type { SessionNeeds } from "./state/needs.ts";
-import { hasEffects } from "./state/keywords.ts";
 import { type BoundStatement, StatementOptions } from "./statement-options.ts";
 import { withinLimits } from "./waiting/caller-limits.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";

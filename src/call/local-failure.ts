@@ -9,9 +9,7 @@
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { Failure } from "../model/failure.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
-import { isBlockWhole } from "../statement/block-commits.ts";
-import { isConcurrentDdl } from "../statement/concurrent-ddl.ts";
-import { isAllOrNothing } from "../statement/statements.ts";
+import { isAllOrNothing, isBlockWhole, isConcurrentDdl } from "../statement/partial-commits.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ClassifiedFailure, Operation } from "./state.ts";
 
@@ -58,7 +56,7 @@ export function classifyAttempt(
   const isPostgres = endpoint.connector.dialect === "postgres";
   // With settings a text is always one transaction.
   const isWhole = isInside || operation.settings !== undefined || isPostgres &&
-      (classification.statements > 1 ? isAllOrNothing(plan.text) : isBlockWhole(plan.text));
+      (classification.statements > 1 ? isAllOrNothing(plan) : isBlockWhole(plan.text));
   const running = isWhole
     ? undefined
     : { ...classification, isConcurrent: isPostgres && isConcurrentDdl(plan.text) };

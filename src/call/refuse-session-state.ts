@@ -9,11 +9,11 @@
 import { UsageError } from "../errors.ts";
 import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
-import { type Left, leftToOthers } from "../statement/session/left-to-others.ts";
+import type { Left } from "../statement/session/left-to-others.ts";
 import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Plan } from "../statement/statement-cache.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Batch, Operation, PinnedConnection } from "./state.ts";
 
 /** The parts of a call that decide whether its session state would be lost. */
@@ -47,8 +47,10 @@ export async function refuseLeak(
   connection: Connection,
   operation: Operation,
 ): Promise<void> {
-  const texts = operation.batch?.statements.map(({ text }) => text) ?? [operation.statement.text];
-  const left = texts.map(leftToOthers).find((one) => one !== undefined);
+  const { batch, plan, scope: { client } } = operation;
+  const plans = batch?.statements.map(({ text }) => planFor(client.plans, text, "postgres")) ??
+    [plan];
+  const left = plans.find((one) => one.left)?.left;
   if (left === undefined) return;
   const lending = await lendingFor(endpoint, connection, operation);
   if (lending === "kept") return;

@@ -5,13 +5,12 @@
  */
 
 import type { Classification, Dialect } from "../model/statement.ts";
-import type { Rules } from "./contents.ts";
 import { add, outranks } from "./finding.ts";
 import { readList } from "./functions/function-rules.ts";
 import { readStatement } from "./intent.ts";
-import { scan } from "./lists.ts";
+import { scan, type Scanned } from "./lists.ts";
 import { splitStatements } from "./statements.ts";
-import type { Tokens } from "./lexer.ts";
+import type { Span } from "./span.ts";
 import { notUnderstood, type StatementFinding } from "./verbs.ts";
 
 /** The options of `classify`. */
@@ -60,29 +59,36 @@ const EMPTY: Classification = {
  * ```
  */
 export function classify(sql: string, options: ClassifyOptions = {}): Classification {
-  const dialect = options.dialect ?? "postgres";
-  return classifyTokens(scan(sql, dialect), dialect, options);
+  return readText(sql, options.dialect ?? "postgres", options).classification;
 }
 
-/** As `classify`, for a text that was scanned. */
-export function classifyTokens(
-  { tokens, complete }: Tokens,
-  dialect: Dialect,
-  options: ClassifyOptions,
-): Classification {
-  const spans = splitStatements(tokens, dialect);
-  if (!complete) {
-    const reading = notUnderstood("ends inside a string, a quoted name or a comment");
-    return { ...reading, statements: Math.max(1, spans.length) };
-  }
-  const rules: Rules = {
-    dialect,
-    writing: readList(options.writingFunctions),
-    reading: readList(options.readingFunctions),
-  };
-  const [first, ...rest] = spans.map((span) => readStatement(span, rules));
-  if (first === undefined) return EMPTY;
-  return { ...rest.reduce(combineStatements, first), statements: spans.length };
+/** A classified text. It holds the tokens, so no cache may keep it. */
+export interface Reading {
+  readonly classification: Classification;
+  readonly scanned: Scanned;
+  readonly spans: readonly Span[];
+  /** For each span. */
+  readonly findings: readonly StatementFinding[];
+  /** For each span, as `Rules.calls`. */
+  readonly calls: readonly (readonly string[])[];
+}
+
+/** Cuts a text into tokens and statements, and classifies them. */
+export function readText(text: string, dialect: Dialect, options: ClassifyOptions): Reading {
+  const scanned = scan(text, dialect);
+  const spans = splitStatements(scanned.tokens, dialect);
+  const writing = readList(options.writingFunctions), reading = readList(options.readingFunctions);
+  const calls: string[][] = [];
+  const findings = spans.map((span, i) =>
+    readStatement(span, { dialect, writing, reading, calls: calls[i] = [] })
+  );
+  const whole = scanned.complete
+    ? findings
+    : [notUnderstood("ends inside a string, a quoted name or a comment")];
+  const classification = whole.length === 0
+    ? EMPTY
+    : { ...whole.reduce(combineStatements), statements: spans.length || 1 };
+  return { classification, scanned, spans, findings, calls };
 }
 
 /** Combines two statements of one text. If they rank equally, the first one gives the query type. */

@@ -10,8 +10,9 @@ import type { Dialect } from "../model/statement.ts";
 import { add, CALLS_UNKNOWN, type Finding, READS } from "./finding.ts";
 import { findEffect, isListed, type Listed } from "./functions/function-rules.ts";
 import { isCall, isReserved } from "./functions/calls.ts";
+import { isLocal } from "./functions/session-arguments.ts";
 import { isKnown } from "./functions/known-functions.ts";
-import { afterParenthesis, isMark, isName, isWord, type Span, wordAt } from "./span.ts";
+import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
 import {
   addUnknownCall,
   closeScope,
@@ -20,13 +21,15 @@ import {
   readSource,
   startSources,
 } from "./sources.ts";
-import { selectsIntoTemporary } from "./temporary.ts";
+import { selectsIntoTemporary } from "./session/clauses.ts";
 
 /** What the caller says about the text: its dialect, and the caller's own functions. */
 export interface Rules {
   readonly dialect: Dialect;
   readonly writing: Listed;
   readonly reading: Listed;
+  /** Collects the names of the called functions, but for built-in ones that only read. */
+  readonly calls?: string[];
 }
 
 /** What a statement contains. */
@@ -183,29 +186,12 @@ function findCall(span: Span, at: number, opened: number, rules: Rules): Finding
   const qualified = isMark(span.tokens[at - 1], ".");
   if (!qualified && token.kind === "word" && isReserved(name)) return "";
   const schema = qualified ? span.tokens[at - 2]?.text : undefined;
-  if (isListed(rules.reading, name, schema)) return "";
   const effect = findEffect(name, schema, rules.dialect, rules.writing);
-  if (effect !== undefined) {
-    return name === "set_config" && isLocal(span, at + 1)
-      ? { ...effect, leavesState: false }
-      : effect;
-  }
-  return isKnown(name, schema, rules.dialect) || !isCall(span, at, opened) ? "" : name;
-}
-
-/**
- * How many tokens are searched for a closing parenthesis. Without a limit, nested calls would take quadratic
- * time.
- */
-const MAX_ARGUMENT_TOKENS = 100;
-
-/** Whether `set_config(…, …, true)` holds for the transaction only. Anything but a plain `true` may not. */
-function isLocal(span: Span, open: number): boolean {
-  const near = { ...span, to: Math.min(span.to, open + MAX_ARGUMENT_TOKENS) };
-  const end = afterParenthesis(near, open);
-  const last = end - 2;
-  return isMark(span.tokens[end - 1], ")") && isWord(span.tokens[last], "true") &&
-    isMark(span.tokens[last - 1], ",");
+  if (!effect && (isKnown(name, schema, rules.dialect) || !isCall(span, at, opened))) return "";
+  rules.calls?.push(name);
+  if (isListed(rules.reading, name, schema)) return "";
+  if (effect === undefined) return name;
+  return name === "set_config" && isLocal(span, at) ? { ...effect, leavesState: false } : effect;
 }
 
 function unreachable(kind: never): never {

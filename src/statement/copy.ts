@@ -6,16 +6,15 @@
 
 import { inspect, type Rules } from "./contents.ts";
 import { afterParenthesis, isMark, type Span, wordAt } from "./span.ts";
+import { scan } from "./lists.ts";
+import { splitStatements } from "./statements.ts";
 import type { StatementFinding } from "./verbs.ts";
 
 /** Classifies PostgreSQL's `COPY table (columns) | (query) TO | FROM …`. */
 export function readCopy(span: Span, rules: Rules): StatementFinding {
   const source = span.from + 1;
   const isQuery = isMark(span.tokens[source], "(");
-  let at = source;
-  while (at < span.to && !/^(?:to|from)$/.test(wordAt(span, at))) {
-    at = isMark(span.tokens[at], "(") ? afterParenthesis(span, at) : at + 1;
-  }
+  const at = endOfSource(span);
   const toClient = wordAt(span, at) === "to" && wordAt(span, at + 1) === "stdout";
   if (!toClient) {
     // The query is not examined, because only a superuser's runs at all.
@@ -34,6 +33,22 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
   return understood
     ? { ...finding, queryType: "copy" }
     : write("COPY of something that is not a query");
+}
+
+function endOfSource(span: Span): number {
+  let at = span.from + 1;
+  while (at < span.to && !/^(?:to|from)$/.test(wordAt(span, at))) {
+    at = isMark(span.tokens[at], "(") ? afterParenthesis(span, at) : at + 1;
+  }
+  return at;
+}
+
+/** For each COPY of a text, where its data comes from or goes to: `from stdin`, `to stdout`, … */
+export function copyDirections(text: string): string[] {
+  return splitStatements(scan(text, "postgres").tokens, "postgres").flatMap((span) => {
+    const at = endOfSource(span);
+    return wordAt(span, span.from) === "copy" ? `${wordAt(span, at)} ${wordAt(span, at + 1)}` : [];
+  });
 }
 
 function write(because: string): StatementFinding {

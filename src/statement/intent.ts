@@ -8,10 +8,9 @@ import type { QueryType } from "../model/statement.ts";
 import { inspect, type Rules } from "./contents.ts";
 import { add, type Finding } from "./finding.ts";
 import { readCopy } from "./copy.ts";
-import { isHeld } from "./cursor.ts";
 import { readExplain } from "./explain.ts";
-import { isMark, isWord, type Span, wordAt } from "./span.ts";
-import { mayCreateTemporary } from "./temporary.ts";
+import { isMark, type Span, wordAt } from "./span.ts";
+import { isHeld, mayCreateTemporary, queryIn, writesSettings } from "./session/clauses.ts";
 import { notUnderstood, readVerb, type StatementFinding } from "./verbs.ts";
 
 /** Classifies one statement. Never throws: a statement that it does not understand is `unknown`. */
@@ -47,7 +46,7 @@ export function readStatement(span: Span, rules: Rules): StatementFinding {
     case "copy":
       return rules.dialect === "postgres" ? readCopy(span, rules) : unknownWord(first.text);
     case "declare":
-      return rules.dialect === "postgres" ? readDeclare(span) : unknownWord(first.text);
+      return rules.dialect === "postgres" ? readDeclare(span, rules) : unknownWord(first.text);
     default:
       return readOther(span, rules, first.text);
   }
@@ -103,16 +102,6 @@ function readWrite(
   return { ...grave, ...doubt, leavesState, queryType };
 }
 
-/**
- * Whether the statement writes settings: `update pg_settings set setting = …` is a SET, because the view has a
- * rule for it.
- */
-function writesSettings({ tokens, from, to }: Span): boolean {
-  const own = tokens.slice(from, to);
-  return own.some((token) => token.text === "pg_settings") &&
-    own.some((token) => isWord(token, "update"));
-}
-
 /** Classifies SHOW. PostgreSQL shows a setting; MySQL shows many things, some of them state of the connection. */
 function readShow(span: Span, rules: Rules): StatementFinding {
   const rest = [wordAt(span, span.from + 1), wordAt(span, span.from + 2)];
@@ -123,7 +112,8 @@ function readShow(span: Span, rules: Rules): StatementFinding {
 }
 
 /** Classifies DECLARE. A cursor ends with its transaction, unless it is declared WITH HOLD. */
-function readDeclare(span: Span): StatementFinding {
+function readDeclare(span: Span, rules: Rules): StatementFinding {
+  inspect(queryIn(span), rules); // for `rules.calls`
   return {
     intent: "session",
     queryType: "session",
@@ -138,6 +128,9 @@ function readOther(span: Span, rules: Rules, word: string): StatementFinding {
   const next = wordAt(span, span.from + 1);
   const third = wordAt(span, span.from + 2);
   switch (word) {
+    case "call":
+      inspect({ ...span, from: span.from + 1 }, rules); // for `rules.calls`
+      return reading;
     case "create":
       return mayCreateTemporary(span)
         ? { ...reading, leavesState: true, because: "makes something that lives on its connection" }

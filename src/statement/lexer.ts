@@ -20,7 +20,7 @@ import {
   endOfString,
   OPEN,
 } from "./literals.ts";
-import { isMark, type Token, type TokenKind } from "./span.ts";
+import { isMark, type Token, type TokenKind, wordsOf } from "./span.ts";
 
 /** The tokens of a text, without comments and whitespace. */
 export interface Tokens {
@@ -54,6 +54,11 @@ export function tokenize(
     at = skipBlank(text, next, dialect);
   }
   return { tokens, complete: at !== OPEN };
+}
+
+/** The tokens of a PostgreSQL text, as `wordOf` writes them. */
+export function wordsIn(text: string): string[] {
+  return wordsOf(tokenize(text, "postgres").tokens);
 }
 
 function skipBlank(text: string, start: number, dialect: Dialect): number {

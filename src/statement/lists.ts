@@ -9,6 +9,7 @@
 import type { Dialect } from "../model/statement.ts";
 import { isDigit, isSpace, isWordPart } from "./chars.ts";
 import { tokenize, type Tokens } from "./lexer.ts";
+import { isMark, type Token } from "./span.ts";
 
 const COMMA = 44;
 const OPEN = 40;
@@ -34,14 +35,25 @@ export interface Scanned extends Tokens {
 
 /** Reads a text once, for its classification and its placeholders. */
 export function scan(text: string, dialect: Dialect): Scanned {
-  const skipped = nothingSkipped();
+  const skipped: Skipped = { highest: 0, marks: [] };
   const { tokens, complete } = tokenize(text, dialect, (all, at) => skipElements(all, at, skipped));
   return { tokens, complete, skipped };
 }
 
-/** The result before any element was skipped. */
-export function nothingSkipped(): Skipped {
-  return { highest: 0, marks: [] };
+/** Adds the elements that `scan` skipped between these tokens of a PostgreSQL text. */
+export function withElements(tokens: readonly Token[], text: string): Token[] {
+  const all: Token[] = [];
+  for (const token of tokens) {
+    const from = all.at(-1)?.end ?? 0;
+    if (isMark(all.at(-1), ",") && token.start > from + 1) {
+      const skipped = tokenize(text.slice(from, token.start), "postgres").tokens;
+      for (const { kind, text: own, start, end } of skipped) {
+        all.push({ kind, text: own, start: from + start, end: from + end });
+      }
+    }
+    all.push(token);
+  }
+  return all;
 }
 
 /**

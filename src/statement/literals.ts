@@ -85,6 +85,16 @@ function continuation(text: string, start: number): number {
   return OPEN;
 }
 
+/** The content of a PostgreSQL string with its continuations. Backslash escapes are not decoded. */
+export function contentOf(literal: string): string {
+  const tag = /^\$[^$]*\$/.exec(literal)?.[0];
+  if (tag !== undefined) return literal.slice(tag.length, -tag.length);
+  return literal.slice(literal.indexOf("'") + 1, -1).replace(
+    /'\s*(?:--[^\n\r]*\s*)*'?/g,
+    (gap) => gap === "''" ? "'" : /\s'$/.test(gap) ? "" : gap,
+  );
+}
+
 /** The end of `$tag$…$tag$`; the start itself if no dollar quote begins here. */
 export function endOfDollarQuote(text: string, start: number): number {
   let at = start + 1;

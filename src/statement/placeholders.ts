@@ -11,10 +11,9 @@ import { ParameterError } from "../errors.ts";
 import type { Dialect } from "../model/statement.ts";
 import { isWordPart } from "./chars.ts";
 import { type Edit, findQuestionMarks } from "./question-marks.ts";
-import { nothingSkipped, scan, type Scanned, type Skipped } from "./lists.ts";
+import { scan, type Scanned, withElements } from "./lists.ts";
 import { isWord, type Span, type Token } from "./span.ts";
 import { splitStatements } from "./statements.ts";
-import { tokenize } from "./lexer.ts";
 
 /** A text's placeholders. */
 export interface PlaceholderPlan {
@@ -45,7 +44,7 @@ export function analyse(text: string, dialect: Dialect, scanned?: Scanned): Plac
     return expected === 0 ? none : { text, expected, style: "question" };
   }
   if (skipped.highest > 0 || tokens.some((token) => token.kind === "param")) {
-    const expected = findHighest(text, tokens, skipped);
+    const expected = findHighest(text, tokens, skipped.highest);
     return expected === 0 ? none : { text, expected, style: "dollar" };
   }
   const edits = findQuestionMarks(tokens);
@@ -56,15 +55,15 @@ export function analyse(text: string, dialect: Dialect, scanned?: Scanned): Plac
  * The highest number of a `$n`; 0: there is none. In PREPARE and in the body of a routine they belong to the
  * new object, and are no parameters of this text.
  */
-function findHighest(text: string, tokens: readonly Token[], skipped: Skipped): number {
+function findHighest(text: string, tokens: readonly Token[], amongSkipped: number): number {
   const spans = splitStatements(tokens, "postgres");
   const makes = ({ from }: Span): boolean =>
     isWord(tokens[from], "prepare") || makesRoutine(tokens, from);
-  if (skipped.highest > 0 && spans.some(makes)) {
+  if (amongSkipped > 0 && spans.some(makes)) {
     // Only a full list of tokens says to which statement the skipped elements belong.
-    return findHighest(text, tokenize(text, "postgres").tokens, nothingSkipped());
+    return findHighest(text, withElements(tokens, text), 0);
   }
-  let { highest } = skipped;
+  let highest = amongSkipped;
   for (const span of spans) {
     if (makes(span)) continue;
     for (let at = span.from; at < span.to; at++) {

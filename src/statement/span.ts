@@ -33,6 +33,16 @@ export function wordAt(span: Span, at: number): string {
   return token?.kind === "word" ? token.text : "";
 }
 
+/** A token's text; `'` for any string and `"` for any quoted name, so that neither passes for a keyword. */
+export function wordOf({ kind, text }: Token): string {
+  return kind === "string" ? "'" : kind === "quoted" || kind === "encoded" ? '"' : text;
+}
+
+/** `wordOf` for each token. */
+export function wordsOf(tokens: readonly Token[]): string[] {
+  return tokens.map(wordOf);
+}
+
 /** The position after the parenthesis that closes the one at `open`, or the span's end. */
 export function afterParenthesis(span: Span, open: number): number {
   let depth = 0;

@@ -6,16 +6,15 @@
  */
 
 import type { Classification, Dialect } from "../model/statement.ts";
-import { TextCache } from "../model/text-cache.ts";
-import { classifyTokens } from "./classify.ts";
+import { MAX_CACHED_WEIGHT, TextCache } from "../model/text-cache.ts";
+import { readText } from "./classify.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
-import { scan } from "./lists.ts";
 import { queryIdOf } from "./query-id.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
-import { lossOf, refusalOf, sessionUses } from "./session/session-loss.ts";
+import { lossOf, refusalOf } from "./session/session-loss.ts";
 import { readTransactionControl, type TransactionControl } from "./transaction-control.ts";
 import { WORKS } from "./session/session-state.ts";
-import type { SessionUse } from "./session/session-use.ts";
+import { analyseSession, type SessionAnalysis } from "./session/analyse.ts";
 import { analyse, type PlaceholderPlan } from "./placeholders.ts";
 import { freshPace, type Pace } from "../time/pace.ts";
 import { type StatementCost, unknownCost } from "../time/statement-cost.ts";
@@ -26,12 +25,12 @@ const USES_WITH_SHARED_COST = 64;
 const MAX_SHARED_COSTS = 8_192;
 
 /** The plan of a statement: everything that depends on its text alone. */
-export interface Plan {
+export interface Plan extends SessionAnalysis {
   readonly text: string;
   readonly classification: Classification;
   readonly placeholders: PlaceholderPlan;
-  /** How the statements use their session; `undefined`: in no way that a caller would notice. */
-  readonly session?: readonly SessionUse[] | undefined;
+  /** The called functions, if one of them is unknown; but for built-in ones that only read. */
+  readonly calls?: readonly string[] | undefined;
   /** The message if the text needs a session that lasts, for all of its effect or a part, with what to do instead. */
   readonly loss?: string | undefined;
   /** The error message if the text cannot run in a call of its own: nothing of its effect would remain. */
@@ -73,6 +72,8 @@ export interface Plans extends OwnFunctions {
   readonly postgres: TextCache<CachedPlan>;
   readonly mysql: TextCache<CachedPlan>;
   readonly doorkeeper: Doorkeeper;
+  /** The newest plan, even if the cache has not taken it: one call may ask for it several times. */
+  readonly last: { [D in Dialect]?: CachedPlan | undefined };
   /** By query identifier. */
   readonly costs: Map<number, StatementCost>;
 }
@@ -85,6 +86,7 @@ export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions
     postgres: new TextCache(),
     mysql: new TextCache(),
     doorkeeper: new Doorkeeper(),
+    last: {},
     costs: new Map(),
   };
 }
@@ -92,36 +94,48 @@ export function createPlans({ writingFunctions, readingFunctions }: OwnFunctions
 /** The plan of a text, from the cache or new. */
 export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   const known = plans[dialect].get(text);
-  if (known === undefined) return newPlan(plans, text, dialect);
+  if (known === undefined) return uncachedPlan(plans, text, dialect);
   if (known.usesLeft > 0 && --known.usesLeft === 0) known.cost = { ...known.cost };
   return known;
 }
 
-function newPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
-  const scanned = scan(text, dialect);
-  const classification = classifyTokens(scanned, dialect, plans);
-  const session = sessionUses(text, classification, dialect);
+function uncachedPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
+  const isOneOff = !plans.doorkeeper.admits(text);
+  const last = plans.last[dialect];
+  const plan = last?.text === text
+    ? { ...last, isOneOff }
+    : newPlan(plans, text, dialect, isOneOff);
+  if (!isOneOff) plans[dialect].set(text, plan);
+  plans.last[dialect] = text.length > MAX_CACHED_WEIGHT ? undefined : plan;
+  return plan;
+}
+
+function newPlan(plans: Plans, text: string, dialect: Dialect, isOneOff: boolean): CachedPlan {
+  const reading = readText(text, dialect, plans);
+  const { scanned, classification } = reading;
+  const { session, effects, left } = analyseSession(text, reading, dialect);
   const loss = session && lossOf(session, dialect);
   const refusal = session && refusalOf(session, dialect);
   const { intent, statements } = classification;
   // A script that mixes transaction control with other statements is classified as unknown.
   const mayControl = intent === "transaction" || intent === "unknown" && statements > 1;
-  const isOneOff = !plans.doorkeeper.admits(text);
-  const plan: CachedPlan = {
+  return {
     text,
     classification,
     session,
+    effects,
+    left,
+    calls: classification.callsUnknown &&
+      (statements === 1 ? reading.calls[0] : reading.calls.flat()),
     loss,
     refusal,
-    control: mayControl ? readTransactionControl(text, dialect) : undefined,
+    control: mayControl ? readTransactionControl(scanned, dialect) : undefined,
     placeholders: analyse(text, dialect, scanned),
     isOneOff,
     pace: freshPace(),
     cost: sharedCost(plans, queryIdOf(scanned.tokens)),
     usesLeft: USES_WITH_SHARED_COST,
   };
-  if (!isOneOff) plans[dialect].set(text, plan);
-  return plan;
 }
 
 function sharedCost({ costs }: Plans, queryId: number): StatementCost {

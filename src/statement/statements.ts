@@ -5,7 +5,7 @@
  */
 
 import type { Dialect } from "../model/statement.ts";
-import { isMark, isWord, type Span, type Token, wordAt } from "./span.ts";
+import { isMark, isWord, type Span, type Token } from "./span.ts";
 import { tokenize } from "./lexer.ts";
 
 /**
@@ -69,14 +69,4 @@ export function statementTexts(text: string, dialect: Dialect): readonly string[
   return splitStatements(tokens, dialect).map(({ from, to }) => {
     return text.slice(tokens[from]?.start, tokens[to - 1]?.end);
   });
-}
-
-/**
- * Whether a PostgreSQL script is atomic. The server runs it as a single transaction, unless a COMMIT among its
- * statements ends that. It refuses procedures that commit there.
- */
-export function isAllOrNothing(text: string): boolean {
-  const { tokens } = tokenize(text, "postgres");
-  const spans = splitStatements(tokens, "postgres").slice(0, -1);
-  return !spans.some((span) => /^(?:commit|end|prepare)$/.test(wordAt(span, span.from)));
 }

@@ -7,7 +7,7 @@
 import type { Dialect } from "../model/statement.ts";
 import { isWord, type Span, wordAt } from "./span.ts";
 import { splitStatements } from "./statements.ts";
-import { tokenize } from "./lexer.ts";
+import type { Tokens } from "./lexer.ts";
 
 /** The effect of a text on transactions. */
 export interface TransactionControl {
@@ -24,8 +24,10 @@ export interface TransactionControl {
 type Step = "begins" | "ends" | "chains" | "none" | { readonly inside: string };
 
 /** Reads a text. In doubt, `movesBoundary` is true. */
-export function readTransactionControl(text: string, dialect: Dialect): TransactionControl {
-  const { tokens, complete } = tokenize(text, dialect);
+export function readTransactionControl(
+  { tokens, complete }: Tokens,
+  dialect: Dialect,
+): TransactionControl {
   let isOpen = false;
   let endsOther = false;
   let movesBoundary = !complete || tokens.some(({ kind }) => kind === "executable");
@@ -45,7 +47,8 @@ export function readTransactionControl(text: string, dialect: Dialect): Transact
   return needsOther === undefined ? control : { ...control, needsOther };
 }
 
-function stepOf(span: Span, dialect: Dialect): Step {
+/** What one statement does to the transaction. */
+export function stepOf(span: Span, dialect: Dialect): Step {
   const word = wordAt(span, span.from);
   const next = wordAt(span, span.from + 1);
   const third = wordAt(span, span.from + 2);

@@ -21,7 +21,6 @@ import { isBehind } from "../sessions/wait-for-position.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
 import type { Lease } from "../pool/lease.ts";
-import { leftToOthers } from "../statement/session/left-to-others.ts";
 import { lent, perhapsLent } from "./reserve-loss.ts";
 
 /** A statement for a reserved connection. */
@@ -167,8 +166,8 @@ export class ReservedRun {
 }
 
 /** Such as a lone `set local`: with `pg` it has no effect, and is no error. */
-function endsWithItself({ text, session = [] }: Plan): boolean {
-  return leftToOthers(text) === undefined && session.every(({ reads }) => reads === undefined);
+function endsWithItself({ left, session = [] }: Plan): boolean {
+  return left === undefined && session.every(({ reads }) => reads === undefined);
 }
 
 /** Whether a text may commit what a transaction has done so far. In doubt it may. */

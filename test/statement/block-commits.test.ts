@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isBlockWhole } from "../../src/statement/block-commits.ts";
+import { isBlockWhole } from "../../src/statement/partial-commits.ts";
 
 test.each([
   "do $$ begin raise exception 'no commit'; end $$",

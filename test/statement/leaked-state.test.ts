@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { leftToOthers } from "../../src/statement/session/left-to-others.ts";
+import { createPlans, planFor } from "../../src/statement/statement-cache.ts";
+
+const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
+const leftToOthers = (text: string) => planFor(plans, text, "postgres").left;
 
 describe("session state left by a statement", () => {
   test.each([

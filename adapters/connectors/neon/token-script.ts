@@ -5,8 +5,8 @@
  * @module
  */
 
-// oxlint-disable no-restricted-imports -- a script has to be split exactly as the core has classified it
 import type { Failure } from "../../../src/model/failure.ts";
+import { scan } from "../../../src/statement/lists.ts";
 import { statementTexts } from "../../../src/statement/statements.ts";
 import { readTransactionControl } from "../../../src/statement/transaction-control.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
@@ -17,7 +17,9 @@ export function statementsOfScript(text: string): readonly string[] {
   const isBlock = /^begin$/i.test(all[0] ?? "") && /^commit$/i.test(all.at(-1) ?? "");
   // The empty statement has no rows, like the COMMIT that it replaces.
   const texts = isBlock ? [...all.slice(1, -1), ""] : all;
-  if (texts.some((one) => readTransactionControl(one, "postgres").movesBoundary)) throw noSession();
+  if (
+    texts.some((one) => readTransactionControl(scan(one, "postgres"), "postgres").movesBoundary)
+  ) throw noSession();
   return texts;
 }
 

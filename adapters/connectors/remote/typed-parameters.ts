@@ -6,7 +6,7 @@
 
 import { jsonOf } from "../../../src/model/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
-import { tokenize } from "../../postgres/connection/sql/tokens.ts";
+import { wordsIn } from "../../../src/statement/lexer.ts";
 import { usedOnce } from "../../postgres/connection/sql/untyped-statement.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
 import { bytesIn, parameterText } from "../../postgres/types/value-text.ts";
@@ -54,7 +54,7 @@ const ENDS_SELECT_LIST = /^(?:from|where|group|order)$/;
 
 /** The indexes of the parameters to which the statement gives no type: `select $1`, `to_json($1)`, `$1 - interval …`. */
 function withoutContext(statement: string): ReadonlySet<number> {
-  const words = tokenize(statement).map(({ kind, text }) => kind === "plain" ? text : "'");
+  const words = wordsIn(statement);
   const found: number[] = [];
   // For each level of parentheses, whether its items may have any type.
   const levels = [

@@ -6,6 +6,7 @@
  */
 
 import { type Field, QueryError } from "../../../mod.ts";
+import { tokenize } from "../../../src/statement/lexer.ts";
 import { bytesOfHex, isHexText } from "../../wire/hex.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { Refusal } from "../refusal.ts";
@@ -15,9 +16,8 @@ const JSON_TYPE = 245;
 /** The tables of one request. MySQL allows as many in a join. */
 const MAX_TABLES = 61;
 
-/** Comments, strings, names with their qualifiers, comparison operators, and single characters. */
-const TOKENS =
-  /(?:#|--\s)[^\n]*|\/\*[^]*?(?:\*\/|$)|'(?:[^'\\]|\\[^]?)*'?|"(?:[^"\\]|\\[^]?)*"?|(?:`[^`]*`|[\w$.\x80-\uffff])+|[<=>!]+|\S/g;
+/** Where two adjacent tokens count as one: within a qualified name, or a comparison operator. */
+const JOINT = /^(?:[\w$.`\x80-\uffff]{2}|[<=>!]{2})$/;
 const NAME = /^(?:`[^`]*`|[a-z_\x80-\uffff])/i;
 const BEFORE_TABLE = /^(?:from|join|update|into|insert|replace|ignore)$/;
 const TAKES_BYTES = /^(?:hex|to_base64|bin_to_uuid|inet6_ntoa|uncompress)$/;
@@ -55,7 +55,7 @@ export async function readMysqlParameters(
   return await Promise.all(statements.map(async (body) => {
     const { statement, params = [] } = body;
     if (!params.some((value) => Array.isArray(value) || isHexText(value))) return body;
-    const tokens = (statement.match(TOKENS) ?? []).filter((token) => !/^(?:#|--|\/\*)/.test(token));
+    const tokens = partsOf(statement);
     const words = tokens.map((token) => token.toLowerCase());
     const targets = targetsOf(words);
     const isOpen = targets.some(({ column, isList }, i) =>
@@ -69,6 +69,18 @@ export async function readMysqlParameters(
       params: params.map((value, i) => valueFor(value, targets[i] ?? {}, tables)),
     };
   }));
+}
+
+/** The tokens as they are written, without the marks around a comment that the server runs. */
+function partsOf(text: string): string[] {
+  const parts: string[] = [];
+  for (const { kind, start, end } of tokenize(text, "mysql").tokens) {
+    const part = text.slice(start, end);
+    if (kind === "executable" || part === "*/") continue;
+    const before = JOINT.test(text.charAt(start - 1) + part[0]) ? parts.pop() : "";
+    parts.push((before ?? "") + (part === ":=" ? "=" : part));
+  }
+  return parts;
 }
 
 /** The name may be that of a common table expression, or the column in `extract(day from at)`. */

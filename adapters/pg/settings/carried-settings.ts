@@ -15,7 +15,7 @@ import {
   settingsOf,
 } from "../../../src/model/session-settings.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
-import type { SettingCommand } from "../../../src/statement/session/setting-commands.ts";
+import type { SettingCommand } from "./commands.ts";
 import type { RawStatementResult } from "../messages.ts";
 import type { BoundStatement } from "../statement-options.ts";
 

@@ -8,7 +8,8 @@
  * @module
  */
 
-import { COMMENT, DYNAMIC, HOLDS, SETS } from "./keywords.ts";
+import { LOCKING, SETTING, UNLOCKING } from "../../../src/statement/functions/effects.ts";
+import { patterns } from "../../../src/statement/session/code.ts";
 
 /**
  * One row of the catalog query's result. `kind` determines the meaning of `name`:
@@ -33,6 +34,9 @@ export type CatalogRow = readonly [
 
 /** Selects objects created after `initdb` (FirstNormalObjectId in PostgreSQL's `transam.h`). */
 const USER_DEFINED = "oid >= 16384";
+
+const { comment: COMMENT, dynamic: DYNAMIC, holds: HOLDS, sets: SETS } = patterns();
+const FUNCTIONS = `set_config ${SETTING} ${LOCKING} ${UNLOCKING}`.split(" ").map(literal).join();
 
 const VERSIONS = [
   `pg_proc where ${USER_DEFINED}`,
@@ -83,11 +87,9 @@ stateful (id, on_read, state) as (
     pattern(DYNAMIC)
   } or not is_readable))
   union select oid, true, 'holds' from routine where not is_compiled and source ~ ${pattern(HOLDS)}
-  union select owner, on_read, case when proname like 'set%' then 'sets' else 'holds' end
+  union select owner, on_read, case when proname like '%advisory%' then 'holds' else 'sets' end
     from part join pg_proc f on strpos(tree, ':funcid ' || f.oid || ' ') > 0
-    where proname in ('set_config', 'setseed', 'pg_advisory_lock', 'pg_advisory_lock_shared',
-      'pg_try_advisory_lock', 'pg_try_advisory_lock_shared', 'pg_advisory_unlock',
-      'pg_advisory_unlock_shared', 'pg_advisory_unlock_all')
+    where proname in (${FUNCTIONS})
   union select next.id, next.on_read, s.state from stateful s, lateral (
     select owner, s.on_read and uses.on_read or owner in (select oid from routine) from uses
       where used = s.id

@@ -4,11 +4,10 @@
  * @module
  */
 
-import { classify } from "../../../src/statement/classify.ts";
+import { effectOf } from "../../../src/statement/functions/effects.ts";
 import { isKnown } from "../../../src/statement/functions/known-functions.ts";
-import { statementTexts } from "../../../src/statement/statements.ts";
 import type { CatalogRow } from "./catalog-query.ts";
-import type { StateEffects } from "./keywords.ts";
+import type { StateEffects } from "../../../src/statement/session/code.ts";
 
 /**
  * Patterns that match the names of objects that leave session state. Read-only statements are tested against `read`,
@@ -23,7 +22,7 @@ interface NamePatterns {
 export class KnownObjects {
   readonly isLoaded: boolean;
   readonly version: string;
-  readonly #functions: readonly string[];
+  readonly #functions: ReadonlySet<string>;
   readonly #sets: NamePatterns;
   readonly #holds: NamePatterns;
 
@@ -32,7 +31,9 @@ export class KnownObjects {
     const rows = result ?? [];
     this.isLoaded = result !== undefined;
     this.version = rows.find(([kind]) => kind === "version")?.[1] ?? "";
-    this.#functions = rows.filter(([kind]) => kind === "function").map(([, name]) => name);
+    this.#functions = new Set(
+      rows.filter(([kind]) => kind === "function").map(([, name]) => name.toLowerCase()),
+    );
     this.#sets = namesOf(rows.filter(maySet));
     this.#holds = namesOf(rows.filter(([, , state]) => state === "holds"));
   }
@@ -45,15 +46,9 @@ export class KnownObjects {
     };
   }
 
-  /** Whether the text calls a function that is neither built in nor in the catalog. */
-  lacksFunctionOf(text: string): boolean {
-    return statementTexts(text, "postgres").some((statement) => {
-      const query = statement.replace(/^\s*call\b/i, "select").replace(
-        /^\s*declare\b[^]*?\bfor\b/i,
-        "",
-      );
-      return classify(query, { readingFunctions: this.#functions }).callsUnknown === true;
-    });
+  /** Whether one of a statement's `calls` is neither built in nor in the catalog. */
+  lacks(name: string): boolean {
+    return !this.#functions.has(name.toLowerCase()) && effectOf(name, "postgres") === undefined;
   }
 }
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { effectOf, RUNS_TEXT, stateOf } from "../../../src/statement/functions/effects.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import type { KnownObjects } from "./known-objects.ts";
 import {
@@ -12,7 +13,7 @@ import {
   mergeEffects,
   NO_EFFECTS,
   type StateEffects,
-} from "./keywords.ts";
+} from "../../../src/statement/session/code.ts";
 
 /** The properties of a statement that decide which connection runs it. */
 export interface SessionNeeds {
@@ -42,35 +43,38 @@ const SEQUENCE = /\b(?:currval|lastval)"?\s*\(/i;
 const CANCELS = /pg_cancel_backend/i;
 const MAY_FREE = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
 const DEFINES_SHARED = /\b(?:create|alter)\s+(?!\s|(?:(?:local|global)\s+)?temp)/i;
-const CURSOR = /^\s*declare\b/i;
-const BLOCK = /(?:^|;)\s*do\b/im;
+/** Statements that contain no code, so that the analysis has seen all that they do. */
+const ANALYSED = /^(?:select|with|values|insert|update|delete|merge|set|reset)$/;
 
 /** Analyses a statement. In case of doubt, it is assumed to need a reserved connection and to leave session state. */
 export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
-  const { classification, session, text } = plan;
+  const { classification, session, text, effects: each = [] } = plan;
   const { intent, statements, queryType, leavesState, callsUnknown = false } = classification;
-  const isUnparsed = intent === "unknown" || leavesState && BLOCK.test(text) ||
-    intent === "session" && CURSOR.test(text);
-  const callsUnlisted = (callsUnknown || isUnparsed) && objects.lacksFunctionOf(text);
+  const isUnparsed = intent === "unknown" || each.some(({ verb }) => verb === "do");
+  const calls = plan.calls ?? each.flatMap((one) => one.calls);
+  const callsUnlisted = calls.some((name) => objects.lacks(name));
   const hidden = objects.effectsOf(text, intent === "read");
   // Reading the backend's process ID pins the connection, because the application may later cancel by that ID.
   const readsProcessId = PROCESS.test(text);
   const visible = mergeEffects(
-    visibleEffects(plan, isUnparsed),
+    visibleEffects(plan),
     callsUnlisted || readsProcessId ? SETS : NO_EFFECTS,
   );
   const effects = mergeEffects(hidden, visible);
   const isSelfContained = (intent === "read" || intent === "write") && statements === 1 &&
     !leavesState &&
     session === undefined && queryType !== "procedure";
-  const changesSchema = intent === "ddl" || isUnparsed && !CURSOR.test(text);
-  const definesState = intent === "ddl" && hasEffects(effectsByKeywords(text));
+  const changesSchema = intent === "ddl" || isUnparsed;
+  const definesState = intent === "ddl" &&
+    each.some(({ verb, start, end }) =>
+      verb !== "reset" && hasEffects(effectsByKeywords(text.slice(start, end)))
+    );
   return {
     connection: !isSelfContained,
     isPlainRead: isSelfContained && intent === "read" && !callsUnknown && !hasEffects(effects) &&
       objects.isLoaded,
     effects,
-    readsSequence: readsSequence(plan),
+    readsSequence: SEQUENCE.test(text),
     mayFreeResources: hidden.holds || MAY_FREE.test(text),
     changesSchema,
     definesState,
@@ -81,17 +85,27 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
   };
 }
 
-/** Whether the text calls `currval()` or `lastval()`. */
-function readsSequence({ text }: Plan): boolean {
-  return SEQUENCE.test(text);
-}
-
-/**
- * Returns the effects visible in the SQL text itself. `isUnparsed` means that the classifier skipped part of the text,
- * such as a `do` block, so its `leavesState` is only a guess.
- */
-function visibleEffects({ text, classification }: Plan, isUnparsed: boolean): StateEffects {
-  if (!classification.leavesState && !isUnparsed) return NO_EFFECTS;
-  const effects = effectsByKeywords(text);
-  return isUnparsed || hasEffects(effects) ? effects : SETS;
+/** Returns the effects visible in the SQL text itself. */
+function visibleEffects({ text, classification, session, effects = [] }: Plan): StateEffects {
+  if (!classification.leavesState && !effects.some(({ verb }) => verb === "declare")) {
+    return NO_EFFECTS;
+  }
+  // With `standard_conforming_strings` off, the server ends such a string elsewhere.
+  const isAmbiguous = text.includes("\\'");
+  return effects.map(({ verb, start, end, leavesState, calls, changes }, i) => {
+    const states = calls.map((name) => stateOf(name, "postgres"));
+    const isAnalysed = leavesState !== undefined && ANALYSED.test(verb) &&
+      !calls.some((name) => effectOf(name, "postgres") === RUNS_TEXT);
+    const found = mergeEffects(
+      isAnalysed ? NO_EFFECTS : effectsByKeywords(text.slice(start, end)),
+      {
+        sets: states.includes("other") || states.includes("slot") ||
+          isAnalysed && leavesState === true &&
+            changes.some((one) => one.kind === "set" && one.isLocal !== "true"),
+        holds: states.includes("lock") || session?.[i]?.leaves === "temporary",
+      },
+    );
+    const mayLeaveNothing = verb === "do" || verb === "deallocate" && effects.length > 1;
+    return leavesState === true && !mayLeaveNothing && !hasEffects(found) ? SETS : found;
+  }).reduce(mergeEffects, isAmbiguous ? effectsByKeywords(text) : NO_EFFECTS);
 }

@@ -11,7 +11,8 @@ import type { Finding } from "../finding.ts";
 const SEQUENCE = write("advances a sequence");
 const SEQUENCE_MEMORY = session("reads what its connection remembers of a sequence");
 const LARGE_OBJECT = write("works on large objects");
-const RUNS_TEXT = write("runs a text as SQL, which may write");
+/** The effect of `query_to_xml()` and its like. */
+export const RUNS_TEXT: Finding = write("runs a text as SQL, which may write");
 const OTHER_SERVER = write("runs statements on another server");
 const ACTS = write("acts on the server, or is not known not to");
 const INDEX = write("changes an index");
@@ -20,6 +21,13 @@ const LOCK_ON_CONNECTION = session("takes a lock on its connection", true);
 const LOCK_RELEASE = session("lets go a lock of its connection");
 const ON_CONNECTION = session("changes something of its connection", true);
 const MEMORY = session("reads what its connection remembers");
+
+/** PostgreSQL's functions that take a lock of the session, release one, and set something for later statements. */
+export const LOCKING =
+  "pg_advisory_lock pg_advisory_lock_shared pg_try_advisory_lock pg_try_advisory_lock_shared";
+export const UNLOCKING = "pg_advisory_unlock pg_advisory_unlock_shared pg_advisory_unlock_all";
+export const SETTING =
+  "setseed set_limit isn_weak dblink_connect dblink_connect_u dblink_open pg_replication_origin_session_setup";
 
 const postgresEffects = lazy((): ReadonlyMap<string, Finding> =>
   new Map([
@@ -39,16 +47,14 @@ const postgresEffects = lazy((): ReadonlyMap<string, Finding> =>
     ...each(MEMORY, "cursor_to_xml cursor_to_xmlschema pg_listening_channels pg_my_temp_schema"),
     ...each(
       ON_CONNECTION,
-      "setseed set_config set_limit isn_weak dblink_connect dblink_connect_u dblink_open " +
-        "pg_replication_origin_session_setup pg_create_logical_replication_slot " +
+      `set_config ${SETTING} pg_create_logical_replication_slot ` +
         "pg_create_physical_replication_slot pg_copy_logical_replication_slot " +
         "pg_copy_physical_replication_slot",
     ),
-    ...each(LOCK_ON_CONNECTION, "pg_advisory_lock pg_advisory_lock_shared"),
-    ...each(LOCK_ON_CONNECTION, "pg_try_advisory_lock pg_try_advisory_lock_shared"),
+    ...each(LOCK_ON_CONNECTION, LOCKING),
     ...each(LOCK_IN_TRANSACTION, "pg_advisory_xact_lock pg_advisory_xact_lock_shared"),
     ...each(LOCK_IN_TRANSACTION, "pg_try_advisory_xact_lock pg_try_advisory_xact_lock_shared"),
-    ...each(LOCK_RELEASE, "pg_advisory_unlock pg_advisory_unlock_shared pg_advisory_unlock_all"),
+    ...each(LOCK_RELEASE, UNLOCKING),
   ])
 );
 
@@ -86,6 +92,17 @@ export function effectOf(name: string, dialect: Dialect): Finding | undefined {
   if (name.startsWith("lo_")) return LARGE_OBJECT;
   if (name.startsWith("dblink") || name.startsWith("postgres_fdw_")) return OTHER_SERVER;
   return /^(?:binary_upgrade_|heap_force_|autoprewarm_)/.test(name) ? ACTS : undefined;
+}
+
+/** What a built-in function does to its session. A replication `slot` belongs to the session only if it is temporary. */
+export function stateOf(
+  name: string,
+  dialect: Dialect,
+): "lock" | "setting" | "slot" | "other" | undefined {
+  const effect = effectOf(name, dialect);
+  if (effect === LOCK_ON_CONNECTION) return "lock";
+  if (effect !== ON_CONNECTION) return undefined;
+  return name === "set_config" ? "setting" : name.endsWith("_slot") ? "slot" : "other";
 }
 
 function each(finding: Finding, names: string): [string, Finding][] {

@@ -4,25 +4,38 @@
  * @module
  */
 
-import { afterParenthesis, isMark, isWord, type Span, wordAt } from "../span.ts";
+import { withElements } from "../lists.ts";
+import { isMark, isWord, type Span, type Token, wordAt, wordOf, wordsOf } from "../span.ts";
+
+/** Without a limit, nested calls would take quadratic time. */
+const MAX_ARGUMENT_TOKENS = 256;
+
+/** The arguments of the call whose name is at `name`; none if they are too long. */
+export function argumentsOf(tokens: readonly Token[], name: number): readonly (readonly Token[])[] {
+  const all: Token[][] = [[]];
+  for (let at = name + 2, depth = 0, token; (token = tokens[at]); at++) {
+    const word = wordOf(token);
+    if (at > name + MAX_ARGUMENT_TOKENS) return [];
+    if (word === "(" || word === "[") depth++;
+    else if ((word === ")" || word === "]") && --depth < 0) break;
+    if (word === "," && depth === 0) all.push([]);
+    else all.at(-1)?.push(token);
+  }
+  return all;
+}
+
+/** Whether `set_config(…, …, true)` holds for the transaction only. Anything but a plain `true` may not. */
+export function isLocal({ tokens }: Span, name: number): boolean {
+  return wordsOf(argumentsOf(tokens, name).slice(1).pop() ?? []).join() === "true";
+}
 
 /** Whether a replication slot is temporary: its third argument, or the one with that name, is a plain `true`. */
-export function isTemporarySlot(span: Span, open: number): boolean {
-  const end = afterParenthesis(span, open);
-  let place = 1;
-  let depth = 0;
-  for (let at = open; at < end; at++) {
-    const token = span.tokens[at];
-    if (isMark(token, "(")) depth++;
-    else if (isMark(token, ")")) depth--;
-    else if (isMark(token, ",") && depth === 1) place++;
-    else if (isWord(token, "true")) {
-      const isNamed = isWord(span.tokens[at - 2], "temporary") ||
-        isWord(span.tokens[at - 3], "temporary");
-      if (isNamed || place === 3 && isMark(span.tokens[at - 1], ",")) return true;
-    }
-  }
-  return false;
+export function isTemporarySlot(span: Span, name: number, text: string): boolean {
+  const length = argumentsOf(span.tokens, name).reduce((sum, one) => sum + one.length + 1, 2);
+  const call = withElements(span.tokens.slice(name, name + length), text);
+  return argumentsOf(call, 0).map(wordsOf).some(([first, , third], i) =>
+    first === "temporary" ? third === "true" : i === 2 && first === "true"
+  );
 }
 
 /**

@@ -8,31 +8,8 @@
  * @module
  */
 
-import type { Classification, Dialect } from "../../model/statement.ts";
-import { readSessionUse } from "./session-state.ts";
+import type { Dialect } from "../../model/statement.ts";
 import type { SessionMemory, SessionState, SessionUse } from "./session-use.ts";
-import { splitStatements } from "../statements.ts";
-import { tokenize } from "../lexer.ts";
-
-/** Functions and variables by which a text that leaves no state may read another caller's. */
-const MEMORY: Readonly<Record<Dialect, RegExp>> = {
-  postgres: /currval|lastval/i,
-  mysql: /last_insert_id|found_rows|row_count|@/i,
-};
-
-/** How each statement of a text uses its session; `undefined`: in no way that a caller would notice. */
-export function sessionUses(
-  text: string,
-  { intent, leavesState }: Classification,
-  dialect: Dialect,
-): readonly SessionUse[] | undefined {
-  if (intent === "read") return undefined;
-  if (!leavesState && intent !== "session" && !MEMORY[dialect].test(text)) return undefined;
-  const { tokens, complete } = tokenize(text, dialect);
-  if (!complete) return undefined;
-  const uses = splitStatements(tokens, dialect).map((span) => readSessionUse(span, text, dialect));
-  return uses.some((use) => use.leaves !== undefined || use.reads !== undefined) ? uses : undefined;
-}
 
 /**
  * The message if a text cannot run in a call of its own: its whole effect would be lost, or it would read another caller's

@@ -8,8 +8,8 @@
 
 import type { Dialect } from "../../model/statement.ts";
 import { closesValue, opensValue } from "../keywords.ts";
-import { isHeld } from "../cursor.ts";
-import { createsTemporary, selectsIntoTemporary } from "../temporary.ts";
+import { stateOf } from "../functions/effects.ts";
+import { createsTemporary, isHeld, queryIn, selectsIntoTemporary } from "./clauses.ts";
 import { mayWrite } from "./may-write.ts";
 import { readMysqlSet, readMysqlVariables } from "./mysql-variables.ts";
 import { namesTable } from "../sources.ts";
@@ -101,36 +101,12 @@ function readsWarnings(span: Span): boolean {
     first === "count" && /^(?:warnings|errors)$/.test(wordAt(span, span.to - 1));
 }
 
-/** The query that a CREATE TABLE … AS or a DECLARE runs. A view runs none. */
-function queryIn(span: Span): Span {
-  for (let at = span.from; at < span.to && wordAt(span, at) !== "view"; at++) {
-    if (isMark(span.tokens[at], "(")) at = afterParenthesis(span, at) - 1;
-    else if (/^(?:as|for)$/.test(wordAt(span, at))) return { ...span, from: at + 1 };
-    else if (wordAt(span, at) === "select") return { ...span, from: at };
-  }
-  return { ...span, from: span.to };
-}
-
-/** Functions that take or release a lock of the session. */
-const LOCKS: Readonly<Record<Dialect, RegExp>> = {
-  postgres: /^pg_(?:try_)?advisory_lock(?:_shared)?$/,
-  mysql: /^get_lock$/,
-};
 const UNLOCKS = /^(?:pg_advisory_unlock(?:_shared|_all)?|release_lock|release_all_locks)$/;
 /** Functions that make a query no more than its lock: they convert the lock's result, or name its session. */
 const BESIDE_LOCK =
   /^(?:coalesce|ifnull|nullif|if|convert|bool_and|bool_or|pg_backend_pid|connection_id)$/;
-/** Functions that set something for later statements. */
-const SETS: ReadonlyMap<string, SessionState> = new Map([
-  ["set_config", "setting"],
-  ["setseed", "other"],
-  ["dblink_connect", "other"],
-  ["dblink_connect_u", "other"],
-  ["dblink_open", "other"],
-  ["pg_replication_origin_session_setup", "other"],
-]);
-/** Functions that create a replication slot. It is permanent, unless the third argument makes it temporary. */
-const SLOTS = /^pg_(?:create|copy)_(?:logical|physical)_replication_slot$/;
+/** Functions whose result is of use without the state that they leave. */
+const ALSO_ANSWERS = /^(?:set_limit|isn_weak)$/;
 const MEMORY: ReadonlyMap<string, SessionMemory> = new Map([
   ["currval", "sequence"],
   ["lastval", "sequence"],
@@ -146,6 +122,7 @@ const WRITES = /^(?:insert|update|delete|merge|replace)$/;
 /** How a query uses its session. */
 interface Found {
   readonly dialect: Dialect;
+  readonly text: string;
   lock: string;
   /** The position after the arguments of the last lock. */
   lockEnd: number;
@@ -165,6 +142,7 @@ interface Found {
 function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
   const found: Found = {
     dialect,
+    text,
     lock: "",
     lockEnd: 0,
     isLarger: false,
@@ -259,21 +237,21 @@ function readCall(span: Span, at: number, found: Found, isSource: boolean): numb
     noteWork(found, at);
     return at;
   }
-  const state = SETS.get(name);
+  const state = ALSO_ANSWERS.test(name) ? undefined : stateOf(name, found.dialect);
   const memory = MEMORY.get(name);
-  if (state !== undefined) {
+  if (state === "setting" || state === "other") {
     found.sets ??= leaves(state, `${name}()`);
     // The arguments of the call do not use the setting.
     const end = afterParenthesis(span, at + 1);
     found.makes ||= span.tokens.slice(at, end).some((one) => ADVANCES.test(one.text));
     return end - 1;
   }
-  if (LOCKS[found.dialect].test(name)) {
+  if (state === "lock") {
     found.lock ||= name;
     if (at >= found.lockEnd) found.lockEnd = afterParenthesis(span, at + 1);
   } else if (UNLOCKS.test(name)) found.unlocks = true;
-  else if (SLOTS.test(name)) {
-    if (isTemporarySlot(span, at + 1)) found.sets ??= leaves("other", `${name}()`);
+  else if (state === "slot") {
+    if (isTemporarySlot(span, at, found.text)) found.sets ??= leaves("other", `${name}()`);
   } else if (memory !== undefined && !found.makes) {
     // MySQL's last_insert_id(id) sets the value that it returns.
     if (memory === "insertId" && !isMark(span.tokens[at + 2], ")")) found.others = true;

@@ -29,3 +29,40 @@ export interface SessionUse {
   /** Whether the statement has an effect or a result besides the state that it leaves. */
   readonly works: boolean;
 }
+
+/** An argument of `set_config`: a literal, the index of a parameter, or `undefined` for an expression. */
+export type Argument = string | number | undefined;
+
+/** The change of one setting. */
+export interface SettingChange {
+  readonly kind: "set";
+  /** `all`: RESET ALL. `temp`: the temporary tables. `*`: one that does not affect how names are resolved. */
+  readonly name: Argument;
+  /** The parts of the new value, for comparison only. `null` resets the setting. */
+  readonly value: readonly Argument[] | null;
+  readonly isLocal: Argument;
+  /** If the statement does nothing but set for the session: where LOCAL would stand, or where `false` does. */
+  readonly scopeAt?: number | undefined;
+}
+
+/** One change of the settings or the schema. `discard`: DISCARD ALL. */
+export type SessionChange = SettingChange | {
+  readonly kind: "savepoint" | "rollback to" | "end" | "ddl" | "discard";
+};
+
+/** A change to a value that the text does not show. */
+export function setToUnknown(name: string | undefined, isLocal = false): SettingChange {
+  return { kind: "set", name, value: [undefined], isLocal: String(isLocal) };
+}
+
+/** What one PostgreSQL statement may change, and its place in the text. */
+export interface StatementEffects {
+  readonly verb: string;
+  readonly start: number;
+  readonly end: number;
+  /** `undefined`: the statement is not understood. */
+  readonly leavesState: boolean | undefined;
+  /** The called functions, but for built-in ones that only read. */
+  readonly calls: readonly string[];
+  readonly changes: readonly SessionChange[];
+}

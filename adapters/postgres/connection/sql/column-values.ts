@@ -8,7 +8,7 @@
  * @module
  */
 
-import { tokenize } from "./tokens.ts";
+import { wordsIn } from "../../../../src/statement/lexer.ts";
 
 /** The tokens that may follow an assignment, as in `set a = $1 where …`. */
 const AFTER_ASSIGNMENT: ReadonlySet<string> = new Set(
@@ -23,7 +23,7 @@ interface NestingLevel {
 /** The numbers (1 for `$1`) of the parameters that are a column's whole value. */
 export function columnValues(text: string): ReadonlySet<number> {
   const found = new Set<number>();
-  const tokens = tokenize(text).map((token) => token.kind === "plain" ? token.text : "?");
+  const tokens = /insert|update/i.test(text) ? wordsIn(text) : [];
   const outer: NestingLevel[] = [];
   let level: NestingLevel = { clause: "none" };
   for (const [i, token] of tokens.entries()) {

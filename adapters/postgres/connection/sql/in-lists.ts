@@ -5,7 +5,8 @@
  * @module
  */
 
-import { tokenize } from "./tokens.ts";
+import { tokenize } from "../../../../src/statement/lexer.ts";
+import { wordsOf } from "../../../../src/statement/span.ts";
 
 /** The message of the refusal. */
 export const ARRAY_IN_LIST =
@@ -15,12 +16,12 @@ export const ARRAY_IN_LIST =
 export function listItems(text: string): ReadonlyMap<number, number> {
   const found = new Map<number, number>();
   if (!/\bin\s*[(/-]/i.test(text)) return found;
-  const tokens = tokenize(text);
-  const word = (at: number): string => tokens[at]?.kind === "plain" ? tokens[at].text : "";
+  const { tokens } = tokenize(text, "postgres"), words = wordsOf(tokens);
+  const word = (at: number): string => words[at] ?? "";
   const beginsItem = (at: number): boolean => /^[(,]$/.test(word(at - 1));
   // For each open parenthesis, the items of its list. Those of a call or a subquery have none.
   const open: (number[] | undefined)[] = [];
-  for (const [at, { end = 0 }] of tokens.entries()) {
+  for (const [at, { end }] of tokens.entries()) {
     if (word(at) === "(") {
       const items = word(at - 1) === "in" ? [] : beginsItem(at) ? open.at(-1) : undefined;
       open.push(/^(?:select|with|values)$/.test(word(at + 1)) ? undefined : items);

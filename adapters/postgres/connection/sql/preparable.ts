@@ -6,7 +6,7 @@
  */
 
 import { hasTimeLiteral } from "./time-literals.ts";
-import { tokenize } from "./tokens.ts";
+import { wordsIn } from "../../../../src/statement/lexer.ts";
 
 /** Leading comments are allowed, unless nested. */
 const FIRST_WORD = /^(?:[\s(]|--[^\n\r]*[\n\r]|\/\*(?:[^*/]|\*(?!\/)|\/(?!\*))*\*\/)*(\w+)/;
@@ -37,8 +37,7 @@ function firstWord(text: string): string {
 function needsValuesToPlan(text: string): boolean {
   if (!/\b(?:conflict|full)\b/i.test(text)) return false;
   let isInTarget = false, hasFullJoin = false, hasParameter = false, before = "";
-  for (const { kind, text: word } of tokenize(text)) {
-    if (kind !== "plain") continue;
+  for (const word of wordsIn(text)) {
     if (word === "conflict" && before === "on") isInTarget = true;
     else if (word === "do") isInTarget = false;
     else if (word === "full") hasFullJoin = true;

@@ -5,16 +5,13 @@
  */
 
 import { MAX_CACHED_TEXT, TextCache } from "../../../../src/model/text-cache.ts";
+import { copyDirections } from "../../../../src/statement/copy.ts";
+import { changesOf } from "../../../../src/statement/session/analyse.ts";
+import type { Argument, SessionChange } from "../../../../src/statement/session/session-use.ts";
 import { listItems } from "./in-lists.ts";
 import { columnValues } from "./column-values.ts";
-import {
-  type Argument,
-  changesOf,
-  changesToParsing,
-  type SessionChange,
-} from "./session-changes.ts";
+import { bySetting, changesToParsing } from "./tracked-settings.ts";
 import { isPreparable } from "./preparable.ts";
-import { tokenize } from "./tokens.ts";
 
 /** How a statement changes date output. `style`: sets `DateStyle`. `perhaps`: may set it. `zone`: sets `TimeZone`. */
 export type OutputChange = "style" | "perhaps" | "zone" | undefined;
@@ -42,16 +39,15 @@ export class TextFacts {
 
   constructor(text: string) {
     this.#text = text;
-    const all = changesOf(text);
+    const found = changesOf(text);
+    const all = found.length === 0 ? found : found.flatMap(bySetting);
     this.changes = changesToParsing(all, text);
     this.#settings = all.length === 0
       ? NONE
       : all.flatMap((change) =>
         change.kind === "set" ? [change.name] : change.kind === "rollback to" ? [undefined] : []
       );
-    this.copiesToClient = /stdout/i.test(text) && /(?:^|; )copy [^;]* to stdout\b/.test(
-      tokenize(text).map((token) => token.kind === "plain" ? token.text : "?").join(" "),
-    );
+    this.copiesToClient = /stdout/i.test(text) && copyDirections(text).includes("to stdout");
   }
 
   outputChange(params: readonly unknown[]): OutputChange {

@@ -8,7 +8,9 @@
  * @module
  */
 
-import { type Token, tokenize } from "./tokens.ts";
+import { tokenize } from "../../../../src/statement/lexer.ts";
+import type { Token } from "../../../../src/statement/span.ts";
+import { contentOf } from "../../../../src/statement/literals.ts";
 
 /** Literals that mean the same in every session: an ISO 8601 time with an offset, and a UUID. */
 const CONSTANT =
@@ -29,24 +31,26 @@ const CHARACTER_CODE = /\\[\dxu+]/i;
 
 /** Whether a string in the text may be a date or time literal, alone or inside an array, a range or a row. */
 export function hasTimeLiteral(text: string): boolean {
-  return /'|\$\D/.test(text) &&
-    tokenize(text).some((token, at, tokens) =>
-      token.text === "uescape" || (mayBeTime(token) && !isWithoutZone(tokens, at))
-    );
+  if (!/'|\$\D/.test(text)) return false;
+  const { tokens, complete } = tokenize(text, "postgres");
+  return !complete || tokens.some((token, at) => {
+    if (token.kind !== "string") return token.text === "uescape";
+    const literal = text.slice(token.start, token.end), content = contentOf(literal);
+    return mayBeTime(content, /^[eu]/i.test(literal)) && !isWithoutZone(content, tokens, at);
+  });
 }
 
 /** Whether the literal is ISO 8601 and has a type without time zone: `date '2026-01-02'`, `'2026-01-02'::timestamp`. */
-function isWithoutZone(tokens: readonly Token[], at: number): boolean {
-  const [before, literal = "", ...after] = [-1, 0, 1, 2, 3, 4].map((i) => tokens[at + i]?.text);
+function isWithoutZone(literal: string, tokens: readonly Token[], at: number): boolean {
+  const [before, ...after] = [-1, 1, 2, 3].map((i) => tokens[at + i]?.text);
   return /^\d{4}-\d\d-\d\d(?:[ T][\d:.]+)?$/.test(literal) &&
     (before === "date" || before === "timestamp" ||
-      /^: : (?:date |timestamp (?!with$|\())/.test(after.join(" ")));
+      /^:: (?:date |timestamp (?!with$|\())/.test(after.join(" ")));
 }
 
-function mayBeTime({ kind, text }: Token): boolean {
-  if (kind !== "string" && kind !== "escaped") return false;
-  if (kind === "escaped" && CHARACTER_CODE.test(text)) return true;
-  const spaced = kind === "escaped" ? text.replaceAll(/\\[bfnrt]/g, " ") : text;
+function mayBeTime(text: string, hasEscapes: boolean): boolean {
+  if (hasEscapes && CHARACTER_CODE.test(text)) return true;
+  const spaced = hasEscapes ? text.replaceAll(/\\[bfnrt]/g, " ") : text;
   // Arrays, ranges and rows have quotes and escapes of their own.
   const rest = spaced.replaceAll(/["\\]/g, "").replaceAll(/\s+/g, " ").replaceAll(CONSTANT, "");
   return FORMS.some((form) => form.test(rest));

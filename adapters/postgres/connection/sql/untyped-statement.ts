@@ -9,7 +9,8 @@ import { jsonOf } from "../../../../src/model/parameter-rule.ts";
 import type { UntypedEncoder } from "../../types/untyped-parameters.ts";
 import { bytesIn } from "../../types/value-text.ts";
 import { withListChecks } from "./in-lists.ts";
-import { tokenize } from "./tokens.ts";
+import { tokenize } from "../../../../src/statement/lexer.ts";
+import { wordOf } from "../../../../src/statement/span.ts";
 
 /** Throws a `TypeError` or a `RangeError` for a value that cannot be encoded. */
 export function untypedStatement(
@@ -37,8 +38,8 @@ export function untypedStatement(
 export function jsonParameters(text: string): ReadonlySet<number> {
   const found = new Set<number>();
   if (!/\bjsonb?\b/i.test(text)) return found;
-  const words = tokenize(text)
-    .map((token) => token.kind === "plain" || /^jsonb?$/.test(token.text) ? token.text : "'")
+  const words = tokenize(text, "postgres").tokens
+    .map((token) => /^jsonb?$/.test(token.text) ? token.text : wordOf(token))
     .join(" ").replace(IN_PARENTHESES, " $1");
   for (const [, short, long] of words.matchAll(JSON_CAST)) found.add(Number(short ?? long) - 1);
   return found;
@@ -52,6 +53,6 @@ export function usedOnce(text: string): (index: number) => boolean {
 }
 
 /** A parameter in parentheses that are not those of a call. */
-const IN_PARENTHESES = /(?<= [(,=<>|]|\bselect) \( (\$\d+) \)/g;
+const IN_PARENTHESES = /(?<=[(,=<>|]|\bselect) \( (\$\d+) \)/g;
 const JSON_CAST =
-  / (?:\$(\d+) : :|cast \( \$(\d+) as) (?:pg_catalog \. )?jsonb?(?!\S| [.[]| array\b)/g;
+  / (?:\$(\d+) ::|cast \( \$(\d+) as) (?:pg_catalog \. )?jsonb?(?!\S| [.[]| array\b)/g;

@@ -9,7 +9,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { BindValue } from "../../protocol/frontend.ts";
-import { tokenize } from "../sql/tokens.ts";
+import { wordsIn } from "../../../../src/statement/lexer.ts";
 
 const UUID = 2950;
 
@@ -23,7 +23,7 @@ export function withNonce(text: string, { declared, values }: Parameters): Param
   const next = `$${values.length + 1}`;
   // If the caller passed too few values, the nonce must not fill the gap: the server has to report the error.
   const isUsed = text.includes(next) &&
-    tokenize(text).some((token) => token.kind === "plain" && token.text === next);
+    wordsIn(text).includes(next);
   if (isUsed) return { declared, values };
   return {
     declared: [...values.map((_, i) => declared[i] ?? 0), UUID],

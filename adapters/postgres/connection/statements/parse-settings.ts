@@ -5,13 +5,8 @@
  * @module
  */
 
-import {
-  type Argument,
-  PARSE_SETTINGS,
-  PLAN_SETTINGS,
-  type SessionChange,
-  trackedAs,
-} from "../sql/session-changes.ts";
+import type { Argument, SessionChange } from "../../../../src/statement/session/session-use.ts";
+import { PARSE_SETTINGS, PLAN_SETTINGS, trackedAs } from "../sql/tracked-settings.ts";
 
 /** Values by setting name. An absent setting has the session's default. */
 type Values = Readonly<Record<string, string | undefined>>;
@@ -63,6 +58,7 @@ export function afterRun(before: ParseSettings, run: TextExecution): ParseSettin
           : { ...settings, current: inDoubt([...PARSE_SETTINGS, PLAN_SETTINGS], run) };
       case "end":
         return afterTransaction(settings);
+      case "discard": // `bySetting` has replaced it
       case "ddl":
         return settings;
     }

@@ -7,12 +7,8 @@
 
 import { randomUUID } from "node:crypto";
 import type { SessionSettings } from "../../../../src/model/session-settings.ts";
-import {
-  PARSE_SETTINGS,
-  PLAN_SETTINGS,
-  type SessionChange,
-  trackedAs,
-} from "../sql/session-changes.ts";
+import type { SessionChange } from "../../../../src/statement/session/session-use.ts";
+import { PARSE_SETTINGS, PLAN_SETTINGS, trackedAs } from "../sql/tracked-settings.ts";
 import { schemaChanged } from "./descriptions.ts";
 import {
   afterRun,

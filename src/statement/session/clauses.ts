@@ -1,17 +1,18 @@
 /**
- * Temporary objects: whether the words of a statement make one. A table, a column or a schema may be called `temp` too.
+ * The clauses by which a statement leaves session state, such as TEMPORARY and WITH HOLD. A table, a column or a
+ * schema may be called `temp` too.
  *
  * @module
  */
 
-import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
+import { afterParenthesis, isMark, isName, isWord, type Span, wordAt } from "../span.ts";
 
 /** What may follow the name of the new table in SELECT INTO. */
 const AFTER_TARGET =
   /^(?:from|where|group|having|window|order|limit|offset|fetch|for|union|intersect|except)$/;
 
 /** Whether the keyword `[LOCAL | GLOBAL] TEMP[ORARY]` stands at this position, and not a name. */
-function hasTemporaryKeyword(span: Span, at: number): boolean {
+export function hasTemporaryKeyword(span: Span, at: number): boolean {
   const place = /^(?:local|global)$/.test(wordAt(span, at)) ? at + 1 : at;
   return /^temp(?:orary)?$/.test(wordAt(span, place)) && place + 1 < span.to &&
     isName(span.tokens[place + 1]) && !AFTER_TARGET.test(wordAt(span, place + 1));
@@ -47,4 +48,40 @@ export function createsTemporary(span: Span): boolean {
 export function mayCreateTemporary(span: Span): boolean {
   for (let at = span.from; at < span.to; at++) if (isTemporarySchema(span, at)) return true;
   return createsTemporary(span);
+}
+
+/** Whether a temporary table ends with its transaction: `create temp table … on commit drop`. */
+export function endsWithTransaction(span: Span): boolean {
+  for (let at = span.from; at < span.to; at++) {
+    if (wordAt(span, at) === "commit" && wordAt(span, at + 1) === "drop") return true;
+  }
+  return false;
+}
+
+/** Whether the cursor is declared WITH HOLD. Its query, after FOR, may use that word as a name. */
+export function isHeld(span: Span): boolean {
+  for (let at = span.from; at < span.to && wordAt(span, at) !== "for"; at++) {
+    if (wordAt(span, at) === "with" && wordAt(span, at + 1) === "hold") return true;
+  }
+  return false;
+}
+
+/** The query that a CREATE TABLE … AS or a DECLARE runs. A view runs none. */
+export function queryIn(span: Span): Span {
+  for (let at = span.from; at < span.to && wordAt(span, at) !== "view"; at++) {
+    if (isMark(span.tokens[at], "(")) at = afterParenthesis(span, at) - 1;
+    else if (/^(?:as|for)$/.test(wordAt(span, at))) return { ...span, from: at + 1 };
+    else if (wordAt(span, at) === "select") return { ...span, from: at };
+  }
+  return { ...span, from: span.to };
+}
+
+/**
+ * Whether the statement writes settings: `update pg_settings set setting = …` is a SET, because the view has a
+ * rule for it.
+ */
+export function writesSettings({ tokens, from, to }: Span): boolean {
+  const own = tokens.slice(from, to);
+  return own.some((token) => token.text === "pg_settings") &&
+    own.some((token) => isWord(token, "update"));
 }

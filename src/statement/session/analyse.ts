@@ -1,0 +1,87 @@
+/**
+ * What the statements of a text do to their session. The core, the PostgreSQL driver and `holdfast/pg` all use this
+ * analysis, which works on the tokens of the classification and keeps none.
+ *
+ * @module
+ */
+
+import type { Dialect } from "../../model/statement.ts";
+import { MAX_CACHED_TEXT, TextCache } from "../../model/text-cache.ts";
+import type { Reading } from "../classify.ts";
+import { scan } from "../lists.ts";
+import { wordAt } from "../span.ts";
+import { splitStatements } from "../statements.ts";
+import { readChanges } from "./changes.ts";
+import { findLeft, type Left } from "./left-to-others.ts";
+import { readSessionUse } from "./session-state.ts";
+import {
+  type SessionChange,
+  type SessionUse,
+  setToUnknown,
+  type StatementEffects,
+} from "./session-use.ts";
+
+/** The result of the analysis. A plain read or write has none of these. */
+export interface SessionAnalysis {
+  /** How the statements use their session; `undefined`: in no way that a caller would notice. */
+  readonly session?: readonly SessionUse[] | undefined;
+  /** PostgreSQL: what each statement may change. */
+  readonly effects?: readonly StatementEffects[] | undefined;
+  /** PostgreSQL: the first session state that certainly outlasts the text. */
+  readonly left?: Left | undefined;
+}
+
+/** Functions and variables by which a text that leaves no state may read another caller's. */
+const MEMORY: Readonly<Record<Dialect, RegExp>> = {
+  postgres: /currval|lastval/i,
+  mysql: /last_insert_id|found_rows|row_count|@/i,
+};
+
+/** Analyses a text that was classified. */
+export function analyseSession(text: string, reading: Reading, dialect: Dialect): SessionAnalysis {
+  const { classification: { intent, leavesState }, scanned: { complete }, spans, findings } =
+    reading;
+  if (intent === "read") return {};
+  const mayUse = leavesState || intent === "session" || MEMORY[dialect].test(text);
+  const uses = mayUse ? spans.map((span) => readSessionUse(span, text, dialect)) : [];
+  const session = complete && uses.some((use) => use.leaves ?? use.reads) ? uses : undefined;
+  const isPlain = !mayUse && intent === "write" && spans.length === 1 &&
+    !reading.calls[0]?.includes("set_config");
+  if (dialect === "mysql" || isPlain) return { session };
+  const effects = spans.map((span, i): StatementEffects => ({
+    verb: wordAt(span, span.from),
+    start: span.tokens[span.from]?.start ?? 0,
+    end: span.tokens[span.to - 1]?.end ?? 0,
+    leavesState: !complete || findings[i]?.intent === "unknown"
+      ? undefined
+      : findings[i]?.leavesState,
+    calls: reading.calls[i] ?? [],
+    changes: readChanges(span, text),
+  }));
+  if (complete) known.set(text, effects.flatMap(({ changes }) => changes));
+  return { session, effects, left: leavesState ? findLeft(reading, uses, effects) : undefined };
+}
+
+/** The changes of recent texts. They depend on the text alone, so all clients share them. */
+const known = /* @__PURE__ */ new TextCache<readonly SessionChange[]>(MAX_CACHED_TEXT);
+const NONE: readonly SessionChange[] = [];
+
+/** The changes of a PostgreSQL text, for a connector. It is read only if the core has not just analysed it. */
+export function changesOf(text: string): readonly SessionChange[] {
+  const analysed = mayChange(text) ? known.get(text) : NONE;
+  if (analysed !== undefined) return analysed;
+  const { tokens, complete } = scan(text, "postgres");
+  const changes = splitStatements(tokens, "postgres").flatMap((span) => readChanges(span, text));
+  // With `standard_conforming_strings` off, the server may accept a text that ends inside a string here.
+  return complete ? changes : [...changes, setToUnknown(undefined)];
+}
+
+const QUERY = /^\s*(?:select|with|insert|update|delete)\b/i;
+const MAY_CHANGE =
+  /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
+
+/** A quick filter. Within a single query, the SET of an UPDATE or the END of a CASE may begin a line. */
+function mayChange(text: string): boolean {
+  const isOneQuery = QUERY.test(text) && !text.trimEnd().slice(0, -1).includes(";");
+  return (isOneQuery ? /set_config|pg_settings/i : MAY_CHANGE).test(text);
+}

@@ -1,0 +1,122 @@
+/**
+ * The settings that a PostgreSQL statement changes or rolls back, and whether it changes the schema.
+ *
+ * @module
+ */
+
+import { argumentsOf } from "../functions/session-arguments.ts";
+import { withElements } from "../lists.ts";
+import { contentOf } from "../literals.ts";
+import { isMark, type Span, type Token, wordAt, wordOf, wordsOf } from "../span.ts";
+import { stepOf } from "../transaction-control.ts";
+import { changesOfCode } from "./code.ts";
+import { type Argument, type SessionChange, setToUnknown } from "./session-use.ts";
+import { endsWithTransaction, hasTemporaryKeyword, writesSettings } from "./clauses.ts";
+
+/** The changes of one statement of `text`, in their order. Those inside called functions are not seen. */
+export function readChanges(span: Span, text: string): readonly SessionChange[] {
+  const { tokens, from, to } = span;
+  const step = stepOf(span, "postgres");
+  if (step === "ends" || step === "chains") return [{ kind: "end" }];
+  const verb = wordAt(span, from), next = wordAt(span, from + 1);
+  switch (verb) {
+    case "set":
+    case "reset":
+      return [readSet(span, text, verb === "reset")];
+    case "discard":
+      if (next.startsWith("temp")) return [{ ...setToUnknown("temp"), value: null }];
+      return next === "all" ? [{ kind: verb }] : [];
+    case "savepoint":
+      return [{ kind: verb }];
+    case "rollback":
+      return step === "none" ? [] : [{ kind: "rollback to" }];
+    case "create":
+    case "alter":
+    case "drop":
+      // An index changes no parameter or column type, and the server replans statements by itself.
+      if (next === "index" || next === "unique") return [];
+      return hasTemporaryKeyword(span, from + (next === "or" ? 3 : 1))
+        ? [setToUnknown("temp", endsWithTransaction(span))]
+        : [{ kind: "ddl" }];
+    case "do":
+      return changesOfCode(text.slice(tokens[from]?.start, tokens[to]?.start));
+    default:
+      return writesSettings(span) ? [setToUnknown(undefined)] : readCalls(span, text);
+  }
+}
+
+/** The settings that have a syntax of their own. */
+const KEYWORDS: ReadonlyMap<string, string> = new Map([
+  ["time zone", "timezone"],
+  ["xml option", "xmloption"],
+  ["session authorization", "session_authorization"],
+  ["role", "role"],
+  ["schema", "search_path"],
+  ["names", "client_encoding"],
+]);
+
+function readSet(span: Span, text: string, isReset: boolean): SessionChange {
+  const { tokens, from, to } = span;
+  const pairAt = (at: number) => KEYWORDS.get(`${wordAt(span, at)} ${wordAt(span, at + 1)}`);
+  // `set local.name = …` sets a variable of the application.
+  const scope = isMark(tokens[from + 2], ".") || pairAt(from + 1) ? "" : wordAt(span, from + 1);
+  const first = from + (scope === "local" || scope === "session" ? 2 : 1);
+  let at = first + 1;
+  while (isMark(tokens[at], ".")) at += 2;
+  const name = tokens.slice(first, at).map((token) => token.text).join("").toLowerCase();
+  const keyword = pairAt(first) ?? KEYWORDS.get(name);
+  const assigns = !isReset && /^(?:to|=)$/.test(tokens[at]?.text ?? "");
+  if (assigns || pairAt(first)) at++;
+  const value = text.slice(tokens[at]?.start, tokens[to - 1]?.end);
+  const resets = isReset || /^default$/i.test(value) && (assigns || name !== "role");
+  const isPlain = isReset
+    ? at === to && first === from + 1
+    : scope !== "local" && (assigns || keyword);
+  return {
+    kind: "set",
+    name: (assigns ? name : keyword ?? name) || undefined,
+    value: resets ? null : [wordAt(span, at) === "from" ? undefined : value],
+    isLocal: String(scope === "local"),
+    scopeAt: isPlain ? tokens[first]?.start : undefined,
+  };
+}
+
+/** Keywords that may make a `set_config` call in the same statement run zero times, or several times. */
+const CONDITIONAL = /^(?:from|where|having|case|coalesce|and|or|limit|offset|fetch|with)$/;
+/** The tokens of an expression whose value depends only on its literals and parameters. */
+const OF_A_CONSTANT = /^(?:[(),']|\|\||::|text|varchar|concat|format|quote_ident)$/;
+/** `select set_config(name, value, false) [as alias], …`, with strings and parameters as arguments. */
+const ONLY_CALLS =
+  /^select(?:(?: ,)? (?:pg_catalog \. )?set_config \((?: (?:'|\$\d+|null)(?: :: text)? ,){2} false \)(?: as \S+)?)+$/;
+
+function readCalls(span: Span, text: string): readonly SessionChange[] {
+  const own = span.tokens.slice(span.from, span.to);
+  if (!own.some((token) => token.text === "set_config")) return [];
+  const tokens = withElements(own, text), words = wordsOf(tokens);
+  const isCertain = words[0] === "select" && !words.some((word) => CONDITIONAL.test(word));
+  const isPlain = words.includes("false") && ONLY_CALLS.test(words.join(" "));
+  const toPart = (token: Token): Argument =>
+    OF_A_CONSTANT.test(wordOf(token))
+      ? text.slice(token.start, token.end)
+      : toArgument([token], text);
+  const isCall = (at: number) => tokens[at]?.text === "set_config" && words[at + 1] === "(";
+  return words.map((_, at) => at).filter(isCall).map((at) => {
+    const [first = [], value, third = []] = argumentsOf(tokens, at);
+    const name = toArgument(first, text);
+    return {
+      kind: "set",
+      name: typeof name === "string" ? name.toLowerCase() : name,
+      value: isCertain && value ? value.map(toPart) : [undefined],
+      isLocal: toArgument(third, text),
+      scopeAt: isPlain ? third[0]?.start : undefined,
+    };
+  });
+}
+
+function toArgument([first, ...rest]: readonly Token[], text: string): Argument {
+  if (!/^(?:::(?:text|varchar|bool|boolean))?$/.test(wordsOf(rest).join(""))) return undefined;
+  if (first?.kind === "param") return Number(first.text.slice(1)) - 1;
+  const source = first ? text.slice(first.start, first.end) : "";
+  if (/^['$]/.test(source)) return contentOf(source);
+  return /^(?:true|false)$/i.test(source) ? first?.text : undefined;
+}

@@ -1,0 +1,37 @@
+/** What holdfast/pg and the driver conclude from the analysis of a text. */
+
+import { expect, test } from "vitest";
+import { KnownObjects } from "../../adapters/pg/state/known-objects.ts";
+import { needsOf } from "../../adapters/pg/state/needs.ts";
+import { factsOf } from "../../adapters/postgres/connection/sql/text-facts.ts";
+import { createPlans, planFor } from "../../src/statement/statement-cache.ts";
+
+const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
+
+test.each([
+  ["select pg_advisory_lock(1), set_config('a.b', 'c', false)", true, true],
+  ["select pg_advisory_lock(1), set_config('a.b', 'c', true)", false, true],
+  ["select pg_advisory_lock(1), isn_weak(true)", true, true],
+  ["begin; /* a * b */ set role reader; commit", true, false],
+  ["/* job */ declare c cursor for select pg_advisory_lock(1)", false, true],
+  ["do $$ begin reset role; end $$", true, false],
+  ["begin; call unlisted(); commit", true, false],
+  ["begin; select query_to_xml('select setseed(0)', true, true, ''); commit", true, false],
+  ["select 'it\\'s'; set role reader", true, false],
+  ["begin; insert into t values ('listen; set a'); commit", false, false],
+])("%s: sets %s, holds %s", (text, sets, holds) => {
+  const { effects } = needsOf(planFor(plans, text, "postgres"), new KnownObjects([]));
+  expect(effects).toEqual({ sets, holds });
+});
+
+test.each([
+  "set search_path = a, 'X', b",
+  "select set_config('search_path', 'X', false)",
+  "select set_config('search_path', concat('a', 'X', 'b'), false)",
+])("the driver tells apart values in the middle of a list: %s", (text) => {
+  expect(factsOf(text).changes).not.toEqual(factsOf(text.replace("X", "Y")).changes);
+});
+
+test("any setting may change in a text that needs standard_conforming_strings off", () => {
+  expect(factsOf("select 'it\\'s'; set role reader").changes).toMatchObject([{ name: undefined }]);
+});
