@@ -38,7 +38,9 @@ export function reportAddress(target: object, session: NativeSession): void {
       configurable: true,
       enumerable: true,
       get: () => addressOf(session)[name],
-      set: (value: unknown) => void Object.defineProperty(target, name, { value, writable: true }),
+      set(value: unknown) {
+        Object.defineProperty(target, name, { value, writable: true });
+      },
     });
   }
 }
