@@ -1,6 +1,7 @@
 /**
  * `npm run test:latest`: installs the packed package beside the newest release of every peer, and of the tools that the docs
- * name, and runs a short program for each against real servers. It asks the registry, whose answers move, so CI does not
+ * name, and runs a short program for each against real servers; then beside old releases of the peers.
+ * It asks the registry, whose answers move, so CI does not
  * run it. The last line is `N passed, N failed`.
  */
 
@@ -11,13 +12,13 @@ import { join } from "node:path";
 import process from "node:process";
 import { promisify } from "node:util";
 import { ROOT, run } from "../../scripts/step.ts";
-import { startCluster } from "../cluster/mod.ts";
+import { startCluster, startPooler } from "../cluster/mod.ts";
 import { installPacked } from "../house/packed.ts";
 import { startDouble as startNeon } from "../neon/double.ts";
 import { startDouble as startPlanetscale } from "../planetscale/double.ts";
 import { startMysql } from "../planetscale/mysql.ts";
 import { COMPATIBILITY_DATE, startWorkerd } from "../workerd/workerd.ts";
-import { newestDrizzle1, ON_DRIZZLE_1, PROGRAMS, TOOLS } from "./packages.ts";
+import { newestDrizzle1, OLD_RELEASES, ON_DRIZZLE_1, PROGRAMS, TOOLS } from "./packages.ts";
 
 /** A limit against a hang, for an installation too. */
 const MAX_STEP_MS = 600_000;
@@ -30,13 +31,23 @@ const neon = servers.use(await startNeon(cluster.primary.port));
 const mysql = servers.adopt(await startMysql(), (started) => started.stop());
 const planetscale = servers.use(await startPlanetscale(mysql));
 await cluster.primary.query("create table notes (id serial primary key, text text not null)");
+await cluster.primary.query(`create view backend as
+  select pg_backend_pid() as id, pg_is_in_recovery()::int as replica from pg_advisory_xact_lock_shared(1);
+  create table owned as select generate_series(1, 20) as id;
+  alter table owned enable row level security, force row level security;
+  create policy own on owned using (id::text = current_setting('app.tenant'))`);
 await cluster.waitCaughtUp();
+const pooled: string[] = [];
+for (const node of cluster.nodes) {
+  pooled.push(servers.use(await startPooler(cluster, { mode: "transaction", node })).url());
+}
 
 const [PRIMARY_URL = "", REPLICA_URL = ""] = cluster.nodes.map((node) => node.url());
 const env = {
   ...process.env,
   PRIMARY_URL,
   REPLICA_URL,
+  POOLED_URLS: pooled.join(" "),
   NEON: JSON.stringify(neon.options()),
   PLANETSCALE_URL: planetscale.url(),
   PRISMA_SCHEMA_ENGINE_BINARY: "/bin/true",
@@ -117,6 +128,8 @@ async function generatePrismaClient(): Promise<void> {
   const blocks = [
     'generator client {\n provider = "prisma-client-js"\n}',
     'datasource db {\n provider = "postgresql"\n}',
+    "model backend {\n id Int @id\n replica Int\n}",
+    "model notes {\n id Int @id @default(autoincrement())\n text String\n}",
     "model owned {\n id Int @id\n}",
   ];
   writeFileSync(join(folder, "schema.prisma"), blocks.join("\n"));
@@ -140,12 +153,19 @@ writeFileSync(
   JSON.stringify({ name: "latest", main: "worker.ts", compatibility_date: COMPATIBILITY_DATE }),
 );
 
+const alone = readFileSync(join(folder, "package.json"));
+
+/** Installs into a project that has nothing but holdfast. */
+function installAnew(...specifiers: string[]): Promise<string> {
+  writeFileSync(join(folder, "package.json"), alone);
+  for (const name of ["package-lock.json", "node_modules"]) {
+    rmSync(join(folder, name), { recursive: true, force: true });
+  }
+  return install("--save-exact", ...specifiers);
+}
+
 // npm resolves optional peers that nobody has asked for, so this can fail by itself.
-await step("npm install of holdfast alone", [], async () => {
-  rmSync(join(folder, "package-lock.json"));
-  rmSync(join(folder, "node_modules"), { recursive: true });
-  await install();
-});
+await step("npm install of holdfast alone", [], installAnew);
 const newest = [...Object.values(PROGRAMS).flat(), ...TOOLS].map((name) => `${name}@latest`);
 if (await step("npm install of the newest releases", [], () => install(...newest))) {
   await step("prisma generate", [], generatePrismaClient);
@@ -157,6 +177,19 @@ if (await step("npm install of the newest releases", [], () => install(...newest
     await install("--save-exact", `drizzle-orm@${version}`);
   });
   if (isInstalled) await tryPrograms(ON_DRIZZLE_1);
+}
+
+for (const { install: old, expected } of OLD_RELEASES) {
+  if (!await step(`npm install of ${old}`, [], () => installAnew(...old.split(" ")))) continue;
+  for (const [file, error] of Object.entries(expected)) {
+    const ended = must(process.execPath, file);
+    const title = error === true ? file : `${file} names the version that it needs`;
+    await step(
+      title,
+      PROGRAMS[file] ?? [],
+      () => error === true ? ended : assert.rejects(ended, error),
+    );
+  }
 }
 
 console.log(`${passed} passed, ${failed} failed`);

@@ -21,7 +21,7 @@ test("every peer dependency has a test program", () => {
 });
 
 test("every program is run", () => {
-  const named = new Set([...Object.keys(PROGRAMS), ...ON_DRIZZLE_1, "database.ts"]);
+  const named = new Set([...Object.keys(PROGRAMS), ...ON_DRIZZLE_1, "database.ts", "routes.ts"]);
   expect(new Set(readdirSync(join(import.meta.dirname, "programs")))).toEqual(named);
 });
 

@@ -5,9 +5,6 @@ import { Pool, prismaSessions } from "holdfast/pg";
 import { open } from "./database.ts";
 
 await using db = open({ readPreference: "primary" });
-await db.query(`create table owned as select generate_series(1, 20) as id;
-  alter table owned enable row level security, force row level security;
-  create policy own on owned using (id::text = current_setting('app.tenant'))`);
 const create = () => new PrismaClient({ adapter: new PrismaPg(new Pool(db)) });
 const extended = create().$extends(prismaSessions(db));
 const original = create();

@@ -1,0 +1,14 @@
+import pg from "holdfast/pg";
+import knex from "knex";
+import { type Backend, tryRoutes } from "./routes.ts";
+
+await tryRoutes((connectionString, holdfast) => {
+  const pool = new pg.Pool({ connectionString, holdfast });
+  const builder = knex({ client: "pg", connectionPool: pool });
+  return {
+    readBackend: () => builder<Backend>("backend").select(),
+    write: (text) => builder.transaction((tx) => tx("notes").insert({ text })),
+    find: (text) => builder("notes").where({ text }),
+    close: () => builder.destroy().then(() => pool.end()),
+  };
+});
