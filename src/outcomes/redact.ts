@@ -97,8 +97,8 @@ function valueTest(
     if (value.length < 3 && !(OPENS.test(before) && CLOSES.test(text.slice(end, end + 2)))) {
       return false;
     }
-    // Neither a name nor a constant has punctuation, or follows the prefix of bytes.
-    if (/[^\p{L}\w -]/u.test(value) || /[\\0]x$/.test(before)) return true;
+    // Neither a name nor a constant has punctuation, or follows the prefix of bytes or `$1 = '`.
+    if (/[^\p{L}\w -]/u.test(value) || /(?:[\\0]x|= ')$/.test(before)) return true;
     const quotation = quotations.find(({ index, 0: all }) =>
       index < start && start < index + all.length
     );

@@ -28,6 +28,7 @@ import type { SessionScope } from "../sessions/state.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly } from "./begin.ts";
 import { isReplacedPrimary, type PinnedCall, transactionLost } from "./pinned-statement.ts";
+import { lostEarlier, TRANSACTION_LOST } from "./reserve-loss.ts";
 import {
   callOf,
   controlCall,
@@ -52,6 +53,7 @@ import { mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 export class TransactionConnection {
   readonly pinned: PinnedConnection;
   state: "open" | "over" | "lost" = "open";
+  #lostBy: Error | undefined;
   /** Why the BEGIN failed that was sent with the first statement. It is the error of the whole transaction. */
   beginFailure: { readonly error: unknown } | undefined;
   /** Set while the caller's function runs and the connection is still logging in. Never rejects. */
@@ -217,11 +219,7 @@ export class TransactionConnection {
 
   /** Throws a `ClosedError` if the connection is lost. */
   refuseIfLost(): void {
-    if (this.state === "lost") {
-      throw new ClosedError(
-        "The transaction's connection was lost; nothing of it is kept and nothing more can run in it",
-      );
-    }
+    if (this.state === "lost") throw lostEarlier(this.#lostBy, TRANSACTION_LOST);
   }
 
   /** Throws if no statement may be sent any more; the connection is closed then. */
@@ -233,7 +231,7 @@ export class TransactionConnection {
     }
     if (this.isBegun && this.#isReplaced(endpoint)) {
       this.destroy();
-      throw new UnavailableError(
+      throw this.#lostBy = new UnavailableError(
         `Endpoint "${endpoint.id}" is no longer the primary. The transaction on it was given up: nothing of ` +
           "it is kept",
         { attempts: 1, endpoint: endpoint.id, kind: "unavailable" },
@@ -344,6 +342,7 @@ export class TransactionConnection {
     let told = error;
     if (lease === undefined && isHoldfastError(error)) {
       this.state = "lost";
+      this.#lostBy ??= error;
       if (mayCommit(statement, this.#call)) return error;
       told = error instanceof DeadlineError
         ? tooLate(this.#call.timeoutMs, { attempts: 1, endpoint: endpoint.id })

@@ -63,6 +63,13 @@ describe("messages of MySQL, and translated ones", () => {
 });
 
 describe("redact()", () => {
+  test("hides a logged parameter that equals a name", () => {
+    const failed = failure("23505", "", { where: "unnamed portal with parameters: $1 = 'email'" });
+    expect(redactFailure(failed, { text: "select email", params: ["email"] }, "where")).toMatch(
+      /= '\$1'$/,
+    );
+  });
+
   test.each([
     ["a string", 'invalid input: "hunter2"', ["hunter2"], 'invalid input: "$1"'],
     [
