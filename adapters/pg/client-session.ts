@@ -18,7 +18,12 @@ import type { RawStatementResult } from "./messages.ts";
 import type { NativeSession, Reservation } from "../../src/entries/native-session.ts";
 import { ConnectionHolder, type HoldingClient } from "./reserved/connection-holder.ts";
 import type { OwnConnection } from "./reserved/own-connection.ts";
-import { CarriedSettings, type Evaluate, isRejection } from "./settings/carried-settings.ts";
+import {
+  CarriedSettings,
+  type Evaluate,
+  isAboutSetting,
+  isRejection,
+} from "./settings/carried-settings.ts";
 import { commandsOf, type SettingCommand } from "./settings/commands.ts";
 import { hasEffects } from "../../src/statement/session/code.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
@@ -182,6 +187,7 @@ export class ClientSession implements HoldingClient {
   /** Called when the client is checked out of the pool. */
   acquire(): void {
     this.#holder.isReleased = false;
+    this.#holder.isPooled = true;
     if (this.#own !== undefined) this.#own.wasReleased = true;
     if (!this.#isRunning) this.#holder.markIdle();
   }
@@ -279,8 +285,7 @@ export class ClientSession implements HoldingClient {
         if (this.#loss === undefined) this.#loseWith(plan, error as Error);
         throw error;
       }
-      // An invalid value or name. Other errors may be those of the evaluation only.
-      if (/^(?:22|42704|55P02)/.test(error.sqlState ?? "")) throw error;
+      if (isAboutSetting(error)) throw error;
       rejection = error;
     }
     this.#unreserved = undefined;
@@ -300,13 +305,16 @@ export class ClientSession implements HoldingClient {
   #route(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
     const group = this.#group;
     const caller = this.#caller;
-    const needsOwn = this.#needsOwn(needs) || this.#prefersOwn(needs);
-    if (this.#holder.isSpare && !needsOwn) this.#holder.release();
-    if (this.#own !== undefined) group.idleHolders.delete(this.#holder);
-    this.#holder.isSpare = false;
+    const holder = this.#holder;
     if (needs.cancels) group.repeatCancel(bound.text, bound.values);
-    if (this.#own !== undefined || this.#loss !== undefined || needsOwn) {
-      return this.#runOnOwn(plan, bound, needs);
+    if (!needs.isPlainRead || this.#loss !== undefined || !holder.mayReadElsewhere(caller)) {
+      const needsOwn = this.#needsOwn(needs) || holder.wantsSettings(plan, needs, caller);
+      if (holder.isSpare && !needsOwn) holder.release();
+      if (this.#own !== undefined) group.idleHolders.delete(holder);
+      holder.isSpare = false;
+      if (this.#own !== undefined || this.#loss !== undefined || needsOwn) {
+        return this.#runOnOwn(plan, bound, needs);
+      }
     }
     this.#unreserved = { keeps: !needs.isPlainRead, permanently: false, processId: undefined };
     const usual = this.#options.unreserved(bound, plan, caller, this.#carried);
@@ -328,20 +336,6 @@ export class ClientSession implements HoldingClient {
       this.#group.session.hasSessions;
   }
 
-  /**
-   * Whether the statement should use a connection that keeps the carried settings, which is faster than sending them
-   * each time. Not if it may run on a replica, or if connections are scarce.
-   */
-  #prefersOwn({ isPlainRead }: SessionNeeds): boolean {
-    const hasThem = this.#own?.applied.isOnSession === true;
-    if (!hasThem && !this.#carried.wereSent) return false;
-    const { session, options, request } = this.#group;
-    if (!this.#holder.maySpareSettings || !hasThem && (request || session.isPrimaryBusy)) {
-      return false;
-    }
-    return hasThem && !isPlainRead || this.#caller.modeOf(options.readPreference) === "primary";
-  }
-
   /** Runs a statement on the client's own connection, reserving a connection first if necessary. */
   async #runOnOwn(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
     const loss = this.#loss;
@@ -358,7 +352,7 @@ export class ClientSession implements HoldingClient {
       const callers = own.settingsFor(plan, this.#caller.settings);
       const { applied, isInTransaction, isNeeded } = own;
       const forSession = isNeeded || needs.connection || hasEffects(needs.effects) ||
-        this.#prefersOwn(needs);
+        this.#holder.wantsSettings(plan, needs, this.#caller);
       if (!isInTransaction && !applied.isCurrent(forSession)) {
         await applied.update(forSession, {
           ...options,

@@ -22,10 +22,8 @@ import type { Lease } from "../pool/lease.ts";
 import { SessionChanges } from "./restore-session.ts";
 import { planFor } from "../statement/statement-cache.ts";
 import type { Pool } from "../pool/pool.ts";
-import { lendingOf } from "../health/detect-pooler.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
-import { isBegunOnReadOnly, plainBeginCommand } from "./begin.ts";
-import { mayDeferBegin, runsSteps } from "./steps.ts";
+import { isBegunOnReadOnly } from "./begin.ts";
 import { ReserveLimits } from "./reserve-limits.ts";
 import {
   cannotHold,
@@ -152,11 +150,8 @@ export class Reservation {
     this.#pinned.lease?.connection.setRef?.(keepsAlive);
   }
 
-  /** Whether session state stays with its connection. Only outside a transaction. */
-  async keepsSession(): Promise<boolean> {
-    const { endpoint, lease } = this.#pinned;
-    return !endpoint || !lease ||
-      await lendingOf(this.#scope, endpoint, lease.connection) === "kept";
+  keepsSession(): Promise<boolean> {
+    return this.#statements.keepsSession();
   }
 
   get isLost(): boolean {
@@ -173,10 +168,7 @@ export class Reservation {
   setDispensable(isDispensable: boolean): void {
     if (this.#isDispensable === isDispensable) return;
     this.#isDispensable = isDispensable;
-    const { endpoint, lease } = this.#pinned;
-    if (!this.#isRunning && endpoint !== undefined && lease !== undefined) {
-      this.#setIdle(endpoint, lease);
-    }
+    if (!this.#isRunning) this.#setIdle();
   }
 
   /** A function, view or trigger may have left state: the session is cleared before another caller gets it. */
@@ -211,7 +203,7 @@ export class Reservation {
       for (const listener of this.noticeListeners) tellQuietly(listener, notice);
     };
     this.#limits.start(endpoint);
-    this.#setIdle(endpoint, lease);
+    this.#setIdle();
   }
 
   /** Runs one statement, after those already asked for. */
@@ -252,28 +244,10 @@ export class Reservation {
     return this.#lastStatement.then(noop);
   }
 
-  /** Answers a BEGIN without sending it, if it can go with the next statement. */
   #deferBegin<R>(call: ReservedCall): PinnedResult<R> | undefined {
-    const { endpoint, lease } = this.#pinned;
-    if (call.mayDefer !== true || endpoint === undefined || lease === undefined) return undefined;
-    const { onPrimary } = this.#terms;
-    const command = plainBeginCommand(call.text, onPrimary && endpoint.member.role !== "replica");
-    const mayMove = call.mayMove ?? this.#isUnused;
-    const mayDefer = command !== undefined && mayMove && call.params.length === 0 &&
-      this.transactionState === "idle" && call.signal?.aborted !== true &&
-      runsSteps(this.#scope) && mayDeferBegin(endpoint, lease.connection) &&
-      !isReplacedPrimary(this.client, endpoint);
-    if (!mayDefer) return undefined;
-    this.#statements.begin = { ...call, mayMove };
-    this.#setIdle(endpoint, lease);
-    const answer = { rows: [], fields: [], rowsAffected: 0, command };
-    return {
-      ...answer,
-      kind: "command",
-      servedBy: declaredId(endpoint.id),
-      attempts: 1,
-      elapsedMs: 0,
-    };
+    const result = this.#statements.deferBegin<R>(call, call.mayMove ?? this.#isUnused);
+    if (result !== undefined) this.#setIdle();
+    return result;
   }
 
   /** Sends the BEGIN that has waited, by itself. */
@@ -359,9 +333,8 @@ export class Reservation {
     } finally {
       this.#isUnused = false;
       this.#isRunning = false;
-      const { endpoint, lease } = this.#pinned;
-      if (endpoint === undefined || lease === undefined) this.#limits.setReleased();
-      else this.#setIdle(endpoint, lease);
+      if (this.connection === undefined) this.#limits.setReleased();
+      else this.#setIdle();
     }
   }
 
@@ -451,9 +424,8 @@ export class Reservation {
     this.#detach();
     if (endpoint !== undefined && lease !== undefined) {
       this.#scope.poolOf(endpoint).release(lease, isLate, this.client.runtime.clock.now());
-      const { signal } = terms;
       if (isLate) terms = { ...terms, preference: FROM_PRIMARY };
-      else await wait(this.#scope, signal, left(), findPrimaryAgain(this.#scope, endpoint));
+      else await wait(this.#scope, terms.signal, left(), findPrimaryAgain(this.#scope, endpoint));
     }
     await this.open(left(), terms);
     const { begin } = this.#statements;
@@ -467,7 +439,9 @@ export class Reservation {
     this.#statements.begin = begin;
   }
 
-  #setIdle(endpoint: HealthEndpoint, { connection }: Lease): void {
+  #setIdle(): void {
+    const { endpoint } = this.#pinned, { connection } = this;
+    if (endpoint === undefined || connection === undefined) return;
     connection.onLost = () => {
       this.idleFailure = connection.endedBy;
       this.#lose(diedIdle(endpoint, connection.endedBy), "broken");

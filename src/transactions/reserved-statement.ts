@@ -10,8 +10,13 @@ import { isDuplicate } from "../outcomes/duplicate.ts";
 import type { TransactionState } from "../ports/connector.ts";
 import { commitsItself, commitsOpen } from "../statement/implicit-commit.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
-import { type PinnedCall, type PinnedResult, transactionLost } from "./pinned-statement.ts";
-import { isStep, Steps } from "./steps.ts";
+import {
+  isReplacedPrimary,
+  type PinnedCall,
+  type PinnedResult,
+  transactionLost,
+} from "./pinned-statement.ts";
+import { isStep, mayDeferBegin, runsSteps, Steps } from "./steps.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { beginTrace, endTrace, statementOf } from "../observability/trace.ts";
 import type { ReserveTerms } from "../call/take-connection.ts";
@@ -21,6 +26,8 @@ import { isBehind } from "../sessions/wait-for-position.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
 import type { Lease } from "../pool/lease.ts";
+import { declaredId } from "../model/endpoint.ts";
+import { plainBeginCommand } from "./begin.ts";
 import { lent, perhapsLent } from "./reserve-loss.ts";
 
 /** A statement for a reserved connection. */
@@ -59,6 +66,35 @@ export class ReservedRun {
     const { client } = this.#scope;
     return isScript !== true && native?.protocol !== "simple" &&
       isStep(planFor(client.plans, text, client.dialect));
+  }
+
+  /** Answers a BEGIN without sending it, if it can go with the next statement. */
+  deferBegin<R>(call: ReservedCall, mayMove: boolean): PinnedResult<R> | undefined {
+    const { endpoint, lease } = this.#pinned;
+    if (call.mayDefer !== true || endpoint === undefined || lease === undefined) return undefined;
+    const { onPrimary } = this.#terms;
+    const command = plainBeginCommand(call.text, onPrimary && endpoint.member.role !== "replica");
+    const mayDefer = command !== undefined && mayMove && call.params.length === 0 &&
+      this.state === "idle" && call.signal?.aborted !== true &&
+      runsSteps(this.#scope) && mayDeferBegin(endpoint, lease.connection) &&
+      !isReplacedPrimary(this.#scope.client, endpoint);
+    if (!mayDefer) return undefined;
+    this.begin = { ...call, mayMove };
+    const answer = { rows: [], fields: [], rowsAffected: 0, command };
+    return {
+      ...answer,
+      kind: "command",
+      servedBy: declaredId(endpoint.id),
+      attempts: 1,
+      elapsedMs: 0,
+    };
+  }
+
+  /** Whether session state stays with its connection. Only outside a transaction. */
+  async keepsSession(): Promise<boolean> {
+    const { endpoint, lease } = this.#pinned;
+    return !endpoint || !lease ||
+      await lendingOf(this.#scope, endpoint, lease.connection) === "kept";
   }
 
   /** Throws if a pooler would not keep the session state that the statement leaves. */

@@ -244,7 +244,7 @@ describe("carried settings", () => {
   test.each(CARRIED)("%s: as with pg, and reads stay on the replica", async (_, steps) => {
     const pool = await expectAsPg(await withReplica(), steps);
     await the.cluster.waitCaughtUp();
-    expect(await valueOf(pool, "table public.place")).toBe(true);
+    await expect.poll(() => valueOf(pool, "table public.place"), { timeout: 5_000 }).toBe(true);
   });
 
   test.each(ON_A_SESSION)("%s: as with pg beside a replica", async (_, steps) => {
@@ -253,6 +253,18 @@ describe("carried settings", () => {
 
   test.each([...CARRIED, ...ON_A_SESSION])("%s: as with pg on the primary", async (_, steps) => {
     await expectAsPg(the.holdfast(), steps);
+  });
+
+  test("a Client outside a Pool reads its writes, and returns to the replica", async () => {
+    const client = new Client(await withReplica());
+    await client.connect();
+    await client.query(`${SEQUELIZE}${NORTH}`);
+    await client.query("create table counted (id serial)");
+    await client.query("insert into counted default values");
+    expect(await valueOf(client, "table counted")).toBe(1);
+    await expect.poll(() => valueOf(client, "table place"), { timeout: 5_000 }).toBe(true);
+    expect(await valueOf(client, "select lastval()")).toBe("1");
+    await client.end();
   });
 
   test("work over postgres.js", async () => {

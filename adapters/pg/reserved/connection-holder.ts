@@ -9,9 +9,12 @@ import { setImmediate } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   inSession,
+  type NativeSession,
   type Reservation,
   type StatementListener,
 } from "../../../src/entries/native-session.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
+import type { SessionNeeds } from "../state/needs.ts";
 import type { ClientGroup } from "../client-group.ts";
 import type { IdleHolder } from "../idle-holders.ts";
 import type { ReleaseAction, SessionListener } from "../session-loss.ts";
@@ -45,6 +48,8 @@ export class ConnectionHolder implements IdleHolder {
   #isNew = true;
   /** Whether the client is in its pool. */
   isReleased = false;
+  /** Whether the client belongs to a `Pool`. A library that pools clients itself never reports their release. */
+  isPooled = false;
   readonly #group: ClientGroup;
   readonly #client: HoldingClient;
   readonly #listener: SessionListener;
@@ -63,8 +68,47 @@ export class ConnectionHolder implements IdleHolder {
   }
 
   /** Whether the client may keep a connection only because that has its carried settings. */
-  get maySpareSettings(): boolean {
+  get #maySpareSettings(): boolean {
     return !this.#group.lacksConnections && this.own?.reservation.isAwaited !== true;
+  }
+
+  /**
+   * Whether a statement should use a connection that keeps the carried settings, which is faster than sending them each
+   * time. Not if it may run on a replica, or if connections are scarce.
+   */
+  wantsSettings(
+    { classification }: Plan,
+    { isPlainRead }: SessionNeeds,
+    caller: NativeSession,
+  ): boolean {
+    if (this.#carried.current === undefined) return false;
+    const { session, options, request } = this.#group;
+    // VACUUM and the like cannot share a transaction with their settings.
+    if (classification.intent === "write" && classification.queryType === "other") {
+      return session.hasSessions;
+    }
+    const hasThem = this.own?.applied.isOnSession === true;
+    if (!hasThem && (!this.#carried.wereSent || request || !this.own && session.isPrimaryBusy)) {
+      return false;
+    }
+    return this.#maySpareSettings &&
+      (hasThem && !isPlainRead || caller.modeOf(options.readPreference) === "primary");
+  }
+
+  /** Whether a plain read follows the read preference while the client keeps its connection for later statements. */
+  mayReadElsewhere(caller: NativeSession): boolean {
+    const { own } = this;
+    const { session, options, usage } = this.#group;
+    if (
+      own === undefined || own.isNeeded ||
+      caller.modeOf(options.readPreference).startsWith("primary")
+    ) return false;
+    if (this.isSpare ? !own.applied.isOnSession : this.isPooled || this.#listener.wantsNotices()) {
+      return false;
+    }
+    // The read may have to use the primary after all.
+    if (!this.isPooled) session.raiseDefaultPoolMax(usage.clients + 1);
+    return !session.isPrimaryBusy;
   }
 
   /** Rejects if the database is unreachable. */
@@ -131,7 +175,7 @@ export class ConnectionHolder implements IdleHolder {
     }
     if (!state.holds && !isInTransaction) {
       if (state.sets && this.#group.lacksConnections) return "remove";
-      if (!state.sets && own.applied.isOnSession && this.maySpareSettings) this.isSpare = true;
+      if (!state.sets && own.applied.isOnSession && this.#maySpareSettings) this.isSpare = true;
       else if (!state.sets && !state.hasSequences) this.release();
       else if (!state.sets && !this.isSpare) this.#keepAsSpare(own);
     }

@@ -61,12 +61,13 @@ export class CarriedSettings {
     callers: SessionSettings | undefined,
     evaluate: Evaluate,
   ): Promise<Result<RawRow> | RawStatementResult[] | undefined> {
-    if (this.current === undefined && commands.every(({ resets }) => resets)) return undefined;
+    const onlyResets = commands.every(({ resets }) => resets);
+    if (this.current === undefined && onlyResets) return undefined;
     const values = new Map(this.current?.entries);
     const changes = changesOf(commands, bound, [...values.keys()]);
     if (changes === undefined) return undefined;
     // A value that is no longer valid, such as a dropped role, must not fail its own reset.
-    for (const { name, resets } of changes) if (resets) values.delete(name);
+    for (const { name } of onlyResets ? changes : []) values.delete(name);
     const query = commands.find(({ tag }) => tag === "SELECT");
     const result = await evaluate(
       query ? { ...bound, text: query.local, protocol: "unnamed" } : scriptOf(changes),
@@ -149,6 +150,12 @@ function canApply(settings: SessionSettings | undefined, evaluate: Evaluate): Pr
 export function isRejection(error: unknown): error is HoldfastError {
   return isHoldfastError(error) &&
     (error.kind === "statement" || error.sqlState === "57014" || error.code === "USAGE");
+}
+
+/** Whether the server has refused a name, a value or the right to set it. Other errors may be the evaluation's own. */
+export function isAboutSetting({ sqlState = "", routine = "" }: HoldfastError): boolean {
+  return /^(?:22|42704|55P02)/.test(sqlState) ||
+    /^(?:set_config_|call_\w+_check_hook)/.test(routine);
 }
 
 /** The settings without those that the server has reported with the same value. */
