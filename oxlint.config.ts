@@ -105,14 +105,8 @@ const CORE_TYPES_ONLY: ImportPattern = {
   group: [
     "**/src/*",
     "**/src/*/**",
-    "!**/src/model",
-    "!**/src/model/**",
-    "!**/src/time",
-    "!**/src/time/**",
-    "!**/src/ports",
-    "!**/src/ports/**",
-    "!**/src/statement",
-    "!**/src/statement/**",
+    "!**/src/{model,time,ports,statement}",
+    "!**/src/{model,time,ports,statement}/**",
     "!**/src/errors.ts",
   ],
   message:

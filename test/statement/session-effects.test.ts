@@ -35,3 +35,12 @@ test.each([
 test("any setting may change in a text that needs standard_conforming_strings off", () => {
   expect(factsOf("select 'it\\'s'; set role reader").changes).toMatchObject([{ name: undefined }]);
 });
+
+test("a string is one schema for SET, and a list for set_config()", () => {
+  const [set, call] = [
+    "set search_path = 'a, b'",
+    "select set_config('search_path', 'a, b', false)",
+  ]
+    .map((text) => factsOf(text).changes.map((change) => change.kind === "set" && change.value));
+  expect(set).not.toEqual(call);
+});

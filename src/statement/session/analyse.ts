@@ -82,6 +82,6 @@ const MAY_CHANGE =
 
 /** A quick filter. Within a single query, the SET of an UPDATE or the END of a CASE may begin a line. */
 function mayChange(text: string): boolean {
-  const isOneQuery = QUERY.test(text) && !text.trimEnd().slice(0, -1).includes(";");
-  return (isOneQuery ? /set_config|pg_settings/i : MAY_CHANGE).test(text);
+  return MAY_CHANGE.test(text) &&
+    (!QUERY.test(text) || /;\s*\S|set_config|pg_settings/i.test(text));
 }

@@ -75,7 +75,7 @@ function readSet(span: Span, text: string, isReset: boolean): SessionChange {
   return {
     kind: "set",
     name: (assigns ? name : keyword ?? name) || undefined,
-    value: resets ? null : [wordAt(span, at) === "from" ? undefined : value],
+    value: resets ? null : ["set", wordAt(span, at) === "from" ? undefined : value],
     isLocal: String(scope === "local"),
     scopeAt: isPlain ? tokens[first]?.start : undefined,
   };
@@ -97,7 +97,7 @@ function readCalls(span: Span, text: string): readonly SessionChange[] {
   const isPlain = words.includes("false") && ONLY_CALLS.test(words.join(" "));
   const toPart = (token: Token): Argument =>
     OF_A_CONSTANT.test(wordOf(token))
-      ? text.slice(token.start, token.end)
+      ? token.kind + text.slice(token.start, token.end)
       : toArgument([token], text);
   const isCall = (at: number) => tokens[at]?.text === "set_config" && words[at + 1] === "(";
   return words.map((_, at) => at).filter(isCall).map((at) => {
