@@ -35,7 +35,7 @@ export const OLD_RELEASES: readonly {
   readonly expected: Readonly<Record<string, RegExp | true>>;
 }[] = [{
   install:
-    "pg@8.7.3 postgres@3.4.8 kysely@0.26.3 drizzle-orm@0.34.1 @neondatabase/serverless@0.10.4 " +
+    "pg@8.7.3 postgres@3.4.8 kysely@0.26.3 drizzle-orm@0.36.4 @neondatabase/serverless@0.10.4 " +
     "@opentelemetry/api@1.4.1 zod@4.0.0 hono@4.8.0 @hono/zod-openapi@1.0.0",
   expected: {
     "drizzle.ts": true,
