@@ -32,6 +32,7 @@ export async function lintDocs(files: readonly string[]): Promise<string> {
   const found = [...`${result.stdout}${result.stderr}`.matchAll(DIAGNOSTIC)];
   if (found.length === 0) return `deno doc --lint failed:\n${result.stderr}`;
   return found
+    .filter(([, , , file = ""]) => !file.includes("node_modules"))
     .filter(([, rule, message = "", file = ""]) => {
       return rule !== "private-type-ref" || isInternalType(message, file);
     })

@@ -26,6 +26,7 @@ export interface PgModule extends Omit<typeof original, "Pool" | "Client" | "nat
 /** The exports of `pg`, with holdfast's `Pool` and `Client`. */
 export const pg: PgModule = { ...original, Pool: OwnPool, Client: OwnClient, native: null };
 
+/** The types of `pg`. */
 // oxlint-disable-next-line typescript/no-namespace -- programs write `pg.PoolClient` with the default import
 export declare namespace pg {
   type Pool = OwnPool;
@@ -54,15 +55,13 @@ export declare namespace pg {
   type Submittable = Pg.Submittable;
   type TypeOverrides = Pg.TypeOverrides;
   type QueryConfigValues<T> = Pg.QueryConfigValues<T>;
-  type QueryConfig<I = Value[]> = Pg.QueryConfig<I>;
-  type QueryArrayConfig<I = Value[]> = Pg.QueryArrayConfig<I>;
-  type QueryResult<R extends QueryResultRow = Value> = Pg.QueryResult<R>;
-  type QueryArrayResult<R extends Value[] = Value[]> = Pg.QueryArrayResult<R>;
-  type ResultBuilder<R extends QueryResultRow = Value> = Pg.ResultBuilder<R>;
+  type QueryConfig<I = Pg.QueryResultRow[string][]> = Pg.QueryConfig<I>;
+  type QueryArrayConfig<I = Pg.QueryResultRow[string][]> = Pg.QueryArrayConfig<I>;
+  type QueryResult<R extends QueryResultRow = Pg.QueryResultRow[string]> = Pg.QueryResult<R>;
+  type QueryArrayResult<R extends Pg.QueryResultRow[string][] = Pg.QueryResultRow[string][]> =
+    Pg.QueryArrayResult<R>;
+  type ResultBuilder<R extends QueryResultRow = Pg.QueryResultRow[string]> = Pg.ResultBuilder<R>;
 }
-
-/** The type of a column's value, which `pg` leaves open. */
-type Value = Pg.QueryResultRow[string];
 
 /**
  * Returns the module with a default for the field `holdfast`, for libraries that drop unknown fields of a

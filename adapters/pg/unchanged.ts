@@ -25,17 +25,17 @@ export const escapeLiteral: typeof pg.escapeLiteral = pg.escapeLiteral;
 /** `pg.Query`. */
 export const Query: typeof pg.Query = pg.Query;
 /** An instance of `pg.Query`. */
-export type Query<R extends pg.QueryResultRow = Value, I extends Value[] = Value> = Pg.Query<R, I>;
+export type Query<
+  R extends pg.QueryResultRow = Pg.QueryResultRow[string],
+  I extends Pg.QueryResultRow[string][] = Pg.QueryResultRow[string],
+> = Pg.Query<R, I>;
 /** `pg.Result`. */
 export const Result: typeof pg.Result = pg.Result;
 /** An instance of `pg.Result`. */
-export type Result<R extends pg.QueryResultRow = Value> = Pg.Result<R>;
+export type Result<R extends pg.QueryResultRow = Pg.QueryResultRow[string]> = Pg.Result<R>;
 /** `pg.TypeOverrides`. */
 export const TypeOverrides: typeof pg.TypeOverrides = pg.TypeOverrides;
 /** An instance of `pg.TypeOverrides`. */
 export type TypeOverrides = Pg.TypeOverrides;
 /** `pg.types`. */
 export const types: typeof pg.types = pg.types;
-
-/** The type of a column's value, which `pg` leaves open. */
-type Value = pg.QueryResultRow[string];
