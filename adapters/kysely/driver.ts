@@ -4,13 +4,7 @@
  * @module
  */
 
-import {
-  createQueryId,
-  type Driver,
-  type QueryCompiler,
-  sql,
-  type TransactionSettings,
-} from "kysely";
+import { type Driver, type QueryCompiler, sql, type TransactionSettings } from "kysely";
 import type { Holdfast, Session } from "../../mod.ts";
 import type { PgTypes } from "../postgres/types/pg-values.ts";
 import { connectorTypes } from "../query-builders/connector-types.ts";
@@ -55,7 +49,7 @@ export class HoldfastDriver implements Driver {
 
   async savepoint(connection: HoldfastConnection, name: string, compile: Compile): Promise<void> {
     const node = sql`savepoint ${sql.id(name)}`.toOperationNode();
-    await connection.executeQuery(compile(node, createQueryId()));
+    await connection.executeQuery(compile(node, { queryId: name }));
   }
 
   async rollbackToSavepoint(
@@ -64,7 +58,7 @@ export class HoldfastDriver implements Driver {
     compile: Compile,
   ): Promise<void> {
     const node = sql`rollback to savepoint ${sql.id(name)}`.toOperationNode();
-    await connection.executeQuery(compile(node, createQueryId()));
+    await connection.executeQuery(compile(node, { queryId: name }));
   }
 
   async releaseSavepoint(
@@ -73,7 +67,7 @@ export class HoldfastDriver implements Driver {
     compile: Compile,
   ): Promise<void> {
     const node = sql`release savepoint ${sql.id(name)}`.toOperationNode();
-    await connection.executeQuery(compile(node, createQueryId()));
+    await connection.executeQuery(compile(node, { queryId: name }));
   }
 
   releaseConnection(connection: HoldfastConnection): Promise<void> {
