@@ -7,6 +7,7 @@
 import type { BudgetOptions } from "../call/rules/retry-budget.ts";
 import type { ExactlyOnceSettings } from "../exactly-once/state.ts";
 import type { Endpoint } from "../model/endpoint.ts";
+import type { QueryLogOptions } from "../observability/query-log.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { Observer } from "../ports/observer.ts";
 import type { OwnFunctions } from "../statement/statement-cache.ts";
@@ -24,4 +25,5 @@ export interface Settings extends OwnFunctions, ExactlyOnceSettings {
   readonly retryBudget: BudgetOptions;
   readonly closeTimeoutMs: number;
   readonly observer: Observer | undefined;
+  readonly logQueries: QueryLogOptions | undefined;
 }

@@ -84,6 +84,8 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     timeout: timeout as unknown as TimeoutStrategy,
   };
   const recovery = read("recovery", readRecovery) ?? usual.recovery;
+  const logQueries = read("logQueries", readQueryLog);
+  const tracer = read("tracer", readTracer);
   const settings = {
     readPreference: read("readPreference", readPreference) ?? usual.readPreference,
     balance: read("balance", readBalance) ?? usual.balance,
@@ -111,7 +113,8 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     tenantRefusal: has.sessionSettings?.readRequired(inspector, given["requireTenant"]),
     closeTimeoutMs: inspector.number("closeTimeoutMs", given["closeTimeoutMs"]) ?? 0,
     observer: read("observer", readObserver),
-    tracer: readQueryLog(inspector, given["logQueries"], read("tracer", readTracer)),
+    logQueries,
+    tracer: logQueries ? withQueryLog(tracer, logQueries) : tracer,
   } satisfies Settings;
   refuseWithoutCapability(inspector, given, settings, has);
   refuseHedgeWithoutRetry(inspector, settings.hedge, settings.execution.retry);
@@ -240,24 +243,20 @@ function readObserver(inspector: Inspector, value: unknown): Observer | undefine
   return undefined;
 }
 
-function readQueryLog(
-  inspector: Inspector,
-  value: unknown,
-  tracer: ClientTracer | undefined,
-): ClientTracer | undefined {
-  if (value === undefined || value === false) return tracer;
+function readQueryLog(inspector: Inspector, value: unknown): QueryLogOptions | undefined {
+  if (value === false) return undefined;
   const given = value === true ? {} : typeof value === "function" ? { write: value } : value;
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
     inspector.refuse("logQueries", value, "true, false, a function or { slowMs, values, write }");
-    return tracer;
+    return undefined;
   }
-  inspector.group("logQueries", given, QUERY_LOG_KEYS);
+  const numbers = inspector.group("logQueries", given, QUERY_LOG_KEYS);
   const { values = false, write }: QueryLogOptions = given;
   if (typeof values !== "boolean") inspector.refuse("logQueries.values", values, "true or false");
   if (write !== undefined && typeof write !== "function") {
     inspector.refuse("logQueries.write", write, "a function");
   }
-  return withQueryLog(tracer, given);
+  return { ...numbers, values, ...write && { write } };
 }
 
 function readTracer(inspector: Inspector, value: unknown): ClientTracer | undefined {

@@ -110,6 +110,7 @@ const OF_POSTGRES: Cases = {
   myNotifications: (db) =>
     db.reserve(async function myNotifications(connection) {
       await connection.query("select 1");
+      // Its error must be no unhandled rejection, which would end the process.
       void connection.query(KILL);
       for await (const notification of connection.notifications()) void notification;
     }),
