@@ -28,11 +28,13 @@ export const Query: typeof pg.Query = pg.Query;
 export type Query<
   R extends pg.QueryResultRow = Pg.QueryResultRow[string],
   I extends Pg.QueryResultRow[string][] = Pg.QueryResultRow[string],
-> = Pg.Query<R, I>;
+> = InstanceType<typeof pg.Query<R, I>>;
 /** `pg.Result`. */
 export const Result: typeof pg.Result = pg.Result;
 /** An instance of `pg.Result`. */
-export type Result<R extends pg.QueryResultRow = Pg.QueryResultRow[string]> = Pg.Result<R>;
+export type Result<R extends pg.QueryResultRow = Pg.QueryResultRow[string]> = InstanceType<
+  typeof pg.Result<R>
+>;
 /** `pg.TypeOverrides`. */
 export const TypeOverrides: typeof pg.TypeOverrides = pg.TypeOverrides;
 /** An instance of `pg.TypeOverrides`. */
