@@ -14,7 +14,7 @@ import type { TransactionState } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { RawStatementResult } from "./messages.ts";
+import type { BoundStatement, RawStatementResult } from "./messages.ts";
 import type { NativeSession, Reservation } from "../../src/entries/native-session.ts";
 import { ConnectionHolder, type HoldingClient } from "./reserved/connection-holder.ts";
 import type { OwnConnection } from "./reserved/own-connection.ts";
@@ -29,7 +29,7 @@ import { hasEffects } from "../../src/statement/session/code.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
 import type { SessionNeeds } from "./state/needs.ts";
-import { type BoundStatement, StatementOptions } from "./statement-options.ts";
+import { StatementOptions } from "./statement-options.ts";
 import { withinLimits } from "./waiting/caller-limits.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 

@@ -18,10 +18,14 @@ import { ClientSocket } from "./client-socket.ts";
 import type { Source } from "./config/owned-client.ts";
 import { isCopyStream, runCopyStream } from "./copy-stream.ts";
 import { KeepAlive } from "./keep-alive.ts";
-import { emitResult, emitSafely, type RawStatementResult } from "./messages.ts";
+import {
+  type BoundStatement,
+  emitResult,
+  emitSafely,
+  type RawStatementResult,
+} from "./messages.ts";
 import { parametersOf, wellFormed } from "./parameters.ts";
 import { ChunkReader } from "./chunk-reader.ts";
-import type { BoundStatement } from "./statement-options.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
 
 const NONE: readonly unknown[] = [];

@@ -8,6 +8,19 @@ import type { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
 import type { FieldDef } from "pg";
 import type { Field, RawRow } from "../../src/model/result.ts";
+import type { SessionSettings } from "../../src/model/session-settings.ts";
+import type { Transfer } from "../../src/model/transfer.ts";
+
+/** A statement with its parameter values and the protocol that `pg` chose for it. */
+export interface BoundStatement {
+  readonly text: string;
+  readonly values: readonly unknown[];
+  readonly protocol: "simple" | "unnamed" | "named";
+  /** The data transfer of a COPY. Allowed only inside a transaction. */
+  readonly transfer?: Transfer;
+  /** Set if the statement only evaluates carried settings. It holds the settings to run it with. */
+  readonly evaluation?: { readonly settings: SessionSettings | undefined };
+}
 
 /** The result of one statement, with its values not yet parsed. */
 export interface RawStatementResult {

@@ -4,10 +4,9 @@
  * @module
  */
 
-import type { SessionSettings } from "../../src/model/session-settings.ts";
 import type { Connection } from "../../src/ports/connector.ts";
 import { type CarriedSettings, withCallers } from "./settings/carried-settings.ts";
-import type { Transfer } from "../../src/model/transfer.ts";
+import type { BoundStatement } from "./messages.ts";
 import type {
   NativeOptions,
   NativeSession,
@@ -15,17 +14,6 @@ import type {
 } from "../../src/entries/native-session.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
-
-/** A statement with its parameter values and the protocol that `pg` chose for it. */
-export interface BoundStatement {
-  readonly text: string;
-  readonly values: readonly unknown[];
-  readonly protocol: "simple" | "unnamed" | "named";
-  /** The data transfer of a COPY. Allowed only inside a transaction. */
-  readonly transfer?: Transfer;
-  /** Set if the statement only evaluates carried settings. It holds the settings to run it with. */
-  readonly evaluation?: { readonly settings: SessionSettings | undefined };
-}
 
 /** Builds the options of a client's statements, and caches them per protocol. */
 export class StatementOptions {

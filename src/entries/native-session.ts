@@ -127,7 +127,9 @@ export class NativeSession {
 
   /** The most connections that every endpoint allows. */
   get maxConnections(): number {
-    return Math.min(...this.#endpoints.map(({ pool }) => pool.permits.most));
+    let most = Infinity;
+    for (const { pool } of this.client.endpoints.values()) most = Math.min(most, pool.permits.most);
+    return most;
   }
 
   /** Where reads go, with the pool's own read preference. */

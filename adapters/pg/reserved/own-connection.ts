@@ -10,14 +10,13 @@ import type { Answer, RawRow, Result } from "../../../src/model/result.ts";
 import { OTHER_SETTINGS, type SessionSettings } from "../../../src/model/session-settings.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "../client-group.ts";
-import type { RawStatementResult } from "../messages.ts";
+import type { BoundStatement, RawStatementResult } from "../messages.ts";
 import type { NativeOptions, Reservation } from "../../../src/entries/native-session.ts";
 import { SessionStateTracker, STILL_HOLDS } from "../state/tracker.ts";
 import type { CatalogRow } from "../state/catalog-query.ts";
 import type { SessionNeeds } from "../state/needs.ts";
 import { AppliedSettings } from "../settings/applied-settings.ts";
 import type { CarriedSettings } from "../settings/carried-settings.ts";
-import type { BoundStatement } from "../statement-options.ts";
 
 const COMMITS = /\b(?:commit|end)\b/i;
 

@@ -16,8 +16,7 @@ import {
 } from "../../../src/model/session-settings.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import type { SettingCommand } from "./commands.ts";
-import type { RawStatementResult } from "../messages.ts";
-import type { BoundStatement } from "../statement-options.ts";
+import type { BoundStatement, RawStatementResult } from "../messages.ts";
 
 /** Such a name needs no escaping, and the server does not shorten it. */
 const NAME = /^[a-z_]\w{0,62}(?:\.[a-z_]\w{0,62})*$/i;
