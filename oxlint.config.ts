@@ -408,7 +408,8 @@ const config: OxlintConfig = {
       ],
       message: "The pool imports sessions, reserved connections, and what is known of texts.",
     }, {
-      regex: "^\\.\\./[^.q]",
+      regex:
+        "^(?:\\.\\./)+(?:alerts|cloudflare|command|connectors|copy|drizzle|http|kysely|postgres|requests|runtimes|session-reset|stores|telemetry|value-formats|wire)/",
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
     forbidImports(["adapters/pg/config/*.ts"], {

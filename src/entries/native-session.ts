@@ -24,6 +24,7 @@ import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { Reservation, reserve } from "../transactions/reservation.ts";
 
 export type { RequestScope, Reservation };
+export type { ReservedCall } from "../transactions/reserved-statement.ts";
 export { AbortListeners } from "../async/abort-listeners.ts";
 export { type Queued, WaitQueue } from "../pool/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";

@@ -35,3 +35,21 @@ export function isWithinLimits({ entries, key }: SessionSettings): boolean {
 export const OTHER_SETTINGS: string =
   "A transaction or a reserved connection has the role and the settings of the session that began it, and this " +
   "statement is of a session with others. Nothing was sent: begin it inside the same db.withSession()";
+
+/** The `name = value` of a SET, which takes no parameters. `null` restores the default. */
+export function assignment(name: string, value: string | null): string {
+  const path = name.split(".").map((part) => `"${part.replaceAll('"', '""')}"`);
+  if (value === null) return `${path.join(".")} = default`;
+  // For these settings SET takes each string as one name (`GUC_LIST_QUOTE`).
+  const items = name === "search_path" || name === "temp_tablespaces" ? namesIn(value) : [value];
+  const literals = items.map((item) => `e'${item.replaceAll(/['\\]/g, "$&$&")}'`);
+  return `${path.join(".")} = ${literals.join()}`;
+}
+
+function namesIn(list: string): readonly string[] {
+  return (list.match(/(?:"[^"]*")+|[^ \t\n\r\f,]+/g) ?? [""]).map((name) =>
+    name.startsWith('"')
+      ? name.slice(1, -1).replaceAll('""', '"')
+      : name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
+  );
+}

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
 import { Client, Pool } from "../../adapters/pg/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
-import type { Holdfast } from "../../mod.ts";
+import type { Connector, Holdfast } from "../../mod.ts";
 import { type Pooler, startPooler, whyNoPooler } from "../cluster/pooler.ts";
 import { FROM_REPLICA, ground, valueOf } from "./ground.ts";
 
@@ -36,8 +36,7 @@ beforeAll(async () => {
 });
 afterAll(() => pooler?.[Symbol.asyncDispose]());
 
-const over = (connector: ReturnType<typeof postgres>) =>
-  the.holdfast({ endpoints: [{ id: "a", connector }] });
+const over = (connector: Connector) => the.holdfast({ endpoints: [{ id: "a", connector }] });
 const behindPooler = () => over(postgres(pooler.url()));
 async function withReplica(): Promise<Holdfast> {
   const db = the.holdfast(FROM_REPLICA);
@@ -82,12 +81,13 @@ async function outcomesOf(pool: pg.Pool, steps: readonly Step[]): Promise<unknow
   return outcomes;
 }
 
-async function expectAsPg(db: Holdfast, steps: readonly Step[]): Promise<pg.Pool> {
+/** The outcomes over `db`, and those of `pg` on a direct connection. */
+async function besidePg(db: Holdfast, steps: readonly Step[]) {
   const real = new pg.Pool({ connectionString: the.cluster.primary.url(), max: 1 });
-  const expected = await outcomesOf(real, steps).finally(() => real.end());
+  const expected = await outcomesOf(real, steps);
+  await real.end();
   const pool = new Pool(db, { max: 1 });
-  expect(await outcomesOf(pool, steps)).toEqual(expected);
-  return pool;
+  return { pool, expected, actual: await outcomesOf(pool, steps) };
 }
 
 const CARRIED = Object.entries<readonly Step[]>({
@@ -242,17 +242,20 @@ const ON_A_SESSION = Object.entries<readonly Step[]>({
 
 describe("carried settings", () => {
   test.each(CARRIED)("%s: as with pg, and reads stay on the replica", async (_, steps) => {
-    const pool = await expectAsPg(await withReplica(), steps);
+    const { pool, actual, expected } = await besidePg(await withReplica(), steps);
+    expect(actual).toEqual(expected);
     await the.cluster.waitCaughtUp();
     await expect.poll(() => valueOf(pool, "table public.place"), { timeout: 5_000 }).toBe(true);
   });
 
   test.each(ON_A_SESSION)("%s: as with pg beside a replica", async (_, steps) => {
-    await expectAsPg(await withReplica(), steps);
+    const { actual, expected } = await besidePg(await withReplica(), steps);
+    expect(actual).toEqual(expected);
   });
 
   test.each([...CARRIED, ...ON_A_SESSION])("%s: as with pg on the primary", async (_, steps) => {
-    await expectAsPg(the.holdfast(), steps);
+    const { actual, expected } = await besidePg(the.holdfast(), steps);
+    expect(actual).toEqual(expected);
   });
 
   test("a Client outside a Pool reads its writes, and returns to the replica", async () => {
@@ -281,7 +284,8 @@ describe("carried settings", () => {
       "reset search_path",
       PATH,
     ];
-    await expectAsPg(over(postgresJs(the.cluster.primary.url())), steps);
+    const { actual, expected } = await besidePg(over(postgresJs(the.cluster.primary.url())), steps);
+    expect(actual).toEqual(expected);
   });
 
   test("reach no other user of the only connection", async () => {
@@ -314,9 +318,8 @@ describe("carried settings", () => {
     await the.other.query("begin; lock table north.item");
     const read = valueOf(pool, "table item");
     const kill = "select pg_terminate_backend(pid) from pg_locks where not granted";
-    await expect.poll(() => valueOf(the.other, kill), { timeout: 10_000 }).toBe(true).finally(() =>
-      the.other.query("commit")
-    );
+    await expect.poll(() => valueOf(the.other, kill), { timeout: 10_000 }).toBe(true);
+    await the.other.query("commit");
     expect(await read).toBe("07");
     expect(await valueOf(pool, PATH)).toBe("north, public");
   });
@@ -357,20 +360,23 @@ describe.skipIf(whyNoPooler())("carried settings behind a transaction pooler", (
   test.each([...CARRIED, ["DISCARD ALL", [NORTH, "discard all", PATH, NORTH, PATH]] as const])(
     "%s: as with pg on a direct connection, and no other client gets them",
     async (_, steps) => {
-      await expectAsPg(behindPooler(), steps);
+      const { actual, expected } = await besidePg(behindPooler(), steps);
+      expect(actual).toEqual(expected);
       const next = new pg.Pool({ connectionString: pooler.url() });
-      const { rows } = await next.query(SET_BY_CLIENTS).finally(() => next.end());
+      const { rows } = await next.query(SET_BY_CLIENTS);
+      await next.end();
       expect(rows).toEqual((await the.other.query(SET_BY_CLIENTS)).rows);
     },
   );
 
   test("a value that the connection has anyway restricts no statement", async () => {
-    await expectAsPg(behindPooler(), [
+    const { actual, expected } = await besidePg(behindPooler(), [
       PRISMA,
       "vacuum north.item",
       "begin; select 1; commit",
       "call twice('')",
     ]);
+    expect(actual).toEqual(expected);
   });
 
   test("apply to cursors and COPY", async () => {

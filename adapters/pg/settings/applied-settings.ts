@@ -6,12 +6,18 @@
  * @module
  */
 
-import type { NativeOptions, Reservation } from "../../../src/entries/native-session.ts";
+import type {
+  NativeOptions,
+  Reservation,
+  ReservedCall,
+} from "../../../src/entries/native-session.ts";
 import { UsageError } from "../../../src/errors.ts";
-import { type SessionSettings, settingsOf } from "../../../src/model/session-settings.ts";
+import {
+  assignment,
+  type SessionSettings,
+  settingsOf,
+} from "../../../src/model/session-settings.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
-import type { ReservedCall } from "../../../src/transactions/reserved-statement.ts";
-import { setLocalCommands } from "../../postgres/admin/local-settings.ts";
 import { type CarriedSettings, missingOn, withCallers } from "./carried-settings.ts";
 import { commandsOf } from "./commands.ts";
 
@@ -133,7 +139,7 @@ export class AppliedSettings {
     const how = { raw: true, native: { protocol: "unnamed" }, intent: "read" } as const;
     // pgpool-II sends a SET to all servers of the session, but a query to only one.
     if (this.#reservation.connection?.clearsByDiscard) {
-      return assignments.map((one) => ({ ...how, text: commandFor(one), params: [] }));
+      return assignments.map((one) => ({ ...how, text: `set ${assignment(...one)}`, params: [] }));
     }
     const calls = assignments.map((_, at) =>
       `pg_catalog.set_config($${2 * at + 1}, $${2 * at + 2}, false)`
@@ -159,12 +165,4 @@ function difference(
     ...removed.reverse().map((name) => [name, null] as const),
     ...[...after].filter(([name, value]) => name === "role" || before.get(name) !== value),
   ];
-}
-
-function commandFor([name, value]: Assignment): string {
-  if (value === null) return `reset "${name.replaceAll(".", '"."')}"`;
-  return setLocalCommands({ entries: [[name, value]], key: "" })[0]?.text.replace(
-    "set local",
-    "set",
-  ) ?? "";
 }

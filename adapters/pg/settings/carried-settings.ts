@@ -10,6 +10,7 @@
 import { type HoldfastError, isHoldfastError } from "../../../src/errors.ts";
 import type { RawRow, Result } from "../../../src/model/result.ts";
 import {
+  assignment,
   isWithinLimits,
   type SessionSettings,
   settingsOf,
@@ -124,7 +125,7 @@ function changesOf(
 /** A script is one transaction. It reads with `set_config()`, which fails if the role may not call that function. */
 function scriptOf(changes: readonly Change[]): BoundStatement {
   const sets = changes.map(({ name, resets, local }) =>
-    resets ? `set local "${name.replaceAll(".", '"."')}" to default; ` : `${local}; `
+    resets ? `set local ${assignment(name, null)}; ` : `${local}; `
   );
   const reads = changes.map(({ name }) =>
     `pg_catalog.set_config('${name}', pg_catalog.current_setting('${name}'), true)`

@@ -4,7 +4,11 @@
  * @module
  */
 
-import { OTHER_SETTINGS, type SessionSettings } from "../../../src/model/session-settings.ts";
+import {
+  assignment,
+  OTHER_SETTINGS,
+  type SessionSettings,
+} from "../../../src/model/session-settings.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../protocol/failure.ts";
@@ -35,24 +39,13 @@ export function settingsQuery(
 
 /**
  * The same as SET LOCAL commands, for a proxy that routes each statement by itself. It sends these to every server of
- * the transaction, but a query to only one. SET takes no parameters, so names and values are quoted.
+ * the transaction, but a query to only one.
  */
 export function setLocalCommands({ entries }: SessionSettings): ReturnType<typeof settingsQuery>[] {
-  return entries.map(([name, value]) => {
-    const path = name.split(".").map((part) => `"${part.replaceAll('"', '""')}"`);
-    // For these settings SET takes each string as one name (`GUC_LIST_QUOTE`).
-    const items = name === "search_path" || name === "temp_tablespaces" ? namesIn(value) : [value];
-    const literals = items.map((item) => `e'${item.replaceAll(/['\\]/g, "$&$&")}'`);
-    return { text: `set local ${path.join(".")} = ${literals.join()}`, params: [] };
-  });
-}
-
-function namesIn(list: string): readonly string[] {
-  return (list.match(/(?:"[^"]*")+|[^ \t\n\r\f,]+/g) ?? [""]).map((name) =>
-    name.startsWith('"')
-      ? name.slice(1, -1).replaceAll('""', '"')
-      : name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
-  );
+  return entries.map(([name, value]) => ({
+    text: `set local ${assignment(name, value)}`,
+    params: [],
+  }));
 }
 
 /**
