@@ -58,7 +58,7 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     const built = await run("node", [next, "build"], folder);
     if (built.code !== 0) throw new Error(`next build: ${built.stdout}${built.stderr}`);
     const urls = ground.cluster.nodes.map((node) => node.url()).join(" ");
-    writeFileSync(join(folder, ".env.local"), `DATABASE_URLS="${urls}"\n`);
+    writeFileSync(join(folder, ".env"), `DATABASE_URLS="${urls}"\n`, { flag: "a" });
     const port = await freePort();
     url = `http://127.0.0.1:${port}/`;
     child = spawn("node", [next, "start", "-p", `${port}`, "-H", "127.0.0.1"], {

@@ -64,6 +64,17 @@ describe.skipIf(missing)(`a pool over a primary and a replica ${missing ?? ""}`,
     await fresh.end();
   });
 
+  // Prisma 8 checks each client in this way that was idle for a second.
+  test.each(["", "-- ping", ";"])("the empty query %j is no write", async (text) => {
+    const session = db.session();
+    const fresh = new Pool(session);
+    const client = await fresh.connect();
+    expect(await client.query({ text })).toMatchObject({ command: null, rowCount: null, rows: [] });
+    expect([await isOnReplica(client), session.hasWritten]).toEqual([true, false]);
+    client.release();
+    await fresh.end();
+  });
+
   test("reads the earlier writes of any of its clients", async () => {
     await whileBehind(async () => {
       await pool.query("insert into notes (text) values ($1)", ["one"]);

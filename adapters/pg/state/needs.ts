@@ -61,7 +61,7 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
     callsUnlisted || readsProcessId ? SETS : NO_EFFECTS,
   );
   const effects = mergeEffects(hidden, visible);
-  const isSelfContained = (intent === "read" || intent === "write") && statements === 1 &&
+  const isSelfContained = (intent === "read" || intent === "write") && statements <= 1 &&
     !leavesState &&
     session === undefined && queryType !== "procedure";
   const changesSchema = intent === "ddl" || isUnparsed;

@@ -1,6 +1,7 @@
 /** What each ORM must do over `holdfast/pg`, directly and behind PgBouncer in transaction mode. */
 
 import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
 import type { HoldfastConfig } from "holdfast/pg";
 import pg from "pg";
 import { setting } from "./database.ts";
@@ -35,6 +36,8 @@ export async function tryRoutes(
     const orm = await open(url, { replicas, readPreference: "secondaryPreferred" });
     const read = async () => (await orm.readBackend())[0];
     for (let round = 0; round < 4; round++) {
+      // Prisma 8 sends an empty query on a client that was idle for a second.
+      if (round === 3) await setTimeout(1_100);
       const backends = await Promise.all(Array.from({ length: 5 }, read));
       assert.deepEqual(backends.map((one) => one?.replica), [1, 1, 1, 1, 1]);
     }
