@@ -52,10 +52,12 @@ export function lookUp(source: Source, name: string): Declaration[] {
       return [{ name, source, node, doc: docOf(source, statement) }];
     }
     if (!("source" in statement) || !statement.source?.value.startsWith(".")) return [];
-    const isNamed = statement.type === "ExportAllDeclaration" ||
-      statement.specifiers.some(({ local }) => codeOf(source, local) === name);
-    return isNamed
-      ? lookUp(sourceOf(join(dirname(source.file), statement.source.value)), name)
+    const named = statement.type === "ExportAllDeclaration"
+      ? statement
+      : statement.specifiers.find(({ local }) => codeOf(source, local) === name);
+    const there = named?.type === "ImportSpecifier" ? codeOf(source, named.imported) : name;
+    return named !== undefined
+      ? lookUp(sourceOf(join(dirname(source.file), statement.source.value)), there)
       : [];
   });
   return [...new Map(found.map((one) => [one.node, one])).values()];
