@@ -9,7 +9,7 @@ import type { Classification, Dialect } from "../model/statement.ts";
 import { MAX_CACHED_WEIGHT, TextCache } from "../model/text-cache.ts";
 import { readText } from "./classify.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
-import { queryIdOf } from "./query-id.ts";
+import type { Token } from "./span.ts";
 import type { Marked } from "./attach-idempotency-key.ts";
 import { lossOf, refusalOf } from "./session/session-loss.ts";
 import { readTransactionControl, type TransactionControl } from "./transaction-control.ts";
@@ -136,6 +136,24 @@ function newPlan(plans: Plans, text: string, dialect: Dialect, isOneOff: boolean
     cost: sharedCost(plans, queryIdOf(scanned.tokens)),
     usesLeft: USES_WITH_SHARED_COST,
   };
+}
+
+/**
+ * One number for texts that differ only in their values. It serves estimates of time, so a collision changes no result.
+ *
+ * A hash (FNV-1a, 30 bits) of the names, keywords and operators. Literals, placeholders and punctuation do not count, so
+ * neither does the length of a list; nor do digits in names, which ORMs use to number their aliases.
+ */
+function queryIdOf(tokens: readonly Token[]): number {
+  let hash = 0x811c9dc5 | 0;
+  for (const { kind, text } of tokens) {
+    if (kind !== "word" && kind !== "quoted" && (kind !== "operator" || text === "?")) continue;
+    for (let at = 0; at < text.length; at++) {
+      const code = text.charCodeAt(at);
+      if (code > 57 || code < 48) hash = Math.imul(hash ^ code, 0x01000193);
+    }
+  }
+  return hash >>> 2;
 }
 
 function sharedCost({ costs }: Plans, queryId: number): StatementCost {

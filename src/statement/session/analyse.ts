@@ -6,7 +6,7 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
-import { MAX_CACHED_TEXT, TextCache } from "../../model/text-cache.ts";
+import { TextCache } from "../../model/text-cache.ts";
 import type { Reading } from "../classify.ts";
 import { scan } from "../lists.ts";
 import { wordAt } from "../span.ts";
@@ -58,12 +58,15 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
     calls: reading.calls[i] ?? [],
     changes: readChanges(span, text),
   }));
-  if (complete) known.set(text, effects.flatMap(({ changes }) => changes));
+  const only = effects.length === 1 ? effects[0]?.changes : undefined;
+  if (complete) known.set(text, only ?? effects.flatMap(({ changes }) => changes));
   return { session, effects, left: leavesState ? findLeft(reading, uses, effects) : undefined };
 }
 
+/** About 50 short texts. An entry only has to last until its text is sent. */
+const MAX_RECENT_WEIGHT = 16_384;
 /** The changes of recent texts. They depend on the text alone, so all clients share them. */
-const known = /* @__PURE__ */ new TextCache<readonly SessionChange[]>(MAX_CACHED_TEXT);
+const known = /* @__PURE__ */ new TextCache<readonly SessionChange[]>(MAX_RECENT_WEIGHT);
 const NONE: readonly SessionChange[] = [];
 
 /** The changes of a PostgreSQL text, for a connector. It is read only if the core has not just analysed it. */

@@ -40,12 +40,12 @@ export class TextFacts {
   constructor(text: string) {
     this.#text = text;
     const found = changesOf(text);
-    const all = found.length === 0 ? found : found.flatMap(bySetting);
+    const all = found.every((one) => bySetting(one) === one) ? found : found.flatMap(bySetting);
     this.changes = changesToParsing(all, text);
     this.#settings = all.length === 0
       ? NONE
-      : all.flatMap((change) =>
-        change.kind === "set" ? [change.name] : change.kind === "rollback to" ? [undefined] : []
+      : all.filter(({ kind }) => kind === "set" || kind === "rollback to").map((change) =>
+        change.kind === "set" ? change.name : undefined
       );
     this.copiesToClient = /stdout/i.test(text) && copyDirections(text).includes("to stdout");
   }
