@@ -39,7 +39,7 @@ describe.each([
         () => db.discover(),
         () => db.withSession(() => db.query("select 1")),
       ];
-      for (const call of calls) await expect(call(), String(call)).rejects.toMatchObject(REFUSED);
+      for (const call of calls) await expect(call()).rejects.toMatchObject(REFUSED);
     },
   );
 

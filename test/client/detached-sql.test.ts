@@ -1,5 +1,7 @@
 /** `const { sql } = db`, as users of postgres.js write it. */
 
+// oxlint-disable typescript/unbound-method -- the constructors bind it; `this: void` would refuse `db.sql.bind(db)`
+
 import { expect, test } from "vitest";
 import { scripted } from "../../adapters/connectors/scripted/mod.ts";
 import { connect } from "../../adapters/postgres/mod.ts";

@@ -130,7 +130,7 @@ export class OwnConnection {
     if (processId !== undefined) running.set(processId, call);
     try {
       if (isForeign) await this.#discardSequences(native);
-      const isScript = statements !== 1 && native.protocol === "simple";
+      const isScript = statements > 1 && native.protocol === "simple";
       return isScript
         ? (await reservation.run<Answer<RawRow>>({ ...call, isScript })).rows
         : await reservation.run<RawRow>(transfer === undefined ? call : { ...call, transfer });
