@@ -8,7 +8,7 @@
 import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
-import { connect } from "../../postgres/connect.ts";
+import { connect } from "../../postgres/mod.ts";
 import { isWorkerd } from "../../postgres/connection/workerd.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
