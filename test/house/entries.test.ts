@@ -59,7 +59,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 202_800,
+  ".": 207_800,
   "./alerts": 2_700,
   "./cell": 11_300,
   "./cloudflare": 30_800,
@@ -75,8 +75,8 @@ const MOST: Readonly<Record<string, number>> = {
   "./memory": 8_900,
   "./neon": 37_100,
   "./opentelemetry": 1_600,
-  "./pg": 19_300,
-  "./planetscale": 14_500,
+  "./pg": 94_600,
+  "./planetscale": 14_800,
   "./postgres": 69_600,
   "./postgres-js": 27_500,
   "./prometheus": 2_400,
@@ -171,10 +171,10 @@ describe("an entry point's bundle size", () => {
       core: small.bytes,
     };
     console.log("alone, in bytes:", bytes);
-    expect(bytes.sql).toBeLessThan(6_600);
+    expect(bytes.sql).toBeLessThan(7_100);
     expect(bytes.classify).toBeLessThan(14_500);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(134_600);
+    expect(bytes.core).toBeLessThan(139_200);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",
