@@ -413,7 +413,8 @@ const config: OxlintConfig = {
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
     forbidImports(["adapters/pg/config/*.ts"], {
-      group: ["**/{connectors,stores,cloudflare}/**", "**/mod.ts"],
+      // An import of connect() that bypasses the driver's entry leaves an empty chunk in the build.
+      group: ["**/{connectors,stores,cloudflare}/**", "**/mod.ts", "!**/postgres/mod.ts"],
       message: "A configuration of pg becomes a client of holdfast's own driver.",
     }),
     // pg-copy-streams speaks the protocol itself.
