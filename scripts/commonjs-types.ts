@@ -25,7 +25,10 @@ export function writeCommonJsTypes(folder: string): void {
     writeFileSync(file.replace(/\.ts$/, ".cts"), text);
 
   for (const file of files.filter((one) => !copied.has(one))) {
-    const names = /\bas default\b/.test(readFileSync(file, "utf8")) ? ["*", "{ default }"] : ["*"];
+    // Only holdfast/pg has a default. attw does not follow `export *`, and takes the default for the only export.
+    const names = /\bas default\b/.test(readFileSync(file, "utf8"))
+      ? ["*", "{ default, Pool }"]
+      : ["*"];
     const from = `"./${basename(file, ".d.ts")}.js"`;
     write(file, names.map((name) => `${IGNORE}export ${name} from ${from};\n`).join(""));
   }

@@ -4,8 +4,9 @@
  * @module
  */
 
+import type { Dialect } from "../model/statement.ts";
 import { direction, EMPTY, identifier, join, raw } from "./tag/compose.ts";
-import { type SqlFragment, template } from "./tag/fragment.ts";
+import { type SqlFragment, template, toSQL } from "./tag/fragment.ts";
 import { inList, notInList } from "./tag/in-list.ts";
 import { insert, update } from "./tag/rows.ts";
 
@@ -69,6 +70,14 @@ export interface SqlTag {
    * text, or an empty one, is `asc`. Throws a `UsageError` for anything else.
    */
   readonly direction: (direction: string | null | undefined) => SqlFragment;
+  /**
+   * A fragment's SQL text with placeholders, and its parameter values. `console.log` shows the same.
+   * @default dialect {"postgres"}
+   */
+  readonly toSQL: (
+    fragment: SqlFragment,
+    dialect?: Dialect,
+  ) => { readonly text: string; readonly params: readonly unknown[] };
 }
 
 function createTag(): SqlTag {
@@ -84,6 +93,7 @@ function createTag(): SqlTag {
       in: inList,
       notIn: notInList,
       direction,
+      toSQL,
     }),
   );
 }

@@ -214,10 +214,10 @@ test("logQueries.slowMs leaves out faster statements", async ({ onTestFinished }
 
 test("a fragment shows its text and values", () => {
   const query = sql`update ${sql.identifier("t")} set ${sql.update({ n: 1 })}`;
-  expect(query.toSQL()).toEqual({ text: 'update "t" set "n" = $1', params: [1] });
-  expect(query.toSQL("mysql")).toEqual({ text: "update `t` set `n` = ?", params: [1] });
-  expect(inspect(query)).toBe(inspect(query.toSQL()));
-  expect(sql.in([]).toSQL()).toEqual(sql`${sql.in([])}`.toSQL());
-  expect(sql`${{ ...query }}`.toSQL()).toEqual(query.toSQL());
+  expect(sql.toSQL(query)).toEqual({ text: 'update "t" set "n" = $1', params: [1] });
+  expect(sql.toSQL(query, "mysql")).toEqual({ text: "update `t` set `n` = ?", params: [1] });
+  expect(inspect(query)).toBe(inspect(sql.toSQL(query)));
+  expect(sql.toSQL(sql.in([]))).toEqual(sql.toSQL(sql`${sql.in([])}`));
+  expect(sql.toSQL(sql`${{ ...query }}`)).toEqual(sql.toSQL(query));
   expect(JSON.stringify(sql`a${1}`)).toBe('{"kind":"text","parts":["a",""],"values":[1]}');
 });

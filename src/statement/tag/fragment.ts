@@ -17,11 +17,6 @@ export interface SqlFragment {
   readonly parts: readonly string[];
   /** The values: nested fragments and parameters. */
   readonly values: readonly unknown[];
-  /**
-   * Returns the SQL text with placeholders, and the parameter values. `console.log` shows the same.
-   * @default dialect {"postgres"}
-   */
-  toSQL(dialect?: Dialect): { readonly text: string; readonly params: readonly unknown[] };
 }
 
 /** The statement into which a fragment is being rendered. */
@@ -95,20 +90,21 @@ class Fragment implements SqlFragment {
     this.values = values;
   }
 
-  toSQL(dialect: Dialect = "postgres"): ReturnType<SqlFragment["toSQL"]> {
-    if (dialect === "postgres" || dialect === "mysql") {
-      return render(fragment(["", ""], [this]), dialect);
-    }
-    throw new UsageError('toSQL() takes "postgres" or "mysql"');
-  }
-
   [INSPECT](): object {
     try {
-      return this.toSQL();
+      return toSQL(this);
     } catch {
       return { parts: this.parts, values: this.values }; // a query with it says what is wrong
     }
   }
+}
+
+/** Implements `sql.toSQL`. It is no method, because programs may describe a fragment by its three fields. */
+export function toSQL(of: SqlFragment, dialect: Dialect = "postgres"): ReturnType<typeof render> {
+  if (isSqlFragment(of) && (dialect === "postgres" || dialect === "mysql")) {
+    return render(fragment(["", ""], [of]), dialect);
+  }
+  throw new UsageError('sql.toSQL() takes a fragment, and "postgres" or "mysql"');
 }
 
 /** The most parameters that every connector to PostgreSQL sends. */
