@@ -6,6 +6,7 @@
  */
 
 import type { Failure } from "../model/failure.ts";
+import { lazy } from "../model/lazy.ts";
 import { findValues } from "./parameter-text.ts";
 
 /** The longest foreign text that is returned. A longer message is a dump. */
@@ -27,13 +28,23 @@ const WORDS_FREELY = /^(?:exec_stmt_|pl[yptv]|pgfdw|dblink|to_ascii|do_util)|xml
 const QUOTATION = /(["'`])[^]*?(?:\1(?=[\s,.:;](?:(?!\1)[^])*\s\1|(?![a-z\d]|[^]*?\1))|$)/gi;
 /** A value of one or two characters counts only between these. */
 const OPENS = /(?:["'`({,]|, )$/;
-const CLOSES = /^(?:["'`)},«“”]|\s?»)/;
+const CLOSES = /^(?:["'`)},«\u201c\u201d]|\s?»)/;
 /** What comes before a name, in a message that quotes values as well. */
 const BEFORE_NAME =
   /\b(?:column|constraint|encoding|enum|for key|in|parameter|relation|sequence|table) $/i;
 /** What comes before a number that is no value. */
 const BEFORE_NUMBER =
   /(?:(?:varying|char(?:acter)?|bit|numeric|time(?:stamp)?|interval)\((?:\d+,)?|\b(?:precision|scale|line|errno|sqlstate) )$/;
+
+/** As literals, these Unicode property escapes would be parsed by every fresh isolate. */
+const unicode = /* @__PURE__ */ lazy(() => ({
+  apostrophes: new RegExp("(?<=[a-z])'(?=\\p{L})", "gu"),
+  names: new RegExp("[\\p{L}_][\\p{L}\\w]*", "gu"),
+  punctuation: new RegExp("[^\\p{L}\\w -]", "u"),
+  lastWord: new RegExp("[\\p{LC}\\w]*$", "u"),
+  firstWord: new RegExp("^[\\p{LC}\\w]*", "u"),
+  plainWord: new RegExp("^(?:\\p{L}\\p{Ll}{1,14}|\\d{1,5})$", "u"),
+}));
 
 /** One text of a failure, with `$1` in place of the first parameter's value, and so on. */
 export function redact(
@@ -71,10 +82,10 @@ function valueTest(
   // One mark for all languages, directly before the value even in French, and no apostrophes.
   const isPadded = /^[^»]*?«\s/.test(text);
   const plain = text.slice(0, 2 * MAX_TEXT).replace(/«\s/g, isPadded ? ' "' : "$&").replace(
-    /[«»„“”]/g,
+    /[«»\u201e\u201c\u201d]/g,
     '"',
   )
-    .replace(/(?<=[a-z])'(?=\p{L})/gu, "’");
+    .replace(unicode().apostrophes, "’");
   const quotations = [...plain.matchAll(QUOTATION)];
   const ownWords =
     /^Parameter \d+ (?:is .*|cannot [^:]*:)/.exec(origin === "client" ? text : "")?.[0].length ?? 0;
@@ -82,7 +93,7 @@ function valueTest(
   const isName = (word: string): boolean => {
     names ??= new Set(
       [secrets.text, report?.schema, report?.table, report?.column, report?.constraint]
-        .join().toLowerCase().match(/[\p{L}_][\p{L}\w]*/gu),
+        .join().toLowerCase().match(unicode().names),
     );
     return names.has(word.toLowerCase());
   };
@@ -98,16 +109,18 @@ function valueTest(
       return false;
     }
     // Neither a name nor a constant has punctuation, or follows the prefix of bytes or `$1 = '`.
-    if (/[^\p{L}\w -]/u.test(value) || /(?:[\\0]x|= ')$/.test(before)) return true;
+    if (unicode().punctuation.test(value) || /(?:[\\0]x|= ')$/.test(before)) return true;
     const quotation = quotations.find(({ index, 0: all }) =>
       index < start && start < index + all.length
     );
     const mayQuoteData = isFree || /^(?:22...|42601|\d{4})$/.test(code);
     if (quotation && mayQuoteData && !BEFORE_NAME.test(lead(quotation.index))) return true;
-    const word = `${/[\p{LC}\w]*$/u.exec(before)?.[0]}${value}${/^[\p{LC}\w]*/u.exec(after)?.[0]}`;
+    const word = `${unicode().lastWord.exec(before)?.[0]}${value}${
+      unicode().firstWord.exec(after)?.[0]
+    }`;
     // "user" is no value in "users". It may be one in "id_user", which a function has put together.
     if (isFree) {
-      return word === value || !isName(word) && !/^(?:\p{L}\p{Ll}{1,14}|\d{1,5})$/u.test(word);
+      return word === value || !isName(word) && !unicode().plainWord.test(word);
     }
     if (isName(word) || word !== value && !/\d\D+\d/.test(value)) return false;
     // Without quotes the database shows only numbers, and a value after a colon. An operator has its types there.
