@@ -20,6 +20,7 @@ const RUNTIMES = [
   "body-context",
   "bun-response",
   "unique-id",
+  "print",
   "instances",
   "async-local",
   "serverless",

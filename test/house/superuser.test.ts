@@ -11,6 +11,7 @@ const ALLOWED: Readonly<Record<string, string>> = {
   "test/command/doctor/balancer.test.ts": "stands in for Patroni, which is a superuser",
   "test/differential/run/servers.ts": "the operator, who ends sessions and pauses the replay",
   "test/http/read-token.test.ts": "a read token writes nothing, even where the role could",
+  "test/pg/carried-settings.test.ts": "an ordinary login sets a role that may set more than it may",
   "test/statement/standby.test.ts": "a missing right would hide that a standby refuses a function",
   "test/tools/pools.ts": "creates the databases and reads pg_stat_statements",
 };
