@@ -18,14 +18,8 @@ import {
 } from "./config.ts";
 import { mysqlCodecs } from "./mysql-codecs.ts";
 import { type HoldfastMySqlResultHKT, mysqlRows, rowsForCodecs } from "./mysql-result.ts";
-import {
-  type ByRelease,
-  type ExportOf,
-  exportOf,
-  isV1,
-  type NoSchema,
-  type Schema,
-} from "./release.ts";
+import { exportOf, isV1 } from "./release.ts";
+import type { ByRelease, ExportOf, NoSchema, Schema } from "./release.ts";
 import { sessionClass } from "./session.ts";
 
 /** In this mode Drizzle 0.x builds relational queries without lateral joins, which PlanetScale does not support. */

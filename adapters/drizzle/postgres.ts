@@ -20,14 +20,8 @@ import {
 } from "./config.ts";
 import { pgCodecs } from "./pg-codecs.ts";
 import { DATES_AS_TEXT, type HoldfastPgResultHKT, pgRows, pgValues } from "./pg-result.ts";
-import {
-  type ByRelease,
-  type ExportOf,
-  exportOf,
-  isV1,
-  type NoSchema,
-  type Schema,
-} from "./release.ts";
+import { exportOf, isV1 } from "./release.ts";
+import type { ByRelease, ExportOf, NoSchema, Schema } from "./release.ts";
 import { type HoldfastSession, sessionClass } from "./session.ts";
 
 const PgSession = /* @__PURE__ */ sessionClass({
