@@ -35,6 +35,6 @@ export function exportOf(module: object, name: string): unknown {
   if (found !== undefined) return found;
   throw new UsageError(
     `holdfast/drizzle needs ${name}, which this release of drizzle-orm does not export: ` +
-      "install drizzle-orm 0.45, or 1.0.0-rc.6 or later",
+      "install drizzle-orm 0.45 (at least 0.36), or 1.0.0-rc.6 or later",
   );
 }

@@ -63,6 +63,25 @@ export class Client extends pg.Client {
     super({ connection, ...config } as ClientConfig);
     if (!("connection" in config)) adopt(this, config, given);
   }
+
+  static {
+    // Not a method, because the result type of `connect` differs between releases of `@types/pg`.
+    Object.defineProperty(this.prototype, "connect", {
+      configurable: true,
+      writable: true,
+      value: connect,
+    });
+  }
+}
+
+/** Gives a failed `connect()` the stack of its caller, as `pg` does for `query()`. */
+function connect(this: pg.Client, ...callback: unknown[]): Promise<unknown> | undefined {
+  const original = Reflect.get(pg.Client.prototype, "connect");
+  const connected = Reflect.apply(original, this, callback) as Promise<unknown> | undefined;
+  return connected?.catch((error: Error) => {
+    Error.captureStackTrace(error);
+    throw error;
+  });
 }
 
 /** Keeps `pg.Client` from reading the TLS files that an ignored connection string names. */

@@ -55,8 +55,10 @@ export function findValues(
 
 /** Calls `found` with each text of `value`; the same one may come more than once. */
 function textsOf(value: unknown, found: (text: string) => void, depth = 0): void {
-  if (typeof value === "string") textsOfString(value, found);
-  else if (typeof value === "bigint" || Number.isFinite(value)) found(String(value));
+  if (typeof value === "string") {
+    textsOfString(value, found);
+    if (/^\s*[{[(]/.test(value)) textsOfElements(value, found);
+  } else if (typeof value === "bigint" || Number.isFinite(value)) found(String(value));
   else if (isPackedColumn(value)) value[1].forEach((one) => textsOf(one, found));
   else if (typeof value === "object" && value !== null) textsOfObject(value, found, depth);
   // A boolean has only two values and reveals nothing, like NaN and infinity. Other types cannot be parameters.
@@ -72,6 +74,21 @@ function textsOfString(value: string, found: (text: string) => void): void {
   if (value.includes("'")) {
     found(value.replaceAll("'", "''"));
     found(escaped.replaceAll("'", "\\'"));
+  }
+}
+
+/** A quoted element, with the colon if it is a key, or a bare one. The bound keeps the pattern's stack small. */
+const ELEMENT = /"([^"\\]*(?:\\[^][^"\\]*){0,10000})"?(\s*:)?|[^"{}[\](),]+/g;
+
+/** The text of an array, a range, a row or JSON, as `pg` and ORMs send them. An error may quote one element. */
+function textsOfElements(value: string, found: (text: string) => void): void {
+  for (const [bare, quoted, colon] of value.matchAll(ELEMENT)) {
+    const element = quoted?.includes("\\")
+      ? attempted(() => JSON.parse(`"${quoted}"`) as string) || quoted.replace(/\\([^])/g, "$1")
+      : quoted ?? bare.trim();
+    if (!(colon ? PLAIN_KEY : /^(?:null|true|false)$/i).test(element)) {
+      textsOfString(element, found);
+    }
   }
 }
 

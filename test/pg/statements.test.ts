@@ -93,6 +93,17 @@ describe.skipIf(whyNoCluster() !== undefined)("statements", () => {
     }
   });
 
+  test.each([
+    ["select $1::int[]", ["1", "SECRET"]],
+    ["select $1::int[]", ['a "SECRET" \\ b']],
+    ["select $1::int[]", "{1, top SECRET}"],
+    ["select $1::int4range", "[1,SECRET)"],
+    ["select ($1::json->>'id')::int", { id: "a\nSECRET" }],
+  ])("redactErrors removes a part of a value: %s with %j", async (text, value) => {
+    await expect(at.pool({ redactErrors: true }).query(text, [value]))
+      .rejects.toThrow('invalid input syntax for type integer: "$1"');
+  });
+
   test("SQL is sent unchanged after DEALLOCATE ALL, and EXPLAIN works with the rows option", async () => {
     const [expected, outcome] = await at.both(async (pool) => {
       const client = await pool.connect();

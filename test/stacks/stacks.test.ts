@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { neon } from "../../adapters/connectors/neon/mod.ts";
 import { planetscale } from "../../adapters/connectors/planetscale/mod.ts";
 import { postgresJs } from "../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../adapters/pg/mod.ts";
+import { Client, Pool } from "../../adapters/pg/mod.ts";
 import { postgres } from "../../adapters/postgres/mod.ts";
 import { type Connector, QueryError, type Tracer, UsageError } from "../../mod.ts";
 import { forCaller } from "../../src/async/caller-stack.ts";
@@ -68,6 +68,8 @@ describe.skipIf(whyNoCluster())("an error's stack", () => {
   test("names the caller of holdfast/pg", async () => {
     const stacks = await unnamed(over(postgres(url())), {
       myPool: async (db) => void await new Pool(db).query(BAD),
+      myLogin: async () =>
+        void await new Client({ connectionString: url(), options: "-c none=1" }).connect(),
       myTimeout: async (db) =>
         void await new Pool(db, { query_timeout: 20 }).query("select pg_sleep(2)"),
       myClient: async (db) => {

@@ -8,6 +8,7 @@ import { effectOf, RUNS_TEXT, stateOf } from "../../../src/statement/functions/e
 import type { Plan } from "../../../src/statement/statement-cache.ts";
 import type { KnownObjects } from "./known-objects.ts";
 import {
+  changesOfCode,
   effectsByKeywords,
   hasEffects,
   mergeEffects,
@@ -52,20 +53,21 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
   const { intent, statements, queryType, leavesState, callsUnknown = false } = classification;
   const isUnparsed = intent === "unknown" || each.some(({ verb }) => verb === "do");
   const calls = plan.calls ?? each.flatMap((one) => one.calls);
-  const callsUnlisted = calls.some((name) => objects.lacks(name));
+  const inline = inlineFunctionOf(plan);
+  const callsUnlisted = calls.some((name) => name !== inline?.name && objects.lacks(name));
   const hidden = objects.effectsOf(text, intent === "read");
   // Reading the backend's process ID pins the connection, because the application may later cancel by that ID.
   const readsProcessId = PROCESS.test(text);
   const visible = mergeEffects(
-    visibleEffects(plan),
+    inline ? effectsByKeywords(inline.code) : visibleEffects(plan),
     callsUnlisted || readsProcessId ? SETS : NO_EFFECTS,
   );
   const effects = mergeEffects(hidden, visible);
   const isSelfContained = (intent === "read" || intent === "write") && statements <= 1 &&
     !leavesState &&
     session === undefined && queryType !== "procedure";
-  const changesSchema = intent === "ddl" || isUnparsed;
-  const definesState = intent === "ddl" &&
+  const changesSchema = inline === undefined && (intent === "ddl" || isUnparsed);
+  const definesState = changesSchema && intent === "ddl" &&
     each.some(({ verb, start, end }) =>
       verb !== "reset" && hasEffects(effectsByKeywords(text.slice(start, end)))
     );
@@ -83,6 +85,25 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
     callsUnlisted,
     cancels: CANCELS.test(text),
   };
+}
+
+const CREATES_INLINE =
+  /^create (?:or replace )?function pg_temp\.(\w+)\((?:out [^(),]+(?:, |(?=\))))*\)/i;
+
+/**
+ * Recognises a script that creates a temporary function without DDL, calls it and drops it, as Sequelize's
+ * `findOrCreate()` does. Only its `code` can leave state.
+ */
+function inlineFunctionOf({ text, effects }: Plan): { name: string; code: string } | undefined {
+  if (effects?.length !== 3 || effects[1]?.verb !== "select") return undefined;
+  const [create = "", call = "", drop = ""] = effects.map(({ start, end }) =>
+    text.slice(start, end).toLowerCase()
+  );
+  const [head, name = ""] = CREATES_INLINE.exec(create) ?? [];
+  const signature = `pg_temp.${name}()`;
+  if (!head || drop.replace("if exists ", "") !== `drop function ${signature}`) return undefined;
+  const code = `${create.slice(head.length)};${call.replace(signature, "")}`;
+  return changesOfCode(code).length === 0 ? { name, code } : undefined;
 }
 
 /** Returns the effects visible in the SQL text itself. */

@@ -12,8 +12,7 @@ await tryRoutes((url, holdfast) => {
   const notes = sequelize.define("notes", { text: DataTypes.TEXT });
   return {
     readBackend: () => backend.findAll(),
-    write: (text) =>
-      sequelize.transaction((transaction) => notes.create({ text }, { transaction })),
+    write: (text) => notes.findOrCreate({ where: { text } }), // a transaction with a temporary function
     find: (text) => notes.findAll({ where: { text } }),
     close: () => sequelize.close(),
   };
