@@ -22,14 +22,11 @@ test.each([
   ["another temporary object", script("create table pg_temp.testfunc (a int)"), false],
   ["a function that is not dropped", script("null", "other"), false],
 ])("after %s, reads use a replica only if no state is left", async (_, text, isOnReplica) => {
-  const db = the.holdfast(FROM_REPLICA);
+  const db = the.holdfast({ ...FROM_REPLICA, session: { pinAfterWriteMs: 0 } });
   await db.discover();
   const client = new Client(db);
   await client.connect();
   for (const one of ["begin", text, "commit"]) await client.query(one);
-  await expect.poll(() => valueOf(client, "select * from place"), { timeout: 10_000 })
-    .toBe(isOnReplica);
-  await the.cluster.waitCaughtUp();
   expect(await valueOf(client, "select * from place")).toBe(isOnReplica);
   await client.end();
 });
