@@ -50,7 +50,10 @@ export async function refuseLeak(
   const { batch, plan, scope: { client } } = operation;
   const plans = batch?.statements.map(({ text }) => planFor(client.plans, text, "postgres")) ??
     [plan];
-  const left = plans.find((one) => one.left)?.left;
+  const isStandard = connection.reported?.("standard_conforming_strings") === "on";
+  const left = plans.map((one) => isStandard ? one.left : one.leftIfEscaped ?? one.left).find(
+    Boolean,
+  );
   if (left === undefined) return;
   const lending = await lendingFor(endpoint, connection, operation);
   if (lending === "kept") return;

@@ -8,7 +8,7 @@ import type { Classification, Dialect } from "../model/statement.ts";
 import { add, outranks } from "./finding.ts";
 import { readList } from "./functions/function-rules.ts";
 import { readStatement } from "./intent.ts";
-import { scan, type Scanned } from "./lists.ts";
+import { scan, scanEscaped, type Scanned } from "./lists.ts";
 import { splitStatements } from "./statements.ts";
 import type { Span } from "./span.ts";
 import { notUnderstood, type StatementFinding } from "./verbs.ts";
@@ -49,7 +49,8 @@ const EMPTY: Classification = {
  * - The effect of your own functions is unknown. A statement that also reads a table counts as a read, one that
  *   reads none (`select place_order($1)`) does not. List them in `writingFunctions` and `readingFunctions` to
  *   be exact.
- * - The time is linear in the text's length. The lexical rules are the servers' defaults.
+ * - The time is linear in the text's length. The lexical rules are the servers' defaults. A text that may do
+ *   more with `standard_conforming_strings` off is `unknown`.
  *
  * @example
  * ```ts
@@ -71,11 +72,25 @@ export interface Reading {
   readonly findings: readonly StatementFinding[];
   /** For each span, as `Rules.calls`. */
   readonly calls: readonly (readonly string[])[];
+  /** The text with `standard_conforming_strings` off, if it may do more then. */
+  readonly escaped?: Reading;
 }
 
 /** Cuts a text into tokens and statements, and classifies them. */
 export function readText(text: string, dialect: Dialect, options: ClassifyOptions): Reading {
-  const scanned = scan(text, dialect);
+  const standard = readTokens(scan(text, dialect), dialect, options);
+  const other = dialect === "postgres" ? scanEscaped(text, standard.scanned) : undefined;
+  if (other === undefined) return standard;
+  const escaped = readTokens(other, dialect, options);
+  const { intent, statements } = standard.classification, ifOff = escaped.classification;
+  if (!ifOff.leavesState && !outranks(ifOff.intent, intent) && ifOff.statements <= statements) {
+    return standard;
+  }
+  const classification = { ...notUnderstood("depends on standard_conforming_strings"), statements };
+  return { ...standard, classification, escaped };
+}
+
+function readTokens(scanned: Scanned, dialect: Dialect, options: ClassifyOptions): Reading {
   const spans = splitStatements(scanned.tokens, dialect);
   const writing = readList(options.writingFunctions), reading = readList(options.readingFunctions);
   const calls: string[][] = [];

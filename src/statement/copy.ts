@@ -17,8 +17,8 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
   const at = endOfSource(span);
   const toClient = wordAt(span, at) === "to" && wordAt(span, at + 1) === "stdout";
   if (!toClient) {
-    // The query is not examined, because only a superuser's runs at all.
-    const leavesState = isQuery;
+    // The query is not examined, because only a superuser's runs at all. A WHERE is.
+    const leavesState = isQuery || inspect({ ...span, from: at }, rules).finding.leavesState;
     return {
       ...write(wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server"),
       leavesState,

@@ -26,6 +26,8 @@ export function readExplain(
     return {
       ...planned,
       intent: "session",
+      // The arguments are evaluated even without ANALYZE.
+      leavesState: readStatement({ ...span, from: at }, rules).leavesState,
       because: "explains a statement prepared on its connection",
     };
   }
@@ -44,9 +46,11 @@ export function readExplain(
   const inner: StatementFinding = verb === "explain" || verb === "describe" || verb === "desc"
     ? { ...planned, intent: "unknown", because: "explains itself", leavesState: true }
     : readStatement({ ...span, from: at }, rules);
-  return inner.intent === "read"
-    ? inner
-    : { ...inner, because: `EXPLAIN ANALYZE: ${inner.because}` };
+  return inner.intent === "read" ? inner : {
+    ...inner,
+    leavesState: inner.leavesState && (runs || verb !== "create" && verb !== "declare"),
+    because: `EXPLAIN ANALYZE: ${inner.because}`,
+  };
 }
 
 interface Options {

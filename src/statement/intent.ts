@@ -10,7 +10,7 @@ import { add, type Finding } from "./finding.ts";
 import { readCopy } from "./copy.ts";
 import { readExplain } from "./explain.ts";
 import { isMark, type Span, wordAt } from "./span.ts";
-import { isHeld, mayCreateTemporary, queryIn, writesSettings } from "./session/clauses.ts";
+import { evaluatedIn, isHeld, mayCreateTemporary, writesSettings } from "./session/clauses.ts";
 import { notUnderstood, readVerb, type StatementFinding } from "./verbs.ts";
 
 /** Classifies one statement. Never throws: a statement that it does not understand is `unknown`. */
@@ -46,9 +46,11 @@ export function readStatement(span: Span, rules: Rules): StatementFinding {
     case "copy":
       return rules.dialect === "postgres" ? readCopy(span, rules) : unknownWord(first.text);
     case "declare":
-      return rules.dialect === "postgres" ? readDeclare(span, rules) : unknownWord(first.text);
+      return rules.dialect === "postgres"
+        ? withEvaluated(readDeclare(span), span, rules)
+        : unknownWord(first.text);
     default:
-      return readOther(span, rules, first.text);
+      return withEvaluated(readOther(span, rules, first.text), span, rules);
   }
 }
 
@@ -111,9 +113,23 @@ function readShow(span: Span, rules: Rules): StatementFinding {
   return { ...READS, intent: "session", because: "reads what its connection remembers" };
 }
 
+/** Adds the session state and the unknown calls of what a utility statement evaluates. */
+function withEvaluated(own: StatementFinding, span: Span, rules: Rules): StatementFinding {
+  const part = evaluatedIn(span), calls: string[] = [];
+  if (part.from >= part.to) return own;
+  const { leavesState, callsUnknown } = inspect(part, { ...rules, calls }).finding;
+  // The clauses of an ALTER look like unknown calls: `using gist (a)`.
+  if (!leavesState && wordAt(span, span.from) === "alter") return own;
+  for (const name of calls) rules.calls?.push(name);
+  return {
+    ...own,
+    ...callsUnknown && { callsUnknown },
+    leavesState: own.leavesState || leavesState,
+  };
+}
+
 /** Classifies DECLARE. A cursor ends with its transaction, unless it is declared WITH HOLD. */
-function readDeclare(span: Span, rules: Rules): StatementFinding {
-  inspect(queryIn(span), rules); // for `rules.calls`
+function readDeclare(span: Span): StatementFinding {
   return {
     intent: "session",
     queryType: "session",
@@ -128,9 +144,6 @@ function readOther(span: Span, rules: Rules, word: string): StatementFinding {
   const next = wordAt(span, span.from + 1);
   const third = wordAt(span, span.from + 2);
   switch (word) {
-    case "call":
-      inspect({ ...span, from: span.from + 1 }, rules); // for `rules.calls`
-      return reading;
     case "create":
       return mayCreateTemporary(span)
         ? { ...reading, leavesState: true, because: "makes something that lives on its connection" }
@@ -142,7 +155,11 @@ function readOther(span: Span, rules: Rules, word: string): StatementFinding {
     case "drop":
       return next === "prepare" ? { ...reading, intent: "session", queryType: "session" } : reading;
     case "set":
-      if (rules.dialect === "mysql") return reading;
+      // `set local.name = …` sets a variable of the application.
+      if (
+        rules.dialect === "mysql" ||
+        isMark(span.tokens[span.from + (next === "session" ? 3 : 2)], ".")
+      ) return reading;
       if (next === "local") {
         return { ...reading, leavesState: false, because: "sets for a transaction" };
       }

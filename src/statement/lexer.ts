@@ -19,6 +19,7 @@ import {
   endOfQuoted,
   endOfString,
   OPEN,
+  type StringRule,
 } from "./literals.ts";
 import { isMark, type Token, type TokenKind, wordsOf } from "./span.ts";
 
@@ -34,11 +35,13 @@ export interface Tokens {
  *
  * @param pass called after each comma, returns the position to continue at: for callers that skip the elements
  * of long lists
+ * @param plain the rule of a PostgreSQL string without a prefix
  */
 export function tokenize(
   text: string,
   dialect: Dialect,
   pass?: (text: string, start: number) => number,
+  plain: StringRule = "standard",
 ): Tokens {
   const tokens: Token[] = [];
   // No database accepts a NUL. One that stopped reading there would run another text than the one examined
@@ -47,7 +50,7 @@ export function tokenize(
   const read = dialect === "mysql" ? readMysql : readPostgres;
   let at = skipBlank(text, 0, dialect);
   while (at !== OPEN && at < text.length) {
-    const token = read(text, at);
+    const token = read(text, at, plain);
     if (token === undefined) return { tokens, complete: false };
     tokens.push(token);
     const next = pass !== undefined && isMark(token, ",") ? pass(text, token.end) : token.end;
@@ -93,7 +96,7 @@ function isExecutable(text: string, at: number): boolean {
   return text.startsWith("!", at + 2) || text.startsWith("M!", at + 2);
 }
 
-function readPostgres(text: string, start: number): Token | undefined {
+function readPostgres(text: string, start: number, plain: StringRule): Token | undefined {
   const code = text.charCodeAt(start);
   const next = text.charCodeAt(start + 1);
   if (isWordStart(code)) {
@@ -113,7 +116,7 @@ function readPostgres(text: string, start: number): Token | undefined {
   if (isDigit(code) || (code === 46 && isDigit(next))) {
     return token("number", text, start, endOfNumber(text, start));
   }
-  if (code === 39 /* ' */) return string(start, endOfString(text, start, "standard"));
+  if (code === 39 /* ' */) return string(start, endOfString(text, start, plain));
   if (code === 34 /* " */) return quoted(text, start, '"');
   if (code === 36 /* $ */) {
     if (isDigit(next)) return token("param", text, start, endOfDigits(text, start + 1));

@@ -9,6 +9,7 @@
 import type { Dialect } from "../model/statement.ts";
 import { isDigit, isSpace, isWordPart } from "./chars.ts";
 import { tokenize, type Tokens } from "./lexer.ts";
+import { endOfString, type StringRule } from "./literals.ts";
 import { isMark, type Token } from "./span.ts";
 
 const COMMA = 44;
@@ -34,10 +35,31 @@ export interface Scanned extends Tokens {
 }
 
 /** Reads a text once, for its classification and its placeholders. */
-export function scan(text: string, dialect: Dialect): Scanned {
+export function scan(text: string, dialect: Dialect, plain?: StringRule): Scanned {
   const skipped: Skipped = { highest: 0, marks: [] };
-  const { tokens, complete } = tokenize(text, dialect, (all, at) => skipElements(all, at, skipped));
+  const { tokens, complete } = tokenize(
+    text,
+    dialect,
+    (all, at) => skipElements(all, at, skipped),
+    plain,
+  );
   return { tokens, complete, skipped };
+}
+
+/**
+ * A PostgreSQL text as the server reads it with `standard_conforming_strings` off, where `\'` ends no string.
+ * `undefined`: its tokens are the `standard` ones, or it is no SQL then.
+ */
+export function scanEscaped(text: string, standard: Tokens): Scanned | undefined {
+  const endsElsewhere = ({ start, end }: Token): boolean =>
+    text.charCodeAt(start) === QUOTE && endOfString(text, start, "escaped") !== end;
+  if (!text.includes("\\'") || standard.complete && !standard.tokens.some(endsElsewhere)) {
+    return undefined;
+  }
+  const escaped = scan(text, "postgres", "escaped");
+  return escaped.complete && !escaped.tokens.some((token) => isMark(token, "\\"))
+    ? escaped
+    : undefined;
 }
 
 /** Adds the elements that `scan` skipped between these tokens of a PostgreSQL text. */

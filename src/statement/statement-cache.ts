@@ -113,7 +113,7 @@ function uncachedPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan 
 function newPlan(plans: Plans, text: string, dialect: Dialect, isOneOff: boolean): CachedPlan {
   const reading = readText(text, dialect, plans);
   const { scanned, classification } = reading;
-  const { session, effects, left } = analyseSession(text, reading, dialect);
+  const { session, effects, left, leftIfEscaped } = analyseSession(text, reading, dialect);
   const loss = session && lossOf(session, dialect);
   const refusal = session && refusalOf(session, dialect);
   const { intent, statements } = classification;
@@ -125,6 +125,7 @@ function newPlan(plans: Plans, text: string, dialect: Dialect, isOneOff: boolean
     session,
     effects,
     left,
+    leftIfEscaped,
     calls: classification.callsUnknown &&
       (statements === 1 ? reading.calls[0] : reading.calls.flat()),
     loss,

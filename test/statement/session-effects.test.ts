@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import { KnownObjects } from "../../adapters/pg/state/known-objects.ts";
 import { needsOf } from "../../adapters/pg/state/needs.ts";
 import { factsOf } from "../../adapters/postgres/connection/sql/text-facts.ts";
+import { tokenize } from "../../src/statement/lexer.ts";
+import { readSessionUse } from "../../src/statement/session/session-state.ts";
 import { createPlans, planFor } from "../../src/statement/statement-cache.ts";
 
 const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
@@ -35,6 +37,25 @@ test.each([
 test("any setting may change in a text that needs standard_conforming_strings off", () => {
   expect(factsOf("select 'it\\'s'; set role reader").changes).toMatchObject([{ name: undefined }]);
 });
+
+test.each([["* from (select ", ") t"], ["a is distinct from b, ", ""]])(
+  "the work on a repeated `%s` is linear",
+  (open, close) => {
+    const [short = 0, long] = [100, 400].map((times) => {
+      const text = `select ${open.repeat(times)}pg_advisory_lock(1)${close.repeat(times)}`;
+      let reads = 0;
+      const tokens = new Proxy(tokenize(text, "postgres").tokens, {
+        get(all, key): unknown {
+          reads++;
+          return Reflect.get(all, key);
+        },
+      });
+      readSessionUse({ tokens, from: 0, to: tokens.length }, text, "postgres");
+      return reads;
+    });
+    expect(long).toBeLessThan(5 * short);
+  },
+);
 
 test("a string is one schema for SET, and a list for set_config()", () => {
   const [set, call] = [

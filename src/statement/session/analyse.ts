@@ -8,7 +8,7 @@
 import type { Dialect } from "../../model/statement.ts";
 import { TextCache } from "../../model/text-cache.ts";
 import type { Reading } from "../classify.ts";
-import { scan } from "../lists.ts";
+import { scan, scanEscaped } from "../lists.ts";
 import { wordAt } from "../span.ts";
 import { splitStatements } from "../statements.ts";
 import { readChanges } from "./changes.ts";
@@ -29,6 +29,8 @@ export interface SessionAnalysis {
   readonly effects?: readonly StatementEffects[] | undefined;
   /** PostgreSQL: the first session state that certainly outlasts the text. */
   readonly left?: Left | undefined;
+  /** The same with `standard_conforming_strings` off, if the text is another one then. */
+  readonly leftIfEscaped?: Left | undefined;
 }
 
 /** Functions and variables by which a text that leaves no state may read another caller's. */
@@ -39,9 +41,9 @@ const MEMORY: Readonly<Record<Dialect, RegExp>> = {
 
 /** Analyses a text that was classified. */
 export function analyseSession(text: string, reading: Reading, dialect: Dialect): SessionAnalysis {
-  const { classification: { intent, leavesState }, scanned: { complete }, spans, findings } =
-    reading;
+  const { classification: { intent, leavesState }, scanned, escaped, spans, findings } = reading;
   if (intent === "read") return {};
+  const complete = scanned.complete && escaped === undefined;
   const mayUse = leavesState || intent === "session" || MEMORY[dialect].test(text);
   const uses = mayUse ? spans.map((span) => readSessionUse(span, text, dialect)) : [];
   const session = complete && uses.some((use) => use.leaves ?? use.reads) ? uses : undefined;
@@ -59,8 +61,19 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
     changes: readChanges(span, text),
   }));
   const only = effects.length === 1 ? effects[0]?.changes : undefined;
-  if (complete) known.set(text, only ?? effects.flatMap(({ changes }) => changes));
-  return { session, effects, left: leavesState ? findLeft(reading, uses, effects) : undefined };
+  if (complete && !text.includes("\\'")) {
+    known.set(
+      text,
+      only ?? effects.flatMap(({ changes }) => changes),
+    );
+  }
+  const left = leavesState ? findLeft(reading, uses, effects) : undefined;
+  return {
+    session,
+    effects,
+    left,
+    leftIfEscaped: escaped && analyseSession(text, escaped, dialect).left,
+  };
 }
 
 /** About 50 short texts. An entry only has to last until its text is sent. */
@@ -73,10 +86,13 @@ const NONE: readonly SessionChange[] = [];
 export function changesOf(text: string): readonly SessionChange[] {
   const analysed = mayChange(text) ? known.get(text) : NONE;
   if (analysed !== undefined) return analysed;
-  const { tokens, complete } = scan(text, "postgres");
-  const changes = splitStatements(tokens, "postgres").flatMap((span) => readChanges(span, text));
-  // With `standard_conforming_strings` off, the server may accept a text that ends inside a string here.
-  return complete ? changes : [...changes, setToUnknown(undefined)];
+  const scanned = scan(text, "postgres");
+  const changes = splitStatements(scanned.tokens, "postgres").flatMap((span) =>
+    readChanges(span, text)
+  );
+  // With `standard_conforming_strings` off, the server may end a string elsewhere.
+  const isCertain = scanned.complete && scanEscaped(text, scanned) === undefined;
+  return isCertain ? changes : [...changes, setToUnknown(undefined)];
 }
 
 const QUERY = /^\s*(?:select|with|insert|update|delete)\b/i;

@@ -11,7 +11,12 @@ import { isMark, type Span, type Token, wordAt, wordOf, wordsOf } from "../span.
 import { stepOf } from "../transaction-control.ts";
 import { changesOfCode } from "./code.ts";
 import { type Argument, type SessionChange, setToUnknown } from "./session-use.ts";
-import { endsWithTransaction, hasTemporaryKeyword, writesSettings } from "./clauses.ts";
+import {
+  endsWithTransaction,
+  evaluatedIn,
+  hasTemporaryKeyword,
+  writesSettings,
+} from "./clauses.ts";
 
 /** The changes of one statement of `text`, in their order. Those inside called functions are not seen. */
 export function readChanges(span: Span, text: string): readonly SessionChange[] {
@@ -32,12 +37,16 @@ export function readChanges(span: Span, text: string): readonly SessionChange[] 
       return step === "none" ? [] : [{ kind: "rollback to" }];
     case "create":
     case "alter":
-    case "drop":
+    case "drop": {
       // An index changes no parameter or column type, and the server replans statements by itself.
       if (next === "index" || next === "unique") return [];
-      return hasTemporaryKeyword(span, from + (next === "or" ? 3 : 1))
-        ? [setToUnknown("temp", endsWithTransaction(span))]
-        : [{ kind: "ddl" }];
+      const own: SessionChange = hasTemporaryKeyword(span, from + (next === "or" ? 3 : 1))
+        ? setToUnknown("temp", endsWithTransaction(span))
+        : { kind: "ddl" };
+      // The server restores the settings after the query of a materialized view.
+      const maySet = next !== "materialized" && evaluatedIn(span).from < to;
+      return maySet ? [own, ...readCalls(span, text)] : [own];
+    }
     case "do":
       return changesOfCode(text.slice(tokens[from]?.start, tokens[to]?.start));
     default:

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { afterParenthesis, isMark, isName, isWord, type Span, wordAt } from "../span.ts";
+import { afterParenthesis, isMark, isName, isWord, type Span, wordAt, wordsOf } from "../span.ts";
 
 /** What may follow the name of the new table in SELECT INTO. */
 const AFTER_TARGET =
@@ -74,6 +74,41 @@ export function queryIn(span: Span): Span {
     else if (wordAt(span, at) === "select") return { ...span, from: at };
   }
   return { ...span, from: span.to };
+}
+
+/** What comes between CREATE and the name of a relation that is filled at once. */
+const FILLED = /^(?:(?:or|replace|local|global|temp|temporary|unlogged) )*(?:table|materialized) /;
+
+/** The query or the expressions that a utility statement has the session evaluate; empty: it only stores them. */
+export function evaluatedIn(span: Span): Span {
+  const { tokens, from, to } = span;
+  const words = (start: number, end: number) => wordsOf(tokens.slice(start, end)).join(" ");
+  const none = { ...span, from: to };
+  switch (wordAt(span, from)) {
+    case "call":
+      return { ...span, from: from + 1 };
+    case "execute":
+      return { ...span, from: from + 2 };
+    case "declare":
+    case "prepare":
+      return queryIn(span);
+    case "create": {
+      if (!FILLED.test(words(from + 1, from + 6)) || words(to - 3, to) === "with no data") {
+        return none;
+      }
+      const query = queryIn({ ...span, from: from + 3 });
+      // `partition of t for values …`
+      if (wordAt(span, query.from - 1) === "for") return none;
+      return wordAt(span, query.from) === "execute" ? evaluatedIn(query) : query;
+    }
+    case "alter":
+      // The default of a new column, a new check and the USING of a new type apply to the present rows.
+      return wordAt(span, from + 1) === "table" && /\b(?:add|using)\b/.test(words(from, to))
+        ? span
+        : none;
+    default:
+      return none;
+  }
 }
 
 /**

@@ -7,8 +7,9 @@
  */
 
 import type { Reading } from "../classify.ts";
+import { stateOf } from "../functions/effects.ts";
 import { isMark, type Span, wordAt } from "../span.ts";
-import type { SessionState, SessionUse, StatementEffects } from "./session-use.ts";
+import type { SessionState, SessionUse, SettingChange, StatementEffects } from "./session-use.ts";
 import { endsWithTransaction } from "./clauses.ts";
 
 /** Session state that outlasts its text. */
@@ -36,26 +37,72 @@ export function findLeft(
   // What later statements take back, as "state name".
   const undone = new Set<string>();
   return effects.reduceRight<Left | undefined>(
-    (left, { verb, changes: [change] }, i) => {
-      const span = spans[i] as Span, { leaves: state = "other", by } = uses[i] as SessionUse; // the lists are of one length
-      const set = change?.kind === "set" && verb.endsWith("set") ? change : undefined;
-      const resets = set?.value === null ||
-        set?.name === "role" && wordAt(span, span.to - 1) === "none";
-      if (resets && set?.isLocal === "false") undone.add(`setting ${set.name}`);
+    (later, effect, i) => {
+      const { verb, calls } = effect;
+      const span = spans[i] as Span, use = uses[i] as SessionUse; // the lists are of one length
+      const setting = settingLeft(effect, undone);
       if (verb in TAKES_BACK) {
         for (const { text } of span.tokens.slice(span.from + 1, span.to)) {
           undone.add(`${TAKES_BACK[verb]} ${text}`);
         }
       }
-      // The seed of later random numbers harms no other client.
-      const isHarmless = !findings[i]?.leavesState || findings[i].intent === "unknown" || resets ||
-        UNSEEN.test(verb) || by === "setseed()" ||
-        undone.has(`${state} ${set ? set.name : nameOf(span, state)}`) ||
-        (state === "temporary" ? endsWithTransaction(span) : undone.has(`${state} all`));
-      return isHarmless ? left : { state, by: by || verb.toUpperCase() };
+      if (!findings[i]?.leavesState || findings[i].intent === "unknown" || UNSEEN.test(verb)) {
+        return later;
+      }
+      // What an EXPLAIN creates is not known.
+      const isByCalls = (use.by === "" || use.by.endsWith("()")) && verb !== "explain" &&
+        calls.some((name) => stateOf(name, "postgres"));
+      const own = isByCalls || verb === "set" ? undefined : objectLeft(span, use, undone);
+      return own ?? leftByCalls(calls) ?? setting ?? later;
     },
     undefined,
   );
+}
+
+/** The settings that RESET ALL leaves as they are. */
+const IDENTITY = /^(?:role|session_authorization)$/;
+
+/** A setting that the statement leaves. Adds those that it resets to `undone`. */
+function settingLeft({ verb, changes }: StatementEffects, undone: Set<string>): Left | undefined {
+  let stays = false;
+  for (const change of [...changes].reverse()) {
+    if (change.kind !== "set" || change.name === "temp" || change.isLocal === "true") continue;
+    const name = String(change.name);
+    if (!isReset(change)) {
+      stays ||= !undone.has(`setting ${name}`) &&
+        (IDENTITY.test(name) || !undone.has("setting all"));
+    } else if (change.isLocal === "false") {
+      undone.add(`setting ${name}`);
+      if (name === "session_authorization") undone.add("setting role");
+    }
+  }
+  return stays ? { state: "setting", by: verb === "set" ? "SET" : "set_config()" } : undefined;
+}
+
+function isReset({ name, value }: SettingChange): boolean {
+  return value === null ||
+    name === "role" && /^(?:set|string)['"]?none['"]?$/i.test(value.join(""));
+}
+
+/** What built-in functions leave, but for settings. */
+function leftByCalls(calls: readonly string[]): Left | undefined {
+  // The seed of later random numbers harms no other client.
+  const name = calls.find((one) =>
+    one !== "set_config" && one !== "setseed" && stateOf(one, "postgres")
+  );
+  if (name === undefined) return undefined;
+  return { state: stateOf(name, "postgres") === "lock" ? "lock" : "other", by: `${name}()` };
+}
+
+/** What the statement itself creates, such as a table or a cursor. */
+function objectLeft(
+  span: Span,
+  { leaves: state = "other", by }: SessionUse,
+  undone: ReadonlySet<string>,
+): Left | undefined {
+  const isUndone = undone.has(`${state} ${nameOf(span, state)}`) ||
+    (state === "temporary" ? endsWithTransaction(span) : undone.has(`${state} all`));
+  return isUndone ? undefined : { state, by: by || wordAt(span, span.from).toUpperCase() };
 }
 
 function nameOf(span: Span, state: SessionState): string {

@@ -131,7 +131,7 @@ interface Found {
   unlocks: boolean;
   sets: SessionUse | undefined;
   /** The settings that it passes to `set_config`, as they are written. */
-  readonly settings: string[];
+  readonly settings: Set<string>;
   reads: SessionUse | undefined;
   /** Whether the query contains something that may use a setting: a table, a call, a write. */
   others: boolean;
@@ -148,17 +148,21 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
     isLarger: false,
     unlocks: false,
     sets: undefined,
-    settings: [],
+    settings: new Set(),
     reads: undefined,
     others: false,
     makes: false,
   };
   const made = withNames(span);
   const sources = new Set<number>();
+  const lists = [false];
   for (let at = span.from; at < span.to; at++) {
     const word = wordAt(span, at);
+    if (precedesSource(span, at, lists)) {
+      sources.add(at + 1);
+      if (namesTable(span, at + 1, made)) noteWork(found, at);
+    }
     if (word === "from" || word === "join") {
-      if (readSources(span, at, made, sources)) noteWork(found, at);
       found.isLarger ||= at >= found.lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
     } else if (word === "where") found.isLarger ||= at >= found.lockEnd && sources.size > 0;
     else if (WRITES.test(word) && wordAt(span, at - 1) !== "for") noteWork(found, at);
@@ -168,9 +172,9 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
     }
     if (isMark(span.tokens[at + 1], "(") && isName(span.tokens[at])) {
       if (isWord(span.tokens[at], "current_setting")) {
-        found.others ||= found.settings.includes(argumentOf(span, at, text));
+        found.others ||= found.settings.has(argumentOf(span, at, text));
       }
-      if (isWord(span.tokens[at], "set_config")) found.settings.push(argumentOf(span, at, text));
+      if (isWord(span.tokens[at], "set_config")) found.settings.add(argumentOf(span, at, text));
       at = readCall(span, at, found, sources.has(at));
     }
   }
@@ -207,27 +211,21 @@ function argumentOf({ tokens }: Span, at: number, text: string): string {
   return text.slice(token?.start, token?.end).toLowerCase();
 }
 
-/** Records where each source of FROM or JOIN begins. Returns whether one of them is a table. */
-function readSources(
-  span: Span,
-  from: number,
-  made: ReadonlyMap<string, boolean>,
-  sources: Set<number>,
-): boolean {
-  let isTable = false;
-  for (let at = from; at < span.to; at++) {
-    const token = span.tokens[at];
-    if (at === from || isMark(token, ",")) {
-      sources.add(at + 1);
-      isTable ||= namesTable(span, at + 1, made);
-    } else if (isMark(token, "(")) at = afterParenthesis(span, at) - 1;
-    else if (isMark(token, ")") || LIST_ENDS.test(wordAt(span, at))) break;
-  }
-  return isTable;
+/**
+ * Whether a source of FROM or JOIN follows this token. It is called for each token, and keeps in `lists` whether the
+ * statement and each open parenthesis is within a list of sources.
+ */
+function precedesSource(span: Span, at: number, lists: boolean[]): boolean {
+  const token = span.tokens[at], word = wordAt(span, at);
+  const begins = word === "from" || word === "join";
+  if (isMark(token, "(")) lists.push(false);
+  else if (isMark(token, ")") && lists.length > 1) lists.pop();
+  else if (begins || LIST_ENDS.test(word)) lists[lists.length - 1] = begins;
+  return begins || isMark(token, ",") && lists.at(-1) === true;
 }
 
 const LIST_ENDS =
-  /^(?:where|group|order|having|limit|offset|fetch|for|union|except|intersect|window|join|returning|set)$/;
+  /^(?:where|group|order|having|limit|offset|fetch|for|union|except|intersect|window|returning|set)$/;
 
 /** Records the effect of a function call. Returns the position to continue at. */
 function readCall(span: Span, at: number, found: Found, isSource: boolean): number {
