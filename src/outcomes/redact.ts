@@ -24,6 +24,9 @@ const ONLY_NAMES = /^(?:2[358]|4[04]|5[37])...$/;
 const MARKS_VALUES = /^(?!2200[MN]|1105|164)\d/;
 /** The routines that do not, whatever the code: procedural languages, other servers, and a few functions. */
 const WORDS_FREELY = /^(?:exec_stmt_|pl[yptv]|pgfdw|dblink|to_ascii|do_util)|xml/i;
+/** The codes by which an object does not exist, or exists already: SQLSTATEs, and MySQL's. */
+const OF_EXISTENCE =
+  /^(?:42(?:P0[13-7]|70[134]|710|723|883)|(?:3[4DF]|26)000|10(?:49|5[014])|1146)$/;
 /** A quotation, which may contain its own mark. It ends before the words that lead to the next one. */
 const QUOTATION = /(["'`])[^]*?(?:\1(?=[\s,.:;](?:(?!\1)[^])*\s\1|(?![a-z\d]|[^]*?\1))|$)/gi;
 /** A value of one or two characters counts only between these. */
@@ -76,7 +79,7 @@ type ValueTest = (start: number, end: number) => boolean;
 function valueTest(
   text: string,
   isFree: boolean,
-  { code = "", report, origin }: Failure,
+  { code = "", message, report, origin }: Failure,
   secrets: Secrets,
 ): ValueTest {
   // One mark for all languages, directly before the value even in French, and no apostrophes.
@@ -97,6 +100,15 @@ function valueTest(
     );
     return names.has(word.toLowerCase());
   };
+  // SQL may have built the name from the value, as in `'tenant_' || $1`. The rest of such a name is in the statement,
+  // or is set off by an underscore, or from a number by a letter.
+  const isJoined = (before: string, value: string, after: string): boolean => {
+    const [head, tail] = restOfWord(before, after), word = head + value + tail;
+    const isLong = value.length >= 3, gap = isLong && /^\d+$/.test(value) ? /^\D?$/ : /^_?$/;
+    const isApart = (rest: string, edge: string) => gap.test(edge) || isLong && isName(rest);
+    return word !== value && !isName(word) && isApart(head, head.slice(-1)) &&
+      isApart(tail, tail.charAt(0)) && message.includes(word);
+  };
   const lead = (at: number): string => plain.slice(Math.max(0, at - 64), at);
   return (start, end) => {
     const [before, value, after] = [
@@ -105,6 +117,7 @@ function valueTest(
       plain.slice(end, end + 64),
     ];
     if (end <= ownWords || /^\d+$/.test(value) && BEFORE_NUMBER.test(before)) return false;
+    if (OF_EXISTENCE.test(code) && isJoined(before, value, after)) return true;
     if (value.length < 3 && !(OPENS.test(before) && CLOSES.test(text.slice(end, end + 2)))) {
       return false;
     }
@@ -115,9 +128,7 @@ function valueTest(
     );
     const mayQuoteData = isFree || /^(?:22...|42601|\d{4})$/.test(code);
     if (quotation && mayQuoteData && !BEFORE_NAME.test(lead(quotation.index))) return true;
-    const word = `${unicode().lastWord.exec(before)?.[0]}${value}${
-      unicode().firstWord.exec(after)?.[0]
-    }`;
+    const word = restOfWord(before, after).join(value);
     // "user" is no value in "users". It may be one in "id_user", which a function has put together.
     if (isFree) {
       return word === value || !isName(word) && !unicode().plainWord.test(word);
@@ -127,6 +138,11 @@ function valueTest(
     return quotation !== undefined || /\d/.test(value) ||
       /[:=] ?$/.test(before) && !/^ \w/.test(after) && report?.routine !== "op_error";
   };
+}
+
+/** The parts of a word before and after a value in it. */
+function restOfWord(before: string, after: string): [string, string] {
+  return [unicode().lastWord.exec(before)?.[0] ?? "", unicode().firstWord.exec(after)?.[0] ?? ""];
 }
 
 /** Replaces the values that pass the test, overlapping ones as one, and limits the length. */
