@@ -28,8 +28,14 @@ class WebTimer implements Timer {
     const { setTimeout: set, clearTimeout: clear } = timers;
     this.#handle = set(wake, delayMs);
     this.#clear = clear;
+    if (!keepsAlive) this.setRef(false);
+  }
+
+  setRef(keepsAlive: boolean): void {
     // Edge runtimes and browsers give a number without `unref`; there is no process to keep alive.
-    if (!keepsAlive && typeof this.#handle === "object") this.#handle.unref?.();
+    if (typeof this.#handle !== "object") return;
+    if (keepsAlive) this.#handle.ref?.();
+    else this.#handle.unref?.();
   }
 
   cancel(): void {
@@ -92,7 +98,7 @@ class WebClock {
     };
     const timers: Timer[] = [new WebTimer(globalThis, delayMs, fire, keepsAlive)];
     if (!isReal) timers.push(this.#realTimer(delayMs, fire, keepsAlive));
-    return { cancel };
+    return { cancel, setRef: (isRef) => timers.forEach((timer) => timer.setRef?.(isRef)) };
   }
 
   #realTimer(delayMs: number, wake: () => void, keepsAlive: boolean): Timer {

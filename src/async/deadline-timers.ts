@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { Connection } from "../ports/connector.ts";
 import type { Clock, Runtime, Timer } from "../ports/runtime.ts";
 import { afterAwake, graceMs, PIECE_MS, STALL_MS, Stalls } from "../time/awake.ts";
 import { type Due, DueHeap } from "./due-heap.ts";
@@ -16,6 +17,8 @@ export interface Entry extends Due {
   previous: Entry | undefined;
   next: Entry | undefined;
   timer: Timer | undefined;
+  /** A connection with `setRef` decides whether the process stays alive. Without one, the entry keeps it alive. */
+  readonly lease?: { readonly connection: Connection } | undefined;
 }
 
 /** Calls entries when they are due. */
@@ -62,6 +65,13 @@ class SharedDeadlineTimers implements DeadlineTimers {
    */
   #readUntil = -Infinity;
   #isReading = false;
+  /** The number of entries that keep the process alive, and the `timer` of each of them. */
+  #refs = 0;
+  readonly #ref: Timer = {
+    cancel: () => {
+      if (--this.#refs === 0) this.#timer?.setRef?.(false);
+    },
+  };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -73,6 +83,10 @@ class SharedDeadlineTimers implements DeadlineTimers {
     if (this.#tail === undefined) this.#head = entry;
     else this.#tail.next = entry;
     this.#tail = entry;
+    if (entry.timer === undefined && entry.lease?.connection.setRef === undefined) {
+      entry.timer = this.#ref;
+      if (++this.#refs === 1) this.#timer?.setRef?.(true);
+    }
     // A timer that fires too early only sets the next one: that costs less than to keep it exact.
     if (dueAt < this.#armedFor) this.#arm(dueAt, now);
   }
@@ -90,6 +104,8 @@ class SharedDeadlineTimers implements DeadlineTimers {
   remove(entry: Entry): void {
     if (entry.place < 0) this.#unlink(entry);
     else this.#sorted.delete(entry);
+    entry.timer?.cancel();
+    entry.timer = undefined;
     if (this.#stopping) this.stop();
   }
 
@@ -115,9 +131,8 @@ class SharedDeadlineTimers implements DeadlineTimers {
     if (now + delayMs >= this.#armedFor) return;
     this.#timer?.cancel();
     this.#armedFor = now + delayMs;
-    // A call that waits for a database has a socket open; the timer need not keep the process alive
-    // too.
     this.#timer = this.#clock.background(delayMs, this.#onTimer);
+    if (this.#refs > 0) this.#timer.setRef?.(true);
   }
 
   readonly #onTimer = (): void => {

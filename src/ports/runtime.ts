@@ -10,6 +10,8 @@ import type { Signer } from "./signer.ts";
 /** A timer. `cancel` stops one that has not fired yet; afterwards it does nothing. */
 export interface Timer {
   cancel(): void;
+  /** @internal Changes whether the timer keeps the process alive. */
+  setRef?(keepsAlive: boolean): void;
 }
 
 /** The clock. `now` returns monotonic milliseconds from an arbitrary start, never compared across machines. */
