@@ -14,6 +14,7 @@ import type { SessionAnalysis } from "./session/analyse.ts";
  * transaction there; statements run by EXECUTE cannot. In doubt the answer is no.
  */
 export function isBlockWhole(text: string): boolean {
+  if (!/(?:^|[\n\r/])[ \t\f\v]*do\b/i.test(text)) return false;
   const [first, body, ...rest] = tokenize(text, "postgres").tokens;
   // Other languages commit in other ways, such as `spi_commit()`.
   if (!isWord(first, "do") || body?.kind !== "string") return false;

@@ -1,7 +1,7 @@
 /** The lexer reads a new text once on its way through holdfast/pg, the core and the driver. */
 
 import { expect, test, vi } from "vitest";
-import { tokenize } from "../../src/statement/lexer.ts";
+import { tokenize, wordsIn } from "../../src/statement/lexer.ts";
 import { createPlans, planFor } from "../../src/statement/statement-cache.ts";
 import { ground } from "./ground.ts";
 
@@ -13,7 +13,9 @@ const here = ground(
   "create table t (a int); create function one() returns int language sql as 'select 1'",
 );
 const readingsOf = (text: string) =>
-  vi.mocked(tokenize).mock.calls.filter(([read]) => read === text).length;
+  [...vi.mocked(tokenize).mock.calls, ...vi.mocked(wordsIn).mock.calls].filter(([read]) =>
+    read === text
+  ).length;
 
 test.each([
   "select one() from t",
@@ -29,6 +31,19 @@ test.each([
   const pool = here.pool();
   await pool.query(text);
   await pool.end();
+  expect(readingsOf(text)).toBe(1);
+});
+
+test.each([
+  "select a from t where a = $1 and a::text <> 'open'",
+  "insert into t values ($1) on conflict do nothing",
+  "/* job */ update t\nset a = $1",
+  "select missing from t where a = $1",
+])("%j is read once, however often it runs", async (text) => {
+  const db = here.holdfast();
+  for (let run = 0; run < 4; run++) {
+    await Promise.allSettled([db.query(text, [1]), db.transaction((tx) => tx.query(text, [1]))]);
+  }
   expect(readingsOf(text)).toBe(1);
 });
 

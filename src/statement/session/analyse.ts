@@ -95,7 +95,9 @@ export function changesOf(text: string): readonly SessionChange[] {
   return isCertain ? changes : [...changes, setToUnknown(undefined)];
 }
 
-const QUERY = /^\s*(?:select|with|insert|update|delete)\b/i;
+/** Leading comments are allowed, unless they contain a star. */
+const QUERY =
+  /^\s*(?:(?:--[^\n\r]*[\n\r]|\/\*[^*]*(?<!\/)\*\/)\s*)*(?:select|with|insert|update|delete)\b/i;
 const MAY_CHANGE =
   /(?:^|[;\n\r/])[ \t\f\v]*(?:set|reset|discard|savepoint|rollback|abort|commit|end|prepare|create|alter|drop|do)\b|set_config|pg_settings/i;
 

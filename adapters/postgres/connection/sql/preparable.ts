@@ -15,6 +15,9 @@ const QUERY = /^(?:select|with|insert|update|delete|merge|values|table)$/i;
 /** These have neither a plan nor columns. */
 const TRANSACTION_COMMAND = /^(?:begin|start|commit|end|rollback|savepoint|release)$/i;
 
+/** A quick filter: FULL, or CONFLICT with a target that is more than a list of columns. */
+const MAY_NEED_VALUES = /\b(?:full\b|conflict\b(?!\s*(?:\((?:[\w\s,]|"\w+")*\)\s*)?do\s))/i;
+
 /** Whether the text is a query or changes rows, as opposed to a utility statement. */
 export function isQuery(text: string): boolean {
   return QUERY.test(firstWord(text));
@@ -35,7 +38,7 @@ function firstWord(text: string): string {
  * match the target of ON CONFLICT to an index (42P10), and the condition of a FULL JOIN to a join method (0A000).
  */
 function needsValuesToPlan(text: string): boolean {
-  if (!/\b(?:conflict|full)\b/i.test(text)) return false;
+  if (!MAY_NEED_VALUES.test(text)) return false;
   let isInTarget = false, hasFullJoin = false, hasParameter = false, before = "";
   for (const word of wordsIn(text)) {
     if (word === "conflict" && before === "on") isInTarget = true;

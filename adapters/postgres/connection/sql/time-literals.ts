@@ -29,9 +29,13 @@ const FORMS: readonly RegExp[] = [
 /** An escape that may stand for any character. UESCAPE, which changes the escape character, is checked separately. */
 const CHARACTER_CODE = /\\[\dxu+]/i;
 
+/** What may make a string's content differ from how it is written: an escape, or a continuation on the next line. */
+const ENCODED = /\\|uescape|'(?:\s+'|\s*--)/i;
+
 /** Whether a string in the text may be a date or time literal, alone or inside an array, a range or a row. */
 export function hasTimeLiteral(text: string): boolean {
-  if (!/'|\$\D/.test(text)) return false;
+  const first = text.search(/'|\$\D/);
+  if (first < 0 || !ENCODED.test(text) && !mayBeTime(text.slice(first), false)) return false;
   const { tokens, complete } = tokenize(text, "postgres");
   return !complete || tokens.some((token, at) => {
     if (token.kind !== "string") return token.text === "uescape";
