@@ -61,6 +61,7 @@ const LEAVING_IF_OFF = [
 const LOOK = `select current_setting('role') as role,
   concat(current_setting('app.tenant', true), current_setting('local.tenant', true)) as tenant,
   (select count(*)::int from pg_locks where objid = 42 and pid = pg_backend_pid()) as locks`;
+const CLEAN = [{ role: "none", tenant: "", locks: 0 }];
 
 let cluster: Cluster, owner: pg.Client;
 beforeAll(async () => {
@@ -84,8 +85,8 @@ describe.skipIf(missing).each([
   ["pg", "direct"],
   ["pg", "pooled"],
 ])("%s, %s", (api, way) => {
-  /** Runs the text, checks the next caller's session, and returns the text's error. */
-  async function run(text: string, conforming = "on"): Promise<unknown> {
+  /** Runs the text, and returns its error and the next caller's session. */
+  async function run(text: string, conforming = "on") {
     await owner.query(`drop table if exists made; drop materialized view if exists stored;
       alter role current_user set standard_conforming_strings = ${conforming}`);
     await using pooler = way === "pooled"
@@ -100,21 +101,21 @@ describe.skipIf(missing).each([
     const pool = api === "pg" ? new Pool(db) : undefined;
     const error = await (pool?.query(text) ?? db.query(text)).then(() => {}, (one: unknown) => one);
     await pool?.end();
-    expect((await db.query(LOOK)).rows).toEqual([{ role: "none", tenant: "", locks: 0 }]);
-    return error;
+    return { error, next: (await db.query(LOOK)).rows };
   }
 
   test.each(LEAVING)("nothing stays of %s", async (text) => {
-    const error = await run(text);
+    const { error, next } = await run(text);
+    expect(next).toEqual(CLEAN);
     if (way === "direct") expect(error).toBeUndefined();
     else if (error) expect(error).toMatchObject({ code: "USAGE" });
   });
 
   test.each(LEAVING_IF_OFF)("with backslash escapes, nothing stays of %s", async (text) => {
-    await run(text, "off");
+    expect((await run(text, "off")).next).toEqual(CLEAN);
   });
 
   test.each(HARMLESS)("runs %s", async (text) => {
-    expect(await run(text)).toBeUndefined();
+    expect(await run(text)).toEqual({ next: CLEAN });
   });
 });
