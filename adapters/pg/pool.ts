@@ -80,6 +80,8 @@ export class Pool extends pg.Pool {
   /** Set if the pool was given a configuration. As in `pg`, that is not read before the pool's first use. */
   readonly #server: PoolServer | undefined;
   #started: Membership | undefined;
+  /** Those of its clients, including removed ones whose server session is still being reset. */
+  readonly #connections = new Set<ClientConnection>();
 
   /** Creates a pool from a configuration of `pg`. It has its own holdfast client, which `end()` closes. */
   constructor(config?: PoolConfig);
@@ -123,7 +125,13 @@ export class Pool extends pg.Pool {
 
   #membership(): Membership {
     const { db, reach, group } = this.#ensureStarted();
-    return { db, reach, group: this.#requests?.open().group ?? group };
+    const resets = () =>
+      Promise.all([...this.#connections].flatMap(({ cleared }) => cleared ?? []));
+    return {
+      db,
+      reach: reach && (() => reach(resets())),
+      group: this.#requests?.open().group ?? group,
+    };
   }
 
   #start(source: Source, group = new ClientGroup(source.db, source.options)): Membership {
@@ -161,6 +169,7 @@ export class Pool extends pg.Pool {
     this.prependListener("connect", (client: PoolClient) => {
       const connection = connectionOf(client);
       if (connection === undefined) return;
+      this.#connections.add(connection.once("end", () => this.#connections.delete(connection)));
       connection.freePlace = () => checkouts.freePlace(client);
       // A client's last statement may finish after the client's release, too late for the `release` listener below to
       // remove the client. `leavePool` lets the client remove itself.

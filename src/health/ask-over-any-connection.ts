@@ -9,6 +9,7 @@ import { connectPatienceMs } from "./connect-time.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { withTimeout } from "../async/wait.ts";
+import { MIN_INTERVAL_MS } from "./rules/probe-schedule.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 
 /**
@@ -41,8 +42,9 @@ export async function askOverAny<T>(
       pool.destroy(lease, "failed a probe");
     }
   }
+  const isFull = clock.now() - pool.counts.probeRefusedAt < MIN_INTERVAL_MS;
   // A request has few connections, and keeps those that it may still open for its probes.
-  if (scope.connectionBudget !== undefined || !mayOpen()) {
+  if (scope.connectionBudget !== undefined || isFull || !mayOpen()) {
     throw noResponse("No connection is free for a health check");
   }
   const askedAt = clock.now();

@@ -216,7 +216,11 @@ async function askInUse(
     // While the connect was without an answer, the open connections had time to answer.
     const elapsedMs = context.bound.clock.now() - context.startedAt;
     const limitMs = Math.min(context.bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;
-    const lease = limitMs > 0 ? await nextFree(pool, { ...context.bound, limitMs }) : undefined;
+    const isFull = classifyFailure(failure, endpoint.connector.dialect).kind === "overloaded";
+    const lease = limitMs > 0
+      ? await nextFree(pool, { ...context.bound, limitMs }, isFull)
+      : undefined;
+    if (isFull) pool.counts.probeRefusedAt = context.bound.clock.now();
     const result = lease && await askIdle(scope, endpoint, lease, context);
     if (result !== undefined) return result;
   }

@@ -169,7 +169,8 @@ export class ConnectionFactory {
   }
 
   #growNow(): void {
-    const { permits, leases, counts: { fullPause } } = this.#host;
+    const { permits, leases, waiters, counts: { fullPause } } = this.#host;
+    if (permits.waiting === 1 && waiters.at(0)?.wasRefused && leases.size > 0) return;
     const now = this.#host.clock.now();
     if (fullPause !== undefined && permits.waiting > 0) {
       return this.#growAtFullServer(fullPause, now);

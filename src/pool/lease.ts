@@ -55,6 +55,8 @@ export interface Lease {
 export interface Waiter extends Queued {
   /** Absent: it needs a connection of its own. */
   readonly lane?: Lane;
+  /** It has just been refused a login, so none is tried for it alone. */
+  readonly wasRefused?: boolean;
   granted(lease: Lease): void;
   refused(failure: Failure): void;
   /** Sends its statement with the connection's login, if that is safe (`early-reads.ts`). */

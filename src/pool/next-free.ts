@@ -12,7 +12,11 @@ import { beginWait, type Bound } from "../async/wait.ts";
  * The next connection that is returned, after a wait in the callers' queue; `undefined`: none
  * within the limit.
  */
-export function nextFree(pool: Pool, bound: Bound): Promise<Lease | undefined> {
+export function nextFree(
+  pool: Pool,
+  bound: Bound,
+  wasRefused: boolean,
+): Promise<Lease | undefined> {
   return new Promise((resolve) => {
     const end = beginWait(bound, (how) => {
       if (how === "done") return;
@@ -23,7 +27,7 @@ export function nextFree(pool: Pool, bound: Bound): Promise<Lease | undefined> {
       end("done");
       resolve(lease);
     };
-    const waiter: Waiter = { waitsSince: 0, granted, refused: () => granted() };
+    const waiter: Waiter = { waitsSince: 0, wasRefused, granted, refused: () => granted() };
     const lease = pool.acquire(waiter, bound.clock.now());
     if (lease !== undefined) granted(lease);
   });

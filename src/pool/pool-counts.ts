@@ -83,6 +83,8 @@ export interface PoolCounts {
   wasReached: boolean;
   /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
   hasFullReport: boolean;
+  /** When a health check last found the server full. */
+  probeRefusedAt: number;
 }
 
 export function createCounts(now: number): PoolCounts {
@@ -98,6 +100,7 @@ export function createCounts(now: number): PoolCounts {
     fullPause: undefined,
     wasReached: false,
     hasFullReport: false,
+    probeRefusedAt: -Infinity,
   };
 }
 

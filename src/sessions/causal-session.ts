@@ -31,6 +31,15 @@ const FAILOVER_MS = 100;
 /** A question whose request was cut off gets no answer: the next one is asked after this time (our choice). */
 const ASK_AGAIN_MS = 5_000;
 
+/** The writes of several clients' sessions to one database, which each of them has to read like its own. */
+export interface SharedWrites {
+  count: number;
+  /** The latest position that one of them was told, and how many writes it covers. */
+  covered?: { readonly count: number; readonly bookmark: Bookmark } | undefined;
+  /** Whether one of them reads from replicas, so that all ask for the position after a write. */
+  isWanted?: boolean;
+}
+
 /** The writes of one session. */
 export class OwnWrites {
   readonly #client: SessionClient;
@@ -54,8 +63,7 @@ export class OwnWrites {
   /** The writes on former primaries, and what is settled of those that are no longer among them. */
   readonly #earlier: Written[] = [];
   #settled: WritesState = "kept";
-  /** Counts the writes of sessions of other clients too, which this one has to read like its own. */
-  shared: { count: number } | undefined;
+  shared: SharedWrites | undefined;
   #sharedSeen = 0;
 
   constructor(client: SessionClient, scope: () => SessionScope) {
@@ -102,16 +110,18 @@ export class OwnWrites {
     if (this.shared) this.#sharedSeen = ++this.shared.count;
     this.#noteUncovered();
     this.#writtenAt = this.#client.runtime.clock.now();
-    if (this.#pinMs === 0) return;
+    const isWanted = this.shared?.isWanted;
+    if (this.#pinMs === 0 && !isWanted) return;
     if (isDoubtful || this.#hasNoPositions) this.#pin();
     // Without reads from replicas no position is needed.
-    const isOfUse = usual.mode !== "primary" && this.#client.endpoints.size > 1;
+    const isOfUse = isWanted || usual.mode !== "primary" && this.#client.endpoints.size > 1;
     if (isOfUse && !this.#hasNoPositions) void this.#updateBookmark(askPrimary);
   }
 
   /** What the next read needs, if its preference allows a replica. */
   need(): ReadNeed {
     this.#followCluster();
+    if (this.shared) this.shared.isWanted ||= this.#client.endpoints.size > 1 && this.#pinMs > 0;
     if (this.shared && this.shared.count > this.#sharedSeen) {
       this.#sharedSeen = this.shared.count;
       this.#written++;
@@ -122,10 +132,20 @@ export class OwnWrites {
     if (this.#covered === this.#written || this.#hasNoPositions || this.#pinMs === 0) {
       return this.#bookmark;
     }
-    const isAsked = this.#running > 0 &&
+    const known = this.#sharedBookmark();
+    const isAsked = (this.#running > 0 || known !== undefined) &&
       this.#client.runtime.clock.now() < this.#askedAt + ASK_AGAIN_MS;
     if (!isAsked) void this.#updateBookmark(askPrimary);
-    return "primary";
+    return known ?? "primary";
+  }
+
+  /** Another session's bookmark that covers all writes. It may be of a former cluster, so it is not kept. */
+  #sharedBookmark(): Bookmark | undefined {
+    const covered = this.shared?.covered;
+    if (covered?.count !== this.#sharedSeen) return undefined;
+    const { bookmark } = covered;
+    if (bookmark.system !== (this.#history.system ?? bookmark.system)) return undefined;
+    return { ...later(this.#bookmark, bookmark), pinnedUntil: this.#writtenAt + this.#pinMs };
   }
 
   /** The bookmark that covers all writes of the session; `undefined`: the database reports no positions. */
@@ -174,6 +194,7 @@ export class OwnWrites {
     const isRestored = (history.system ?? this.#history.system) === this.#history.system;
     this.#history = history;
     this.#hasNoPositions = false;
+    if (this.shared) this.shared.covered = undefined;
     if (last === undefined) return;
     const { timeline, primary = { timeline, position: Infinity } } = history;
     const isLost = isRestored && timeline > 0 &&
@@ -212,6 +233,8 @@ export class OwnWrites {
 
   #updateBookmark(ask: typeof askPrimary): Promise<PositionAnswer> {
     const upTo = this.#written;
+    const { shared } = this;
+    const count = shared?.count ?? 0;
     const writtenAt = this.#writtenAt;
     const scope = this.#scope();
     this.#running++;
@@ -224,6 +247,9 @@ export class OwnWrites {
         this.#pinnedUntil = Math.max(this.#pinnedUntil, this.#writtenAt + this.#pinMs);
       } else if (told !== "unreachable") {
         this.take(told, writtenAt);
+        if (shared && count >= (shared.covered?.count ?? 0)) {
+          shared.covered = { count, bookmark: told };
+        }
         this.#coverUpTo(told.timeline);
         this.#covered = isLast ? this.#written : Math.max(this.#covered, upTo);
         if (isLast) this.#uncovered = undefined;

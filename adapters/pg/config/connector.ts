@@ -9,9 +9,10 @@ import { isIP, type Socket } from "node:net";
 import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { addressesOf, isKnownToScaleToZero } from "../../postgres/config/addresses.ts";
 import { isHyperdriveHost, warnOfCache } from "../../postgres/config/hyperdrive.ts";
+import type { LoginQuery } from "../../postgres/config/options.ts";
 import { formatHostPort } from "../../postgres/config/primary-conninfo.ts";
 import type { TlsPlan } from "../../postgres/config/tls.ts";
-import { Logins } from "../../postgres/connector/logins.ts";
+import type { Logins } from "../../postgres/connector/logins.ts";
 import { connectorTo } from "../../postgres/postgres.ts";
 import { passwordOf, type Resolved, type Server } from "./resolve.ts";
 
@@ -21,7 +22,11 @@ const KEEP_ALIVE_MS = 60_000;
 /** `current` is asked again at each login, because programs rotate passwords and certificates. */
 export function connectorOf(
   current: () => Server,
-  onPasswordError: (error: unknown) => void,
+  { logins, loginQuery, onPasswordError }: {
+    readonly logins: Logins;
+    readonly loginQuery: LoginQuery | undefined;
+    readonly onPasswordError: (error: unknown) => void;
+  },
 ): Connector {
   const { config, resolved } = current();
   const { host } = resolved;
@@ -72,12 +77,13 @@ export function connectorOf(
     scalesToZero,
     followAt: isFollowed ? formatHostPort({ host, port }) : undefined,
     startup,
+    loginQuery,
     types: {},
     timestamp: undefined,
     transform: undefined,
     onNotice: undefined,
   };
-  return connectorTo(target, problems, new Logins());
+  return connectorTo(target, problems, logins);
 }
 
 function tlsOf({ ssl, sslNegotiation }: Resolved, host: string): TlsPlan {

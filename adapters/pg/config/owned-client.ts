@@ -5,16 +5,19 @@
  * @module
  */
 
+import { wait } from "../../../src/async/wait.ts";
 import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
+import type { SharedWrites } from "../../../src/sessions/causal-session.ts";
 import { connect } from "../../postgres/mod.ts";
 import { isWorkerd } from "../../postgres/connection/workerd.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
-import { FirstLogin, reachAny } from "./first-login.ts";
 import { sharingKey } from "./key.ts";
+import { NewClients } from "./new-clients.ts";
 import { resolveReplica, type Server } from "./resolve.ts";
+import { ServerLogin } from "./server-login.ts";
 import type { PoolConfig } from "./types.ts";
 
 /** What a pool or a `pg` client runs over. */
@@ -23,30 +26,32 @@ export interface Source {
   readonly options: GroupOptions;
   /** To be called once, at the end. Absent if the application closes `db`. */
   readonly close?: () => Promise<void>;
-  /** What `connect()` has to wait for before it uses `db`. */
-  readonly reach?: (() => Promise<void> | undefined) | undefined;
+  /** What `connect()` has to wait for before it uses `db`. `resets`: of the connections of ended clients. */
+  readonly reach?: ((resets?: Promise<unknown>) => Promise<void>) | undefined;
 }
 
 type Owned = Required<Omit<Source, "options">>;
 
 /** The connect timeout where `pg` has none and there is no other server to try (our choice). */
 const CONNECT_MS = 30_000;
+/** How long the end waits for the position of the last write, which other pools need (our choice). */
+const POSITION_MS = 1_000;
 /** The most entries in each of the two maps (our choice). An evicted entry stays valid for those who have it. */
 const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
 
 const shared = new Map<string, Owned & { users: number }>();
 /** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
-const writeCounters = new Map<string, { count: number }>();
+const writes = new Map<string, SharedWrites>();
 
 /** Creates a holdfast client for one pool. */
 export function ownSource(current: () => Server): Source {
-  return { ...create(current), options: optionsOf(current()) };
+  return { ...create(current, true), options: optionsOf(current()) };
 }
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
   const key = sharingKey(server);
-  const entry = entryOf(shared, key, () => ({ ...create(() => server), users: 0 }));
+  const entry = entryOf(shared, key, () => ({ ...create(() => server, false), users: 0 }));
   entry.users++;
   return {
     db: entry.db,
@@ -61,17 +66,17 @@ export function sharedSource(server: Server): Source {
   };
 }
 
-function create(current: () => Server): Owned {
+function create(current: () => Server, isPool: boolean): Owned {
   const { config, resolved: { host, port, database } } = current();
   const given = config.holdfast ?? {};
   const { replicas = [], prepare: _p, redactErrors: _r, cached: _c, scalesToZero: _s, ...options } =
     given;
   if (typeof given !== "object" || Array.isArray(given) || !Array.isArray(replicas)) {
     const allowed = "{ replicas: [url], …options }";
-    throw new OptionError([{ path: "holdfast", value: "of another form", allowed }]);
+    throw new OptionError([{ path: "holdfast", value: "a value of another type", allowed }]);
   }
   const logins = [current, ...replicas.map((_, index) => () => resolveReplica(current(), index))]
-    .map((server) => new FirstLogin(server));
+    .map((server) => new ServerLogin(server));
   const connectors = logins.map(({ connector }) => connector);
   const connectionMs = toMs(config.connectionTimeoutMillis) ||
     (replicas.length > 0 ? 0 : CONNECT_MS);
@@ -83,14 +88,16 @@ function create(current: () => Server): Owned {
       timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
     },
   });
-  const counter = entryOf(writeCounters, `${host}:${port}/${database}`, () => ({ count: 0 }));
-  const { bookmarks, client: { settings } } = db.sessionOfTools.internals;
-  if (bookmarks !== undefined) bookmarks.own.shared = counter;
+  const written = entryOf(writes, `${host}:${port}/${database}`, () => ({ count: 0 }));
+  const { bookmarks, client } = db.sessionOfTools.internals;
+  if (bookmarks !== undefined) bookmarks.own.shared = written;
   return {
     db,
     // In Workers a login belongs to one request, and is sent together with its first statement.
-    reach: isWorkerd ? undefined : () => reachAny(logins, settings.execution.timeout.connectionMs),
+    reach: isWorkerd ? undefined : new NewClients(client, logins, isPool).admit,
     async close() {
+      const { underway, next = underway } = client.scope.pending.positionQueries;
+      if (next !== undefined) await wait(client, undefined, POSITION_MS, next);
       await Promise.all([close(db), ...logins.map((login) => login.close())]);
     },
   };

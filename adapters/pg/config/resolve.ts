@@ -63,7 +63,7 @@ export function resolveReplica({ config, resolved }: Server, index: number): Ser
   if (!own.connectionString && !own.host) {
     throw new OptionError([{
       path: `holdfast.replicas[${index}]`,
-      value: "without a host",
+      value: "no host",
       allowed: "a connection string, or a configuration with a host: is the variable set here?",
     }]);
   }

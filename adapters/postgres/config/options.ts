@@ -4,6 +4,8 @@
  * @module
  */
 
+import type { Failure } from "../../../src/model/failure.ts";
+import type { Answer } from "../../../src/model/result.ts";
 import type { ConnectionOptions } from "node:tls";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
@@ -179,10 +181,18 @@ export interface Target {
   readonly followAt: string | undefined;
   /** The startup parameters, except user and database. */
   readonly startup: Readonly<Record<string, string | number | boolean>>;
+  /** @internal Is sent with each login, until the server refuses it. */
+  readonly loginQuery?: LoginQuery | undefined;
   readonly types: NonNullable<PostgresOptions["types"]>;
   readonly timestamp: PostgresOptions["timestamp"];
   readonly transform: Transform | undefined;
   readonly onNotice: PostgresOptions["onNotice"];
+}
+
+/** @internal An extra query in the same request as the identity query, because not every pooler accepts two requests at once. */
+export interface LoginQuery {
+  readonly text: string;
+  answered(answer: Answer | Failure, elapsedMs: number): void;
 }
 
 const KINDS: OptionTypes<PostgresOptions> = {

@@ -1,5 +1,5 @@
 /**
- * The queries that follow a login in one request: the identity query, the pipeline test, and one of the caller's.
+ * The queries that follow a login in one request: the identity query, the pipeline test, and the caller's.
  *
  * PostgreSQL runs the statements before one Sync in one transaction, and skips the rest after an error. A proxy may
  * not: pgpool-II sends each statement to the server that its text suggests, and still passes for a direct connection.
@@ -13,11 +13,12 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
-import type { Answer, RawRow } from "../../../src/model/result.ts";
+import type { RawRow } from "../../../src/model/result.ts";
 import { isRefusal } from "../admin/internal-query.ts";
 import { LIKE_A_WRITE } from "../admin/local-settings.ts";
 import { mayBeRefusal, type Refusals } from "../admin/refusals.ts";
 import { SERVER } from "../admin/server-processes.ts";
+import type { LoginQuery, Target } from "../config/options.ts";
 import { serverFailure } from "../protocol/failure.ts";
 import type { Pipeline, Request } from "./pipeline.ts";
 import { INTERNAL_QUERY, Step } from "./step.ts";
@@ -28,11 +29,7 @@ const PID_QUERY = "select pg_backend_pid()";
 const IDENTITY_QUERIES = [`${PID_QUERY}, ${SERVER}`, PID_QUERY];
 const READ = "select now()";
 
-/** An extra query in the same request as the identity query, because not every pooler accepts two requests at once. */
-export interface LoginQuery {
-  readonly text: string;
-  answered(answer: Answer | Failure, elapsedMs: number): void;
-}
+export type { LoginQuery };
 
 /**
  * Writes the request. Its response sets `status.pipelining`, and is passed to `answered`: the row of the identity
@@ -40,7 +37,8 @@ export interface LoginQuery {
  */
 export function writeLoginQueries(
   pipeline: Pipeline,
-  { refusals, extraQuery }: {
+  { target: { loginQuery }, refusals, extraQuery }: {
+    readonly target: Target;
     readonly refusals: Refusals;
     readonly extraQuery: LoginQuery | undefined;
   },
@@ -54,8 +52,10 @@ export function writeLoginQueries(
   const isTested = identity !== "" && !status.isSingleUser && !refusals.splitsPipelines &&
     refusals.allows(LIKE_A_WRITE);
   const texts = isTested ? [identity, LIKE_A_WRITE, READ] : [identity];
+  const extras = extraQuery ? [extraQuery] : [];
+  if (loginQuery && refusals.allows(loginQuery.text)) extras.push(loginQuery);
   if (isTested) {
-    if (extraQuery !== undefined) texts.push(extraQuery.text);
+    texts.push(...extras.map(({ text }) => text));
     for (const text of texts) {
       writes.parse("", text, []).bind("", []).describe("P").execute(0);
       if (text === READ) writes.close("holdfast_none", "P");
@@ -64,14 +64,19 @@ export function writeLoginQueries(
   } else writes.query(identity);
   const sentAt = performance.now();
   expectAnswers(pipeline, texts, lost, (steps, failure) => {
-    const [own, write, read, extra] = steps;
+    const [own, write, read, ...rest] = steps;
     if (!own && failure && isRefusal(failure)) refusals.note(identity, failure);
     else if (own && !read && mayBeRefusal(failure)) refusals.note(LIKE_A_WRITE, failure);
     if (read !== undefined) {
       refusals.splitsPipelines ||= rowsOf(write).join() !== rowsOf(read).join() ||
-        steps.some((step) => step !== extra && step.followsClose);
-      const answer = failure ?? extra?.answer;
-      if (answer !== undefined) extraQuery?.answered(answer, performance.now() - sentAt);
+        [own, write, read].some((step) => step?.followsClose);
+      for (const [index, query] of extras.entries()) {
+        const answer = rest[index]?.answer ?? failure;
+        if (answer !== undefined) query.answered(answer, performance.now() - sentAt);
+      }
+      if (loginQuery && extras[rest.length] === loginQuery && mayBeRefusal(failure)) {
+        refusals.note(loginQuery.text, failure);
+      }
     }
     status.pipelining = refusals.splitsPipelines
       ? "split"

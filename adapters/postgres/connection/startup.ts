@@ -118,15 +118,20 @@ function logIn(
       // The server requested a second password, but the query was already sent in its place.
       if (isQuerySent) throw malformed();
       isQuerySent = true;
-      const isTested = writeLoginQueries(pipeline, { refusals, extraQuery }, lost, (row) => {
-        clearTimeout(timer);
-        if (isOpen && status.isSequential) {
-          pipeline.end(connectionFailure("PROTOCOL", "connecting"));
-          return reject(pipeline.endedBy);
-        }
-        if (isOpen) pipeline.state = "open";
-        resolve({ row, isOpen });
-      });
+      const isTested = writeLoginQueries(
+        pipeline,
+        { target, refusals, extraQuery },
+        lost,
+        (row) => {
+          clearTimeout(timer);
+          if (isOpen && status.isSequential) {
+            pipeline.end(connectionFailure("PROTOCOL", "connecting"));
+            return reject(pipeline.endedBy);
+          }
+          if (isOpen) pipeline.state = "open";
+          resolve({ row, isOpen });
+        },
+      );
       if (sendEarly !== undefined || authentication.step === "replied") pipelining?.began();
       isOpen = isTrusted && isTested && sendEarly?.() === true;
       writes.flush();

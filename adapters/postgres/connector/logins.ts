@@ -47,6 +47,11 @@ export class Logins {
     }
   }
 
+  /** Ends the backoff. */
+  forgetRefusal(): void {
+    this.#refused = undefined;
+  }
+
   /** Calls `logIn`, or rejects with the server's earlier error if the same password was refused recently. */
   async attempt<T>({ user, password }: Account, logIn: () => Promise<T>): Promise<T> {
     const loginKey = `${user}\0${password}`;
