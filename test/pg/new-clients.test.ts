@@ -155,7 +155,7 @@ describe.skipIf(whyNoCluster())("a new client", () => {
       expect(await probe(state.scope, endpoint)).toMatchObject({ alive: true });
       // The check of a long statement asks for its connection next.
       await expect(askOverAny(state.scope, endpoint, (one) => one.inspect(), () => true)).rejects
-        .toThrow();
+        .toThrow("No connection is free");
     }
     expect(logins).toBe(1);
   });

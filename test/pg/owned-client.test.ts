@@ -58,6 +58,11 @@ describe.skipIf(whyNoCluster())("holdfast/pg with a configuration", () => {
     },
   );
 
+  test("the error for an unknown option names replicas", async () => {
+    const wrong = { ...config(), holdfast: { replica: [] } } as pg.PoolConfig;
+    await expect(new pg.Pool(wrong).query("select")).rejects.toThrow("one of replicas,");
+  });
+
   test("equal clients share a holdfast client until the last one ends", async () => {
     const late = new pg.Client(config());
     const clients = Array.from({ length: 20 }, () => new pg.Client(config()));

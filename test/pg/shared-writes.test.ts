@@ -47,6 +47,6 @@ describe.skipIf(whyNoCluster())("without a primary, after another pool's write",
     await cluster.replicas[0]?.query("select pg_wal_replay_pause()");
     await write(true);
     await cluster.primary.stop();
-    await expect(reader.query(READ)).rejects.toThrow();
+    await expect(reader.query(READ)).rejects.toThrow(/timeout|endpoint|primary/);
   });
 });

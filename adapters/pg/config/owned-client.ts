@@ -80,14 +80,16 @@ function create(current: () => Server, isPool: boolean): Owned {
   const connectors = logins.map(({ connector }) => connector);
   const connectionMs = toMs(config.connectionTimeoutMillis) ||
     (replicas.length > 0 ? 0 : CONNECT_MS);
-  const db = connect(replicas.length > 0 ? connectors : connectors[0], {
-    ...options,
-    pool: { ...lifetimesOf(config), ...options.pool },
-    execution: {
-      ...options.execution,
-      timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
-    },
-  });
+  const db = withinField(() =>
+    connect(replicas.length > 0 ? connectors : connectors[0], {
+      ...options,
+      pool: { ...lifetimesOf(config), ...options.pool },
+      execution: {
+        ...options.execution,
+        timeout: { ...(connectionMs > 0 && { connectionMs }), ...options.execution?.timeout },
+      },
+    })
+  );
   const written = entryOf(writes, `${host}:${port}/${database}`, () => ({ count: 0 }));
   const { bookmarks, client } = db.sessionOfTools.internals;
   if (bookmarks !== undefined) bookmarks.own.shared = written;
@@ -101,6 +103,22 @@ function create(current: () => Server, isPool: boolean): Owned {
       await Promise.all([close(db), ...logins.map((login) => login.close())]);
     },
   };
+}
+
+/** Makes the error for an unknown option list the options of the field `holdfast`. */
+function withinField(open: () => Holdfast): Holdfast {
+  try {
+    return open();
+  } catch (error) {
+    if (!(error instanceof OptionError)) throw error;
+    const own = "one of replicas, prepare, redactErrors, cached, scalesToZero,";
+    throw new OptionError(
+      error.problems.map((one) => ({
+        ...one,
+        allowed: one.allowed.replace(/^one of endpoints,/, own),
+      })),
+    );
+  }
 }
 
 /** The connections outlive the pool's clients, so the pool's limits have to apply to them as well. */
