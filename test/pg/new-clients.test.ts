@@ -7,7 +7,7 @@ import type { Holdfast } from "../../mod.ts";
 import { askOverAny } from "../../src/health/ask-over-any-connection.ts";
 import { probe } from "../../src/health/probe.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../cluster/mod.ts";
-import { valueOf } from "./ground.ts";
+import { FROM_REPLICA, valueOf } from "./ground.ts";
 
 const SETTING = "select current_setting('app.mode', true)";
 
@@ -136,6 +136,45 @@ describe.skipIf(whyNoCluster())("a new client", () => {
     expect(await read(null)).toEqual(await read(null));
     await admin("alter role % set app.mode = a");
     expect(await read("a")).toEqual(await read("a"));
+  });
+
+  test("connects if the role may not read its defaults", async () => {
+    const { config } = await account();
+    const admin = await connected(
+      new original.Client(cluster.primary.superuserUrl(config.database)),
+    );
+    await admin.query("revoke select on pg_db_role_setting from public");
+    for (let i = 0; i < 3; i++) {
+      expect(await valueOf(await connected(new ours.Client(config)), "select 1")).toBe(1);
+    }
+    expect(cluster.primary.tail(500).match(/permission denied for table pg_db_role/g)).toHaveLength(
+      1,
+    );
+  });
+
+  test("reads from a replica while the primary does not answer its login", async () => {
+    const replicas = cluster.replicas.map((node) => node.url());
+    const config = {
+      connectionString: cluster.primary.url(),
+      holdfast: { replicas, ...FROM_REPLICA },
+    };
+    const read = async () => valueOf(await connected(new ours.Client(config)), "select 1");
+    await read();
+    cluster.primary.freeze();
+    expect(await read().finally(() => cluster.primary.thaw())).toBe(1);
+  });
+
+  test("closes the connection of an ended client before its login, which may need that place", async () => {
+    const { config } = await account();
+    const older = await connected(new ours.Client(config));
+    await older.query("begin");
+    const processIds = new Set();
+    for (let i = 0; i < 4; i++) {
+      const client = await connected(new ours.Client(config));
+      processIds.add(await valueOf(client, "select pg_backend_pid()"));
+      await client.end();
+    }
+    expect(processIds.size).toBe(4);
   });
 
   test("with a connection limit of 1, a health check tries one login", async () => {

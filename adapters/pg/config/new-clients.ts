@@ -19,16 +19,17 @@ export class NewClients {
   readonly #logins: readonly ServerLogin[];
   /** The endpoint of each login. */
   readonly #ids: readonly string[];
-  readonly #isPool: boolean;
+  /** Counts the clients, new ones included. `undefined` for a pool. */
+  readonly #countClients: (() => number) | undefined;
   #last: Promise<unknown> = Promise.resolve();
   /** The check that has not begun yet. One that has may be older than a change that its caller has made. */
   #next: Promise<void> | undefined;
 
-  constructor(client: ClientState, logins: readonly ServerLogin[], isPool: boolean) {
+  constructor(client: ClientState, logins: readonly ServerLogin[], countClients?: () => number) {
     this.#client = client;
     this.#logins = logins;
     this.#ids = [...client.endpoints.keys()];
-    this.#isPool = isPool;
+    this.#countClients = countClients;
   }
 
   /** What `connect()` waits for. Rejects with the error of `pg`. */
@@ -60,7 +61,9 @@ export class NewClients {
     const endpoint = alive.find(({ member }) => member.role === "primary") ?? alive[0];
     const login = endpoint && this.#logins[this.#ids.indexOf(endpoint.id)];
     if (endpoint === undefined || login === undefined || this.#client.closed) return;
-    const defaults = this.#isPool
+    const clients = this.#countClients?.();
+    if (clients !== undefined) makeRoom(endpoint, clients);
+    const defaults = clients === undefined
       ? await this.#askIdle(endpoint, login)
       : await login.attempt(timeoutMs).catch((failure: Failure) => {
         if (isRefusal(failure)) throw login.toError(failure);
@@ -80,6 +83,15 @@ export class NewClients {
     return await askOverAny(this.#client.scope, endpoint, askDefaults, () => false).catch(() =>
       undefined
     );
+  }
+}
+
+/** Closes the idle connections that `pg` would not have. A pooler in session mode would make the login wait for them. */
+function makeRoom({ pool }: EndpointState, clients: number): void {
+  while (pool.size >= clients) {
+    const lease = pool.lend();
+    if (lease === undefined) return;
+    pool.left(lease, "idle");
   }
 }
 

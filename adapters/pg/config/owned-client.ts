@@ -45,13 +45,17 @@ const writes = new Map<string, SharedWrites>();
 
 /** Creates a holdfast client for one pool. */
 export function ownSource(current: () => Server): Source {
-  return { ...create(current, true), options: optionsOf(current()) };
+  return { ...create(current), options: optionsOf(current()) };
 }
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
   const key = sharingKey(server);
-  const entry = entryOf(shared, key, () => ({ ...create(() => server, false), users: 0 }));
+  const entry = entryOf(
+    shared,
+    key,
+    () => ({ ...create(() => server, (): number => entry.users), users: 0 }),
+  );
   entry.users++;
   return {
     db: entry.db,
@@ -66,7 +70,7 @@ export function sharedSource(server: Server): Source {
   };
 }
 
-function create(current: () => Server, isPool: boolean): Owned {
+function create(current: () => Server, countClients?: () => number): Owned {
   const { config, resolved: { host, port, database } } = current();
   const given = config.holdfast ?? {};
   const { replicas = [], prepare: _p, redactErrors: _r, cached: _c, scalesToZero: _s, ...options } =
@@ -96,7 +100,7 @@ function create(current: () => Server, isPool: boolean): Owned {
   return {
     db,
     // In Workers a login belongs to one request, and is sent together with its first statement.
-    reach: isWorkerd ? undefined : new NewClients(client, logins, isPool).admit,
+    reach: isWorkerd ? undefined : new NewClients(client, logins, countClients).admit,
     async close() {
       const { underway, next = underway } = client.scope.pending.positionQueries;
       if (next !== undefined) await wait(client, undefined, POSITION_MS, next);
