@@ -14,7 +14,7 @@ import type { TransactionState } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { BoundStatement, RawStatementResult } from "./messages.ts";
+import type { BoundStatement, RunResult } from "./messages.ts";
 import type { NativeSession, Reservation } from "../../src/entries/native-session.ts";
 import { ConnectionHolder, type HoldingClient } from "./reserved/connection-holder.ts";
 import type { OwnConnection } from "./reserved/own-connection.ts";
@@ -25,6 +25,7 @@ import {
   isRejection,
 } from "./settings/carried-settings.ts";
 import { commandsOf, type SettingCommand } from "./settings/commands.ts";
+import type { Send } from "./settings/per-transaction.ts";
 import { hasEffects } from "../../src/statement/session/code.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
@@ -32,9 +33,6 @@ import type { SessionNeeds } from "./state/needs.ts";
 import { StatementOptions } from "./statement-options.ts";
 import { withinLimits } from "./waiting/caller-limits.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
-
-/** The result of a single statement, or one result for each statement of a script. */
-export type RunResult = Result<RawRow> | readonly RawStatementResult[];
 
 const PLAIN_READ: SessionNeeds = {
   connection: false,
@@ -360,23 +358,33 @@ export class ClientSession implements HoldingClient {
         });
       }
       const isEvaluation = bound.evaluation !== undefined;
-      const settings = isEvaluation && !applied.isOnSession
-        ? bound.evaluation.settings
-        : applied.localFor(plan, callers, isInTransaction);
-      const outcome = await own.run(plan, bound, needs, { ...options, settings, isEvaluation });
+      const { local } = applied, connection = own;
+      const send: Send = (sent, settings) => {
+        const of = sent.text === plan.text ? plan : this.#group.session.planOf(sent.text);
+        const how = sent === bound ? options : this.#options.of(sent, of, limiting);
+        return connection.run(of, sent, needs, { ...how, settings, isEvaluation });
+      };
+      const outcome = await (isEvaluation && !applied.isOnSession
+        ? send(bound, bound.evaluation.settings)
+        : local?.run(plan, bound, callers, send) ?? send(bound, callers));
       applied.note(plan);
-      if (own.mayHaveFreedResources && this.#group.lacksConnections) await own.checkResources();
+      if (own.mayHaveFreedResources && this.#group.lacksConnections) {
+        await own.checkResources();
+      }
       return outcome;
     } catch (error) {
       // An aborted caller cannot roll back or unlock. Close the connection so that the next caller inherits nothing.
       const isUnusable = this.#cancel.isAborted || own?.applied.hasFailed === true;
       if (isUnusable) void own?.reservation.release(true);
       const isLost = isUnusable || (own?.reservation.isLost ?? !isRefusal(error));
-      if (isLost && this.#loss === undefined) {
+      if (isLost && this.#loss === undefined && !own?.applied.local?.hasClosed) {
         if (this.#isPrerequisite(plan) || own?.isNeeded) this.#loseWith(plan, error as Error);
         else this.#holder.release();
       }
       throw error;
+    } finally {
+      // Behind a transaction pooler, no state ends with the connection.
+      if (own?.applied.local?.hasClosed) this.#holder.release();
     }
   }
 
@@ -422,10 +430,17 @@ export class ClientSession implements HoldingClient {
   };
 
   readonly #onError = (error: unknown): never => {
+    const { script } = this.#carried;
     this.#afterStatement();
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) throw toQueryTimeout(error);
-    throw toPgError(error, this.#failures, redactErrors === true);
+    const thrown: Error & { position?: string } = toPgError(
+      error,
+      this.#failures,
+      redactErrors === true,
+    );
+    if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
+    throw thrown;
   };
 
   /**
@@ -433,7 +448,7 @@ export class ClientSession implements HoldingClient {
    */
   #afterStatement(): void {
     this.#isRunning = false;
-    this.#unreserved = undefined;
+    this.#unreserved = this.#carried.script = undefined;
     this.#cancel.unfollow();
     if (!this.#cancel.isAborted || this.#loss !== undefined) return;
     const own = this.#own;

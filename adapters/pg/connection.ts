@@ -12,7 +12,7 @@ import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
 import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
 import type { ClientGroup } from "./client-group.ts";
-import { ClientSession, type RunResult } from "./client-session.ts";
+import { ClientSession } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
 import { ClientSocket } from "./client-socket.ts";
 import type { Source } from "./config/owned-client.ts";
@@ -23,6 +23,7 @@ import {
   emitResult,
   emitSafely,
   type RawStatementResult,
+  type RunResult,
 } from "./messages.ts";
 import { parametersOf, wellFormed } from "./parameters.ts";
 import { ChunkReader } from "./chunk-reader.ts";

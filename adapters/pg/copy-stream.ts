@@ -17,9 +17,9 @@ import { withoutData } from "../copy/redact.ts";
 import { directionOf } from "../copy/statement.ts";
 import { MESSAGE } from "../postgres/protocol/backend.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { ClientSession, RunResult } from "./client-session.ts";
+import type { ClientSession } from "./client-session.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { emitCommand, emitSafely, type RawStatementResult } from "./messages.ts";
+import { emitCommand, emitSafely, type RawStatementResult, type RunResult } from "./messages.ts";
 
 /** A pg-copy-streams object, which is both a `pg` query and a Node stream. */
 export interface CopyStream extends EventEmitter {

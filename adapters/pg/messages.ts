@@ -7,7 +7,7 @@
 import type { EventEmitter } from "node:events";
 import { nextTick } from "node:process";
 import type { FieldDef } from "pg";
-import type { Field, RawRow } from "../../src/model/result.ts";
+import type { Field, RawRow, Result } from "../../src/model/result.ts";
 import type { SessionSettings } from "../../src/model/session-settings.ts";
 import type { Transfer } from "../../src/model/transfer.ts";
 
@@ -29,6 +29,9 @@ export interface RawStatementResult {
   readonly rowsAffected: number;
   readonly command?: string | undefined;
 }
+
+/** The result of a single statement, or one result for each statement of a script. */
+export type RunResult = Result<RawRow> | readonly RawStatementResult[];
 
 /** Emits the columns, the rows and the command tag. */
 export function emitResult(emitter: EventEmitter, result: RawStatementResult): void {

@@ -54,8 +54,8 @@ export function classifyAttempt(
   const { pinnedConnection, plan, statement: { classification } } = operation;
   const isInside = pinnedConnection?.lease !== undefined && pinnedConnection.commits !== true;
   const isPostgres = endpoint.connector.dialect === "postgres";
-  // With settings a text is always one transaction.
-  const isWhole = isInside || operation.settings !== undefined || isPostgres &&
+  const hasBlock = operation.settings !== undefined && !operation.settings.spansTransactions;
+  const isWhole = isInside || hasBlock || isPostgres &&
       (classification.statements > 1 ? isAllOrNothing(plan) : isBlockWhole(plan.text));
   const running = isWhole
     ? undefined

@@ -13,6 +13,10 @@ export interface SessionSettings {
   readonly key: string;
   /** In a transaction block: they are applied by SET LOCAL, since a query would take the transaction's snapshot. */
   readonly takesNoSnapshot?: boolean;
+  /** In a transaction block: the caller has applied them already. */
+  readonly isApplied?: boolean;
+  /** Outside a block, for raw rows: they last through the statement's own commits (`Connection.holdsSession`). */
+  readonly spansTransactions?: boolean;
 }
 
 /** They are sent with every call (our choices). */

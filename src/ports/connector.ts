@@ -310,6 +310,8 @@ export interface Connection {
   readonly isPooled?: boolean;
   /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
   readonly clearsByDiscard?: boolean;
+  /** @internal Whether it can keep a pooler's server session for settings that span transactions. An error then closes it. */
+  readonly holdsSession?: boolean;
   /** @internal The value that the server last reported for a setting that poolers track too. `name` is in lower case. */
   reported?(name: string): string | undefined;
   /**

@@ -392,9 +392,9 @@ describe.skipIf(whyNoPooler())("carried settings behind a transaction pooler", (
     const pool = new Pool(behindPooler(), { max: 1 });
     const steps = [
       NORTH,
-      "commit; table item",
+      "set search_path = south; commit; reset all",
       "begin",
-      "reset all",
+      "set search_path = south",
       "set work_mem = 999",
       "commit",
       PATH,

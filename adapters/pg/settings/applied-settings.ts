@@ -11,15 +11,15 @@ import type {
   Reservation,
   ReservedCall,
 } from "../../../src/entries/native-session.ts";
-import { UsageError } from "../../../src/errors.ts";
 import {
   assignment,
   type SessionSettings,
   settingsOf,
 } from "../../../src/model/session-settings.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
-import { type CarriedSettings, missingOn, withCallers } from "./carried-settings.ts";
-import { commandsOf } from "./commands.ts";
+import { type CarriedSettings, missingOn } from "./carried-settings.ts";
+import { commandsOf, discardsAll } from "./commands.ts";
+import { PerTransaction } from "./per-transaction.ts";
 
 /** `null` restores the default. */
 type Assignment = readonly [name: string, value: string | null];
@@ -30,13 +30,14 @@ export class AppliedSettings {
   isOnSession = false;
   /** Whether `update` has failed, so that the settings of the server session are unknown. */
   hasFailed = false;
+  /** Set if some are sent with each transaction. */
+  local: PerTransaction | undefined;
   readonly #reservation: Reservation;
   readonly #client: CarriedSettings;
   /** The client's settings at the last `update`. */
   #carried: SessionSettings | undefined;
-  /** The carried settings that the server session has, and those that are sent with each transaction. */
+  /** The carried settings that the server session has. */
   #ofSession: SessionSettings | undefined;
-  #local: SessionSettings | undefined;
 
   constructor(reservation: Reservation, client: CarriedSettings) {
     this.#client = client;
@@ -56,7 +57,7 @@ export class AppliedSettings {
 
   /** Whether the text, sent as it is, may leave the server session with other settings than the carried ones. */
   mayBeChangedBy(plan: Plan): boolean {
-    return this.#carried !== undefined && commandsOf(plan)?.some(Boolean) === true &&
+    return this.#carried !== undefined && !this.local && commandsOf(plan)?.some(Boolean) === true &&
       !discardsAll(plan);
   }
 
@@ -66,13 +67,13 @@ export class AppliedSettings {
     this.#client.current =
       this.#carried =
       this.#ofSession =
-      this.#local =
+      this.local =
         undefined;
   }
 
   /** Whether `update` has nothing to do. */
   isCurrent(forSession: boolean): boolean {
-    return this.#client.current?.key === this.#carried?.key && !(forSession && this.#local);
+    return this.#client.current?.key === this.#carried?.key && !(forSession && this.local);
   }
 
   /** Called outside a transaction. `forSession`: the settings are set for the server session where that is possible. */
@@ -88,48 +89,16 @@ export class AppliedSettings {
     if (this.isOnSession || missing && forSession && await this.keepsSession()) {
       const calls = this.#callsFor(difference(this.#ofSession, carried));
       this.#ofSession = carried;
-      this.#local = undefined;
+      this.local = undefined;
       const native = { ...options.native, protocol: "unnamed" } as const;
       for (const call of calls) await reservation.run({ ...options, ...call, native });
     } else {
       this.#ofSession = settingsOf(
         carried?.entries.filter((one) => !missing?.entries.includes(one)) ?? [],
       );
-      this.#local = missing;
+      this.local = missing && new PerTransaction(reservation, this.#client, missing);
     }
     this.hasFailed = false;
-  }
-
-  /** Returns the settings to send with a statement. Throws a `UsageError` if they would not have the right effect. */
-  localFor(
-    plan: Plan,
-    callers: SessionSettings | undefined,
-    isInTransaction: boolean,
-  ): SessionSettings | undefined {
-    const local = this.#local;
-    if (local === undefined) return callers;
-    const { control, classification: { statements, queryType } } = plan;
-    if (discardsAll(plan) && !isInTransaction) return callers;
-    const crosses = control?.movesBoundary &&
-      (statements > 1 || control.endsOther && control.leavesOpen);
-    const carried = local.entries.map(([name]) => name);
-    const changes = commandsOf(plan)?.some((command) =>
-      command?.names.some((name) => name === "all" || carried.includes(String(name).toLowerCase()))
-    );
-    if (crosses || changes) {
-      throw new UsageError(
-        `Behind a pooler in transaction mode, this client's settings (${
-          carried.join(", ")
-        }) are set for each transaction. ` +
-          "Nothing was sent: " + (crosses
-            ? "send BEGIN and COMMIT by themselves"
-            : "change them by a SET or RESET of its own outside a transaction, or use set local"),
-      );
-    }
-    const settings = withCallers(local, callers) as SessionSettings;
-    // LOCK and SET TRANSACTION have to precede the transaction's snapshot.
-    const isQuery = /^(?:select|insert|update|delete)$/.test(queryType);
-    return isInTransaction && !isQuery ? { ...settings, takesNoSnapshot: true } : settings;
   }
 
   #callsFor(assignments: readonly Assignment[]): ReservedCall[] {
@@ -146,11 +115,6 @@ export class AppliedSettings {
     );
     return [{ ...how, text: `select ${calls.join(", ")}`, params: assignments.flat() }];
   }
-}
-
-/** Whether the text is a DISCARD ALL. */
-function discardsAll(plan: Plan): boolean {
-  return plan.classification.statements === 1 && commandsOf(plan)?.[0]?.tag === "DISCARD";
 }
 
 /** The assignments that lead from one set of settings to another. The login's own role makes them. */

@@ -17,6 +17,7 @@ import {
 } from "../../../src/model/session-settings.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import type { SettingCommand } from "./commands.ts";
+import type { ExtendedScript } from "./extended-script.ts";
 import type { BoundStatement, RawStatementResult } from "../messages.ts";
 
 /** Such a name needs no escaping, and the server does not shorten it. */
@@ -43,6 +44,8 @@ export class CarriedSettings {
   wereSent = false;
   /** The connections that may lead through a transaction pooler. An inconclusive test is too slow to repeat. */
   readonly pooled: WeakSet<object> = new WeakSet();
+  /** The running query, if settings were added to its text. */
+  script: ExtendedScript | undefined;
 
   /** Returns those that have to be sent with a statement on an unreserved connection. */
   toSendOn(connection: Connection): SessionSettings | undefined {

@@ -26,6 +26,11 @@ export function commandsOf(
   return effects?.map((statement) => commandOf(statement, text));
 }
 
+/** Whether the text is a DISCARD ALL. */
+export function discardsAll(plan: Plan): boolean {
+  return plan.effects?.length === 1 && plan.effects[0]?.changes[0]?.kind === "discard";
+}
+
 function commandOf(
   { verb, end, changes, leavesState }: StatementEffects,
   text: string,

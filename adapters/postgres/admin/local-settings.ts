@@ -80,7 +80,7 @@ export class LocalSettings {
   }
 
   async #apply(settings: SessionSettings): Promise<void> {
-    if (this.#applied === settings.key) return;
+    if (settings.isApplied || this.#applied === settings.key) return;
     if (this.#applied !== undefined) {
       throw clientFailure(OTHER_SETTINGS, "OTHER_SETTINGS", "sent", "usable");
     }

@@ -71,6 +71,8 @@ export interface Request {
   sharesSync?: boolean;
   /** Whether the previous request ends in BEGIN and COMMIT instead of a Sync. */
   followsCommit?: boolean;
+  /** Whether the Sync is sent only after all steps have succeeded. An error ends the connection (`held-session.ts`). */
+  readonly defersSync?: boolean;
   /** Called if the server skipped this request, because an earlier one under the same Sync failed. */
   skipped?(): void;
   /**
@@ -145,6 +147,8 @@ export class Pipeline {
   #warning: ServerWarning | undefined;
   /** Set while a cancel is pending. Called when the cancelled request has ended on the server, or the socket closes. */
   #abandoned: (() => void) | undefined;
+  /** The message that shows the end of the cancelled request. */
+  #lastMessage: number = MESSAGE.readyForQuery;
 
   constructor(parts: PipelineParts) {
     const { socket } = this.parts = parts;
@@ -216,6 +220,7 @@ export class Pipeline {
       cancel({ key, statementSocket });
       return this.end(failure);
     }
+    if (synced?.defersSync) this.#lastMessage = MESSAGE.errorResponse;
     const over = new Promise<void>((resolve) => this.#abandoned = resolve);
     this.end(failure);
     cancel({ key, statementSocket, over });
@@ -287,7 +292,7 @@ export class Pipeline {
     const copy = type === MESSAGE.copyData || type === MESSAGE.copyDone ? this.#copy : undefined;
     if (copy !== undefined) return copy.message(this, bytes, at, end);
     if (this.state === "ended") {
-      return type === MESSAGE.readyForQuery ? this.#abandoned?.() : undefined;
+      return type === this.#lastMessage ? this.#abandoned?.() : undefined;
     }
     if (type === MESSAGE.errorResponse) return this.#handleError(readFields(bytes, at + 5, end));
     if (type === MESSAGE.noticeResponse) return this.#handleNotice(readFields(bytes, at + 5, end));
@@ -392,6 +397,7 @@ export class Pipeline {
     step.complete(tag, this.#warning);
     this.#warning = undefined;
     if (request.next + 1 < request.end) this.#setStep(request.steps[++request.next]);
+    else if (request.defersSync) this.writes.sync().flush();
   }
 
   #synced(state: TransactionState): void {
@@ -459,7 +465,7 @@ export class Pipeline {
     // During the login, an error is a connection failure, unless it evidently responds to a login query.
     const isAnswer = this.state !== "startup" || (this.#request?.next ?? 0) > 0 ||
       (this.status.key !== undefined && isUnsupportedOrForbidden(fields.code));
-    if (!isAnswer || isFatal(fields) || this.#step === undefined) {
+    if (!isAnswer || isFatal(fields) || this.#step === undefined || this.#request?.defersSync) {
       return this.end(serverFailure(fields, this.#phase));
     }
     if (this.parts.isHyperdrive && hasUnknownOutcome(fields)) {

@@ -28,6 +28,7 @@ import { SessionStatus } from "../connection/session-status.ts";
 import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
+import { runOnHeldSession } from "../connection/statements/held-session.ts";
 import { continuePortal } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
@@ -139,6 +140,11 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return this.#pipeline.status.pipelining === "split";
   }
 
+  get holdsSession(): boolean {
+    const { isPgBouncer, isSequential } = this.#pipeline.status;
+    return isPgBouncer && !isSequential && !this.#sender.isHyperdrive;
+  }
+
   reported(name: string): string | undefined {
     return this.#pipeline.status.parameters.get(name);
   }
@@ -206,7 +212,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       if (problem !== undefined) return reject(problem);
       const settle = (failure?: Failure): void => failure ? reject(failure) : resolve(step.answer);
       if (readOnly === true) readOnlyRun(this.#sender, step, settle, check).send();
-      else statementRun(this.#sender, step, settle, check).send();
+      else if (options.settings?.spansTransactions && this.holdsSession && !check) {
+        runOnHeldSession(this.#sender, step, options.settings, settle);
+      } else statementRun(this.#sender, step, settle, check).send();
     });
     // The row type is the caller's claim, and cannot be checked.
     return answer as Promise<Answer<R>>;

@@ -234,6 +234,7 @@ const transactionControl: Topic = {
     ),
     ...all(["ordered", "local"], "set constraints all immediate", "set transaction read only"),
     fragment("insert into shop.ticket (item) values (99)", ADVANCES),
+    ...all(["ordered"], "vacuum (truncate off) item", "do 'begin commit; perform from item; end'"),
     fragment("lock table shop.entry in exclusive mode", ["ordered"]),
     fragment("lock table shop.item", ["ordered", "blocksReads"]),
     ...[1, 0].map((divisor) => fragment("call shop.commit_then(¤, ¤)", ["ordered"], MARK, divisor)),

@@ -91,7 +91,9 @@ function compareAnswers(expected: Answer, actual: Answer): Found[] {
     ? []
     : unequal("rows", expected.rows, actual.rows);
   const values = expected.rows.flatMap((row, i) =>
-    compareProperties(row, actual.rows[i] ?? {}).map((found) => ({
+    compareProperties(row, actual.rows[i] ?? {}).filter((found) =>
+      !isDeepStrictEqual(byClassName(found.expected), byClassName(found.actual))
+    ).map((found) => ({
       ...found,
       aspect: "value",
       type: expected.fields.findLast(({ name }) => name === found.aspect)?.dataTypeID,
@@ -104,6 +106,14 @@ function compareAnswers(expected: Answer, actual: Answer): Found[] {
     ...unequal("fields", expected.fields, actual.fields),
     ...otherRows.length > 0 ? otherRows : values,
   ];
+}
+
+/** Neon's driver bundles its own copy of `pg`'s class for intervals. */
+function byClassName(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(byClassName);
+  return value?.constructor?.name === "PostgresInterval"
+    ? { PostgresInterval: { ...value } }
+    : value;
 }
 
 function unequal(aspect: string, expected: unknown, actual: unknown): Found[] {

@@ -235,13 +235,7 @@ export const RECOGNISERS: Readonly<Record<string, Recogniser>> = {
   "Pooled settings": {
     matches: (difference) =>
       difference.point.setting.topology === "pgpool" &&
-        difference.point.program.onConnect !== undefined && ends(difference, /^25006$/) ||
-      difference.point.setting.topology === "pooler" &&
-        difference.point.program.onConnect !== undefined &&
-        (isRefused(difference) && isAbout(difference, "control") ||
-          String(difference.expected).includes("25P01") ||
-          ends(difference, /^/, /^(?:25001|2D000)$/) &&
-            mentions(difference.point.statements, /vacuum|concurrently|commit/i)),
+      difference.point.program.onConnect !== undefined && ends(difference, /^25006$/),
   },
   "Process id": {
     matches: ({ aspect, actual, point: { setting, ownHistory } }) =>

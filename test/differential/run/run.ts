@@ -281,7 +281,10 @@ export class Run {
         return marks.at(-1);
       })
     );
-    const carries = this.#scene.setting.surface === "pool";
+    const wasInTransaction = target.client?.isInTransaction === true;
+    // A setting that changes in a transaction, also in that of its own script, is state of the session.
+    const carries = surface === "pool" && !wasInTransaction && target.place !== "transaction" &&
+      !statements.some((one) => has(one, "control"));
     const traits: Event[] = statements.flatMap((one) =>
       one.traits.filter((trait) =>
         trait !== "session" || !(has(one, "leavesNothing") || carries && has(one, "carried"))
@@ -297,7 +300,6 @@ export class Run {
     const isInTransaction = target.place === "transaction" || target.place === "batch";
     this.#waits.timesOut = limit !== undefined &&
       !(limit === "query_timeout" && surface === "methods" && isInTransaction);
-    const wasInTransaction = target.client?.isInTransaction === true;
     let isDestroyed = false;
     const send = async (): Promise<Outcome> => {
       const outcome = await outcomeOf(() => call.send(bound));

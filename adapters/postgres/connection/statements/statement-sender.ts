@@ -104,7 +104,9 @@ export class StatementSender implements PlanningContext {
 
   /** The session settings to apply before the step; `undefined` if there are none, or its transaction has them. */
   missingSettings({ options: { settings } }: Step): SessionSettings | undefined {
-    return settings && this.#withSettings !== this.pipeline.transaction ? settings : undefined;
+    return settings && !settings.isApplied && this.#withSettings !== this.pipeline.transaction
+      ? settings
+      : undefined;
   }
 
   /** Calls `planStep`, after clearing an outdated statement cache. Throws a `Failure`. */
