@@ -42,6 +42,10 @@ export class AppliedSettings {
   constructor(reservation: Reservation, client: CarriedSettings) {
     this.#client = client;
     this.#reservation = reservation;
+    // A connection that has them anyway needs no `update`.
+    if (missingOn(reservation.connection, client.current) === undefined) {
+      this.#carried = this.#ofSession = client.current;
+    }
     reservation.setUp = () =>
       this.#callsFor(missingOn(reservation.connection, this.#ofSession)?.entries ?? []);
   }

@@ -169,7 +169,8 @@ export function missingOn(
   const missing = settings?.entries.filter(([name, value]) =>
     connection?.reported?.(name) !== value
   );
-  return missing?.length === settings?.entries.length ? settings : settingsOf(missing ?? []);
+  if (!missing?.length) return undefined;
+  return missing.length === settings?.entries.length ? settings : settingsOf(missing);
 }
 
 /** Adds the settings of the caller's holdfast session, which take precedence. */
