@@ -25,7 +25,7 @@ const CLERK = `${NORTH}; set role clerk`;
 const WHO = "table public.who";
 const call = (code: string) => ({ text: "call after_commit($1, '')", values: [code] });
 
-type Step = string | pg.QueryConfig;
+type Step = string | pg.QueryConfig | readonly string[];
 
 const SCRIPTS = Object.entries<readonly Step[]>({
   "scripts": [
@@ -35,7 +35,7 @@ const SCRIPTS = Object.entries<readonly Step[]>({
     `begin isolation level serializable; set local search_path = public; ${WHO}; end; ${WHO}`,
     "begin; set transaction isolation level repeatable read; show transaction_isolation; commit",
     "begin; commit",
-    ...["begin", "commit and chain", "set transaction isolation level serializable", `${WHO}; end`],
+    ["begin", "commit and chain", "set transaction isolation level serializable", `${WHO}; end`],
   ],
   "scripts in and around a transaction": [
     CLERK,
@@ -85,17 +85,17 @@ const ON_ANY_CONNECTOR = Object.entries<readonly Step[]>({
   ],
   "RESET in a transaction": [
     CLERK,
-    ...["begin", "reset role", WHO, "rollback", WHO],
-    ...["begin", "reset all", "select 1 / 0", "commit", WHO],
-    ...["begin", "reset role", "insert into once values (1), (1)", "commit", WHO],
-    ...["begin", "set search_path to default", "commit and chain", WHO, "rollback", WHO],
-    ...["begin", "reset all", WHO, "commit", WHO, "show app.tenant"],
-    ...["begin", "set role none", "commit"],
+    ["begin", "reset role", WHO, "rollback", WHO],
+    ["begin", "reset all", "select 1 / 0", "commit", WHO],
+    ["begin", "reset role", "insert into once values (1), (1)", "commit", WHO],
+    ["begin", "set search_path to default", "commit and chain", WHO, "rollback", WHO],
+    ["begin", "reset all", WHO, "commit", WHO, "show app.tenant"],
+    ["begin", "set role none", "commit"],
   ],
   "RESET and savepoints": [
     CLERK,
-    ...["begin", "savepoint a", "reset role", "rollback to a", "reset time zone", 'savepoint "a"'],
-    ...["reset app.tenant", "savepoint a", "release a", "rollback to savepoint A", WHO, "commit"],
+    ["begin", "savepoint a", "reset role", "rollback to a", "reset time zone", 'savepoint "a"'],
+    ["reset app.tenant", "savepoint a", "release a", "rollback to savepoint A", WHO, "commit"],
   ],
   "Sequelize's migrations": [
     SEQUELIZE,
@@ -117,7 +117,7 @@ const OUTSIDE_BLOCKS = Object.entries<readonly Step[]>({
     "drop index doubled",
     "set role clerk",
     "create index concurrently on item (code)",
-    ...["begin", "vacuum item", "rollback"],
+    ["begin", "vacuum item", "rollback"],
   ],
   "statements that need a block": [
     NORTH,
@@ -131,7 +131,7 @@ const OUTSIDE_BLOCKS = Object.entries<readonly Step[]>({
   "procedures": [
     CLERK,
     call("select"),
-    call("select 1 / 0"),
+    ...Array<Step>(15).fill(call("select 1 / 0")),
     call("insert into once values (1), (1)"),
     "do $$ begin commit; raise warning '%', (table who); end $$",
     "set statement_timeout = 500",
@@ -174,7 +174,7 @@ describe.skipIf(whyNoPooler())("carried settings behind PgBouncer", () => {
   async function outcomesOf(client: pg.Client, steps: readonly Step[]): Promise<unknown[]> {
     const outcomes: unknown[] = [];
     client.on("notice", ({ message }) => outcomes.push(message));
-    for (const step of [...steps, WHO]) {
+    for (const step of [...steps.flat(), WHO]) {
       const outcome = await client.query(step).then(
         (results) => [results].flat().map(({ command, rows }) => ({ command, rows })),
         ({ code, message, position }: pg.DatabaseError) => ({ code, message, position }),
