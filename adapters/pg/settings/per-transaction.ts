@@ -56,6 +56,8 @@ export class PerTransaction {
       this.#state = beginWith(this.#state.committed);
       if (discardsAll(plan)) return await send(bound, callers);
       if (!callers && differsInBlock(plan)) return await this.#runOutsideBlock(plan, bound, send);
+      // SAVEPOINT and the like only fail here.
+      if (control?.needsOther && statements === 1 && !callers) return await send(bound, undefined);
     }
     let settings = withCallers(this.#missingOf(this.#state.committed), callers);
     const onlyEnds = control?.endsOther === true && statements === 1;
