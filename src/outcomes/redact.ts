@@ -69,7 +69,21 @@ export function redact(
   // The database's own sentence around a row has only names.
   const isDone = hasNoValue || shown !== undefined && !isFree && ONLY_NAMES.test(code);
   const rest = shown ?? text;
-  return replaced(rest, isDone ? [] : secrets.params, valueTest(rest, isFree, failure, secrets));
+  const params = OF_EXISTENCE.test(code) ? secrets.params.map(withNames) : secrets.params;
+  return replaced(rest, isDone ? [] : params, valueTest(rest, isFree, failure, secrets));
+}
+
+/** A name with its database and schema, each part quoted or not. */
+const QUALIFIED_NAME = /^\s*(?:(?:"[^"]+"|[^\s".]+)(?:\.|\s*$)){1,3}$/;
+
+/** A value, and the names that the server reads in it, as for `$1::regclass`: without quotes, or in lower case. */
+function withNames(value: unknown): unknown {
+  if (typeof value !== "string" || value.length > MAX_TEXT || !QUALIFIED_NAME.test(value)) {
+    return value;
+  }
+  const names = [...value.matchAll(/"([^"]+)"|[^\s".]+/g)]
+    .map(([plain, quoted]) => quoted ?? plain.replace(/[A-Z]/g, (letter) => letter.toLowerCase()));
+  return [value, names.join("."), ...names];
 }
 
 /** Whether a part of the text that equals a parameter is that parameter, and not a name or a constant. */

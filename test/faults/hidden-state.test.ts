@@ -39,6 +39,11 @@ const LEAVING = [
   `prepare p (text) as select $1; explain execute p (${SET}); deallocate p`,
 ];
 const HARMLESS = [
+  // Sequelize's findOrCreate()
+  `CREATE OR REPLACE FUNCTION pg_temp.testfunc(OUT response "one", OUT e text) RETURNS RECORD
+    AS $f$ BEGIN INSERT INTO one VALUES ('b') RETURNING * INTO response; END $f$ LANGUAGE plpgsql;
+    SELECT (testfunc.response).a FROM pg_temp.testfunc(); DROP FUNCTION IF EXISTS pg_temp.testfunc()`,
+  "create type pg_temp.mood as enum ('a'); select 'a'::pg_temp.mood; drop type pg_temp.mood",
   "set role reader; select 1; reset role; reset all",
   "set role reader; select 1; set role 'none'; reset all",
   "set role reader; select 1; reset session authorization; reset all",

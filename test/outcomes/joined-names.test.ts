@@ -31,6 +31,11 @@ test.each([
 
 test.each([
   ["select ('tenant_' || $1)::regclass", 42, '"tenant_$1"'],
+  ["select $1::regclass", "TopSecret", '"$1"'],
+  ["select $1::regclass", 'public."Top Secret"', '"$1"'],
+  ["select $1::regclass", "Acme.Orders", '"$1"'],
+  ["select ('tenant_' || $1)::regclass", "Acme", '"tenant_$1"'],
+  ["select admin from users where role = $1", "Admin", '"admin"'],
   ["insert into users values ('ann@example.com', $1)", "user", '"users_email_key"'],
   ["select is_admin from users where role = $1", "admin", '"is_admin"'],
   ["select audit($1)", "admin", '"admins"'],

@@ -18,6 +18,7 @@ describe("session state left by a statement", () => {
     ["create temp table t (a int); drop table u", "temporary", "CREATE TEMPORARY …"],
     ["select 1 as a into temp t", "temporary", "SELECT INTO TEMPORARY"],
     ["declare c cursor with hold for select 1", "cursor", "DECLARE … WITH HOLD"],
+    ["create type pg_temp.a as (); drop type pg_temp.b", "temporary", "CREATE TEMPORARY …"],
     ["prepare p as select 1", "prepared", "PREPARE"],
     ["update pg_settings set setting = '1' where name = 'x'", "other", "UPDATE"],
   ])("is detected in %s", (text, state, by) => {

@@ -10,7 +10,7 @@ import type { Reading } from "../classify.ts";
 import { stateOf } from "../functions/effects.ts";
 import { isMark, type Span, wordAt } from "../span.ts";
 import type { SessionState, SessionUse, SettingChange, StatementEffects } from "./session-use.ts";
-import { endsWithTransaction } from "./clauses.ts";
+import { endsWithTransaction, isTemporarySchema } from "./clauses.ts";
 
 /** Session state that outlasts its text. */
 export interface Left {
@@ -108,7 +108,7 @@ function objectLeft(
 function nameOf(span: Span, state: SessionState): string {
   if (state !== "temporary") return span.tokens[span.from + 1]?.text ?? "";
   let at = span.from;
-  while (at < span.to && !KINDS.test(wordAt(span, at))) at++;
+  while (at < span.to && !KINDS.test(wordAt(span, at)) && !isTemporarySchema(span, at)) at++;
   while (at < span.to && BEFORE_NAME.test(wordAt(span, at))) at++;
   return span.tokens[isMark(span.tokens[at + 1], ".") ? at + 2 : at]?.text ?? "";
 }
