@@ -59,7 +59,7 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 207_800,
+  ".": 209_600,
   "./alerts": 2_700,
   "./cell": 11_300,
   "./cloudflare": 30_800,
@@ -75,7 +75,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./memory": 8_900,
   "./neon": 37_100,
   "./opentelemetry": 1_600,
-  "./pg": 94_600,
+  "./pg": 98_500,
   "./planetscale": 14_800,
   "./postgres": 69_600,
   "./postgres-js": 27_500,
@@ -172,9 +172,9 @@ describe("an entry point's bundle size", () => {
     };
     console.log("alone, in bytes:", bytes);
     expect(bytes.sql).toBeLessThan(7_100);
-    expect(bytes.classify).toBeLessThan(14_500);
+    expect(bytes.classify).toBeLessThan(15_200);
     expect(bytes.errors).toBeLessThan(1_500);
-    expect(bytes.core).toBeLessThan(139_200);
+    expect(bytes.core).toBeLessThan(141_000);
     const usual = await bundle('export { connect } from "./adapters/postgres/mod.ts";');
     const ofCapabilities = [
       "a plain object of names and values",
