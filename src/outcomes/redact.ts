@@ -69,7 +69,10 @@ export function redact(
   // The database's own sentence around a row has only names.
   const isDone = hasNoValue || shown !== undefined && !isFree && ONLY_NAMES.test(code);
   const rest = shown ?? text;
-  const params = OF_EXISTENCE.test(code) ? secrets.params.map(withNames) : secrets.params;
+  // 22023 may name a unit in lower case.
+  const params = OF_EXISTENCE.test(code) || code === "22023"
+    ? secrets.params.map(withNames)
+    : secrets.params;
   return replaced(rest, isDone ? [] : params, valueTest(rest, isFree, failure, secrets));
 }
 
@@ -131,6 +134,7 @@ function valueTest(
       plain.slice(end, end + 64),
     ];
     if (end <= ownWords || /^\d+$/.test(value) && BEFORE_NUMBER.test(before)) return false;
+    if (/^22(?:021|P05)$/.test(code) && before.endsWith('encoding "')) return false;
     if (OF_EXISTENCE.test(code) && isJoined(before, value, after)) return true;
     if (value.length < 3 && !(OPENS.test(before) && CLOSES.test(text.slice(end, end + 2)))) {
       return false;

@@ -35,6 +35,8 @@ test.each([
   ["select $1::regclass", 'public."Top Secret"', '"$1"'],
   ["select $1::regclass", "Acme.Orders", '"$1"'],
   ["select ('tenant_' || $1)::regclass", "Acme", '"tenant_$1"'],
+  ["select date_trunc($1, now())", "Secret", 'unit "$1"'],
+  ["select convert_from('\\xff', $1)", "UTF8", 'encoding "UTF8"'],
   ["select admin from users where role = $1", "Admin", '"admin"'],
   ["insert into users values ('ann@example.com', $1)", "user", '"users_email_key"'],
   ["select is_admin from users where role = $1", "admin", '"is_admin"'],
