@@ -15,7 +15,7 @@ class LongestFirst extends BaseSequencer {
 /** The core's tests. `npm test` runs these and `ON_SERVERS`, the essential tests against real servers. */
 const USUAL: readonly string[] = [
   `test/{${LAYERS.join(",")},scenario}/**/*.test.ts`,
-  "test/house/{globals,layers,lint,names,summary}.test.ts",
+  "test/house/{globals,layers,lint,names,summary,superuser}.test.ts",
   "test/*.test.ts",
 ];
 const ON_SERVERS: readonly string[] = [

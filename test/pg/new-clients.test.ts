@@ -140,10 +140,10 @@ describe.skipIf(whyNoCluster())("a new client", () => {
 
   test("connects if the role may not read its defaults", async () => {
     const { config } = await account();
-    const admin = await connected(
-      new original.Client(cluster.primary.superuserUrl(config.database)),
-    );
-    await admin.query("revoke select on pg_db_role_setting from public");
+    const { database } = config;
+    await cluster.primary.query("revoke select on pg_db_role_setting from public", [], {
+      database,
+    });
     for (let i = 0; i < 3; i++) {
       expect(await valueOf(await connected(new ours.Client(config)), "select 1")).toBe(1);
     }
