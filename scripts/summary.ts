@@ -17,6 +17,8 @@ export interface Report {
 export interface Summary {
   readonly passed: number;
   readonly failed: number;
+  /** The failed tests, each after its file, and the files that failed without a failed test. */
+  readonly failures: readonly string[];
   /** The full names of the tests that were not run. */
   readonly skipped: readonly string[];
   /** The last line to print. */
@@ -31,17 +33,18 @@ export function summarise(report: Report | undefined, exitCode: number): Summary
   const files = report?.testResults ?? [];
   const tests = files.flatMap((file) => file.assertionResults);
   const passed = tests.filter((test) => test.status === "passed").length;
-  const failedTests = tests.filter((test) => test.status === "failed").length;
   const skipped = tests
     .filter((test) => test.status !== "passed" && test.status !== "failed")
     .map((test) => test.fullName);
-  const brokenFiles =
-    files.filter((file) =>
-      file.status === "failed" && !file.assertionResults.some((test) => test.status === "failed")
-    ).length;
+  const failures = files.flatMap((file) => {
+    const names = file.assertionResults
+      .filter((test) => test.status === "failed")
+      .map((test) => `${file.name} > ${test.fullName}`);
+    return names.length === 0 && file.status === "failed" ? [file.name] : names;
+  });
 
-  let failed = failedTests + brokenFiles;
+  let failed = failures.length;
   if (failed === 0 && (exitCode !== 0 || passed === 0)) failed = 1;
   const tail = skipped.length === 0 ? "" : `, ${skipped.length} skipped`;
-  return { passed, failed, skipped, line: `${passed} passed, ${failed} failed${tail}` };
+  return { passed, failed, failures, skipped, line: `${passed} passed, ${failed} failed${tail}` };
 }

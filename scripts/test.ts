@@ -43,5 +43,6 @@ const summary = summarise(readReport(file), code);
 rmSync(folder, { recursive: true, force: true });
 
 for (const name of summary.skipped) console.log(`SKIPPED  ${name}`);
+for (const name of summary.failures) console.log(`FAILED  ${name}`);
 console.log(summary.line);
 process.exitCode = summary.failed === 0 ? 0 : 1;

@@ -15,6 +15,10 @@ describe("summarise()", () => {
   test("counts failed tests", () => {
     expect(line(1, file("failed", "passed", "failed"))).toBe("1 passed, 1 failed");
   });
+  test("lists failed tests, and files that did not load", () => {
+    const report = { testResults: [file("failed", "passed", "failed"), file("failed")] };
+    expect(summarise(report, 1).failures).toEqual(["a.test.ts > test 1", "a.test.ts"]);
+  });
   test("lists skipped tests", () => {
     const report = { testResults: [file("passed", "passed", "skipped", "todo", "pending")] };
     expect(summarise(report, 0).line).toBe("1 passed, 0 failed, 3 skipped");
