@@ -52,16 +52,16 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
     afterAll(() => pooler?.[Symbol.asyncDispose]());
 
     /** As another process would. */
-    function holdfast(): Holdfast {
-      const endpoints = [{ id: "pooled", connector: postgres(pooler.url()) }];
+    function holdfast(through = pooler): Holdfast {
+      const endpoints = [{ id: "pooled", connector: postgres(through.url()) }];
       const db = createHoldfast({ endpoints, alerts: false });
       open.push(db);
       return db;
     }
 
     /** What another process finds on the pooler's sessions, several at once. */
-    async function leftovers(): Promise<unknown[]> {
-      const other = holdfast();
+    async function leftovers(through = pooler): Promise<unknown[]> {
+      const other = holdfast(through);
       const found = [1, 2, 3, 4].map(async () => (await other.query(LOOK)).rows[0]);
       return await Promise.all(found);
     }
@@ -87,6 +87,22 @@ describe.skipIf(missing).each(["transaction", "session"] as const)(
         expect(await leftovers()).toEqual([CLEAN, CLEAN, CLEAN, CLEAN]);
       },
     );
+
+    test.each([
+      "select 1 / 0; reset all",
+      "begin; select 1 / 0; commit; reset all",
+      "reset app.tenant; select 1 / 0",
+      "begin; reset app.tenant; rollback",
+    ])("a committed setting does not leak from a script that goes on with %s", async (rest) => {
+      await using own = await startPooler(cluster, { mode, size: 5 });
+      const db = holdfast(own);
+      await db.query(`begin; set app.tenant = 'A'; delete from users; commit; ${rest}`).catch(
+        (error: { code: string; sqlState?: string }) =>
+          expect(error.sqlState ?? error.code).toMatch(/^(?:22012|USAGE)$/),
+      );
+      await db.close();
+      expect(await leftovers(own)).toEqual([CLEAN, CLEAN, CLEAN, CLEAN]);
+    });
 
     test("transaction-local state and state that is reset again are allowed", async () => {
       const db = holdfast();

@@ -36,11 +36,12 @@ export function findLeft(
 ): Left | undefined {
   // What later statements take back, as "state name".
   const undone = new Set<string>();
+  const resets: LaterResets = { all: new Set(), certain: new Set(), mayFail: false };
   return effects.reduceRight<Left | undefined>(
     (later, effect, i) => {
       const { verb, calls } = effect;
       const span = spans[i] as Span, use = uses[i] as SessionUse; // the lists are of one length
-      const setting = settingLeft(effect, undone);
+      const setting = settingLeft(effect, resets);
       if (verb in TAKES_BACK) {
         for (const { text } of span.tokens.slice(span.from + 1, span.to)) {
           undone.add(`${TAKES_BACK[verb]} ${text}`);
@@ -62,18 +63,37 @@ export function findLeft(
 /** The settings that RESET ALL leaves as they are. */
 const IDENTITY = /^(?:role|session_authorization)$/;
 
-/** A setting that the statement leaves. Adds those that it resets to `undone`. */
-function settingLeft({ verb, changes }: StatementEffects, undone: Set<string>): Left | undefined {
+/** The settings that decide which rows a client sees. Policies read the custom ones, whose names have a dot. */
+const ACCESS = /^(?:role|session_authorization|search_path)$|\./;
+
+/** The settings that the rest of a text resets. */
+interface LaterResets {
+  readonly all: Set<string>;
+  /** Without those whose reset an error or a rollback may prevent after a COMMIT has kept the value. */
+  readonly certain: Set<string>;
+  /** Whether anything but resets comes before the next COMMIT. */
+  mayFail: boolean;
+}
+
+/** A setting that the statement leaves. Adds the statement to `resets`. */
+function settingLeft({ verb, changes }: StatementEffects, resets: LaterResets): Left | undefined {
+  const [first] = changes;
+  if (first?.kind === "end" && verb !== "rollback" && verb !== "abort") {
+    if (resets.mayFail) resets.certain.clear();
+    resets.mayFail = false;
+  } else resets.mayFail ||= !(verb.endsWith("set") && first?.kind === "set" && isReset(first));
   let stays = false;
   for (const change of [...changes].reverse()) {
     if (change.kind !== "set" || change.name === "temp" || change.isLocal === "true") continue;
     const name = String(change.name);
     if (!isReset(change)) {
-      stays ||= !undone.has(`setting ${name}`) &&
-        (IDENTITY.test(name) || !undone.has("setting all"));
+      const undone = ACCESS.test(name) ? resets.certain : resets.all;
+      stays ||= !undone.has(name) && (IDENTITY.test(name) || !undone.has("all"));
     } else if (change.isLocal === "false") {
-      undone.add(`setting ${name}`);
-      if (name === "session_authorization") undone.add("setting role");
+      for (const undone of [resets.all, resets.certain]) {
+        undone.add(name);
+        if (name === "session_authorization") undone.add("role");
+      }
     }
   }
   return stays ? { state: "setting", by: verb === "set" ? "SET" : "set_config()" } : undefined;
