@@ -1,5 +1,5 @@
 /**
- * The lint rules. Many of them are the laws and the order of folders in `src/README.md`; `test/house/lint.test.ts` breaks
+ * The lint rules. Many of them are the laws and the order of folders in `src/README.md`; `test/package/lint.test.ts` breaks
  * each one on purpose and expects to be told.
  */
 
@@ -200,8 +200,8 @@ const config: OxlintConfig = {
     {
       files: [
         "*.config.ts",
-        "test/{fleet,http,requests,workerd}/**/*-worker.ts",
-        "test/matrix/runtimes/workers-entry.ts",
+        "test/*/{fleet,http,requests,workerd}/**/*-worker.ts",
+        "test/system/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
         "bench/workloads/pages-worker.ts",
         "bench/requests/requests-worker.ts",

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { ClusterNode } from "../test/cluster/mod.ts";
+import type { ClusterNode } from "../test/support/cluster/mod.ts";
 
 /** The number of accounts. Keys run from 1 to `ROWS`. */
 export const ROWS = 100_000;

@@ -6,7 +6,7 @@
 
 import { cpus, loadavg } from "node:os";
 import process from "node:process";
-import { whyNoCluster } from "../test/cluster/mod.ts";
+import { whyNoCluster } from "../test/support/cluster/mod.ts";
 import { type BenchmarkName, type BenchOptions, HELP, parse } from "./args.ts";
 import { type AwayEffort, measureAway } from "./away/measure.ts";
 import { awayReport } from "./away/report.ts";

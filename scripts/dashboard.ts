@@ -1,7 +1,7 @@
 /**
  * Builds `dashboard/` into a single HTML page. The page is committed as `adapters/http/dashboard/page.ts`, so that the
  * package runs without a build. `node scripts/dashboard.ts --update` writes that file, and
- * `test/dashboard/page.test.ts` checks that it is current.
+ * `test/adapters/http/dashboard/page.test.ts` checks that it is current.
  */
 
 import { createHash } from "node:crypto";

@@ -10,7 +10,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { startCluster, whyNoCluster } from "../test/cluster/mod.ts";
+import { startCluster, whyNoCluster } from "../test/support/cluster/mod.ts";
 import { ROOT } from "./step.ts";
 
 /** Turns off wrangler's telemetry, banner and download of `request.cf`, and logs only warnings and errors. */

@@ -5,16 +5,16 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { installPacked } from "../test/house/packed.ts";
-import { CELLS, CONNECTOR_TITLES, RUNTIME_TITLES } from "../test/matrix/cells.ts";
-import { complaintsAbout } from "../test/matrix/complaints.ts";
-import { formatted } from "../test/matrix/formatted.ts";
-import { startGround, whyNoMatrix } from "../test/matrix/ground.ts";
-import { cellTable, type Entry, matrixPage } from "../test/matrix/page.ts";
-import { playCell } from "../test/matrix/play-cell.ts";
-import { BESIDE } from "../test/matrix/runtimes/beside.ts";
-import { whyNoNode22 } from "../test/matrix/runtimes/command.ts";
-import { RUNTIMES } from "../test/matrix/words.ts";
+import { installPacked } from "../test/package/packed.ts";
+import { CELLS, CONNECTOR_TITLES, RUNTIME_TITLES } from "../test/system/matrix/cells.ts";
+import { complaintsAbout } from "../test/system/matrix/complaints.ts";
+import { formatted } from "../test/system/matrix/formatted.ts";
+import { startGround, whyNoMatrix } from "../test/system/matrix/ground.ts";
+import { cellTable, type Entry, matrixPage } from "../test/system/matrix/page.ts";
+import { playCell } from "../test/system/matrix/play-cell.ts";
+import { BESIDE } from "../test/system/matrix/runtimes/beside.ts";
+import { whyNoNode22 } from "../test/system/matrix/runtimes/command.ts";
+import { RUNTIMES } from "../test/system/matrix/words.ts";
 import { ROOT } from "./step.ts";
 
 /** The runtimes that the arguments select. `workers` includes `durable-object`, because both run in workerd. */

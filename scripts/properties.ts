@@ -22,7 +22,7 @@ const { values, positionals } = parseArgs({
  */
 function seededTestFiles(): string[] {
   return globSync("test/**/*.test.ts", { cwd: ROOT })
-    .filter((file) => !/^test\/(?:soak|chaos)\//.test(file))
+    .filter((file) => !/^test\/system\/(?:soak|chaos)\//.test(file))
     .filter((file) => /from "(?:fast-check|.*\/seed\.ts)"/.test(readFileSync(file, "utf8")));
 }
 

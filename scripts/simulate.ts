@@ -1,6 +1,6 @@
 /**
  * `npm run simulate -- [--failovers n] [--seed s] [--seconds t] [--restores | --platform]`: simulates cluster failures
- * on virtual time (`test/simulation/failover/`) until `n` failovers have happened or `t` seconds have passed, and
+ * on virtual time (`test/system/simulation/failover/`) until `n` failovers have happened or `t` seconds have passed, and
  * prints a summary. Exits 1 if an invariant was violated.
  *
  * A run has three to five servers, clients that write, and one to three processes that may run a failover and may crash
@@ -11,19 +11,19 @@
  * With `--restores`, backups are restored while the primary runs, and clients must find the real primary.
  *
  * With `--platform`, holdfast promotes no server. A hosting platform loses writes, upgrades and restores, and clients
- * must find the new primary in time (`test/simulation/platform/`).
+ * must find the new primary in time (`test/system/simulation/platform/`).
  *
  * `--quotas [--hours h]` prints a day's use of the free plans, and `--one-call` what clients of one call each make of a
- * frozen replica. Both run the real client and stores (`test/simulation/invocations/`). Further words pick rows:
+ * frozen replica. Both run the real client and stores (`test/system/simulation/invocations/`). Further words pick rows:
  * `--quotas fresh,warm redis frozen`, `--one-call 100/s object`. With `--one-call --hyperdrive` the frozen replica
  * is silent at the statement, and not at the login.
  */
 
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { type Ended, play } from "../test/simulation/failover/play.ts";
-import { printOneCall, printQuotas } from "../test/simulation/invocations/tables.ts";
-import { playPlatform } from "../test/simulation/platform/play.ts";
+import { type Ended, play } from "../test/system/simulation/failover/play.ts";
+import { printOneCall, printQuotas } from "../test/system/simulation/invocations/tables.ts";
+import { playPlatform } from "../test/system/simulation/platform/play.ts";
 
 const PROGRESS_EVERY_MS = 30_000;
 /** The maximum number of failed runs that the summary lists. */

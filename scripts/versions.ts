@@ -9,7 +9,10 @@ import { join } from "node:path";
 import { run, show } from "./step.ts";
 
 const MAJORS = ["13", "14", "15", "16", "17", "18"];
-const CONTRACTS = ["test/contract/postgres.test.ts", "test/contract/postgres-js.test.ts"];
+const CONTRACTS = [
+  "test/adapters/contract/postgres.test.ts",
+  "test/adapters/contract/postgres-js.test.ts",
+];
 const CREATE = ["create", "--quiet", "--yes", "--override-channels", "--channel", "conda-forge"];
 
 /** Resolves to the version's line of the summary. */

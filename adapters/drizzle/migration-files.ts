@@ -3,7 +3,7 @@
  *
  * Drizzle's own reader imports `node:fs`. Bundlers resolve that import even if it is lazy and unused, so no edge route
  * could import this entry. Hiding Drizzle's reader from bundlers would break a bundled server instead.
- * test/drizzle/migration-files.test.ts compares the two readers.
+ * test/adapters/drizzle/migration-files.test.ts compares the two readers.
  *
  * @module
  */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Cluster, type ClusterNode, startCluster } from "../../test/cluster/mod.ts";
+import { type Cluster, type ClusterNode, startCluster } from "../../test/support/cluster/mod.ts";
 import { fillAccounts } from "../accounts.ts";
 import { runInChild } from "../child/run-in-child.ts";
 import type { ClusterServer, ReaderKind } from "../contestants/readers.ts";

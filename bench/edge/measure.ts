@@ -5,9 +5,9 @@
  * @module
  */
 
-import { startCluster, startProxy } from "../../test/cluster/mod.ts";
-import { startDouble } from "../../test/neon/double.ts";
-import { startWorkerd, type Workerd } from "../../test/workerd/workerd.ts";
+import { startCluster, startProxy } from "../../test/support/cluster/mod.ts";
+import { startDouble } from "../../test/adapters/connectors/neon/double.ts";
+import { startWorkerd, type Workerd } from "../../test/system/workerd/workerd.ts";
 import { fillAccounts } from "../accounts.ts";
 import { bundleWorker } from "../worker-bundle.ts";
 import { type Figure, figureOf, quantile } from "../figure.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Answer, Order } from "../../test/workerd/failover-orders.ts";
+import type { Answer, Order } from "../../test/system/workerd/failover-orders.ts";
 
 /** Rejects with the message of the error that the Worker's client threw. */
 export async function writeByRequest(url: string, order: Order): Promise<void> {

@@ -10,7 +10,7 @@ import {
   type ClusterNode,
   failoverGrants,
   startCluster,
-} from "../../test/cluster/mod.ts";
+} from "../../test/support/cluster/mod.ts";
 import { runInChild } from "../child/run-in-child.ts";
 import type { ClusterServer } from "../contestants/readers.ts";
 import { instant } from "../instant.ts";

@@ -9,8 +9,8 @@ import { chownSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import pg from "pg";
-import { type Cluster, ORDINARY, until } from "../../test/cluster/mod.ts";
-import { freePort, identity } from "../../test/cluster/place.ts";
+import { type Cluster, ORDINARY, until } from "../../test/support/cluster/mod.ts";
+import { freePort, identity } from "../../test/support/cluster/place.ts";
 
 const PROGRAM = "/usr/sbin/pgpool";
 const PSQL = "/usr/bin/psql";

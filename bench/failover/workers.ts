@@ -4,9 +4,9 @@
  * @module
  */
 
-import { type Cluster, until } from "../../test/cluster/mod.ts";
-import type { Answer, FailoverShape } from "../../test/workerd/failover-orders.ts";
-import { startWorkerd } from "../../test/workerd/workerd.ts";
+import { type Cluster, until } from "../../test/support/cluster/mod.ts";
+import type { Answer, FailoverShape } from "../../test/system/workerd/failover-orders.ts";
+import { startWorkerd } from "../../test/system/workerd/workerd.ts";
 import { writeByRequest } from "./by-request.ts";
 import { WRITE_TIMEOUT_MS } from "./writers.ts";
 
@@ -25,7 +25,7 @@ export async function startWorkers(cluster: Cluster): Promise<Workers> {
     })),
   };
   const workerd = await startWorkerd({
-    entry: new URL("../../test/workerd/failover-worker.ts", import.meta.url),
+    entry: new URL("../../test/system/workerd/failover-worker.ts", import.meta.url),
     objects: ["Coordinator"],
     bindings: { SHAPE: JSON.parse(JSON.stringify(shape)) },
   });

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { bounds } from "../../test/simulation/fleet/bounds.ts";
-import { play } from "../../test/simulation/fleet/fleet.ts";
-import { busiest, type Incident, type Ledger } from "../../test/simulation/fleet/ledger.ts";
-import { away, CALM, type Plan } from "../../test/simulation/fleet/plan.ts";
+import { bounds } from "../../test/system/simulation/fleet/bounds.ts";
+import { play } from "../../test/system/simulation/fleet/fleet.ts";
+import { busiest, type Incident, type Ledger } from "../../test/system/simulation/fleet/ledger.ts";
+import { away, CALM, type Plan } from "../../test/system/simulation/fleet/plan.ts";
 
 /** How isolates share endpoint state: not at all, through a store, or through a store that runs the health checks. */
 export type SharingMode = "alone" | "shared" | "probed";

@@ -8,7 +8,7 @@ import { postgres } from "../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../src/entries/create-holdfast.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Connector } from "../../src/ports/connector.ts";
-import { type Cluster, startCluster } from "../../test/cluster/mod.ts";
+import { type Cluster, startCluster } from "../../test/support/cluster/mod.ts";
 import { fillAccounts } from "../accounts.ts";
 import { quantile } from "../figure.ts";
 import { type Contestant, interleave, type Tally } from "../rounds.ts";

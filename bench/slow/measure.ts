@@ -4,7 +4,12 @@
  * @module
  */
 
-import { type Cluster, startCluster, startProxy, type TcpProxy } from "../../test/cluster/mod.ts";
+import {
+  type Cluster,
+  startCluster,
+  startProxy,
+  type TcpProxy,
+} from "../../test/support/cluster/mod.ts";
 import { fillAccounts } from "../accounts.ts";
 import { runInChild } from "../child/run-in-child.ts";
 import type { ClusterServer, ReaderKind } from "../contestants/readers.ts";

@@ -12,7 +12,7 @@ import process from "node:process";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { ROOT } from "../../scripts/step.ts";
-import { type ClusterNode, startCluster } from "../../test/cluster/mod.ts";
+import { type ClusterNode, startCluster } from "../../test/support/cluster/mod.ts";
 import type { BenchFilters } from "../args.ts";
 import { type Figure, figureBeside, figureOf, isMeasured } from "../figure.ts";
 import { interleaveEach } from "../rounds.ts";

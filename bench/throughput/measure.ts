@@ -6,7 +6,7 @@
  */
 
 import { join } from "node:path";
-import { startCluster } from "../../test/cluster/mod.ts";
+import { startCluster } from "../../test/support/cluster/mod.ts";
 import { fillAccounts } from "../accounts.ts";
 import type { BenchFilters } from "../args.ts";
 import { type ContestantProcess, startContestant } from "../child/contestant-process.ts";

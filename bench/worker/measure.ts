@@ -6,7 +6,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { startCluster } from "../../test/cluster/mod.ts";
+import { startCluster } from "../../test/support/cluster/mod.ts";
 import { bundleWorker } from "../worker-bundle.ts";
 import { type Figure, figureBeside, figureOf, median } from "../figure.ts";
 import { interleaveEach, type Tally } from "../rounds.ts";

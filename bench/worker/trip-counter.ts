@@ -5,8 +5,8 @@
  * @module
  */
 
-import { startProxy, type TcpProxy, until } from "../../test/cluster/mod.ts";
-import { countRoundTrips, type RoundTrips } from "../../test/workerd/round-trips.ts";
+import { startProxy, type TcpProxy, until } from "../../test/support/cluster/mod.ts";
+import { countRoundTrips, type RoundTrips } from "../../test/system/workerd/round-trips.ts";
 import { TABLE } from "./requests.ts";
 
 /** Responses are delayed so that a driver has sent all its pipelined messages before the first response arrives. */

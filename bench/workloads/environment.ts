@@ -15,7 +15,7 @@ import {
   startPooler,
   startProxy,
   whyNoPooler,
-} from "../../test/cluster/mod.ts";
+} from "../../test/support/cluster/mod.ts";
 import { CONNECTIONS } from "../throughput/load.ts";
 import type { DriverSettings } from "./drivers.ts";
 import type { Environment } from "./sections.ts";

@@ -7,8 +7,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../scripts/step.ts";
-import type { Cluster } from "../../test/cluster/mod.ts";
-import { poolerVersion } from "../../test/cluster/pooler.ts";
+import type { Cluster } from "../../test/support/cluster/mod.ts";
+import { poolerVersion } from "../../test/support/cluster/pooler.ts";
 import type { BenchFilters } from "../args.ts";
 import { type ContestantProcess, startContestant } from "../child/contestant-process.ts";
 import { interleaveEach, type Tally } from "../rounds.ts";

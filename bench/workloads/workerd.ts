@@ -5,8 +5,8 @@
  */
 
 import process from "node:process";
-import { commandOf, tree } from "../../test/cluster/processes.ts";
-import { startWorkerd } from "../../test/workerd/workerd.ts";
+import { commandOf, tree } from "../../test/support/cluster/processes.ts";
+import { startWorkerd } from "../../test/system/workerd/workerd.ts";
 import type { ContestantProcess } from "../child/contestant-process.ts";
 import { measureTurn } from "../work.ts";
 import { bundleWorker } from "../worker-bundle.ts";

@@ -14,7 +14,7 @@ import {
   startCluster,
   startProxy,
   type TcpProxy,
-} from "../../test/cluster/mod.ts";
+} from "../../test/support/cluster/mod.ts";
 import type { DemoOptions } from "./args.ts";
 import {
   type Chronicle,

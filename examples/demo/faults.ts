@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Holdfast } from "../../mod.ts";
-import type { Cluster, ClusterNode, TcpProxy } from "../../test/cluster/mod.ts";
+import type { Cluster, ClusterNode, TcpProxy } from "../../test/support/cluster/mod.ts";
 import type { Tally } from "./tally.ts";
 import { type Action, runStep, SLOWER_BY_MS, type Step } from "./timeline.ts";
 

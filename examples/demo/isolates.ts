@@ -5,9 +5,9 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Cluster, startCluster } from "../../test/cluster/mod.ts";
-import { bundle } from "../../test/workerd/bundle.ts";
-import { startWorkerd, type Workerd } from "../../test/workerd/workerd.ts";
+import { type Cluster, startCluster } from "../../test/support/cluster/mod.ts";
+import { bundle } from "../../test/system/workerd/bundle.ts";
+import { startWorkerd, type Workerd } from "../../test/system/workerd/workerd.ts";
 
 const HEALTHY_ROUNDS = 2;
 const ROUNDS = 14;

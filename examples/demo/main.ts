@@ -5,7 +5,7 @@
  */
 
 import process from "node:process";
-import { whyNoCluster } from "../../test/cluster/mod.ts";
+import { whyNoCluster } from "../../test/support/cluster/mod.ts";
 import { type DemoOptions, HELP, parse } from "./args.ts";
 import { type Audience, runDemo } from "./demo.ts";
 import { runEndless } from "./endless.ts";

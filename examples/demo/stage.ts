@@ -13,7 +13,7 @@ import {
   failoverGrants,
   startCluster,
   until,
-} from "../../test/cluster/mod.ts";
+} from "../../test/support/cluster/mod.ts";
 import { SCHEMA } from "./load.ts";
 
 /** A cluster and a client that is connected to it. */

@@ -2,7 +2,7 @@
  * Function calls: whether a name before a parenthesis is one, by the tokens around it.
  *
  * Types (`::numeric(10, 2)`), aliases (`as t (a, b)`), the names of a WITH and intervals (`'1' second(2)`) look
- * the same. `test/statement/calls.test.ts` compares the result with PostgreSQL's own parser.
+ * the same. `test/src/statement/calls.test.ts` compares the result with PostgreSQL's own parser.
  *
  * @module
  */

@@ -60,7 +60,7 @@ const postgresEffects = lazy((): ReadonlyMap<string, Finding> =>
 
 /**
  * The `pg_` functions that only read: those of PostgreSQL 18's catalog, each tried on a real standby
- * (`test/statement/standby.test.ts`). Any other one, also one of a later version, may act on the server.
+ * (`test/src/statement/standby.test.ts`). Any other one, also one of a later version, may act on the server.
  */
 const READ_ONLY_FUNCTIONS =
   /^pg_(?:(?:get|stat_get|stat_have|ls|read|size|control|timezone|index|indexam|partition|show_all|is|has|encoding|snapshot|lsn|identify|input|relation|tablespace|available|blocking|safe_snapshot|prepared|extension_update|hba_file|ident_file|settings_get|stat_statements|column|last_wal|last_xact|last_committed_xact|mcv_list_items|show_replication_origin_status|wal_summary_contents|sequence|buffercache_(?:pages|summary|usage))(?:_\w+|s)?|\w+_is_visible|\w+_size|typeof|backend_pid|basetype|char_to_encoding|client_encoding|collation_for|collation_actual_version|database_collation_actual_version|conf_load_time|config|postmaster_start_time|current_snapshot|current_xact_id_if_assigned|visible_in_snapshot|describe_object|jit_available|numa_available|lock_status|wal_lsn_diff|split_walfile_name|options_to_table|filenode_relation|sleep|sleep_for|sleep_until|trigger_depth|xact_status|xact_commit_timestamp|xact_commit_timestamp_origin|current_logfile|notification_queue_usage|cursor|stat_file|freespace|stat_statements)$/;

@@ -7,7 +7,7 @@
  * write count as a read. So the lists hold the functions that the manuals describe, and not those that only
  * implement an operator or a type: one of those is called `charge`.
  *
- * Sources: `pg_proc` of PostgreSQL 13 to 19, compared by `test/statement/catalog.test.ts`; MySQL's manual,
+ * Sources: `pg_proc` of PostgreSQL 13 to 19, compared by `test/src/statement/catalog.test.ts`; MySQL's manual,
  * chapter 14, and the names in its `item_create.cc`.
  *
  * @module

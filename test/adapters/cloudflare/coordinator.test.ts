@@ -8,7 +8,7 @@ import {
 } from "../../../adapters/cloudflare/mod.ts";
 import { scripted, type ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
 import type { HoldfastEvent, HoldfastOptions, Snapshot } from "../../../mod.ts";
-import { beliefOf, down, reporter, up } from "../../contract/store-stage.ts";
+import { beliefOf, down, reporter, up } from "../contract/store-stage.ts";
 import { FakeBase, FakeStorage, stateOf } from "./fake-object.ts";
 
 interface Scene {

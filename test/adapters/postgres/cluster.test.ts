@@ -11,7 +11,7 @@ import {
   startCluster,
   until,
   whyNoCluster,
-} from "../../cluster/mod.ts";
+} from "../../support/cluster/mod.ts";
 import { ending } from "./ending.ts";
 import { naive } from "./facade.ts";
 

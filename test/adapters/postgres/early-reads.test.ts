@@ -5,8 +5,8 @@ import { postgres } from "../../../adapters/postgres/mod.ts";
 import { webRuntime } from "../../../adapters/runtimes/web.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
 import type { Connection, Connector } from "../../../src/ports/connector.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
-import { countRoundTrips } from "../../workerd/round-trips.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
+import { countRoundTrips } from "../../system/workerd/round-trips.ts";
 import { openGate, passTo } from "./gate.ts";
 
 const missing = whyNoCluster();

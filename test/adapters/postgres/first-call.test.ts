@@ -4,9 +4,14 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { connect, postgres } from "../../../adapters/postgres/mod.ts";
 import { webRuntime } from "../../../adapters/runtimes/web.ts";
 import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
-import { type Cluster, startCluster, startPooler, whyNoCluster } from "../../cluster/mod.ts";
-import { COUNTERS, type Job, JOBS } from "../../workerd/round-trips-jobs.ts";
-import { countRoundTrips } from "../../workerd/round-trips.ts";
+import {
+  type Cluster,
+  startCluster,
+  startPooler,
+  whyNoCluster,
+} from "../../support/cluster/mod.ts";
+import { COUNTERS, type Job, JOBS } from "../../system/workerd/round-trips-jobs.ts";
+import { countRoundTrips } from "../../system/workerd/round-trips.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);

@@ -7,7 +7,7 @@
 
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { ORDINARY } from "../../cluster/roles.ts";
+import { ORDINARY } from "../../support/cluster/roles.ts";
 import { frame, nul } from "./messages.ts";
 
 /** What happens to a connection that comes in. */

@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { ending } from "./ending.ts";
 import { type Client, type Facade, naive, ours } from "./facade.ts";
 import { closeAtOnce, type Gate, openGate, passTo, refuseLogin } from "./gate.ts";

@@ -13,8 +13,8 @@ import {
   whyNoCluster,
   whyNoPooler,
   writeOwned,
-} from "../../cluster/mod.ts";
-import { VERSIONS } from "../../postgres-js/versions.ts";
+} from "../../support/cluster/mod.ts";
+import { VERSIONS } from "../connectors/postgres-js/versions.ts";
 
 const missing = whyNoCluster() ?? whyNoPooler();
 if (missing) console.error(missing);

@@ -2,7 +2,7 @@ import driver from "postgres";
 import { expect, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
-import { startCluster } from "../../cluster/mod.ts";
+import { startCluster } from "../../support/cluster/mod.ts";
 
 test("the parameter limit equals that of postgres.js, and exceeding it is a ParameterError", async () => {
   await using cluster = await startCluster({ replicas: 0 });

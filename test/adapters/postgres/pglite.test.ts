@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Pool } from "../../../adapters/pg/mod.ts";
 import { connect } from "../../../adapters/postgres/mod.ts";
-import { type Pglite, startPglite } from "../../cluster/pglite.ts";
+import { type Pglite, startPglite } from "../../support/cluster/pglite.ts";
 
 describe.each(["socket", "socket of 0.4", "prisma dev"] as const)("on PGlite: %s", (server) => {
   let pglite: Pglite;

@@ -14,7 +14,7 @@ import {
   until,
   whyNoCluster,
   whyNoPgpool,
-} from "../../cluster/mod.ts";
+} from "../../support/cluster/mod.ts";
 
 const missing = whyNoCluster() ?? whyNoPgpool();
 if (missing) console.error(missing);

@@ -11,7 +11,7 @@ import {
   until,
   whyNoCluster,
   whyNoPooler,
-} from "../../cluster/mod.ts";
+} from "../../support/cluster/mod.ts";
 
 const missing = whyNoCluster() ?? whyNoPooler();
 if (missing) console.error(missing);

@@ -1,7 +1,7 @@
 /** Many callers over a few connections while the server dies in every way at once. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { type Client, ours } from "./facade.ts";
 
 const missing = whyNoCluster();

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../../scripts/step.ts";
-import { type Cluster, startCluster, whyNoCluster } from "../../cluster/mod.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { toOpenTelemetry } from "../../../adapters/telemetry/opentelemetry/mod.ts";
 import { createHoldfast } from "../../../mod.ts";
-import { type Cluster, startCluster, until, whyNoCluster } from "../../cluster/mod.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startRecording, treeOf } from "./recording.ts";
 
 const missing = whyNoCluster();

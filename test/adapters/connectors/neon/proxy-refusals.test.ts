@@ -1,0 +1,113 @@
+/** What Neon's proxy refuses before it has a connection: nothing has run, and one token's fault is no endpoint's. */
+
+import { expect, test } from "vitest";
+import { neon } from "../../../../adapters/connectors/neon/mod.ts";
+import { createHoldfast } from "../../../../mod.ts";
+import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
+import { failing, LIMIT, said } from "./outcome.ts";
+import { type Answered, ANSWERS, json, says } from "./proxy/answers.ts";
+
+const url = "postgres://app:pw@ep-double.neon.tech/shop";
+
+function answering(status: number, message: string) {
+  const answer = () => Promise.resolve(Response.json({ message, code: "" }, { status }));
+  return neon({ url, fetch: answer });
+}
+
+test.each<readonly [string, number, string]>([
+  ["JWT token has expired (exp=1700000000)", 400, "misconfigured client no"],
+  ["JWT token is not yet ready to use (nbf=1900000000)", 400, "misconfigured client no"],
+  ["invalid JWT token audience", 400, "misconfigured client no"],
+  [
+    "Provided authentication token is not a valid JWT encoding",
+    400,
+    "misconfigured client no",
+  ],
+  ["jwk not found", 400, "misconfigured client no"],
+  ["missing key id", 400, "misconfigured client no"],
+  ["signature error: signature error", 400, "misconfigured client no"],
+  [
+    "This connection is trying to access this endpoint from a blocked network.",
+    400,
+    "misconfigured client no",
+  ],
+  ["Authentication timed out", 400, "unavailable client no"],
+  ["error connecting to server", 500, "unavailable endpoint no"],
+])("classifies the proxy's refusal as not executed: %s", async (message, status, outcome) => {
+  const failure = await failing(await answering(status, message).connect(LIMIT));
+  expect([said(failure), failure.phase]).toEqual([outcome, "connecting"]);
+});
+
+test("an expired token fails writes as not executed, and leaves the endpoint healthy", async () => {
+  await using db = createHoldfast({
+    endpoints: [{ id: "a", connector: answering(400, "JWT token has expired (exp=1700000000)") }],
+  });
+  for (let n = 0; n < 8; n++) {
+    await expect(db.execute("insert into t values (1)")).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      executed: "no",
+      message: expect.stringContaining("JWT token has expired"),
+    });
+  }
+  expect(db.stats().endpoints[0]).toMatchObject({ health: "alive", circuit: "closed" });
+});
+
+/** With "waits", a client's first call waits for the endpoint. */
+async function outcomeOf({ status, body }: Answered): Promise<string> {
+  const connector = neon({ url, fetch: () => Promise.resolve(new Response(body, { status })) });
+  const failure = await failing(await connector.connect(LIMIT));
+  return said(failure) + (classifyFailure(failure, "postgres").isThere ? " waits" : "");
+}
+
+const NOT_READY = "unavailable endpoint no waits";
+const FULL = "overloaded endpoint no waits";
+const IN_DOUBT = "disconnected endpoint unknown";
+
+const OUTCOMES: Readonly<Record<keyof typeof ANSWERS, string>> = {
+  noCompute: NOT_READY,
+  controlPlane: NOT_READY,
+  maintenance: NOT_READY,
+  noAuthRules: NOT_READY,
+  deadInPool: NOT_READY,
+  startingUp: NOT_READY,
+  wakeRateLimit: FULL,
+  noPermit: FULL,
+  loginRateLimit: FULL,
+  poolerFull: FULL,
+  fullWithJwt: FULL,
+  lostLocalProxy: IN_DOUBT,
+  cancelled: IN_DOUBT,
+  lostCompute: IN_DOUBT,
+  quota: "overloaded endpoint no",
+  disabled: "misconfigured endpoint no",
+  noPrivilege: "misconfigured endpoint no",
+  wrongPath: "misconfigured endpoint no",
+  bodyCut: "unavailable endpoint no",
+  requestTooLarge: "statement statement no",
+  tooManyParameters: "statement statement no",
+  responseTooLarge: "statement client unknown",
+  copy: "statement client unknown",
+};
+
+test.each(Object.keys(ANSWERS) as (keyof typeof ANSWERS)[])(
+  "classifies the proxy's answer %s",
+  async (name) => {
+    expect(await outcomeOf(ANSWERS[name])).toBe(OUTCOMES[name]);
+  },
+);
+
+test.each([
+  [500, "A new message of the control plane", NOT_READY],
+  [500, "connection closed", IN_DOUBT],
+  [500, "could not parse postgres response", IN_DOUBT],
+  [500, "Could not establish HTTP connection to the database", IN_DOUBT],
+  [400, "A new message about a statement", IN_DOUBT],
+  [502, 'The connection to endpoint "quota" broke', IN_DOUBT],
+])("neon:retryable repeats no write that may have run: %i %s", async (status, message, outcome) => {
+  expect(await outcomeOf(says(status, message, true))).toBe(outcome);
+});
+
+test("an ambiguous write of holdfast's own /sql stays ambiguous, whatever its message", async () => {
+  const body = { message: 'The connection to "quota" broke', error: { executed: "unknown" } };
+  expect(await outcomeOf(json(500, body))).toBe(IN_DOUBT);
+});

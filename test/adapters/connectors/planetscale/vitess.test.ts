@@ -1,0 +1,305 @@
+/** Vitess's errors, rollbacks and reparents, as a client with one URL and default options meets them. */
+
+import * as v1 from "@planetscale/database";
+import { sql as drizzleSql } from "drizzle-orm";
+import { Kysely, sql as kyselySql } from "kysely";
+import * as v2 from "planetscale-database-2";
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { connect, planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
+import { drizzleMySql } from "../../../../adapters/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../../adapters/kysely/mod.ts";
+import type { Holdfast } from "../../../../mod.ts";
+import { until } from "../../../support/cluster/wait.ts";
+import { vitessError } from "./faults.ts";
+import { planetscaleGround } from "./ground.ts";
+import { APP, whyNoMysql } from "./mysql.ts";
+import {
+  INTERRUPTED,
+  MAX_ROWS,
+  ofMysql,
+  ofTablet,
+  REFUSALS,
+  STATEMENT_ERRORS,
+} from "./vttablet.ts";
+
+const missing = whyNoMysql();
+if (missing) console.error(missing);
+
+const INSERT = "insert into t values (1)";
+const READ_ONLY = ofMysql(1290, "The MySQL server is running with the --super-read-only option");
+type Run = (text: string) => Promise<unknown>;
+type InTransaction = (db: Holdfast, work: (run: Run) => Promise<unknown>) => Promise<unknown>;
+
+const TRANSACTIONS = Object.entries<InTransaction>({
+  "a transaction": (db, work) => db.transaction((tx) => work((text) => tx.query(text))),
+  "a transaction with a key": (db, work) =>
+    db.transaction(async (tx) => void await work((text) => tx.query(text)), { exactlyOnce: true }),
+  "savepoints": (db, work) =>
+    db.transaction((tx) => work((text) => tx.savepoint((inner) => inner.query(text))), {
+      isolation: "serializable",
+    }),
+  "a reserved connection": async (db, work) => {
+    await using connection = await db.reserve();
+    await connection.query("begin");
+    await work((text) => connection.query(text));
+    await connection.query("commit");
+  },
+  "Drizzle": (db, work) =>
+    drizzleMySql(db).transaction((tx) =>
+      work(async (text) => await tx.execute(drizzleSql.raw(text)))
+    ),
+  "Kysely": (db, work) =>
+    new Kysely({ dialect: new HoldfastDialect(db) }).transaction().setIsolationLevel(
+      "read committed",
+    )
+      .execute((tx) => work((text) => kyselySql.raw(text).execute(tx))),
+});
+
+const WRITES = Object.entries<(db: Holdfast) => Promise<unknown>>({
+  "a write": (db) => db.query(INSERT),
+  "a write with a key": (db) => db.query(INSERT, [], { exactlyOnce: true }),
+  "a batch": (db) => db.batch([INSERT]),
+  "a write on a reserved connection": async (db) => {
+    await using connection = await db.reserve();
+    await connection.query(INSERT);
+  },
+  ...Object.fromEntries(
+    TRANSACTIONS.map(([name, begin]) => [name, (db: Holdfast) => begin(db, (run) => run(INSERT))]),
+  ),
+});
+
+describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
+  const ground = planetscaleGround(["create table t (n int)"]);
+  let db: Holdfast;
+  beforeAll(async () => {
+    await using setup = connect(ground.double.url());
+    await setup.tokens.prepare();
+  });
+  beforeEach(() => {
+    ground.double.log.length = 0;
+    db = connect(ground.double.url(), { alerts: false });
+  });
+  afterEach(async () => {
+    ground.double.heal();
+    await db.close();
+    ground.double.forget();
+    await ground.pair.primary.query("set global read_only = 0");
+    await ground.pair.primary.query("delete from t");
+  });
+  const kept = async () =>
+    (await ground.pair.primary.query("select n from t order by n")).map(({ n }) => n);
+  const sent = (text: string) => ground.double.log.filter((one) => one === text).length;
+
+  describe("an error of one statement", () => {
+    test.each(Object.entries(STATEMENT_ERRORS))(
+      "%s: is not retried, not ambiguous, and opens no circuit",
+      async (_, message) => {
+        ground.double.fault(vitessError(message, /\bt\b/));
+        for (let round = 0; round < 3; round++) {
+          for (
+            const call of [
+              () => db.query(INSERT),
+              () => db.query("select n from t"),
+              () => db.batch([INSERT]),
+            ]
+          ) {
+            await expect(call()).rejects.toMatchObject({ name: "QueryError", executed: "no" });
+          }
+        }
+        expect([sent(INSERT), sent("select n from t")]).toEqual([6, 3]);
+        expect(db.stats().endpoints[0]?.circuit).toBe("closed");
+      },
+    );
+
+    test.each([1205, 3572, 1021, 1037, 1038, 1041, 1114])(
+      "errno %i is not retried, and opens no circuit",
+      async (errno) => {
+        ground.double.fault(vitessError(ofMysql(errno, "it failed"), /into t /));
+        for (let round = 0; round < 3; round++) {
+          for (const [, write] of WRITES.slice(0, 3)) {
+            await expect(write(db)).rejects.toMatchObject({
+              sqlState: String(errno),
+              executed: "no",
+            });
+          }
+        }
+        expect(sent(INSERT)).toBe(9);
+        expect(db.stats().endpoints[0]?.circuit).toBe("closed");
+      },
+    );
+  });
+
+  describe("a reparent", () => {
+    test.each(WRITES)(
+      "%s waits as a client's first call, and is committed once",
+      async (_, write) => {
+        ground.double.fault({ ...vitessError(REFUSALS.reparent), times: 5 });
+        await write(db);
+        expect(await kept()).toEqual([1]);
+      },
+    );
+
+    test("writes of all kinds wait together", async () => {
+      ground.double.fault({ ...vitessError(REFUSALS.notServing), times: WRITES.length + 5 });
+      await Promise.all(WRITES.map(([, write]) => write(db)));
+      expect(await kept()).toHaveLength(WRITES.length);
+    });
+
+    test.each(WRITES.slice(0, 5))(
+      "%s waits while health checks reach another shard",
+      async (_, write) => {
+        ground.double.fault({ ...vitessError(REFUSALS.reparent, /^insert/), times: 3 });
+        ground.double.fault({ ...vitessError(READ_ONLY, /^insert/), times: 4 });
+        await write(db);
+        expect(await kept()).toEqual([1]);
+      },
+    );
+
+    test.each(WRITES.slice(0, 5))(
+      "%s waits while the old primary is read-only",
+      async (_, write) => {
+        await ground.pair.primary.query("set global read_only = 1");
+        const checks = () => ground.double.log.filter((text) => text.includes("read_only")).length;
+        await Promise.all([
+          write(db),
+          until(() => checks() >= 4, { what: "health checks" }).then(() =>
+            ground.pair.primary.query("set global read_only = 0")
+          ),
+        ]);
+        expect(await kept()).toEqual([1]);
+      },
+    );
+
+    test.each<[string, () => Promise<unknown>]>([
+      ["a read", () => db.query("select n from t")],
+      [
+        "a refused BEGIN",
+        () => db.transaction((tx) => tx.query("select n from t"), { readOnly: true }),
+      ],
+    ])("%s waits", async (_, read) => {
+      ground.double.fault({ ...vitessError(REFUSALS.reparent, /./), times: 5 });
+      expect(await read()).toMatchObject({ rows: [] });
+    });
+
+    test.each(TRANSACTIONS)(
+      "%s: only the first statement waits, and all stay in one transaction",
+      async (_, begin) => {
+        ground.double.fault({ ...vitessError(REFUSALS.inTransaction, /^insert/), times: 1 });
+        ground.double.fault(vitessError(REFUSALS.notServing, /values \(2\)/));
+        await expect(begin(db, async (run) => {
+          await run(INSERT);
+          await run("insert into t values (2)").catch(() => {});
+        })).rejects.toThrow(/lost|is gone|rolled back|Failed query: commit/);
+        expect(sent("insert into t values (2)")).toBe(1);
+        expect(await kept()).toEqual([]);
+      },
+    );
+
+    test("a transaction stops waiting at its deadline", async () => {
+      ground.double.fault(vitessError(REFUSALS.reparent));
+      await expect(db.transaction((tx) => tx.query(INSERT), { timeoutMs: 200 })).rejects
+        .toMatchObject({ executed: "no" });
+    });
+
+    test.each(Object.entries(INTERRUPTED))(
+      "%s: a write that may have run stays ambiguous",
+      async (_, message) => {
+        ground.double.fault({ kind: "error", message, works: true, on: /^insert/ });
+        await expect(db.query(INSERT)).rejects.toMatchObject({ code: "AMBIGUOUS_WRITE" });
+        expect(await kept()).toEqual([1]);
+      },
+    );
+  });
+
+  describe("a rollback by Vitess", () => {
+    describe.each([
+      ["a limit", STATEMENT_ERRORS.sortMemory],
+      // planetscale.com/docs/vitess/troubleshooting/errors
+      ["a full pool", ofTablet("ResourceExhausted", "transaction pool connection limit exceeded")],
+    ])("after %s", (_cause, message) => {
+      test.each(TRANSACTIONS)(
+        "%s: nothing is committed although the errors are caught",
+        async (_, begin) => {
+          ground.double.fault(vitessError(message, /^select n/));
+          await expect(begin(db, async (run) => {
+            await run(INSERT);
+            await run("select n from t").catch(() => {});
+            await run("insert into t values (2)").catch(() => {});
+          })).rejects.toThrow(/lost|is gone|rolled back|Failed query: commit/);
+          await db.query("insert into t values (3)");
+          expect(await kept()).toEqual([3]);
+        },
+      );
+    });
+
+    test("a savepoint rejects with the statement's own error", async () => {
+      ground.double.fault(vitessError(STATEMENT_ERRORS.sortMemory, /^insert/));
+      await expect(db.transaction((tx) => tx.savepoint((inner) => inner.query(INSERT)))).rejects
+        .toMatchObject({ sqlState: "1038" });
+    });
+
+    test("a reserved connection works again after ROLLBACK", async () => {
+      await using connection = await db.reserve();
+      await connection.script(`begin; ${INSERT}`);
+      const tooMany = `with recursive c as (select 1 n union all select n + 1 from c where n < 400)
+        select 1 from c, c d limit ${MAX_ROWS + 1}`;
+      await expect(connection.query(tooMany)).rejects.toThrow("Row count exceeded");
+      expect(connection.transactionState).toBe("failed");
+      await expect(connection.query(INSERT)).rejects.toThrow("rolled back the whole transaction");
+      await connection.script("rollback; insert into t values (2)");
+      expect(await kept()).toEqual([2]);
+    });
+
+    test.each(["drop table if exists other", "create table t (n int)", "selec 1"])(
+      "%s is not taken for one",
+      async (text) => {
+        await db.transaction(async (tx) => {
+          await tx.query(INSERT);
+          await tx.query(text).catch(() => {});
+          await tx.query("select n from nowhere").catch(() => {});
+          await tx.query("insert into t values (2)");
+        });
+        expect(await kept()).toEqual([1, 2]);
+      },
+    );
+  });
+
+  describe("a client of @planetscale/database", () => {
+    test.each([v1.Client, v1.Connection, v2.Client, v2.Connection])(
+      "its address, fetch and cast apply (%#)",
+      async (Class) => {
+        const url = ground.double.url();
+        await using byUrl = connect(
+          new Class({ url, password: "overridden", cast: (_, value) => `<${value}>` }),
+        );
+        expect((await byUrl.query("select ? as s", ["a"])).rows).toEqual([{ s: "<a>" }]);
+        await using byHost = connect(
+          new Class({
+            host: "branch.invalid",
+            username: APP.user,
+            password: APP.password,
+            fetch: (to, init) =>
+              fetch(to.replace("https://branch.invalid", new URL(url).origin), init),
+          }),
+        );
+        expect((await byHost.query("select 'a' as s")).rows).toEqual([{ s: "a" }]);
+      },
+    );
+
+    test("its format applies, and an error of it quotes no value", async () => {
+      const format: typeof v1.format = (text, values) =>
+        v1.format(text, Object.values(values).map(BigInt));
+      await using formatted = connect(new v1.Client({ url: ground.double.url(), format }));
+      await formatted.query("insert into t values (?)", ["0x10"]);
+      expect(await kept()).toEqual([16]);
+      await expect(formatted.query("select ?", ["secret"])).rejects.toThrow(
+        /^(?!.*secret).*format function threw/,
+      );
+    });
+
+    test("it needs an address, but no credentials and no particular scheme", () => {
+      expect(planetscale(new v2.Client({})).problems).toMatchObject([{ path: "host" }]);
+      expect(planetscale(new v2.Client({ url: "mysql2://branch.invalid" })).problems).toEqual([]);
+    });
+  });
+});

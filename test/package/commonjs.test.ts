@@ -1,0 +1,149 @@
+/** The packed package in a CommonJS project: Jest as NestJS sets it up, TypeScript 5, and `require` beside `import`. */
+
+import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { build, type BuildOptions } from "esbuild";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { entries } from "../../scripts/api.ts";
+import { run } from "../../scripts/step.ts";
+import { type Cluster, startCluster, whyNoCluster } from "../support/cluster/mod.ts";
+import { freePort } from "../support/cluster/place.ts";
+import { installPacked, type PackedProject, PEERS } from "./packed.ts";
+
+const TOOLS = join(import.meta.dirname, "jest/node_modules");
+const missing = whyNoCluster() ??
+  (existsSync(TOOLS) ? undefined : "NO JEST HERE: run `npm ci --prefix test/package/jest`");
+if (missing) console.error(missing);
+
+const NAMES = Object.keys(entries()).map((name) => name.replace(/^\./, "holdfast"));
+/** Hono 5 and Kysely 0.29 have no CommonJS themselves, so such a project has the versions before. */
+const OLDER = ["hono", "@hono/zod-openapi", "zod", "kysely"];
+
+let project: PackedProject;
+const write = (file: string, text: string): void => writeFileSync(join(project.folder, file), text);
+beforeAll(async () => {
+  project = await installPacked([
+    ...PEERS.filter((name) => !OLDER.includes(name)),
+    "@types/node",
+    "@types/pg",
+  ]);
+  write("package.json", `{ "private": true }`);
+});
+afterAll(() => project?.[Symbol.dispose]());
+
+describe("a program that uses both require and import", () => {
+  const PROGRAM = `const { HoldfastError } = require("holdfast");
+import("holdfast").then((imported) => console.log(imported.HoldfastError === HoldfastError));`;
+
+  test.each(["node", "bun", "deno"])("loads one copy of the package in %s", async (runtime) => {
+    write("both.cjs", PROGRAM);
+    const args = runtime === "deno" ? ["run", "--allow-read", "both.cjs"] : ["both.cjs"];
+    expect(await run(runtime, args, project.folder)).toMatchObject({ code: 0, stdout: "true\n" });
+  });
+
+  test.each<[string, BuildOptions]>([
+    ["Node", { platform: "node" }],
+    ["a browser", { platform: "browser" }],
+    ["a Worker", { conditions: ["workerd", "worker", "browser"] }],
+  ])("has one copy of the package in a bundle for %s", async (_place, options) => {
+    const { metafile } = await build({
+      ...options,
+      stdin: { contents: PROGRAM, resolveDir: project.folder },
+      external: ["node:*", "cloudflare:*"],
+      bundle: true,
+      write: false,
+      metafile: true,
+    });
+    expect(Object.keys(metafile.inputs).filter((file) => /chunks\/core\./.test(file)))
+      .toEqual([expect.stringMatching(/bundled/)]);
+  });
+});
+
+describe.skipIf(missing)(`with the tools of a NestJS project ${missing ?? ""}`, () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    mkdirSync(join(project.folder, "node_modules/@hono"), { recursive: true });
+    for (const name of ["jest", "ts-jest", "typescript", ...OLDER]) {
+      symlinkSync(join(TOOLS, name), join(project.folder, "node_modules", name), "junction");
+    }
+    cluster = await startCluster({ replicas: 0 });
+  });
+  afterAll(() => cluster?.stop());
+
+  test("on a Node without require(esm), require and import give the same exports for each entry", async () => {
+    write(
+      "names.cjs",
+      `(async () => {
+        for (const name of ${JSON.stringify(NAMES)}) {
+          require("node:assert").deepEqual(Object.keys(require(name)).sort(), Object.keys(await import(name)));
+        }
+        console.log(require.resolve("holdfast").split(/[\\\\/]/).at(-2));
+      })();`,
+    );
+    expect(await run("node", ["--no-experimental-require-module", "names.cjs"], project.folder))
+      .toMatchObject({ code: 0, stdout: "commonjs\n" });
+  });
+
+  const TYPED = `${NAMES.map((name, i) => `export * as e${i} from "${name}";`).join("\n")}
+import { eq } from "drizzle-orm";
+import { integer, pgTable } from "drizzle-orm/pg-core";
+import { drizzle } from "holdfast/drizzle";
+import { connect } from "holdfast/postgres";
+export const db = connect("postgres://localhost/app");
+const users = pgTable("users", { id: integer() });
+export const found: Promise<{ id: number | null }[]> = drizzle(db).select().from(users).where(eq(users.id, 1));
+// @ts-expect-error: the types are there, and not \`any\`.
+db.query(1);
+import pg, { type PoolClient, type PoolConfig, types } from "holdfast/pg";
+const config: pg.PoolConfig & PoolConfig = { ssl: true, types, holdfast: { replicas: [] } };
+export const pool: pg.Pool = new pg.Pool(config);
+export const client: Promise<pg.PoolClient & PoolClient> = pool.connect();
+export const result: Promise<pg.QueryResult<{ id: number }>> = pool.query("");
+// @ts-expect-error: so are those of the default export.
+new pg.Pool({ holdfast: 1 });
+`;
+  const OF_ESM = `import type { Holdfast } from "holdfast";
+import { db } from "./typed.js";
+export const same: Holdfast = db;
+`;
+
+  test.each([
+    ["commonjs", ["typed.ts"]],
+    ["node16", ["typed.ts", "of-esm.mts"]],
+  ])("TypeScript 5 with module: %s finds the types of every entry", async (module, files) => {
+    write("typed.ts", TYPED);
+    write("of-esm.mts", OF_ESM);
+    const terms = ["--noEmit", "--strict", "--esModuleInterop", "--target", "es2022"];
+    const tsc = [join(TOOLS, "typescript/bin/tsc"), ...terms, "--types", "node", "--skipLibCheck"];
+    expect(await run("node", [...tsc, "--module", module, ...files], project.folder))
+      .toMatchObject({ code: 0, stdout: "" });
+  });
+
+  test("Jest loads every entry, and runs queries", async () => {
+    cpSync(
+      join(import.meta.dirname, "jest/queries.spec.ts.txt"),
+      join(project.folder, "queries.spec.ts"),
+    );
+    write(
+      "given.json",
+      JSON.stringify({
+        url: cluster.primary.url(),
+        closedPort: await freePort(),
+        names: NAMES,
+      }),
+    );
+    const compilerOptions = { module: "commonjs", target: "es2023", isolatedModules: true };
+    write("tsconfig.json", JSON.stringify({ compilerOptions }));
+    const config = JSON.stringify({
+      moduleFileExtensions: ["js", "json", "ts"],
+      testRegex: String.raw`.*\.spec\.ts$`,
+      transform: { [String.raw`^.+\.(t|j)s$`]: "ts-jest" },
+      testEnvironment: "node",
+      testTimeout: 30_000,
+      cacheDirectory: join(project.folder, ".cache"),
+    });
+    const jest = [join(TOOLS, "jest/bin/jest.js"), "--runInBand", "--config", config];
+    expect(await run("node", jest, project.folder))
+      .toMatchObject({ code: 0, stderr: expect.stringMatching(/^Tests: +\d+ passed/m) });
+  });
+});

@@ -1,0 +1,80 @@
+/**
+ * The edge routes of the pages for Neon and PlanetScale, unchanged: bundled from the packed package with only the
+ * packages that the page installs, and run in Vercel's edge runtime against the stand-ins.
+ */
+
+import { unlinkSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { bundleForEdge, type EdgeEnvironment, startEdge } from "../../support/edge-runtime.ts";
+import { installPacked, linkPackages, type PackedProject } from "../packed.ts";
+import { startDouble } from "../../adapters/connectors/neon/double.ts";
+import { planetscaleGround } from "../../adapters/connectors/planetscale/ground.ts";
+import { whyNoMysql } from "../../adapters/connectors/planetscale/mysql.ts";
+import { blocksIn, isEdgeRoute } from "./blocks.ts";
+
+let project: PackedProject;
+beforeAll(async () => {
+  project = await installPacked([]);
+}, 240_000);
+afterAll(() => project?.[Symbol.dispose]());
+
+/** The page's route that imports `entry`, and the two blocks after it. */
+function exampleOf(page: string, entry: string): Record<"route" | "install" | "schema", string> {
+  const blocks = blocksIn(page);
+  const at = blocks.findIndex((block) => isEdgeRoute(block) && block.text.includes(`"${entry}"`));
+  const [route = "", install = "", schema = ""] = blocks.slice(at).map(({ text }) => text);
+  return { route, install, schema };
+}
+
+/** Adds two notes and lists them. Each request gets a new isolate. */
+async function addAndList(
+  { route, install }: ReturnType<typeof exampleOf>,
+  environment: EdgeEnvironment,
+): Promise<unknown> {
+  const packages = install.trim().split(" ").slice(3);
+  linkPackages(project.folder, packages);
+  const code = await bundleForEdge(route, project.folder, { globalName: "route" });
+  for (const name of packages) unlinkSync(join(project.folder, "node_modules", name));
+  const platform =
+    `addEventListener("fetch", (event) => event.respondWith(route[event.request.method](event.request)));`;
+  const send = (init: RequestInit): Promise<Response> =>
+    startEdge(code + platform, environment).dispatchFetch("https://shop.example/api/notes", init);
+  for (const { body } of NOTES.toReversed()) {
+    expect((await send({ method: "POST", body })).status).toBe(201);
+  }
+  return JSON.parse(await (await send({ method: "GET" })).text());
+}
+
+const NOTES = [{ id: 2, body: "it's é" }, { id: 1, body: "first" }];
+
+test.each(["docs/neon.md", "docs/planetscale.md"])("%s begins with an edge route", (page) => {
+  expect(blocksIn(page).findIndex(isEdgeRoute)).toBe(0);
+});
+
+test.skipIf(whyNoCluster()).each([
+  ["docs/neon.md", "ep-main.eu-central-1.aws.neon.tech"],
+  ["docs/planetscale.md", "eu-central-1.pg.psdb.cloud"],
+])("the PostgreSQL route of %s writes and reads", async (page, host) => {
+  const example = exampleOf(page, "holdfast/neon");
+  await using cluster = await startCluster({ replicas: 0, auth: "scram-sha-256", password: "pw" });
+  await cluster.primary.migrate(example.schema);
+  await using double = await startDouble(cluster.primary.port);
+  double.login = host.endsWith("neon.tech") ? "neon" : "wsproxy";
+  const env = { DATABASE_URL: `postgresql://${cluster.user}:pw@${host}/postgres?sslmode=require` };
+  const hosts = { [host]: double.port, [host.replace("ep-main", "api")]: double.port };
+  expect(await addAndList(example, { env, hosts })).toEqual(NOTES);
+});
+
+describe.skipIf(whyNoMysql())("the MySQL route of docs/planetscale.md", () => {
+  const example = exampleOf("docs/planetscale.md", "holdfast/planetscale");
+  const ground = planetscaleGround(example.schema.trim().split("\n"));
+
+  test("writes and reads", async () => {
+    const { username, password, port } = new URL(ground.double.url());
+    const env = { DATABASE_URL: `mysql://${username}:${password}@aws.connect.psdb.cloud/app` };
+    expect(await addAndList(example, { env, hosts: { "aws.connect.psdb.cloud": Number(port) } }))
+      .toEqual(NOTES);
+  });
+});

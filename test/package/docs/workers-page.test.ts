@@ -1,0 +1,194 @@
+/**
+ * `docs/workers.md` as a reader uses it: its files beside the packed package, checked and built by wrangler, and run in
+ * workerd over a primary and a replica that has stopped replaying.
+ */
+
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import process from "node:process";
+import { pathToFileURL } from "node:url";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { ROOT, run } from "../../../scripts/step.ts";
+import { type Cluster, startCluster, until, whyNoCluster } from "../../support/cluster/mod.ts";
+import { freePort } from "../../support/cluster/place.ts";
+import { installPacked, type PackedProject } from "../packed.ts";
+import { startWorkerd, type Workerd } from "../../system/workerd/workerd.ts";
+import { blocksIn } from "./blocks.ts";
+import { commandsIn, responseOf, shell } from "./shell.ts";
+
+const missing = whyNoCluster();
+if (missing) console.error(missing);
+
+const PAGE = "docs/workers.md";
+/** How far the stated size may be from the true one. */
+const SIZE_TOLERANCE_RATIO = 0.1;
+
+const [opening, install, ...named] = blocksIn(PAGE);
+/** Each further block is a file, and begins with its name. */
+const files = new Map(named.map(({ text, where }) => {
+  const [, name] = /^(?:\/\/|--) (\S+\.\w+)\n/.exec(text) ?? [];
+  if (name === undefined) throw new Error(`${where} does not begin with the name of its file`);
+  return [name, text];
+}));
+
+/** Files that the page's standalone examples need. SvelteKit is not installed, so its types are declared here. */
+const SUPPORT_FILES = {
+  "src/opening.ts": opening?.text ?? "",
+  "src/elsewhere.d.ts": `
+    declare namespace Cloudflare { interface Env { HYPERDRIVE: Hyperdrive } }
+    declare module "$app/env" { export const building: boolean }
+    declare module "@sveltejs/kit/hooks" {
+      type Event = { request: Request };
+      export type Handle = (input: { event: Event; resolve(event: Event): Promise<Response> }) => Response | Promise<Response>;
+    }`,
+  "src/excerpts.js": `
+    import { durableObject } from "holdfast/cloudflare";
+    import { notes } from "./db";
+    import { orm } from "./opening";
+    export { Notebook } from "./notebook";
+    export { HoldfastCoordinator as HOLDFAST } from "./worker";
+    export default {
+      async fetch(request, env) {
+        const notebook = env.Notebook.getByName("one");
+        const { pathname } = new URL(request.url);
+        if (pathname === "/store") return Response.json(await durableObject(env.HOLDFAST).snapshot());
+        if (pathname === "/opening") return Response.json(await orm.$count(notes));
+        return Response.json(await (pathname === "/add" ? notebook.addAndCount("more") : notebook.count()));
+      },
+    };`,
+};
+
+describe.skipIf(missing)(`${PAGE} ${missing ?? ""}`, () => {
+  let cluster: Cluster;
+  let project: PackedProject;
+  let hyperdrives: { readonly PRIMARY: string; readonly REPLICA: string };
+  /** The output of `wrangler deploy --dry-run`. */
+  let built: string;
+
+  beforeAll(async () => {
+    process.env["WRANGLER_SEND_METRICS"] = "false";
+    process.env["WRANGLER_HIDE_BANNER"] = "true";
+    process.env["CLOUDFLARE_CF_FETCH_ENABLED"] = "false";
+    const [, ...packages] = /^npm install (.*)\n$/.exec(install?.text ?? "")?.[1]?.split(" ") ?? [];
+    project = await installPacked(packages);
+    cluster = await startCluster({ replicas: 1, user: "app", database: "shop" });
+    await cluster.primary.migrate(files.get("schema.sql") ?? "");
+    await cluster.waitCaughtUp();
+    await cluster.replicas[0]?.query("select pg_wal_replay_pause()");
+    const [a, b] = cluster.nodes.map(({ port }) => `@127.0.0.1:${port}/`);
+    hyperdrives = {
+      PRIMARY: `postgres://app:secret${a}shop`,
+      REPLICA: `postgres://app:secret${b}shop`,
+    };
+    for (const [name, text] of [...files, ...Object.entries(SUPPORT_FILES)]) {
+      const file = join(project.folder, name);
+      mkdirSync(dirname(file), { recursive: true });
+      writeFileSync(file, text.replace("@db-a/", a ?? "").replace("@db-b/", b ?? ""));
+    }
+    built = await succeed("wrangler", "deploy", "--dry-run", "--outdir", ".built");
+  }, 240_000);
+
+  afterAll(async () => {
+    project?.[Symbol.dispose]();
+    await cluster?.stop();
+  });
+
+  async function succeed(command: string, ...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await run(command, args, project.folder);
+    expect(code, `${command} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
+    return `${stdout}${stderr}`;
+  }
+
+  async function notesOnPrimary(): Promise<number> {
+    return (await cluster.primary.query("select from notes")).length;
+  }
+
+  test("wrangler builds the application without a warning, at the stated size", () => {
+    expect(built).not.toContain("WARNING");
+    const page = readFileSync(join(ROOT, PAGE), "utf8").replaceAll("\n", " ");
+    const stated = /\*\*(\d+) KiB, or (\d+) KiB with gzip\*\*/.exec(page);
+    const measured = /Total Upload: ([\d.]+) KiB \/ gzip: ([\d.]+) KiB/.exec(built);
+    for (const at of [1, 2]) {
+      const off = Math.abs(Number(stated?.[at]) / Number(measured?.[at]) - 1);
+      expect(off, `${PAGE} says ${stated?.[0]}; wrangler says ${measured?.[0]}`)
+        .toBeLessThanOrEqual(SIZE_TOLERANCE_RATIO);
+    }
+  });
+
+  test("every file type-checks against the types that wrangler generates", async () => {
+    await succeed("wrangler", "types");
+    expect(await succeed("tsc")).toBe("");
+  });
+
+  test("the page's own test passes", async () => {
+    const before = await notesOnPrimary();
+    expect(await succeed("vitest", "run")).toMatch(/Tests +1 passed/);
+    expect(await notesOnPrimary()).toBe(before + 1);
+  });
+
+  test("wrangler dev serves the application", async () => {
+    const [command] = commandsIn(PAGE, /^npx wrangler dev/);
+    const port = await freePort();
+    // The project's wrangler is a link, which npx does not find.
+    const line = `${command.replace("npx ", "")} --port ${port} --inspector-port 0`;
+    await using server = shell(line, project.folder);
+    expect((await responseOf(server, `http://localhost:${port}`)).status).toBe(200);
+  });
+
+  test("the built Worker reads from the replica, and a bookmark cookie shows the visitor's write", async () => {
+    const text = readFileSync(join(project.folder, ".built/worker.js"), "utf8");
+    await using place = await startWorkerd({
+      // startWorkerd binds a class by the name of its export.
+      entry: { text: text.replace(" as HoldfastCoordinator", " as HOLDFAST") },
+      objects: ["HOLDFAST"],
+      hyperdrives,
+    });
+    const read = async (cookie: string): Promise<unknown[]> =>
+      await (await place.fetch("/", { headers: { cookie } })).json() as unknown[];
+    const written = await place.fetch("/", { method: "POST", body: "mine" });
+    const [cookie = ""] = written.headers.get("set-cookie")?.split(";") ?? [];
+    await until(async () => (await read("")).length === 0, { what: "a read from the replica" });
+    expect(await read(cookie)).toContainEqual(await written.json());
+    await place.scheduled("*/5 * * * *");
+    expect(place.takeLogs()).toEqual([]);
+  });
+
+  describe("the excerpts", () => {
+    let place: Workerd;
+    beforeAll(async () => {
+      place = await startWorkerd({
+        entry: pathToFileURL(join(project.folder, "src/excerpts.js")),
+        objects: ["HOLDFAST", "Notebook"],
+        hyperdrives: { ...hyperdrives, HYPERDRIVE: hyperdrives.PRIMARY },
+      });
+    });
+    afterAll(() => place?.dispose());
+
+    const getJson = async (path: string): Promise<unknown> =>
+      await (await place.fetch(path)).json();
+
+    test("the opening lines serve concurrent requests without a wrapper", async () => {
+      const count = await notesOnPrimary();
+      expect(await Promise.all([getJson("/opening"), getJson("/opening")])).toEqual([count, count]);
+      expect(place.takeLogs()).toEqual([]);
+    });
+
+    test("the Durable Object reads from the replica, and a session sees its own writes", async () => {
+      await until(async () => await getJson("/count") === 0, { what: "a read from the replica" });
+      const before = await notesOnPrimary();
+      expect([await getJson("/add"), await getJson("/add")]).toEqual([before + 1, before + 2]);
+      expect(place.takeLogs()).toEqual([]);
+    });
+
+    // A broken store fails no call, so only this test would detect it.
+    test("the coordinator stores the state of both endpoints", async () => {
+      let snapshot = "";
+      await until(async () => {
+        await getJson("/count");
+        snapshot = JSON.stringify(await getJson("/store"));
+        return snapshot.includes('"db1"') && snapshot.includes('"db2"');
+      }, { what: "both endpoints in the store", detail: () => snapshot });
+      expect(place.takeLogs()).toEqual([]);
+    });
+  });
+});

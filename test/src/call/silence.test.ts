@@ -1,0 +1,196 @@
+import { describe, expect, test } from "vitest";
+import type { Holdfast } from "../../../src/holdfast.ts";
+import type { ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
+import { RequestPlatform } from "../../support/request-platform.ts";
+import { expectIdle, firstOf, READ, sent } from "../../support/stage/hedge.ts";
+import {
+  next,
+  server,
+  type Stage,
+  stage,
+  type StageOptions,
+  told,
+} from "../../support/stage/mod.ts";
+import { placed } from "../../support/stage/positions.ts";
+import { all, requests, requestStage } from "../../support/stage/request.ts";
+
+const OPTIONS = { readPreference: "secondaryPreferred", balance: firstOf } as const;
+const fresh = (options: StageOptions = {}): Stage => stage({ ...OPTIONS, ...options });
+const health = ({ db }: Pick<Stage, "db">): string[] =>
+  db.stats().endpoints.map((one) => one.health);
+
+/** `b` is the only replica in use. */
+function lone(): Stage {
+  const s = fresh();
+  s.db.isolate("c");
+  return s;
+}
+
+/** As a pooler whose server is frozen. */
+function silentAfterLogin(end: ScriptedConnector): void {
+  const connect = end.connect.bind(end);
+  end.connect = async (options) => Object.assign(await connect(options), { deaf: true });
+}
+
+async function servedWithin(s: Stage, ms: number, text = READ): Promise<string> {
+  return (await s.clock.runUntil(s.db.query(text), ms)).servedBy;
+}
+
+describe.each([
+  ["at its login", (end: ScriptedConnector) => void (end.condition = "silent"), 260],
+  ["after its login", silentAfterLogin, 360],
+])("a replica that is silent %s", (_, silence, ms) => {
+  test("loses a first read to its peer, is suspect, and does not hold up close()", async () => {
+    const s = fresh();
+    silence(s.b);
+    expect(await servedWithin(s, ms)).toBe("c");
+    expect(health(s)).toEqual(["alive", "suspect", "alive"]);
+    expectIdle(s);
+    expect(s.db.stats().endpoints[1]?.pool).toMatchObject({ size: 0, connecting: 0 });
+    expect(s.db.stats().endpoints[1]?.pool.refused).toBeUndefined();
+    await s.clock.runUntil(s.db.close(), 10);
+  });
+
+  test("loses it to the primary if it has no peer", async () => {
+    const s = lone();
+    silence(s.b);
+    expect(await servedWithin(s, 700)).toBe("a");
+  });
+
+  test("is passed together with a second silent one", async () => {
+    const s = fresh();
+    s.db.addEndpoint({ id: "d", role: "replica", connector: server(s.clock, "replica") });
+    [s.b, s.c].forEach(silence);
+    expect(await servedWithin(s, 2 * ms)).toBe("d");
+    expect(health(s)).toEqual(["alive", "suspect", "suspect", "alive"]);
+  });
+
+  test("loses all reads of a burst, and its circuit stays closed", async () => {
+    const s = fresh();
+    silence(s.b);
+    await s.clock.runUntil(
+      Promise.all(Array.from({ length: 30 }, () => s.db.query(READ))),
+      ms + 100,
+    );
+    expect(told(s, "circuit")).toEqual([]);
+  });
+
+  test.each<[string, (db: Holdfast) => Promise<unknown>]>([
+    ["transaction", (db) => db.transaction((tx) => tx.query(READ), { readOnly: true })],
+    ["batch", (db) => db.batch([{ text: READ }], { readOnly: true })],
+  ])("loses a read-only %s", async (_, call) => {
+    const s = fresh();
+    silence(s.b);
+    await s.clock.runUntil(call(s.db), ms);
+    expect(s.c.statements).toEqual(["begin read only", READ, "commit"]);
+    expectIdle(s);
+  });
+
+  test.each([[101n, "c"], [100n, "a"]])(
+    "loses a read with a bookmark: a peer at %s leaves it to %s",
+    async (position, servedBy) => {
+      const s = placed(OPTIONS);
+      const session = s.db.session();
+      await s.clock.runUntil(session.query("insert into t values (1)"));
+      await s.clock.runUntil(session.bookmark());
+      s.stream.seen.set(s.c, position);
+      silence(s.b);
+      expect(await s.clock.runUntil(session.query(READ), 800)).toMatchObject({
+        servedBy,
+        rows: [{ at: 101 }],
+      });
+    },
+  );
+
+  test("loses the read of a warm isolate's next request", async () => {
+    using place = new RequestPlatform();
+    const s = requestStage(place, OPTIONS);
+    const read = () => all(place, requests(place, s.db, 1, (session) => session.query(READ)));
+    await read();
+    silence(s.b);
+    const [result] = await read();
+    expect(result?.servedBy).toBe("c");
+    expect(result?.elapsedMs).toBeLessThan(ms);
+  });
+});
+
+test("a warm process's reads leave a frozen replica, also those in its queue", async () => {
+  const s = fresh({ pool: { max: 2 } });
+  const burst = () => Promise.all(Array.from({ length: 30 }, () => s.db.query(READ)));
+  await s.clock.runUntil(burst());
+  s.b.condition = "silent";
+  for (const { servedBy } of await s.clock.runUntil(burst(), 400)) expect(servedBy).toBe("c");
+  expectIdle(s);
+});
+
+test("a read with an unknown function moves to the primary while it is unsent", async () => {
+  const s = lone();
+  s.b.condition = "silent";
+  expect(await servedWithin(s, 800, "select mine()")).toBe("a");
+  expect(told(s, "hedge")).toEqual([]);
+});
+
+test("a read with hedge: false moves, and has no second copy", async () => {
+  const s = fresh();
+  s.b.condition = "silent";
+  await s.clock.runUntil(s.db.query(READ, [], { hedge: false }), 800);
+  expect(told(s, "hedge")).toEqual([]);
+});
+
+describe("no silence:", () => {
+  test.each([true, false])("a replica at 300 ms a step; steps reported: %s", async (reports) => {
+    const s = lone();
+    const connect = s.b.connect.bind(s.b);
+    s.b.latencyMs = 300;
+    s.b.connect = async (options) => {
+      for (let step = 0; step < 6; step++) {
+        if (reports) options?.onProgress?.();
+        await s.b.pass();
+      }
+      return await connect();
+    };
+    for (let n = 0; n < 3; n++) expect(await servedWithin(s, 3_000)).toBe("b");
+    expect([...told(s, "hedge"), ...told(s, "health")]).toEqual([]);
+  });
+
+  test("a replica that wakes up", async () => {
+    const s = lone();
+    Object.assign(s.b, { scalesToZero: true, latencyMs: 3_000 });
+    expect(await servedWithin(s, 7_000)).toBe("b");
+  });
+
+  test("a slow statement, and the wait for its connection", async () => {
+    const s = fresh({ pool: { max: 1 } });
+    next(s.b, "silence");
+    const slow = s.db.query(READ, [], { timeoutMs: 900 }).catch(() => {});
+    expect(await servedWithin(s, 1_000)).toBe("b");
+    await slow;
+    expect(sent(s)).toEqual([0, 2, 0]);
+    expect(told(s, "health")).toEqual([]);
+  });
+});
+
+describe("an isolation after the call began", () => {
+  test.each([
+    ["for a login", (end: ScriptedConnector) => void (end.condition = "silent"), 60],
+    ["for an answer", silentAfterLogin, 110],
+  ])("redirects a read that waits %s, and is no evidence", async (_, silence, ms) => {
+    const s = lone();
+    silence(s.b);
+    const read = s.db.query(READ);
+    await s.clock.advance(110);
+    s.db.isolate("b");
+    expect((await s.clock.runUntil(read, ms)).servedBy).toBe("a");
+    expect(told(s, "health")).toEqual([]);
+  });
+
+  test("leaves a slow statement alone", async () => {
+    const s = fresh();
+    next(s.b, "silence");
+    const slow = s.db.query(READ, [], { timeoutMs: 900 }).catch(() => {});
+    await s.clock.advance(110);
+    s.db.isolate("b");
+    await s.clock.runUntil(slow);
+    expect(sent(s)).toEqual([0, 1, 0]);
+  });
+});

@@ -1,0 +1,69 @@
+/** `connect(url, { deferUrlCheck: true })`: a client at module scope in a build without the URL. */
+
+import { Kysely } from "kysely";
+import { describe, expect, test } from "vitest";
+import { connect as connectNeon } from "../../../adapters/connectors/neon/mod.ts";
+import { connect as connectPlanetscale } from "../../../adapters/connectors/planetscale/mod.ts";
+import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { drizzle } from "../../../adapters/drizzle/mod.ts";
+import { HoldfastDialect } from "../../../adapters/kysely/mod.ts";
+import { Pool } from "../../../adapters/pg/mod.ts";
+import { connect as connectPostgres } from "../../../adapters/postgres/mod.ts";
+
+const DEFERRED = { deferUrlCheck: true };
+const REFUSED = { code: "OPTION", executed: "no" };
+
+describe.each([
+  ["postgres", connectPostgres],
+  ["neon", connectNeon],
+  ["planetscale", connectPlanetscale],
+])("connect() of holdfast/%s", (_, connect) => {
+  const unset = [undefined, "", [undefined, undefined], { url: undefined }] as never[];
+
+  test.each(unset.map((target) => [target]))("the error for %j names the option", (target) => {
+    expect(() => connect(target)).toThrow("{ deferUrlCheck: true }");
+  });
+
+  test.each([...unset, [], "placeholder"].map((target) => [target]))(
+    "with %j every call fails with the OptionError",
+    async (target) => {
+      await using db = connect(target, { ...DEFERRED, readPreference: "secondary" });
+      const calls = [
+        () => db.sql`select 1`,
+        () => db.query("insert into t values (1)", [], { exactlyOnce: true }),
+        () => db.transaction((tx) => tx.query("select 1")),
+        () => db.batch(["select 1"]),
+        () => db.reserve(),
+        ...db.dialect === "postgres" ? [() => db.stream("select 1").next()] : [],
+        () => db.listen("a", () => {}),
+        () => db.discover(),
+        () => db.withSession(() => db.query("select 1")),
+      ];
+      for (const call of calls) await expect(call()).rejects.toMatchObject(REFUSED);
+    },
+  );
+
+  test("another invalid option is still thrown at once", () => {
+    expect(() => connect(undefined, { ...DEFERRED, pool: { max: 0 } })).toThrow("pool.max");
+  });
+});
+
+test("the option changes nothing if all targets are valid, and no target is used if one is missing", async () => {
+  const primary = scripted();
+  await using partial = connectPostgres([primary, undefined], DEFERRED);
+  await expect(partial.query("select 1")).rejects.toThrow("connect([…])[1]: got undefined");
+  expect(primary.connects).toBe(0);
+  await using db = connectPostgres(primary, DEFERRED);
+  expect((await db.query("select 1")).servedBy).toBe("db");
+});
+
+test("Drizzle, Kysely and a Pool take the client, and their queries fail with its error", async () => {
+  await using db = connectPostgres(undefined, DEFERRED);
+  const pool = new Pool(db);
+  const kysely = new Kysely<{ t: object }>({ dialect: new HoldfastDialect(db) });
+  await expect(drizzle(db).execute("select 1")).rejects.toMatchObject({ cause: REFUSED });
+  await expect(kysely.selectFrom("t").selectAll().execute()).rejects.toMatchObject(REFUSED);
+  await expect(pool.query("select 1")).rejects.toThrow("got undefined");
+  await expect(pool.connect()).rejects.toThrow("got undefined");
+  await pool.end();
+});

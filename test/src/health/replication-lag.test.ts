@@ -1,0 +1,141 @@
+import { describe, expect, test } from "vitest";
+import { Lag } from "../../../adapters/postgres/admin/replication-lag.ts";
+import { stage, type StageOptions } from "../../support/stage/mod.ts";
+import { read, sharedStage } from "../../support/stage/shared.ts";
+import { readFor, statsOf } from "../../support/stage/watch.ts";
+
+type Fault = "stalled" | "disconnected" | "paused";
+
+/** Servers as an ordinary role sees them, at default intervals. Another process writes. */
+function cluster(options: StageOptions = {}, lives = true, transitMs = 0) {
+  const s = stage(
+    { probe: {}, balance: "roundRobin", readPreference: "secondaryPreferred", ...options },
+    { background: lives, persistentIO: lives },
+  );
+  const now = (): number => s.clock.now();
+  const commits = [now() - 3_600_000];
+  const faults = new Map<object, { fault: Fault; position: number }>();
+  s.a.report = () => ({ role: "primary", position: commits.length, reportedAt: now() });
+  for (const replica of [s.b, s.c]) {
+    const lag = new Lag();
+    replica.report = () => {
+      const sent = commits.filter((at) => at + transitMs <= now()).length;
+      const { fault, position = sent } = faults.get(replica) ?? {};
+      return {
+        role: "replica",
+        receiving: fault !== "disconnected" && s.a.condition === "up",
+        receivedPosition: fault === "paused" ? sent : position,
+        replayedPosition: position,
+        replicatedAt: commits[position - 1] ?? 0,
+        reportedAt: now(),
+      };
+    };
+    replica.vitals = () => {
+      const { receiving, receivedPosition, replayedPosition, replicatedAt } = replica.report();
+      const positions = [receivedPosition, replayedPosition, replicatedAt];
+      return { lagMs: lag.read([true, now(), receiving ? now() : null, false, ...positions]) ?? 0 };
+    };
+  }
+  return {
+    ...s,
+    faults,
+    write: () => commits.push(now()),
+    stop: (replica: object, fault: Fault) =>
+      faults.set(replica, { fault, position: commits.length }),
+    servers: async (ms: number) => [...new Set(await readFor(s, ms, 250))].toSorted(),
+  };
+}
+
+const LIMITED = { readPreference: { mode: "secondaryPreferred", maxLagMs: 1_000 } } as const;
+
+describe.each<Fault>(["stalled", "disconnected", "paused"])("a replica that is %s", (fault) => {
+  test.each([true, false])("obeys maxLagMs (long-lived: %s)", async (lives) => {
+    const s = cluster(LIMITED, lives);
+    expect(await s.servers(2_000)).toEqual(["b", "c"]);
+    s.stop(s.b, fault);
+    s.write();
+    await s.servers(11_000);
+    expect(await s.servers(30_000)).toEqual(["c"]);
+    expect(statsOf(s, "b").lagMs).toBeGreaterThan(30_000);
+    expect(statsOf(s, "b").lagMs).toBeLessThan(44_000);
+  });
+
+  test.each([true, false])("gets no first read with maxLagMs (long-lived: %s)", async (lives) => {
+    const s = cluster(LIMITED, lives);
+    for (const replica of [s.b, s.c]) s.stop(replica, fault);
+    s.write();
+    await s.clock.advance(5_000);
+    expect(await s.servers(1_000)).toEqual(["a"]);
+    expect(statsOf(s, "b").health).toBe("alive");
+  });
+
+  test("raises an alert and yields by default, until it replicates again", async () => {
+    const s = cluster();
+    await s.servers(2_000);
+    s.stop(s.b, fault);
+    s.write();
+    await s.servers(17_000);
+    expect(await s.servers(15_000)).toEqual(["c"]);
+    expect(s.db.stats().alerts.firing).toEqual(["replicationStopped"]);
+    s.faults.clear();
+    expect(await s.servers(30_000)).toEqual(["b", "c"]);
+    expect(s.db.stats().alerts.firing).toEqual([]);
+  });
+
+  test("is noticed by an idle client, and serves if no other replica does", async () => {
+    const s = cluster({ alerts: { deliver: () => {} } });
+    await s.servers(1_000);
+    await s.clock.advance(100_000);
+    s.stop(s.b, fault);
+    s.write();
+    await s.clock.advance(45_000);
+    expect(s.db.stats().alerts.firing).toEqual(["replicationStopped"]);
+    s.c.die();
+    expect(await s.servers(5_000)).toEqual(["b"]);
+  });
+
+  test("has no lag while the primary is idle", async () => {
+    const s = cluster(LIMITED);
+    s.stop(s.b, fault);
+    expect(await s.servers(60_000)).toEqual(["b", "c"]);
+    expect(statsOf(s, "b").lagMs).toBe(0);
+  });
+});
+
+test("the first write for an hour is no lag while it is in transit", async () => {
+  const s = cluster(LIMITED, true, 150);
+  s.write();
+  expect(await s.servers(2_000)).toEqual(["b", "c"]);
+});
+
+test("lag does not grow while the primary is dead", async () => {
+  const s = cluster(LIMITED);
+  await s.servers(2_000);
+  s.a.die();
+  expect(await s.servers(120_000)).toEqual(["b", "c"]);
+  expect(statsOf(s, "b")).toMatchObject({ lagMs: 0, score: 100 });
+});
+
+test("a stopped replica still yields after the primary has died", async () => {
+  const s = cluster();
+  s.stop(s.b, "stalled");
+  s.write();
+  await s.servers(20_000);
+  s.a.die();
+  expect(await s.servers(60_000)).toEqual(["c"]);
+});
+
+test("a new client avoids a replica that its store knows to be far behind", async () => {
+  const s = sharedStage();
+  s.store.hear("other", { id: "b", lag: { lagMs: 60_000, agoMs: 0 } });
+  const db = s.isolate();
+  for (let n = 0; n < 4; n++) expect(await read(s, db)).toBe("c");
+});
+
+test("lag grows while the primary is cut off, since others may write there", async () => {
+  const s = cluster();
+  await s.servers(2_000);
+  s.a.condition = "silent";
+  await s.servers(60_000);
+  expect(statsOf(s, "b").lagMs).toBeGreaterThan(45_000);
+});

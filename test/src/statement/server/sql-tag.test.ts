@@ -1,0 +1,117 @@
+/** The functions of the `sql` tag on PostgreSQL, and on MySQL behind PlanetScale's API. */
+
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { planetscale } from "../../../../adapters/connectors/planetscale/mod.ts";
+import { connect } from "../../../../adapters/postgres/mod.ts";
+import { createHoldfast, type Holdfast, sql, type SqlFragment } from "../../../../mod.ts";
+import { startCluster, whyNoCluster } from "../../../support/cluster/mod.ts";
+import { planetscaleGround } from "../../../adapters/connectors/planetscale/ground.ts";
+import { whyNoMysql } from "../../../adapters/connectors/planetscale/mysql.ts";
+import { SYNTAX_TEXTS } from "./tag-texts.ts";
+
+describe.skipIf(whyNoCluster())(`on PostgreSQL ${whyNoCluster() ?? ""}`, () => {
+  let db: Holdfast;
+  beforeAll(async () => {
+    const cluster = await startCluster({ replicas: 0 });
+    db = connect(cluster.primary.url());
+    return () => cluster.stop();
+  });
+  inBothDialects(() => db);
+
+  test.each(["uuid", "int[]", "jsonb", "bytea", "bool", "date"])(
+    "an empty list works with the type %s",
+    async (type) => {
+      const value = sql.raw(`null::${type}`);
+      const { rows } = await db.sql`select ${value} ${sql.in([])} as a, ${value} ${
+        sql.notIn([])
+      } as b`;
+      expect(rows).toEqual([{ a: false, b: true }]);
+    },
+  );
+
+  test("a document with the keys of postgres.js' typed values is stored whole", async () => {
+    const tags: unknown = JSON.parse('{ "type": 3802, "value": 1, "then": "stop" }');
+    const { rows } = await db.sql`insert into people ${sql.insert({ id: 9, tags })} returning tags`;
+    expect(rows).toEqual([{ tags }]);
+  });
+});
+
+describe.skipIf(whyNoMysql())(`on PlanetScale ${whyNoMysql() ?? ""}`, () => {
+  const ground = planetscaleGround();
+  let db: Holdfast;
+  beforeAll(() => {
+    const connector = planetscale(ground.double.url());
+    db = createHoldfast({ endpoints: [{ id: "db", role: "primary", connector }] });
+  });
+  inBothDialects(() => db);
+});
+
+function inBothDialects(db: () => Holdfast): void {
+  const read = async (value: SqlFragment, rest = sql`order by id`): Promise<unknown[]> =>
+    (await db().sql`select ${value} as v from people ${rest}`).rows.map((row) => row["v"]);
+  const ids = (condition: SqlFragment) => read(sql`id`, sql`where ${condition} order by id`);
+
+  beforeAll(async () => {
+    await db()
+      .sql`create table people (id int primary key, name varchar(20) default 'none', tags json)`;
+  });
+  beforeEach(async () => {
+    await db().sql`delete from people`;
+    const rows = [{ id: 1, name: sql`upper(${"a"})` }, { name: null, id: 2 }, { id: 3 }];
+    await db().sql`insert into people ${sql.insert(rows)}`;
+  });
+  afterAll(() => db().close());
+
+  test("an insert stores fragments, NULL, and the default for a missing value", async () => {
+    expect(await read(sql`name`)).toEqual(["A", null, "none"]);
+  });
+
+  test("an update changes only the listed columns", async () => {
+    await db().sql`update people set ${sql.update({ id: 7, name: "B" }, ["name"])} where id = 2`;
+    expect(await ids(sql`name = 'B'`)).toEqual([2]);
+  });
+
+  test("an array is one JSON value", async () => {
+    await db().sql`insert into people ${sql.insert({ id: 4, tags: [1, 2] })}`;
+    await db().sql`update people set ${sql.update({ tags: [] })} where id = 3`;
+    expect(await ids(sql`replace(concat(tags), ' ', '') in ('[]', '[1,2]')`)).toEqual([3, 4]);
+  });
+
+  test("keys and values that look like syntax arrive as text", async () => {
+    const columns = SYNTAX_TEXTS.map((key) => sql`${sql.identifier(key)} text`);
+    await db().sql`create table texts (${sql.join(columns)})`;
+    const rowOf = (value?: string) =>
+      Object.fromEntries(SYNTAX_TEXTS.map((key) => [key, value ?? key]));
+    await db().sql`insert into texts ${sql.insert([rowOf(), rowOf()])}`;
+    expect((await db().sql`select * from texts`).rows).toEqual([rowOf(), rowOf()]);
+    for (const text of SYNTAX_TEXTS) {
+      await db().sql`update texts set ${sql.update(rowOf(text))}`;
+      const name = sql.identifier(text);
+      const others = SYNTAX_TEXTS.filter((other) => other !== text);
+      const { rows } = await db().sql`select * from texts where ${name} ${
+        sql.in([text])
+      } and ${name} ${sql.notIn(others)}`;
+      expect(rows).toEqual([rowOf(text), rowOf(text)]);
+    }
+  });
+
+  test("an empty sql.in() matches no row, and an empty sql.notIn() matches even NULL", async () => {
+    expect(await ids(sql`name ${sql.in([])} or id = 3`)).toEqual([3]);
+    expect(await ids(sql`name ${sql.notIn([])} and id < 3`)).toEqual([1, 2]);
+    expect(await ids(sql`not id ${sql.in([])}`)).toEqual([1, 2, 3]);
+  });
+
+  test("a list and an insert may have 70,000 values", async () => {
+    const long = Array.from({ length: 70_000 }, (_, at) => at + 3);
+    expect(await ids(sql`id ${sql.in(long)}`)).toEqual([3]);
+    expect(await ids(sql`id ${sql.notIn(new Set(long))}`)).toEqual([1, 2]);
+    const rows = long.map((id) => ({ id: -id }));
+    expect((await db().sql`insert into people ${sql.insert(rows)}`).rowsAffected).toBe(70_000);
+  });
+
+  test("sql.direction() accepts a query-string value, and defaults to ascending", async () => {
+    const sorted = (query: string) =>
+      read(sql`id`, sql`order by id ${sql.direction(new URLSearchParams(query).get("order"))}`);
+    expect([await sorted("order=DESC"), await sorted("")]).toEqual([[3, 2, 1], [1, 2, 3]]);
+  });
+}

@@ -1,0 +1,87 @@
+/** `npm run test:fleet`: faults of real servers, met by clients that make one call and end. */
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { ROOT } from "../../../scripts/step.ts";
+import { whyNoCluster } from "../../support/cluster/mod.ts";
+import { chosen } from "../platforms/args.ts";
+import { whyNoRedis } from "../../adapters/stores/redis/redis-server.ts";
+import { EVENT_NAMES, type EventName, EVENTS } from "./events.ts";
+import { play } from "./fleet.ts";
+import type { CheckedCall } from "./history.ts";
+import { faultsOf } from "./judge.ts";
+import { type Distance, needsRedis, ROUND_TRIP_MS, type Setup, SETUPS } from "./setups.ts";
+import { detailedTable, shortTable } from "./tables.ts";
+
+const SETUP_NAMES = SETUPS.map(({ name }) => name);
+
+const HELP = `Usage: npm run test:fleet -- [options]
+
+Plays each event on a primary with two replicas. Meanwhile five new isolates or processes start
+every second, and make one call each. Every call is recorded in .tmp/fleet.json.
+
+Each of these selects a part, and may be repeated:
+  --event     ${EVENT_NAMES.join(", ")}
+  --setup     ${SETUP_NAMES.join(", ")}
+  --distance  near, far (${ROUND_TRIP_MS.far} ms for each round trip to a server or the store)
+
+Exits 1 if holdfast fails a read, loses or repeats a write, fails a write outside a failover, or
+sends no reads to a recovered replica; 2 for a wrong option; otherwise 0.
+`;
+
+interface Selection {
+  readonly events: readonly EventName[];
+  readonly setups: readonly Setup[];
+  readonly distances: readonly Distance[];
+}
+
+/** Reads the command line. Prints the help and exits if that is asked for or an option is wrong. */
+function readSelection(): Selection {
+  const names = { type: "string", multiple: true } as const;
+  try {
+    const { values } = parseArgs({
+      options: { event: names, setup: names, distance: names, help: { type: "boolean" } },
+    });
+    if (values.help) {
+      console.log(HELP);
+      process.exit(0);
+    }
+    const setups = chosen("setup", values.setup, SETUP_NAMES);
+    return {
+      events: chosen("event", values.event, EVENT_NAMES),
+      setups: SETUPS.filter(({ name }) => setups.includes(name)),
+      distances: chosen("distance", values.distance, ["near", "far"]),
+    };
+  } catch (error) {
+    console.error(`${error instanceof Error ? error.message : String(error)}\n\n${HELP}`);
+    process.exit(2);
+  }
+}
+
+/** Prints the tables and returns the faults. Progress goes to stderr. */
+async function run({ events, setups, distances }: Selection): Promise<string[]> {
+  const missing = whyNoCluster() ?? (setups.some(needsRedis) ? whyNoRedis() : undefined);
+  if (missing !== undefined) return [missing];
+  const calls: CheckedCall[] = [];
+  const unfinished: string[] = [];
+  for (const event of events) {
+    for (const distance of distances) {
+      console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${event}, ${distance}`);
+      try {
+        calls.push(...await play(EVENTS[event], { setups, distance }));
+      } catch (error) {
+        unfinished.push(`${event}, ${distance} did not finish: ${String(error)}`);
+      }
+    }
+  }
+  mkdirSync(join(ROOT, ".tmp"), { recursive: true });
+  writeFileSync(join(ROOT, ".tmp", "fleet.json"), JSON.stringify(calls));
+  console.log(`\n${detailedTable(calls)}\n\n${shortTable(calls)}\n`);
+  return [...unfinished, ...faultsOf(calls)];
+}
+
+const faults = await run(readSelection());
+console.log(faults.map((fault) => `FAULT  ${fault}`).join("\n") || "No fault.");
+process.exitCode = faults.length === 0 ? 0 : 1;

@@ -1,0 +1,12 @@
+/** Serves the tenants in this process, on Node, Deno or Bun, and prints what they saw. */
+
+import process from "node:process";
+import { connect } from "../../../adapters/postgres/mod.ts";
+import { serve } from "../../adapters/requests/serve.ts";
+import { tenantApp, visitAll } from "./tenant-app.ts";
+
+const db = connect(process.argv[2] ?? "");
+const { send, stop } = serve(tenantApp(db));
+process.stdout.write(JSON.stringify(await visitAll(send)));
+await stop();
+await db.close();

@@ -1,0 +1,96 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { openGate } from "../../adapters/postgres/gate.ts";
+import { tlsServer } from "../../adapters/postgres/tls-server.ts";
+import { type Cluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import { startEncrypted } from "../../package/guide/encrypted.ts";
+import { CERTIFICATE, KEY } from "./certificate.ts";
+import type { Told } from "./orders.ts";
+import type { Workerd } from "./workerd.ts";
+
+const missing = whyNoCluster();
+if (missing) console.error(missing);
+
+const IS_ENCRYPTED = "select ssl from pg_stat_ssl where pid = pg_backend_pid()";
+const UNREACHED = { origin: "network", phase: "connecting", connection: "broken" };
+
+describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-trust-"));
+  let cluster: Cluster;
+  let place: Workerd;
+  beforeAll(async () => {
+    writeFileSync(join(folder, "trusted.pem"), CERTIFICATE);
+    // miniflare hands it on to workerd, and looks for it when it is loaded.
+    process.env["NODE_EXTRA_CA_CERTS"] = join(folder, "trusted.pem");
+    const { startWorkerd } = await import("./workerd.ts");
+    place = await startWorkerd({
+      entry: new URL("postgres-worker.ts", import.meta.url),
+      objects: ["Keeper"],
+    });
+    cluster = await startEncrypted(0, { certificate: CERTIFICATE, key: KEY });
+  });
+  afterAll(async () => {
+    await place?.dispose();
+    await cluster?.stop();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  async function run(options: object, url: string = cluster.primary.url()): Promise<Told> {
+    const order = { url, do: "run", text: IS_ENCRYPTED, options };
+    const body = JSON.stringify(order);
+    return await (await place.fetch("/request", { method: "POST", body })).json() as Told;
+  }
+
+  test.each(["prefer", "require", "verify-ca", "verify-full"])(
+    "connect() with %s uses TLS for a host name and for an IP address",
+    async (tls) => {
+      for (const host of ["localhost", "127.0.0.1"]) {
+        expect(await run({ tls, host })).toMatchObject({ value: { rows: [{ ssl: true }] } });
+      }
+      expect(place.takeLogs()).toEqual([]);
+    },
+  );
+
+  test("connect() with channel_binding=require relies on the verified certificate", async () => {
+    const told = await run({}, `${cluster.primary.url()}?sslmode=require&channel_binding=require`);
+    expect(told).toMatchObject({ value: { rows: [{ ssl: true }] } });
+  });
+
+  test("connect() with tlsNegotiation: direct falls back to an SSLRequest", async () => {
+    const told = await run({ tls: "verify-full", tlsNegotiation: "direct" });
+    expect(told).toMatchObject({ value: { rows: [{ ssl: true }] } });
+  });
+
+  test.each(["require", "verify-full"])(
+    "connect() with %s rejects an untrusted certificate",
+    async (tls) => {
+      await using gate = await openGate(tlsServer("S", { cancels: [], secured: [] }));
+      expect(await run({ tls }, gate.url)).toMatchObject({
+        error: { ...UNREACHED, code: "TLS_HANDSHAKE" },
+      });
+      expect(place.takeLogs().join()).toContain("invalid peer certificate");
+    },
+  );
+
+  test("connect() with require fails if the server does not offer TLS", async () => {
+    await using gate = await openGate(tlsServer("N", { cancels: [], secured: [] }));
+    expect(await run({ tls: "require" }, gate.url)).toMatchObject({
+      error: { ...UNREACHED, code: "ERR_TLS_NOT_OFFERED" },
+    });
+  });
+
+  test("connect() rejects bytes injected before the TLS handshake", async () => {
+    await using gate = await openGate(tlsServer("S and more", { cancels: [], secured: [] }));
+    expect(await run({ tls: "require" }, gate.url)).toMatchObject({
+      error: { ...UNREACHED, code: "PROTOCOL" },
+    });
+  });
+
+  test("connect() reports a TLS option that workerd does not implement", async () => {
+    expect(await run({ tls: { rejectUnauthorized: false } })).toMatchObject({
+      error: { ...UNREACHED, code: "ERR_OPTION_NOT_IMPLEMENTED" },
+    });
+  });
+});

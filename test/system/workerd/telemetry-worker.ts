@@ -1,0 +1,43 @@
+/**
+ * What tells people, in workerd without Node's modules: a call's span, the numbers and a log line.
+ *
+ * @module
+ */
+
+import {
+  BasicTracerProvider,
+  InMemorySpanExporter,
+  SimpleSpanProcessor,
+} from "@opentelemetry/sdk-trace-base";
+import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
+import { toLog } from "../../../adapters/telemetry/log/mod.ts";
+import { toOpenTelemetry } from "../../../adapters/telemetry/opentelemetry/mod.ts";
+import { prometheusText } from "../../../adapters/telemetry/prometheus/mod.ts";
+import { createHoldfast } from "../../../mod.ts";
+
+const spans = new InMemorySpanExporter();
+const tracerProvider = new BasicTracerProvider({
+  spanProcessors: [new SimpleSpanProcessor(spans)],
+});
+const lines: string[] = [];
+const db = createHoldfast({
+  endpoints: [{ id: "a", role: "primary", connector: scripted() }],
+  tracer: toOpenTelemetry({ tracerProvider }),
+  observer: toLog({ write: (line) => lines.push(line) }),
+});
+
+export default {
+  async fetch(
+    _request: Request,
+    _env: unknown,
+    ctx: { waitUntil(work: Promise<unknown>): void },
+  ): Promise<Response> {
+    const session = db.session({ ctx });
+    await session.transaction((tx) => tx.query("select a from t"));
+    return Response.json({
+      spans: spans.getFinishedSpans().map(({ name, attributes }) => ({ name, attributes })),
+      metrics: prometheusText(db.stats()),
+      lines,
+    });
+  },
+};
