@@ -84,11 +84,11 @@ export class Coordinator {
 
   /** Throws an `OptionError` if the options are invalid. */
   constructor({ storage, options, waitUntil }: CoordinatorParts) {
-    const { settings, stations } = resolveOptions(options, EVERY_OPTION);
+    const { settings, endpoints } = resolveOptions(options, EVERY_OPTION);
     const now = (): number => Date.now();
     this.#rules = settings.sharing.rules;
     this.#probes = settings.probe.intervalMs > 0;
-    this.#own = new OwnDatabase(stations);
+    this.#own = new OwnDatabase(endpoints);
     this.#keepsInterval =
       [settings.recovery.failover, settings.recovery.failback].includes("automatic") ||
       settings.probe.isIntervalGiven;

@@ -156,7 +156,7 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
     const call = this.#operation;
     const { client } = call.scope;
     const isFirst = operation === call;
-    if (client.hooks.passesBy?.(client, endpoint, operation, reason) === true) {
+    if (client.hooks.skipsStaleReplica?.(client, endpoint, operation, reason) === true) {
       call.laggingReplicas = operation.laggingReplicas;
       if (!isFirst) call.attempts--;
     } else {

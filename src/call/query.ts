@@ -132,7 +132,9 @@ function retryOrThrow(
   operation: Operation,
 ): Retry | undefined {
   const { endpoint = chosen, scope: { client } } = operation;
-  if (client.hooks.passesBy?.(client, endpoint, operation, thrown) === true) return undefined;
+  if (client.hooks.skipsStaleReplica?.(client, endpoint, operation, thrown) === true) {
+    return undefined;
+  }
   if (endedAtQuestion(endpoint, operation, thrown)) return undefined;
   const failed = classifyAttempt(thrown, endpoint, operation); // judge
   attributeFailure(client, endpoint, operation, failed); // report

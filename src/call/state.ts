@@ -290,7 +290,7 @@ export interface CallHooks {
   /** Whether `beforeStatement` would use the connection: then the statement cannot be pipelined. */
   checksFirst?(endpoint: HealthEndpoint, lease: Lease, operation: Operation): boolean;
   /** Whether the endpoint only lacks the session's writes: the call goes to another one at once, and no attempt counts. */
-  passesBy?(
+  skipsStaleReplica?(
     client: CallClient,
     endpoint: HealthEndpoint,
     operation: Operation,

@@ -49,7 +49,7 @@ import { readRequired, readSettings } from "../options/session-settings.ts";
 import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
 import { inSession } from "../sessions/session-context.ts";
 import { refuseSettings } from "../sessions/refuse-settings.ts";
-import { awaitPosition, isToAsk, passBy } from "../sessions/wait-for-position.ts";
+import { awaitPosition, isToAsk, skipStaleReplica } from "../sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
 import { awaitSharedState, isColdStart } from "../sharing/cold-start.ts";
 import { returnLease } from "../sharing/monitor-lease.ts";
@@ -83,7 +83,11 @@ export const streaming: Streaming = { name: "streaming", stream };
 export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
   Bookmarks,
-  callHooks: () => ({ beforeStatement: awaitPosition, checksFirst: isToAsk, passesBy: passBy }),
+  callHooks: () => ({
+    beforeStatement: awaitPosition,
+    checksFirst: isToAsk,
+    skipsStaleReplica: skipStaleReplica,
+  }),
 };
 
 export const sessionSettings: SettingsOfSessions = {

@@ -88,7 +88,7 @@ export function createHoldfast(
     throw new UsageError(`createHoldfast(options, { ${name} }) needs what "holdfast/core" exports`);
   }
   const has = Object.fromEntries(given) as Partial<typeof values.ALL>; // the values of this module
-  const { settings, stations } = resolveOptions(options, has);
-  const client = createClientState(runtimeHere(), settings, stations, Object.values(has));
+  const { settings, endpoints } = resolveOptions(options, has);
+  const client = createClientState(runtimeHere(), settings, endpoints, Object.values(has));
   return new Holdfast(client, has, options);
 }

@@ -39,9 +39,9 @@ export function createHoldfast(options: HoldfastOptions): Holdfast {
 
 /** As {@link createHoldfast}, with a runtime of your own: another clock, another source of random numbers. */
 export function createHoldfastOn(runtime: Runtime, options: HoldfastOptions): Holdfast {
-  const { settings, stations } = resolveOptions(options, ALL);
+  const { settings, endpoints } = resolveOptions(options, ALL);
   return new Holdfast(
-    createClientState(runtime, settings, stations, Object.values(ALL)),
+    createClientState(runtime, settings, endpoints, Object.values(ALL)),
     ALL,
     options,
   );

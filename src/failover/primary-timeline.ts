@@ -17,7 +17,7 @@ export function timelineOf(
   { sharedState, topology }: FailoverClient,
   { id, member }: HealthEndpoint,
 ): number {
-  const told = sharedState?.beliefs?.endpoints.find((one) => one.id === id)?.role;
+  const told = sharedState?.cached?.endpoints.find((one) => one.id === id)?.role;
   const believed = told?.role === "primary" ? told.generation : undefined;
   return member.generation ?? believed ?? generationOf(topology);
 }

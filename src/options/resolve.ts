@@ -47,7 +47,7 @@ import {
 /** The resolved options. */
 export interface Resolved {
   readonly settings: Settings;
-  readonly stations: readonly ConfiguredEndpoint[];
+  readonly endpoints: readonly ConfiguredEndpoint[];
 }
 
 /** The capabilities of the client, as far as its options depend on them. */
@@ -65,7 +65,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   const inspector = new Inspector();
   const given = inspector.record("options", options);
   inspector.onlyKnown("", given, HOLDFAST_KEYS);
-  const stations = readEndpoints(inspector, given["endpoints"]);
+  const endpoints = readEndpoints(inspector, given["endpoints"]);
   const read = <T>(key: string, reader: (inspector: Inspector, value: unknown) => T) =>
     given[key] === undefined ? undefined : reader(inspector, given[key]);
   const usual = defaultSettings();
@@ -119,7 +119,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   refuseWithoutCapability(inspector, given, settings, has);
   refuseHedgeWithoutRetry(inspector, settings.hedge, settings.execution.retry);
   inspector.finish();
-  return { settings, stations };
+  return { settings, endpoints };
 }
 
 const NO_TOKENS: Settings["tokens"] = { table: "holdfast_token", exactlyOnce: false };

@@ -136,7 +136,7 @@ export function isBehind(thrown: unknown): thrown is Failure {
 }
 
 /** The replica is behind: the call goes to another endpoint. Neither a failure nor an attempt counts. */
-export function passBy(
+export function skipStaleReplica(
   client: SessionClient,
   endpoint: HealthEndpoint,
   operation: SessionOperation,

@@ -6,11 +6,11 @@
  */
 
 import { recordLag } from "../health/rules/replication-lag.ts";
-import { withHosts } from "./host-beliefs.ts";
+import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { adopt, type Adoption, validMs } from "./rules/adopt.ts";
-import type { Belief, Beliefs } from "./rules/merge.ts";
+import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { isOver, type Ramp } from "../health/rules/slow-start.ts";
 import { moveCircuit, rescore } from "../health/circuit-breaker.ts";
 import { findingsValidMs, isProber } from "./monitor-lease.ts";
@@ -27,31 +27,31 @@ import { updateTopology } from "../topology/update-topology.ts";
 export function applySnapshot(
   client: SharingClient,
   sharedState: SharedState,
-  beliefs: Beliefs,
+  cached: CachedSnapshot,
 ): void {
   sharedState.isApplying = true;
   try {
-    applyAll(client, sharedState, beliefs);
+    applyAll(client, sharedState, cached);
   } finally {
     sharedState.isApplying = false;
   }
 }
 
-function applyAll(client: SharingClient, sharedState: SharedState, beliefs: Beliefs): void {
-  applyRoles(client, sharedState, beliefs);
-  for (const belief of withHosts(client, beliefs.endpoints)) {
-    const endpoint = client.endpoints.get(belief.id);
+function applyAll(client: SharingClient, sharedState: SharedState, cached: CachedSnapshot): void {
+  applyRoles(client, sharedState, cached);
+  for (const entry of withHosts(client, cached.endpoints)) {
+    const endpoint = client.endpoints.get(entry.id);
     if (endpoint === undefined) continue;
-    applyRemoval(client, endpoint, belief);
-    applyLag(client, sharedState, endpoint, belief);
-    applyCircuit(client, endpoint, belief, { share: sharedState, beliefs });
-    const since = belief.suspectSince;
+    applyRemoval(client, endpoint, entry);
+    applyLag(client, sharedState, endpoint, entry);
+    applyCircuit(client, endpoint, entry, { share: sharedState, cached });
+    const since = entry.suspectSince;
     endpoint.suspicion = since === undefined
       ? undefined
-      : { since, until: beliefs.takenAt + validMs(beliefs.nextSyncMs) };
+      : { since, until: cached.takenAt + validMs(cached.nextSyncMs) };
     const isUnchecked = since !== undefined &&
       since > (endpoint.probes.runningSince ?? endpoint.probes.endedAt);
-    if (!(belief.accused || isUnchecked) || !isProber(client, sharedState)) continue;
+    if (!(entry.accused || isUnchecked) || !isProber(client, sharedState)) continue;
     probeSoon(client, endpoint);
     // A caller elsewhere has waited long enough: the check whether the endpoint is alive starts at
     // once.
@@ -62,11 +62,11 @@ function applyAll(client: SharingClient, sharedState: SharedState, beliefs: Beli
 /** Applies the last snapshot to an endpoint that was added after it. */
 export function applyToNewEndpoint(client: SharingClient, { id }: SharingEndpoint): void {
   const { sharedState } = client;
-  if (sharedState?.beliefs === undefined) return;
+  if (sharedState?.cached === undefined) return;
   translateAgain(client, sharedState);
-  const { assignment } = sharedState.beliefs;
+  const { assignment } = sharedState.cached;
   if (assignment?.from === id || assignment?.to === id) sharedState.lastRoleCommand = undefined;
-  applySnapshot(client, sharedState, sharedState.beliefs);
+  applySnapshot(client, sharedState, sharedState.cached);
 }
 
 /**
@@ -79,39 +79,39 @@ export function applyToOpenCircuit(
   sharedState: SharedState,
   endpoint: SharingEndpoint,
 ): void {
-  const { beliefs } = sharedState;
-  const belief = beliefs?.endpoints.find((one) => one.id === endpoint.id);
-  if (beliefs === undefined || belief === undefined || belief.phase === "isolated") return;
+  const { cached } = sharedState;
+  const entry = cached?.endpoints.find((one) => one.id === endpoint.id);
+  if (cached === undefined || entry === undefined || entry.phase === "isolated") return;
   if (!isFresh(sharedState, client.runtime.clock.now())) return;
-  if (belief.held || belief.phase !== "closed") {
-    applyCircuit(client, endpoint, belief, { share: sharedState, beliefs });
+  if (entry.held || entry.phase !== "closed") {
+    applyCircuit(client, endpoint, entry, { share: sharedState, cached });
   }
 }
 
 function applyCircuit(
   client: SharingClient,
   endpoint: SharingEndpoint,
-  belief: Belief,
-  { share, beliefs }: { readonly share: SharedState; readonly beliefs: Beliefs },
+  entry: CachedEndpoint,
+  { share, cached }: { readonly share: SharedState; readonly cached: CachedSnapshot },
 ): void {
   const { circuit, shared: { adopted } } = endpoint;
-  const adoption = adopt(belief, { circuit, answeredAt: answeredAt(endpoint), adopted }, {
+  const adoption = adopt(entry, { circuit, answeredAt: answeredAt(endpoint), adopted }, {
     now: client.runtime.clock.now(),
-    fleet: beliefs.fleet,
-    nextSyncMs: beliefs.nextSyncMs,
+    fleet: cached.fleet,
+    nextSyncMs: cached.nextSyncMs,
     random: client.runtime.random(),
   });
   endpoint.shared.adopted = adoption.adopted;
   // The process that probes for all goes by its own probes.
-  if (isProber(client, share) && adoption.event?.type === "told" && belief.held) return;
-  applyCircuitEvent(client, endpoint, belief, adoption);
+  if (isProber(client, share) && adoption.event?.type === "told" && entry.held) return;
+  applyCircuitEvent(client, endpoint, entry, adoption);
   applySlowStart(client, endpoint, adoption.ramp);
 }
 
 function applyCircuitEvent(
   client: SharingClient,
   endpoint: SharingEndpoint,
-  belief: Belief,
+  entry: CachedEndpoint,
   { event }: Adoption,
 ): void {
   if (event === undefined) return;
@@ -120,7 +120,7 @@ function applyCircuitEvent(
       client,
       endpoint,
       event,
-      `other processes found it down${belief.because && ": "}${belief.because}`,
+      `other processes found it down${entry.because && ": "}${entry.because}`,
     );
   }
   // An operator may have isolated the endpoint in this process as well.
@@ -160,7 +160,7 @@ function applySlowStart(
 function applyRemoval(
   client: SharingClient,
   endpoint: SharingEndpoint,
-  { removed }: Belief,
+  { removed }: CachedEndpoint,
 ): void {
   const { id, member, shared } = endpoint;
   if (removed && !member.draining && hasOthers(client, endpoint)) {
@@ -190,7 +190,7 @@ function applyLag(
   client: SharingClient,
   sharedState: SharedState,
   endpoint: SharingEndpoint,
-  { lag }: Belief,
+  { lag }: CachedEndpoint,
 ): void {
   const { member, shared } = endpoint;
   if (lag !== undefined && lag.at > shared.lagAt && member.role === "replica") {

@@ -108,13 +108,13 @@ function silenceOf(
 /** Whether this process would run a trial now. A trial alone must not wake a database that scales to zero. */
 function mayCheck(
   { closed, suspension, runtime }: SharingClient,
-  { calledAt, beliefs }: SharedState,
+  { calledAt, cached }: SharedState,
   { connector, lastError }: SharingEndpoint,
 ): boolean {
   if (closed || suspension?.stopsProbes === true || isLoginError(lastError)) return false;
   if (connector.scalesToZero !== true) return true;
   // The coordinator gets no calls, but it knows how many processes there are.
-  if (runtime.coordinates === true) return (beliefs?.fleet ?? 0) > 0;
+  if (runtime.coordinates === true) return (cached?.fleet ?? 0) > 0;
   return runtime.clock.now() - calledAt <= RECENT_ANSWER_MS;
 }
 

@@ -24,8 +24,8 @@ const POLL_MS = 2;
  */
 export function isColdStart({ sharedState }: SharingClient, now: number): boolean {
   if (sharedState === undefined) return false;
-  const { beliefs, circuit } = sharedState;
-  if (beliefs !== undefined && isFresh(sharedState, now)) return false;
+  const { cached, circuit } = sharedState;
+  if (cached !== undefined && isFresh(sharedState, now)) return false;
   // Calls do not wait for a store that has failed.
   if (circuit.phase !== "closed" || circuit.failures > 0) return false;
   return sharedState.coldFor !== lastSnapshotAt(sharedState) || now < sharedState.coldUntil;
@@ -52,6 +52,6 @@ export async function awaitSharedState(
 }
 
 /** When the last snapshot arrived. */
-function lastSnapshotAt({ beliefs }: SharedState): number {
-  return beliefs?.takenAt ?? -Infinity;
+function lastSnapshotAt({ cached }: SharedState): number {
+  return cached?.takenAt ?? -Infinity;
 }

@@ -7,8 +7,8 @@
  * @module
  */
 
-import { memberId } from "./host-beliefs.ts";
-import type { Belief, Beliefs } from "./rules/merge.ts";
+import { memberId } from "./host-entries.ts";
+import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { AT_ONCE_MS } from "./rules/state.ts";
 import { requestProbe } from "../health/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
@@ -29,16 +29,16 @@ const REFUTED_MS = 60_000;
 export function applyRoles(
   client: SharingClient,
   sharedState: SharedState,
-  beliefs: Beliefs,
+  cached: CachedSnapshot,
 ): void {
-  const commandedAt = applyRoleCommand(client, sharedState, beliefs);
-  const words = beliefs.endpoints.filter(({ id, role }) => {
+  const commandedAt = applyRoleCommand(client, sharedState, cached);
+  const words = cached.endpoints.filter(({ id, role }) => {
     // Earlier versions report a reader that reaches the primary as a primary.
     const isReader = client.endpoints.get(id)?.member.endpoint.access === "readOnly";
     return role !== undefined && role.at > commandedAt && !(isReader && role.role === "primary");
   });
   const primaries = latestPrimaries(words);
-  for (const belief of beliefs.endpoints) noteStoredRole(client, belief, primaries);
+  for (const entry of cached.endpoints) noteStoredRole(client, entry, primaries);
   for (const { id, role } of words) {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || role === undefined) continue;
@@ -49,13 +49,13 @@ export function applyRoles(
     updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
     if (contradicts(endpoint, role)) checkClaim(client, endpoint, role);
   }
-  for (const belief of beliefs.endpoints) noteOutdated(client, belief);
+  for (const entry of cached.endpoints) noteOutdated(client, entry);
 }
 
 /** An endpoint that was outdated, or is no longer named as the primary, may have old rows until a check says otherwise. */
 function noteOutdated(
   client: SharingClient,
-  { id, role, outdated, phase, suspectSince }: Belief,
+  { id, role, outdated, phase, suspectSince }: CachedEndpoint,
 ): void {
   const endpoint = client.endpoints.get(id);
   if (endpoint === undefined || !isUnasked(endpoint) || endpoint.member.role === "outdated") return;
@@ -77,7 +77,7 @@ function noteOutdated(
 /** What others found confirms a primary, or puts it in doubt, by its age (`topology/rules/confirmation.ts`). */
 function noteStoredRole(
   { endpoints }: SharingClient,
-  { id, role, phase, openedAt }: Belief,
+  { id, role, phase, openedAt }: CachedEndpoint,
   primaries: readonly string[],
 ): void {
   const endpoint = endpoints.get(id);
@@ -101,7 +101,7 @@ function noteStoredRole(
 function applyRoleCommand(
   client: SharingClient,
   sharedState: SharedState,
-  { origin, assignment }: Beliefs,
+  { origin, assignment }: CachedSnapshot,
 ): number {
   if (assignment === undefined) return -Infinity;
   const { from, to, number, at } = assignment;
@@ -120,7 +120,7 @@ function applyRoleCommand(
  * one with the latest report. Another claim of about the same time is no former primary: there are
  * two. A much older one does not count: after a restore or an upgrade the generation is lower.
  */
-function latestPrimaries(words: readonly Belief[]): readonly string[] {
+function latestPrimaries(words: readonly CachedEndpoint[]): readonly string[] {
   const claims = words.flatMap(({ id, role }) => role?.role === "primary" ? [{ id, ...role }] : []);
   const newestAt = Math.max(...claims.map(({ at }) => at));
   const [latest, ...others] = claims.filter(({ at }) => at > newestAt - AT_ONCE_MS).toSorted((
@@ -134,7 +134,10 @@ function latestPrimaries(words: readonly Belief[]): readonly string[] {
   return [latest, ...rivals].map(({ id }) => id);
 }
 
-function contradicts({ member }: SharingEndpoint, told: NonNullable<Belief["role"]>): boolean {
+function contradicts(
+  { member }: SharingEndpoint,
+  told: NonNullable<CachedEndpoint["role"]>,
+): boolean {
   if (member.confirmedAt === undefined || told.at <= member.confirmedAt) return false;
   return told.role !== member.role ||
     (told.generation !== undefined && told.generation !== member.generation);
@@ -144,7 +147,7 @@ function contradicts({ member }: SharingEndpoint, told: NonNullable<Belief["role
 function checkClaim(
   client: SharingClient,
   endpoint: SharingEndpoint,
-  { role, generation }: NonNullable<Belief["role"]>,
+  { role, generation }: NonNullable<CachedEndpoint["role"]>,
 ): void {
   const now = client.runtime.clock.now();
   const claim = `${role} ${generation ?? ""}`;

@@ -8,16 +8,16 @@
 
 import { isLoginError } from "../health/unavailable-reason.ts";
 import { probe } from "../health/probe.ts";
-import type { Belief } from "./rules/merge.ts";
+import type { CachedEndpoint } from "./rules/merge.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 
 /** The endpoints whose trial the last snapshot grants to this process, unless it has begun. */
 export function grantedTrials(
   client: SharingClient,
-  { beliefs, reporter }: SharedState,
-): readonly Belief[] {
-  return (beliefs?.endpoints ?? []).filter(({ id, trial }) =>
+  { cached, reporter }: SharedState,
+): readonly CachedEndpoint[] {
+  return (cached?.endpoints ?? []).filter(({ id, trial }) =>
     trial?.by === reporter && trial.token !== client.endpoints.get(id)?.shared.granted?.token
   );
 }
@@ -47,8 +47,8 @@ export function endTrial(
   shared.granted.isRunning = false;
   if (!passed && isLoginError(lastError)) return;
   const now = runtime.clock.now();
-  const belief = sharedState.beliefs?.endpoints.find((one) => one.id === id);
-  const ageMs = now - (belief?.suspectSince ?? belief?.openedAt ?? now);
+  const entry = sharedState.cached?.endpoints.find((one) => one.id === id);
+  const ageMs = now - (entry?.suspectSince ?? entry?.openedAt ?? now);
   // In a long outage the store expects a failure.
   if (!passed && agedPauseMs(ageMs, settings.sharing.rules) > 0) return;
   shared.trial = { token: shared.granted.token, passed };

@@ -33,17 +33,17 @@ export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEnd
   // An endpoint that is out in every process is probed by the one that was granted the trial.
   const isOut = adopted?.kind === "open" && circuit.phase === "open";
   if (isProber(client, sharedState)) {
-    const belief = sharedState.beliefs?.endpoints.find(({ id }) => id === endpoint.id);
-    return isOut && agedPauseMs(now - (belief?.openedAt ?? now), client.settings.sharing.rules) > 0;
+    const entry = sharedState.cached?.endpoints.find(({ id }) => id === endpoint.id);
+    return isOut && agedPauseMs(now - (entry?.openedAt ?? now), client.settings.sharing.rules) > 0;
   }
   if (isOut) return true;
   // The snapshot is old although the store answers: the client is idle, and its next call will ask the store.
   if (!isFresh(sharedState, now)) {
-    const { beliefs, circuit: ofStore } = sharedState;
-    return beliefs !== undefined && ofStore.phase === "closed" && ofStore.failures === 0 &&
+    const { cached, circuit: ofStore } = sharedState;
+    return cached !== undefined && ofStore.phase === "closed" && ofStore.failures === 0 &&
       client.usage?.isWatched() !== true && sharedState.prober === "theirs";
   }
-  if (sharedState.beliefs?.probes !== true && sharedState.prober !== "theirs") return false;
+  if (sharedState.cached?.probes !== true && sharedState.prober !== "theirs") return false;
   // Until the shared state and this process agree about an endpoint, each process probes it for
   // itself.
   if (endpoint.shared.adopted !== undefined) return true;
@@ -56,16 +56,16 @@ export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEnd
  * When a process last heard the endpoint's role from the endpoint itself. The elected process may
  * not know this endpoint, or not reach it.
  */
-function roleReportedAt({ beliefs }: SharedState, id: string): number {
-  return beliefs?.endpoints.find((one) => one.id === id)?.role?.at ?? -Infinity;
+function roleReportedAt({ cached }: SharedState, id: string): number {
+  return cached?.endpoints.find((one) => one.id === id)?.role?.at ?? -Infinity;
 }
 
 /**
  * How old the findings of other processes may be: three probe intervals, as far as they are known
  * here.
  */
-export function findingsValidMs({ settings }: SharingClient, { beliefs }: SharedState): number {
-  return Math.max(validMs(beliefs?.nextSyncMs ?? 0), 3 * settings.probe.intervalMs);
+export function findingsValidMs({ settings }: SharingClient, { cached }: SharedState): number {
+  return Math.max(validMs(cached?.nextSyncMs ?? 0), 3 * settings.probe.intervalMs);
 }
 
 /** Asks for the lease, or renews it, if that is due. Never rejects. */
@@ -73,14 +73,14 @@ export async function renewMonitorLease(
   client: SharingClient,
   sharedState: SharedState,
 ): Promise<void> {
-  const { store, beliefs } = sharedState;
+  const { store, cached } = sharedState;
   const { clock } = client.runtime;
   if (
-    client.closed || !isLeasing(store) || beliefs === undefined || beliefs.probes ||
+    client.closed || !isLeasing(store) || cached === undefined || cached.probes ||
     !probesByClock(client)
   ) return;
   if (clock.now() < sharedState.leaseAt) return;
-  const ttlMs = validMs(beliefs.nextSyncMs);
+  const ttlMs = validMs(cached.nextSyncMs);
   const bound = { clock, limitMs: client.settings.sharing.timeoutMs, cancels: client.cancels };
   try {
     const asked = store.lease({ name: PROBER, holder: sharedState.reporter, ttlMs });

@@ -76,7 +76,7 @@ function leaseName(client: SharingClient, name: string): string {
 
 /** Translates the last snapshot again, after the client's endpoints have changed. */
 export function translateAgain(client: SharingClient, sharedState: SharedState): void {
-  const { beliefs, untranslated } = sharedState;
-  if (beliefs === undefined || untranslated?.servers === undefined) return;
-  sharedState.beliefs = merge(beliefs, withOwnIds(untranslated, namesOf(client)), beliefs.takenAt);
+  const { cached, untranslated } = sharedState;
+  if (cached === undefined || untranslated?.servers === undefined) return;
+  sharedState.cached = merge(cached, withOwnIds(untranslated, namesOf(client)), cached.takenAt);
 }

@@ -36,7 +36,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     sync,
     reporter: "",
     seq: 0,
-    beliefs: undefined,
+    cached: undefined,
     dueAt: -Infinity,
     syncingSince: undefined,
     syncedAt: -Infinity,
@@ -82,8 +82,8 @@ export function createEndpointSharedState(): EndpointSharedState {
 }
 
 /** Whether the last snapshot is recent enough to act on. */
-export function isFresh({ beliefs }: SharedState, now: number): boolean {
-  return beliefs !== undefined && now - beliefs.takenAt <= validMs(beliefs.nextSyncMs);
+export function isFresh({ cached }: SharedState, now: number): boolean {
+  return cached !== undefined && now - cached.takenAt <= validMs(cached.nextSyncMs);
 }
 
 /** Whether the store has strong consistency (compare and set). */
@@ -110,7 +110,7 @@ export function drawReporter(client: SharingClient): string {
  */
 export function coldStartWaitMs({ sharedState, settings, runtime }: SharingClient): number {
   // Where no timer runs, a tick syncs before it probes.
-  const knows = sharedState === undefined || sharedState.beliefs !== undefined ||
+  const knows = sharedState === undefined || sharedState.cached !== undefined ||
     !runtime.background;
   return knows ? 0 : settings.sharing.coldWaitMs;
 }
@@ -136,8 +136,8 @@ const STEADY_SYNCS = 4;
 
 /** Notes whether the sync that begins now keeps the interval, give or take half of it. An urgent one says nothing. */
 export function noteInterval(sharedState: SharedState, now: number): void {
-  const { beliefs, answeredAt } = sharedState;
-  const ratio = (now - answeredAt) / (beliefs?.nextSyncMs ?? 0);
+  const { cached, answeredAt } = sharedState;
+  const ratio = (now - answeredAt) / (cached?.nextSyncMs ?? 0);
   if (ratio > 1.5) sharedState.regularSyncs = 0;
   else if (ratio >= 0.5) sharedState.regularSyncs++;
 }

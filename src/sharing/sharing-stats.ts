@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Belief } from "./rules/merge.ts";
+import type { CachedEndpoint } from "./rules/merge.ts";
 import { isFresh } from "./shared-state.ts";
 import type { SharedState } from "./state.ts";
 
@@ -43,13 +43,13 @@ export interface SharingStats {
 }
 
 export function sharingStats(sharedState: SharedState, now: number): SharingStats {
-  const { beliefs, store, counts } = sharedState;
+  const { cached, store, counts } = sharedState;
   return {
     store: store.name,
     state: stateOf(sharedState, now),
-    version: beliefs?.version ?? 0,
-    ageMs: beliefs && Math.round(now - beliefs.takenAt),
-    fleet: beliefs?.fleet ?? 0,
+    version: cached?.version ?? 0,
+    ageMs: cached && Math.round(now - cached.takenAt),
+    fleet: cached?.fleet ?? 0,
     out: idsOf(sharedState, ({ phase, removed }) => phase !== "closed" || removed),
     held: idsOf(sharedState, ({ held }) => held),
     ...counts,
@@ -58,18 +58,21 @@ export function sharingStats(sharedState: SharedState, now: number): SharingStat
   };
 }
 
-function idsOf({ beliefs }: SharedState, which: (belief: Belief) => boolean): readonly string[] {
-  return (beliefs?.endpoints ?? []).filter(which).map(({ id }) => id);
+function idsOf(
+  { cached }: SharedState,
+  which: (entry: CachedEndpoint) => boolean,
+): readonly string[] {
+  return (cached?.endpoints ?? []).filter(which).map(({ id }) => id);
 }
 
 function stateOf(sharedState: SharedState, now: number): SharingStats["state"] {
   if (sharedState.isStoreLost) return "lost";
-  if (sharedState.beliefs === undefined) return "cold";
+  if (sharedState.cached === undefined) return "cold";
   return isFresh(sharedState, now) ? "fresh" : "stale";
 }
 
-function proberOf({ beliefs, prober }: SharedState): SharingStats["prober"] {
+function proberOf({ cached, prober }: SharedState): SharingStats["prober"] {
   if (prober === "mine") return "this";
-  if (beliefs?.probes === true) return "store";
+  if (cached?.probes === true) return "store";
   return prober === "theirs" ? "another" : "each";
 }

@@ -12,7 +12,7 @@ import type { Timer } from "../ports/runtime.ts";
 import type { Store } from "../ports/store.ts";
 import type { Circuit } from "../health/rules/circuit-breaker.ts";
 import type { AdoptedState } from "./rules/adopt.ts";
-import type { Beliefs } from "./rules/merge.ts";
+import type { CachedSnapshot } from "./rules/merge.ts";
 
 /** The store, and how it is used. */
 export interface StoreSettings {
@@ -75,7 +75,7 @@ export interface SharedState {
   /** The name under which this process reports, drawn at random with the first report. */
   reporter: string;
   seq: number;
-  beliefs: Beliefs | undefined;
+  cached: CachedSnapshot | undefined;
   /** The last snapshot, under the ids that the store gave it (`server-identity.ts`). */
   untranslated?: Snapshot;
   /** When the next sync is due; `-Infinity`: with the first call. */

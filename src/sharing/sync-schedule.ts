@@ -83,7 +83,7 @@ function reportSilence(
   sharedState: SharedState,
   endpoint: SharingEndpoint,
 ): void {
-  if (sharedState.beliefs?.probes !== true) return;
+  if (sharedState.cached?.probes !== true) return;
   endpoint.shared.slowProbeAt = scope.client.runtime.clock.now();
   syncSoon(scope.client, sharedState);
   scope.keep(syncIfUrgent(scope));
@@ -173,9 +173,9 @@ async function syncAndFollowUp(scope: SharingScope, sharedState: SharedState): P
 }
 
 /** Whether this process finds an endpoint down that the shared state has in use. */
-function hasUnknownFinding(client: SharingClient, { beliefs, isStoreLost }: SharedState): boolean {
-  if (beliefs === undefined || isStoreLost) return false;
-  return beliefs.endpoints.some(({ id, phase, held }) => {
+function hasUnknownFinding(client: SharingClient, { cached, isStoreLost }: SharedState): boolean {
+  if (cached === undefined || isStoreLost) return false;
+  return cached.endpoints.some(({ id, phase, held }) => {
     const endpoint = client.endpoints.get(id);
     return phase === "closed" && !held && endpoint !== undefined && isFoundDown(endpoint);
   });
@@ -191,7 +191,7 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
     if (isLeftToCalls(client, sharedState, now)) {
       // The lease expires, and goes to a process that has calls.
       if (sharedState.prober === "mine") sharedState.prober = "none";
-      return schedule(client, sharedState, sharedState.beliefs?.nextSyncMs);
+      return schedule(client, sharedState, sharedState.cached?.nextSyncMs);
     }
     // A process whose timer fires has outlived its first call.
     if (
@@ -204,12 +204,12 @@ function schedule(client: SharingClient, sharedState: SharedState, leastMs = LEA
 
 /** Whether the timer leaves a sync to the next call. While nothing changes, a client without calls syncs ever more rarely. */
 function isLeftToCalls(client: SharingClient, sharedState: SharedState, now: number): boolean {
-  const { beliefs, hasNews, syncedAt, startedAt, isStoreLost } = sharedState;
+  const { cached, hasNews, syncedAt, startedAt, isStoreLost } = sharedState;
   const { quietSyncMs, busySyncMs } = client.settings.sharing.rules;
-  if (beliefs === undefined || hasNews || isStoreLost || beliefs.nextSyncMs <= busySyncMs) {
+  if (cached === undefined || hasNews || isStoreLost || cached.nextSyncMs <= busySyncMs) {
     return false;
   }
-  if (isSteady(sharedState) && sharedState.calledAt > syncedAt + beliefs.nextSyncMs / 2) {
+  if (isSteady(sharedState) && sharedState.calledAt > syncedAt + cached.nextSyncMs / 2) {
     return false;
   }
   return client.usage?.followsStore() !== true &&

@@ -40,7 +40,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   noteInterval(sharedState, startedAt);
   const report = buildReport(client, sharedState, startedAt);
   try {
-    const isFirst = sharedState.beliefs === undefined;
+    const isFirst = sharedState.cached === undefined;
     const answer = await ask(client, (terms) => sharedState.store.sync(report, terms));
     const snapshot = readSnapshot(answer);
     if (snapshot === undefined) throw new StoreError("The store's answer is not a snapshot");
@@ -49,7 +49,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     sharedState.isCounted ||= snapshot.unrecorded !== true;
     noteRefusal(client, sharedState, snapshot);
     receiveSnapshot(client, sharedState, snapshot);
-    const { nextSyncMs } = sharedState.beliefs ?? snapshot;
+    const { nextSyncMs } = sharedState.cached ?? snapshot;
     sharedState.dueAt = Math.min(
       // Processes that were deployed together would otherwise sync at the same moment ever after.
       isFirst
@@ -73,14 +73,14 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
  */
 export function newsDueAt(
   client: SharingClient,
-  { dueAt, beliefs, syncedAt, counts }: SharedState,
+  { dueAt, cached, syncedAt, counts }: SharedState,
 ): number {
   const now = client.runtime.clock.now();
   const isOnlyWitness = [...client.endpoints.values()].some(({ shared, health, suspicion }) =>
     shared.trial !== undefined ||
     (counts.syncs <= 1 && (health.state === "alive") === (suspicion !== undefined))
   );
-  return isOnlyWitness ? now : urgentSyncAt(dueAt, beliefs, { now, lastAt: syncedAt });
+  return isOnlyWitness ? now : urgentSyncAt(dueAt, cached, { now, lastAt: syncedAt });
 }
 
 /** A refused write counts as a failure, though the state that was read stays in use. */
@@ -92,9 +92,9 @@ function noteRefusal(client: SharingClient, sharedState: SharedState, { refusal 
 }
 
 /** When the next trial may be claimed. */
-function trialsDueAt({ beliefs }: SharedState, now: number, random: number): number {
-  if (beliefs === undefined) return Infinity;
-  const { endpoints, spreadMs, probes } = beliefs;
+function trialsDueAt({ cached }: SharedState, now: number, random: number): number {
+  if (cached === undefined) return Infinity;
+  const { endpoints, spreadMs, probes } = cached;
   const pauses = endpoints.filter((one) => {
     return one.phase === "open" && one.until > now && (!probes || isLeftToOthers(one));
   });
@@ -134,9 +134,9 @@ export function receiveSnapshot(
   snapshot: Snapshot,
 ): void {
   if (client.over) return;
-  const before = sharedState.beliefs;
-  sharedState.beliefs = merge(before, snapshot, client.runtime.clock.now());
-  if (sharedState.beliefs !== before) applySnapshot(client, sharedState, sharedState.beliefs);
+  const before = sharedState.cached;
+  sharedState.cached = merge(before, snapshot, client.runtime.clock.now());
+  if (sharedState.cached !== before) applySnapshot(client, sharedState, sharedState.cached);
   else forgetOldLag(client, sharedState);
 }
 
@@ -174,7 +174,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   }
   const { circuit } = sharedState;
   // Processes that lost the store together do not come back to it together.
-  const spreadMs = (sharedState.beliefs?.spreadMs ?? 0) * random();
+  const spreadMs = (sharedState.cached?.spreadMs ?? 0) * random();
   const pauseUntil = circuit.phase === "open" ? circuit.until : now + 1_000 * (0.5 + random() / 2);
   sharedState.dueAt = pauseUntil + spreadMs;
   if (sharedState.isStoreLost || circuit.phase !== "open") return;

@@ -25,18 +25,18 @@ const IDLE_TRANSACTION_MS = 30_000;
 
 /** Creates the connection pool of an endpoint. Throws a `Failure` if the options are invalid or lack the endpoint. */
 export function createEndpointPool(endpoint: string, optionsFor: () => HoldfastOptions): PoolProxy {
-  const { settings, stations } = resolved(optionsFor);
-  const station = stations.find(({ connector }) => {
+  const { settings, endpoints } = resolved(optionsFor);
+  const configured = endpoints.find(({ connector }) => {
     return isPooled(connector) && connector.endpoint === endpoint;
   });
-  if (station === undefined || !isPooled(station.connector)) {
+  if (configured === undefined || !isPooled(configured.connector)) {
     throw poolFailure("POOL_MISBOUND", "connecting", {
       message: `The pool object's options have no pooled endpoint "${endpoint}"`,
     });
   }
   const { lends, connections, createPoolProxy }:
     & PooledConnector
-    & Partial<ConnectorWithPoolFactory> = station.connector;
+    & Partial<ConnectorWithPoolFactory> = configured.connector;
   if (createPoolProxy === undefined) {
     throw poolFailure("POOL_MISBOUND", "connecting", {
       message:

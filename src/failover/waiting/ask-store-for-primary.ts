@@ -24,14 +24,14 @@ export function storeToAsk(client: FailoverClient, now: number): SharedState | u
   const { sharedState, waitQueue, requestWatchdog, settings: { recovery } } = client;
   // With background timers the client syncs regularly, and probes have idle connections.
   if (requestWatchdog === undefined || recovery.failover !== "automatic") return undefined;
-  if (sharedState?.beliefs?.probes !== true || sharedState.circuit.phase !== "closed") {
+  if (sharedState?.cached?.probes !== true || sharedState.circuit.phase !== "closed") {
     return undefined;
   }
   // Not `searchingSince`: each call that begins to wait sets that anew.
   const since = waitQueue.buffer.phase === "idle" ? now : waitQueue.buffer.since;
   const isInTime = now - since < LASTS_MS &&
     now - Math.max(since, sharedState.answeredAt) < SILENT_MS;
-  return isInTime && sharedState.beliefs.spreadMs <= MAX_PAUSE_MS ? sharedState : undefined;
+  return isInTime && sharedState.cached.spreadMs <= MAX_PAUSE_MS ? sharedState : undefined;
 }
 
 /** Whether the next request to the store is due. */
@@ -40,6 +40,6 @@ export function isToBeAsked(
   sharedState: SharedState,
   now: number,
 ): boolean {
-  const pauseMs = Math.max(PAUSE_MS, sharedState.beliefs?.spreadMs ?? 0);
+  const pauseMs = Math.max(PAUSE_MS, sharedState.cached?.spreadMs ?? 0);
   return now - sharedState.syncedAt >= pauseMs && !isSyncing(client, sharedState, now);
 }

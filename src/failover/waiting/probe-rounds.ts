@@ -204,7 +204,7 @@ function endpointsToProbe({ client, pending }: FailoverScope, now: number): Fail
 
 /** All processes together probe as often as they may sync with the store: a small fleet in every round. */
 function isInTurn({ sharedState, runtime }: FailoverClient): boolean {
-  return runtime.random() * (sharedState?.beliefs?.spreadMs ?? 0) < ROUND_MS;
+  return runtime.random() * (sharedState?.cached?.spreadMs ?? 0) < ROUND_MS;
 }
 
 /** An endpoint has answered, or has become the primary: calls that it can serve are admitted. */

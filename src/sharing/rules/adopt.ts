@@ -12,7 +12,7 @@
 
 import type { Circuit, CircuitEvent } from "../../health/rules/circuit-breaker.ts";
 import type { Ramp } from "../../health/rules/slow-start.ts";
-import type { Belief } from "./merge.ts";
+import type { CachedEndpoint } from "./merge.ts";
 
 /**
  * How many trials a second all processes together make of an endpoint that is held in use although
@@ -65,32 +65,32 @@ export function validMs(nextSyncMs: number): number {
 }
 
 /** What the shared state means for one endpoint. */
-export function adopt(belief: Belief, own: OwnView, around: Surroundings): Adoption {
-  switch (belief.phase) {
+export function adopt(entry: CachedEndpoint, own: OwnView, around: Surroundings): Adoption {
+  switch (entry.phase) {
     case "isolated":
       return {
         event: own.circuit.phase === "isolated" ? undefined : { type: "isolate" },
         ramp: undefined,
-        adopted: { kind: "isolated", round: belief.round },
+        adopted: { kind: "isolated", round: entry.round },
       };
     case "open":
     case "halfOpen":
-      return adoptOpen(belief, own, around);
+      return adoptOpen(entry, own, around);
     case "closed":
-      return belief.held ? adoptHeld(belief, own, around) : adoptClosed(belief, own);
+      return entry.held ? adoptHeld(entry, own, around) : adoptClosed(entry, own);
     default:
-      return belief.phase satisfies never;
+      return entry.phase satisfies never;
   }
 }
 
-function adoptOpen(belief: Belief, own: OwnView, around: Surroundings): Adoption {
+function adoptOpen(entry: CachedEndpoint, own: OwnView, around: Surroundings): Adoption {
   const { now, nextSyncMs } = around;
   if (own.circuit.phase === "isolated") return endIsolation(own);
-  if (own.circuit.phase === "closed" && own.answeredAt > belief.openedAt) {
+  if (own.circuit.phase === "closed" && own.answeredAt > entry.openedAt) {
     return { event: undefined, ramp: undefined, adopted: own.adopted };
   }
-  const adopted: AdoptedState = { kind: "open", round: belief.round };
-  const until = Math.max(now, belief.until) + validMs(nextSyncMs);
+  const adopted: AdoptedState = { kind: "open", round: entry.round };
+  const until = Math.max(now, entry.until) + validMs(nextSyncMs);
   return { event: { type: "told", until }, ramp: undefined, adopted };
 }
 
@@ -125,11 +125,11 @@ function endIsolation({ adopted }: OwnView): Adoption {
 }
 
 /** The last endpoint of its kind is never taken out, but processes take turns in trying it. */
-function adoptHeld(belief: Belief, own: OwnView, around: Surroundings): Adoption {
+function adoptHeld(entry: CachedEndpoint, own: OwnView, around: Surroundings): Adoption {
   const { circuit } = own;
   if (circuit.phase === "isolated") return endIsolation(own);
   const adopted: AdoptedState = { kind: "held", round: circuit.round };
-  if (own.answeredAt > belief.openedAt) return { event: undefined, ramp: belief.ramp, adopted };
+  if (own.answeredAt > entry.openedAt) return { event: undefined, ramp: entry.ramp, adopted };
   // The circuit breaker will open because of this, and that begins its next round.
   const round = circuit.phase === "closed" ? circuit.round + 1 : circuit.round;
   return awaitTurn({ kind: "held", round }, own, around);
@@ -147,7 +147,7 @@ function turnMs({ fleet, random }: Surroundings): number {
  * The endpoint is in use again in the shared state. This ends what others had reported, and not
  * what the process found out by itself.
  */
-function adoptClosed({ ramp }: Belief, { circuit, adopted }: OwnView): Adoption {
+function adoptClosed({ ramp }: CachedEndpoint, { circuit, adopted }: OwnView): Adoption {
   const nothing = { event: undefined, ramp, adopted: undefined };
   if (adopted === undefined || circuit.phase === "closed") return nothing;
   switch (adopted.kind) {

@@ -13,7 +13,7 @@ import type { Assigned } from "./state.ts";
 const MAX_SYNC_MS = 600_000;
 
 /** What the store says of one endpoint. Instants are readings of this process's clock. */
-export interface Belief {
+export interface CachedEndpoint {
   readonly id: string;
   readonly phase: EndpointSnapshot["phase"];
   readonly round: number;
@@ -43,7 +43,7 @@ export interface Belief {
 }
 
 /** What the store says of the whole. */
-export interface Beliefs {
+export interface CachedSnapshot {
   readonly origin: string;
   readonly version: number;
   /** When the snapshot arrived. */
@@ -52,7 +52,7 @@ export interface Beliefs {
   readonly spreadMs: number;
   readonly fleet: number;
   readonly probes: boolean;
-  readonly endpoints: readonly Belief[];
+  readonly endpoints: readonly CachedEndpoint[];
   readonly assignment: Assigned | undefined;
 }
 
@@ -60,7 +60,11 @@ export interface Beliefs {
  * Takes in a snapshot. If it is older than the present one, the present one is returned: answers
  * overtake each other, and a copy in Workers KV is up to a minute old.
  */
-export function merge(held: Beliefs | undefined, snapshot: Snapshot, now: number): Beliefs {
+export function merge(
+  held: CachedSnapshot | undefined,
+  snapshot: Snapshot,
+  now: number,
+): CachedSnapshot {
   if (held?.origin === snapshot.origin && snapshot.version < held.version) return held;
   const { origin, version, spreadMs, fleet, probes, assignment } = snapshot;
   return {
@@ -83,7 +87,7 @@ function assignedOnOwnClock(
   return { ...rest, at: now - agoMs };
 }
 
-function onOwnClock(told: EndpointSnapshot, now: number): Belief {
+function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
   const { id, phase, round, held = false, accused = false, because = "", removed = false } = told;
   const { ramp, role, lag, openForMs = 0, remainingMs = 0 } = told;
   return {
@@ -109,6 +113,6 @@ function onOwnClock(told: EndpointSnapshot, now: number): Belief {
 function roleOnOwnClock(
   { agoMs, ...said }: NonNullable<EndpointSnapshot["role"]>,
   now: number,
-): NonNullable<Belief["role"]> {
+): NonNullable<CachedEndpoint["role"]> {
   return { ...said, at: now - agoMs };
 }

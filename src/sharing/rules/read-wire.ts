@@ -128,14 +128,19 @@ export function toSnapshot(value: unknown): Snapshot | undefined {
     spreadMs: readMs(field(fields, "spreadMs")) ?? 0,
     fleet: readCount(field(fields, "fleet")) ?? 1,
     probes: field(fields, "probes") === true,
-    endpoints: readList(field(fields, "endpoints"), MAX_ENDPOINTS, toBelief, (one) => one.id),
+    endpoints: readList(
+      field(fields, "endpoints"),
+      MAX_ENDPOINTS,
+      toEndpointSnapshot,
+      (one) => one.id,
+    ),
     ...given("assignment", toAssignment(field(fields, "assignment"))),
     ...given("unrecorded", field(fields, "unrecorded") === true || undefined),
     ...given("refusal", toReason(field(fields, "refusal"))),
   };
 }
 
-function toBelief(fields: Fields): EndpointSnapshot | undefined {
+function toEndpointSnapshot(fields: Fields): EndpointSnapshot | undefined {
   const id = readId(field(fields, "id"));
   if (id === undefined) return undefined;
   return {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Belief, Beliefs } from "./merge.ts";
+import type { CachedEndpoint, CachedSnapshot } from "./merge.ts";
 
 /**
  * Jitter: a sync is moved by up to this share to either side, so that processes do not sync in
@@ -31,16 +31,16 @@ export function nextSyncAt(now: number, nextSyncMs: number, random: number): num
  */
 export function urgentSyncAt(
   dueAt: number,
-  beliefs: Beliefs | undefined,
+  cached: CachedSnapshot | undefined,
   { now, lastAt }: { readonly now: number; readonly lastAt: number },
 ): number {
-  const { nextSyncMs = 0, spreadMs = 0 } = beliefs ?? {};
+  const { nextSyncMs = 0, spreadMs = 0 } = cached ?? {};
   const leftMs = Math.max(0, lastAt + nextSyncMs - now);
   const turnMs = nextSyncMs > 0 ? leftMs * Math.min(1, spreadMs / nextSyncMs) : 0;
   return Math.min(dueAt, Math.max(now + turnMs, lastAt + LEAST_GAP_MS));
 }
 
 /** Whether a store that probes by itself leaves this trial to the processes: every second one. */
-export function isLeftToOthers({ openings }: Pick<Belief, "openings">): boolean {
+export function isLeftToOthers({ openings }: Pick<CachedEndpoint, "openings">): boolean {
   return openings > 0 && openings % 2 === 0;
 }

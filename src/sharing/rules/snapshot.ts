@@ -35,7 +35,7 @@ export function snapshotOf(
     spreadMs: Math.ceil(spread),
     fleet: Math.round(size(fleet, now)),
     probes,
-    endpoints: cluster.endpoints.map((one) => beliefOf(one, now)),
+    endpoints: cluster.endpoints.map((one) => entryOf(one, now)),
     ...(assignment === undefined ? {} : { assignment: assignmentOf(assignment, now) }),
   });
 }
@@ -59,7 +59,7 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
   return Math.max(rules.busySyncMs, Math.min(rules.quietSyncMs, PACE_SHARE * ageMs));
 }
 
-function beliefOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
+function entryOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
   const trial = trialOf(circuit, now) ?? suspicion?.trial;
   return {

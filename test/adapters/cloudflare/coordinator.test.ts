@@ -8,7 +8,7 @@ import {
 } from "../../../adapters/cloudflare/mod.ts";
 import { scripted, type ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
 import type { HoldfastEvent, HoldfastOptions, Snapshot } from "../../../mod.ts";
-import { beliefOf, down, reporter, up } from "../contract/store-stage.ts";
+import { down, entryOf, reporter, up } from "../contract/store-stage.ts";
 import { FakeBase, FakeStorage, stateOf } from "./fake-object.ts";
 
 interface Scene {
@@ -112,12 +112,12 @@ describe("the coordinator", () => {
     const looks = () => events.filter(({ type }) => type === "probe").length;
     const before = looks();
     const told = await tell({ ...up("p"), silent: true }, up("q"), up("r"));
-    expect(beliefOf(told, "p").accused).toBeUndefined();
+    expect(entryOf(told, "p").accused).toBeUndefined();
     await pass(100);
     expect(looks()).toBe(before + 1);
     await pass(1_000);
     expect(looks()).toBe(before + 1);
-    expect(beliefOf(await store.snapshot(), "p")).toMatchObject({ phase: "closed" });
+    expect(entryOf(await store.snapshot(), "p")).toMatchObject({ phase: "closed" });
   });
 
   test("continues health checks without traffic until an ejected endpoint recovers", async () => {
@@ -126,12 +126,12 @@ describe("the coordinator", () => {
     for (const each of [one, other]) await each.tell(up("p"), up("q"), up("r"));
     r.condition = "refusing";
     for (const each of [one, other]) await each.tell(up("p"), up("q"), down("r"));
-    expect(beliefOf(await store.snapshot(), "r").phase).toBe("open");
+    expect(entryOf(await store.snapshot(), "r").phase).toBe("open");
     await pass(5 * MINUTE);
-    expect(beliefOf(await store.snapshot(), "r").phase).not.toBe("closed");
+    expect(entryOf(await store.snapshot(), "r").phase).not.toBe("closed");
     r.condition = "up";
     await pass(2 * MINUTE);
-    expect(beliefOf(await store.snapshot(), "r").phase).toBe("closed");
+    expect(entryOf(await store.snapshot(), "r").phase).toBe("closed");
     expect(storage.alarmAt).toBeUndefined();
   });
 
@@ -147,7 +147,7 @@ describe("the coordinator", () => {
     expect(storage.alarmAt).toBeDefined();
     r.condition = "up";
     await pass(2 * MINUTE);
-    expect(beliefOf(await store.snapshot(), "r").phase).toBe("closed");
+    expect(entryOf(await store.snapshot(), "r").phase).toBe("closed");
   });
 
   test("runs no health checks on an idle database that scales to zero", async () => {

@@ -5,9 +5,9 @@
 import { CLUSTER_DEFAULTS } from "../../../src/model/cluster-rules.ts";
 import { check, same } from "./check.ts";
 import {
-  beliefOf,
   bringDown,
   claimed,
+  entryOf,
   reporter,
   RULES,
   SHORT_TRIALS,
@@ -23,7 +23,7 @@ export const CLAIM_CASES: readonly StoreCase[] = [
     async run(ground) {
       const [a] = await bringDown(ground);
       await until(ground, "the trial being due", async () => {
-        return beliefOf(await a.tell(), "r").remainingMs === 0 ? true : undefined;
+        return entryOf(await a.tell(), "r").remainingMs === 0 ? true : undefined;
       });
       const stores = Array.from({ length: 10 }, () => ground.open());
       const answers = await Promise.all(Array.from({ length: 50 }, (_, i) => {
@@ -37,7 +37,7 @@ export const CLAIM_CASES: readonly StoreCase[] = [
           check(answer.forMs > 0 && answer.forMs <= CLUSTER_DEFAULTS.trialTimeoutMs, "forMs");
         } else check(answer.retryAfterMs > 0, "who is denied is told when to ask again");
       }
-      const { phase, remainingMs = 0 } = beliefOf(await a.tell(), "r");
+      const { phase, remainingMs = 0 } = entryOf(await a.tell(), "r");
       same(phase, "halfOpen", "its phase");
       check(remainingMs > 0, "others hear for how long");
     },
@@ -66,7 +66,7 @@ export const CLAIM_CASES: readonly StoreCase[] = [
       check(next.token > lost.token, `${next.token} comes after ${lost.token}`);
       // The lost one's result comes late, and says nothing.
       const trial = { token: lost.token, passed: true };
-      const { phase } = beliefOf(await a.tell({ id: "r", trial }), "r");
+      const { phase } = entryOf(await a.tell({ id: "r", trial }), "r");
       check(phase !== "closed", "a late result closes nothing");
     },
   },
@@ -93,12 +93,12 @@ export const CLAIM_CASES: readonly StoreCase[] = [
       const [a, b] = await bringDown(ground);
       const { token } = await claimed(ground, a);
       await a.tell({ ...up("r"), trial: { token, passed: true } });
-      const { phase, ramp } = beliefOf(await b.tell(up("p")), "r");
+      const { phase, ramp } = entryOf(await b.tell(up("p")), "r");
       same(phase, "closed", "its phase");
       same(ramp?.overMs, RULES.rampMs, "the ramp's length");
       const other = reporter(ground.open());
       await until(ground, "the end of the ramp", async () => {
-        return beliefOf(await other.tell(up("p")), "r").ramp === undefined ? true : undefined;
+        return entryOf(await other.tell(up("p")), "r").ramp === undefined ? true : undefined;
       });
     },
   },
@@ -108,7 +108,7 @@ export const CLAIM_CASES: readonly StoreCase[] = [
       const [a, b] = await bringDown(ground);
       const first = await claimed(ground, a);
       await a.tell({ id: "r", trial: { token: first.token, passed: false } });
-      same(beliefOf(await b.tell(up("p")), "r").phase, "open", "its phase");
+      same(entryOf(await b.tell(up("p")), "r").phase, "open", "its phase");
       const second = await claimed(ground, b);
       check(second.token > first.token, `${second.token} comes after ${first.token}`);
     },

@@ -144,10 +144,10 @@ export function down(id: string): EndpointReport {
 }
 
 /** What is believed of one endpoint. */
-export function beliefOf(snapshot: Snapshot, id: string): EndpointSnapshot {
-  const belief = snapshot.endpoints.find((one) => one.id === id);
-  check(belief !== undefined, `the snapshot knows ${id}`);
-  return belief;
+export function entryOf(snapshot: Snapshot, id: string): EndpointSnapshot {
+  const entry = snapshot.endpoints.find((one) => one.id === id);
+  check(entry !== undefined, `the snapshot knows ${id}`);
+  return entry;
 }
 
 /** Three endpoints, of which two reporters find `r` down: it is out for everyone. */
@@ -160,7 +160,7 @@ export async function bringDown(
   for (const one of [a, b]) await one.tell(up("p"), up("q"), up("r"));
   await a.tell(up("p"), up("q"), down("r"));
   const last = await b.tell(up("p"), up("q"), down("r"));
-  same(beliefOf(last, "r").phase, "open", "the phase of what two of two find down");
+  same(entryOf(last, "r").phase, "open", "the phase of what two of two find down");
   return [a, b];
 }
 

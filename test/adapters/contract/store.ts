@@ -10,9 +10,9 @@ import { CLAIM_CASES } from "./store-claims.ts";
 import { LEASE_CASES } from "./store-leases.ts";
 import { check, same } from "./check.ts";
 import {
-  beliefOf,
   bringDown,
   down,
+  entryOf,
   pass,
   patiently,
   reporter,
@@ -26,7 +26,7 @@ import {
 /** A snapshot is never longer: Deno KV takes no more, and each isolate of a fleet asks for one. */
 const MAX_SNAPSHOT_LENGTH = 65_536;
 
-const BELIEF_CASES: readonly StoreCase[] = [
+const SNAPSHOT_CASES: readonly StoreCase[] = [
   {
     name: "sync() stores a report and returns a snapshot with the delay until the next sync",
     async run({ open }) {
@@ -56,7 +56,7 @@ const BELIEF_CASES: readonly StoreCase[] = [
         }
         await pass(ground, 100);
       }
-      same(beliefOf(await only.tell(up("p"), down("r")), "r").phase, "open", "said anew, it");
+      same(entryOf(await only.tell(up("p"), down("r")), "r").phase, "open", "said anew, it");
     },
   },
   {
@@ -90,16 +90,16 @@ const BELIEF_CASES: readonly StoreCase[] = [
       const other = reporter(ground.open());
       await one.tell(up("p"), up("r"));
       const isolated = await one.store.command({ type: "isolate", endpoint: "r" }, terms());
-      same(beliefOf(isolated, "r").phase, "isolated", "its phase");
+      same(entryOf(isolated, "r").phase, "isolated", "its phase");
       for (let i = 0; i < 2; i++) {
-        same(beliefOf(await other.tell(up("p"), up("r")), "r").phase, "isolated", "its phase");
+        same(entryOf(await other.tell(up("p"), up("r")), "r").phase, "isolated", "its phase");
       }
       const claim = await other.store.claim({ endpoint: "r", reporter: other.name }, terms());
       same(claim.granted, false, "a trial of what a person holds");
       const again = await one.store.command({ type: "isolate", endpoint: "r" }, terms());
       same(again.version, isolated.version, "the version after doing it twice");
       await one.store.command({ type: "release", endpoint: "r" }, terms());
-      same(beliefOf(await other.tell(), "r").phase, "closed", "its phase once it is released");
+      same(entryOf(await other.tell(), "r").phase, "closed", "its phase once it is released");
     },
   },
   {
@@ -121,9 +121,9 @@ const BELIEF_CASES: readonly StoreCase[] = [
         same(again.version, once.version, `${command.type} again`);
       };
       await twice({ type: "remove", endpoint: "r" });
-      same(beliefOf(await other.tell(), "r").removed, true, "removed");
+      same(entryOf(await other.tell(), "r").removed, true, "removed");
       await twice({ type: "add", endpoint: "r" });
-      same(beliefOf(await other.tell(), "r").removed, undefined, "removed");
+      same(entryOf(await other.tell(), "r").removed, undefined, "removed");
       await twice({ type: "failover", from: "p", to: "r" });
       const switched = { number: 1, from: "p", to: "r" };
       same(await assigned(), switched, "the assignment");
@@ -186,7 +186,7 @@ const BELIEF_CASES: readonly StoreCase[] = [
         check(!("endpoints" in answer) || readSnapshot(answer) !== undefined, "a snapshot");
       }
       const { endpoints, nextSyncMs } = await honest.tell(up("p"), up("r"));
-      same(beliefOf({ endpoints } as never, "p").phase, "closed", "p");
+      same(entryOf({ endpoints } as never, "p").phase, "closed", "p");
       same(endpoints.filter((one) => one.phase !== "closed"), [], "what junk took out");
       check(nextSyncMs <= 60_000, "junk slows nobody down");
       await storeErrorOf(store.command({ type: "drop" } as never, terms()));
@@ -226,7 +226,7 @@ const BELIEF_CASES: readonly StoreCase[] = [
       const one = reporter(ground.open());
       const snapshot = await one.tell();
       for (const endpoint of snapshot.endpoints) Object.assign(endpoint, { phase: "closed" });
-      same(beliefOf(await one.tell(), "r").phase, "open", "its phase");
+      same(entryOf(await one.tell(), "r").phase, "open", "its phase");
     },
   },
   {
@@ -272,5 +272,5 @@ const JUNK: readonly unknown[] = [
 export function storeContract(
   { leases }: { readonly leases: boolean },
 ): readonly StoreCase[] {
-  return [...BELIEF_CASES, ...CLAIM_CASES, ...(leases ? LEASE_CASES : [])];
+  return [...SNAPSHOT_CASES, ...CLAIM_CASES, ...(leases ? LEASE_CASES : [])];
 }

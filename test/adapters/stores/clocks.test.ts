@@ -7,7 +7,7 @@ import { workersKv } from "../../../adapters/stores/workers-kv/mod.ts";
 import { PersistentState } from "../../../adapters/stores/durable-object/mod.ts";
 import { commandOperation } from "../../../adapters/stores/cell/store-operation.ts";
 import { FakeStorage } from "../cloudflare/fake-object.ts";
-import { beliefOf, down, type Reporter, reporter, terms, up } from "../contract/store-stage.ts";
+import { down, entryOf, type Reporter, reporter, terms, up } from "../contract/store-stage.ts";
 
 const HOUR_MS = 3_600_000;
 /** Of one process's clock, against the others'. */
@@ -134,7 +134,7 @@ describe("cellStore() where one process's clock is wrong", () => {
         trials.delete(one);
         const trial = token === undefined ? {} : { trial: { token, passed: true } };
         const snapshot = await one.tell(up("p"), up("q"), { id: "r", ...trial });
-        const { phase, remainingMs } = beliefOf(snapshot, "r");
+        const { phase, remainingMs } = entryOf(snapshot, "r");
         if (phase === "closed") backAfter = s;
         if (phase !== "open" || remainingMs !== 0) continue;
         const answer = await one.store.claim({ endpoint: "r", reporter: one.name }, TERMS);
@@ -154,7 +154,7 @@ describe("cellStore() where one process's clock is wrong", () => {
       let granted = false;
       for (let s = 0; s < 91 && !granted; s++) {
         value.now += 1_000;
-        if (beliefOf(await a.tell(up("p"), up("q"), down("r")), "r").phase === "closed") continue;
+        if (entryOf(await a.tell(up("p"), up("q"), down("r")), "r").phase === "closed") continue;
         ({ granted } = await a.store.claim({ endpoint: "r", reporter: "a" }, TERMS));
       }
       expect(granted).toBe(true);

@@ -233,11 +233,11 @@ describe("checkAlerts()", () => {
   function requestBound(deliver: AlertSink) {
     const runtime = { ...virtualRuntime(), background: false };
     const { clock } = runtime;
-    const { settings, stations } = resolveOptions({
+    const { settings, endpoints } = resolveOptions({
       endpoints: [{ id: "a", role: "primary", connector: server(clock, "primary") }],
       alerts: { rules: [{ ...PROMPT, threshold: 1 }], deliver },
     }, ALL);
-    return { clock, client: createClientState(runtime, settings, stations, Object.values(ALL)) };
+    return { clock, client: createClientState(runtime, settings, endpoints, Object.values(ALL)) };
   }
 
   function hold(client: ClientState, how: "isolate" | "release"): void {

@@ -13,7 +13,7 @@ async function lost() {
   const runtime = virtualRuntime(7);
   const { clock } = runtime;
   const [a, b, c] = [server(clock, "primary"), server(clock, "replica"), server(clock, "replica")];
-  const { settings, stations } = resolveOptions({
+  const { settings, endpoints } = resolveOptions({
     endpoints: [
       { id: "a", role: "primary", connector: a },
       { id: "b", role: "replica", connector: b },
@@ -21,7 +21,7 @@ async function lost() {
     ],
     probe: { intervalMs: 0 },
   }, ALL);
-  const client = createClientState(runtime, settings, stations, Object.values(ALL));
+  const client = createClientState(runtime, settings, endpoints, Object.values(ALL));
   b.position = 100n;
   c.position = 200n;
   for (const endpoint of client.endpoints.values()) {

@@ -63,11 +63,11 @@ function optionsWith(path?: OptionPath, value?: unknown): Record<string, unknown
 
 /** What the settings hold for a path. */
 function resolved(path: OptionPath, options: unknown): unknown {
-  const { settings, stations } = resolveOptions(options, EVERY_OPTION);
-  const [station] = stations;
+  const { settings, endpoints } = resolveOptions(options, EVERY_OPTION);
+  const [configured] = endpoints;
   const places: Record<string, unknown> = {
     ...settings,
-    endpoint: { weight: station?.endpoint.weight, maxConnections: station?.maxConnections },
+    endpoint: { weight: configured?.endpoint.weight, maxConnections: configured?.maxConnections },
     alertRule: settings.alerts.rules[0],
     sharing: { ...settings.sharing.rules, ...settings.sharing },
   };

@@ -16,7 +16,7 @@ import {
 } from "../../../mod.ts";
 import { toCluster } from "../../../src/sharing/rules/read-state.ts";
 import { FakeBase, FakeStorage, stateOf } from "../../adapters/cloudflare/fake-object.ts";
-import { beliefOf } from "../../adapters/contract/store-stage.ts";
+import { entryOf } from "../../adapters/contract/store-stage.ts";
 
 beforeEach(() =>
   void vi.useFakeTimers({ toFake: ["Date", "performance", "setTimeout", "clearTimeout"] })
@@ -143,7 +143,7 @@ describe.each([
     await isolatedFor(client(store, "q p r"));
     await isolatedFor(client(store, "p q r"));
     const snapshot = await store.command({ type: "isolate", endpoint: "db2" });
-    expect(beliefOf(snapshot, "db2").phase).toBe("isolated");
+    expect(entryOf(snapshot, "db2").phase).toBe("isolated");
     expect(snapshot.endpoints.map(({ id }) => id).toSorted()).toEqual(["db1", "db2", "db3"]);
     expect(await isolatedFor(client(store, "q p r"))).toEqual(["db1"]);
   });
@@ -163,7 +163,7 @@ describe("another list", () => {
     const store = cellStore(newCell());
     await report(store, "a b", {}, PRIMARY);
     await store.command(FAILOVER);
-    expect(beliefOf(await report(store, "b a"), "db1").role?.role).toBe("primary");
+    expect(entryOf(await report(store, "b a"), "db1").role?.role).toBe("primary");
     vi.advanceTimersByTime(2 * 3_600_000);
     await report(store, "x y");
     expect((await report(store, "b a")).assignment).toMatchObject({ from: "db2", to: "db1" });
@@ -196,7 +196,7 @@ describe("two databases with equal ids under one key", () => {
       held: true,
     }]);
     const other = await report(store, "x y");
-    expect([beliefOf(other, "db1").held, other.nextSyncMs]).toEqual([undefined, nextSyncMs]);
+    expect([entryOf(other, "db1").held, other.nextSyncMs]).toEqual([undefined, nextSyncMs]);
   });
 
   it("each get their own ids from Workers KV, and are written rarely but never forgotten", async () => {

@@ -33,7 +33,7 @@ export async function readersOnceOnly(
 }
 
 /** Two holdfasts of one process. */
-export async function sharedBelief(
+export async function sharedEntry(
   open: () => Holdfast,
   store: StrongStore,
 ): Promise<Record<string, unknown>> {

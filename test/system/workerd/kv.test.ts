@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { EndpointReport, Snapshot } from "../../../mod.ts";
 import { until } from "../../support/cluster/mod.ts";
-import { beliefOf, down, up } from "../../adapters/contract/store-stage.ts";
+import { down, entryOf, up } from "../../adapters/contract/store-stage.ts";
 import { startWorkerd, type Workerd } from "./workerd.ts";
 
 describe("workersKv() in workerd", () => {
@@ -46,7 +46,7 @@ describe("workersKv() in workerd", () => {
   }
 
   test("a new isolate sees the open circuit of an endpoint that two isolates reported as down", async () => {
-    expect(beliefOf(await bringDown(), "r")).toMatchObject({ phase: "open" });
+    expect(entryOf(await bringDown(), "r")).toMatchObject({ phase: "open" });
     expect(phases(await tell(3))).toEqual(["closed", "closed", "open"]);
   });
 
@@ -57,7 +57,7 @@ describe("workersKv() in workerd", () => {
       const heard = await tell(3);
       return phases(heard).every((phase) => phase === "closed") && heard;
     }, { what: "a new isolate to hear that r is back" });
-    expect(beliefOf(told, "r").round).toBeGreaterThan(0);
+    expect(entryOf(told, "r").round).toBeGreaterThan(0);
   });
 
   test("the version never decreases, whichever isolate wrote last", async () => {

@@ -67,7 +67,7 @@ describe.skipIf(missing)(`suspended Neon computes ${missing ?? ""}`, () => {
     return db;
   }
 
-  function beliefs(db: Holdfast): string[] {
+  function cached(db: Holdfast): string[] {
     return db.stats().endpoints.map(({ circuit, health }) => `${circuit} ${health}`);
   }
 
@@ -89,7 +89,7 @@ describe.skipIf(missing)(`suspended Neon computes ${missing ?? ""}`, () => {
     wake();
     await found;
     expect(db.stats().primary).toBe("main");
-    expect(beliefs(db)).toEqual(WELL);
+    expect(cached(db)).toEqual(WELL);
   });
 
   test("a transaction wakes a compute over its WebSocket, and no circuit opens", async () => {
@@ -103,7 +103,7 @@ describe.skipIf(missing)(`suspended Neon computes ${missing ?? ""}`, () => {
     wake();
     await writing;
     expect(await cluster.primary.query("select * from note")).toHaveLength(1);
-    expect(beliefs(db)).toEqual(WELL);
+    expect(cached(db)).toEqual(WELL);
   });
 
   test("transactions that time out during wake-up open no circuit and mark no endpoint as down", async () => {
@@ -114,11 +114,11 @@ describe.skipIf(missing)(`suspended Neon computes ${missing ?? ""}`, () => {
       Array.from({ length: 10 }, () => note(db, NO_TIME_MS)),
     );
     expect(told).toMatchObject(told.map(() => ({ reason: { code: "DEADLINE", executed: "no" } })));
-    expect(beliefs(db)).toEqual(WELL);
+    expect(cached(db)).toEqual(WELL);
     wake();
     await note(db, 20_000);
     expect(await cluster.primary.query("select * from note")).toHaveLength(1);
-    expect(beliefs(db)).toEqual(WELL);
+    expect(cached(db)).toEqual(WELL);
   });
 
   test("periodic health checks skip computes that scale to zero, but not other computes", async () => {
@@ -140,7 +140,7 @@ describe.skipIf(missing)(`suspended Neon computes ${missing ?? ""}`, () => {
     const [awake, asleep] = [main.requests, copy.requests];
     await until(() => main.requests >= awake + 20, { what: "looks at what is awake" });
     expect(copy.requests).toBe(asleep);
-    expect(beliefs(db)).toEqual(WELL);
+    expect(cached(db)).toEqual(WELL);
   });
 
   test("a finished transaction closes its WebSocket, so the compute can suspend", async () => {

@@ -5,9 +5,9 @@ import { StoreError } from "../../../../src/errors.ts";
 import { CLUSTER_DEFAULTS } from "../../../../src/model/cluster-rules.ts";
 import type { StoreTerms } from "../../../../src/ports/store.ts";
 import {
-  beliefOf,
   bringDown,
   claimed,
+  entryOf,
   reporter,
   RULES,
   storeErrorOf,
@@ -268,6 +268,6 @@ describe("cellStore()", () => {
       expect(back.endpoints.map((one) => one.phase)).toEqual(["closed", "closed", "open"]);
       expect(back.assignment).toMatchObject({ from: "p", to: "q" });
     }
-    expect(beliefOf(await a.tell(), "r").remainingMs).toBeLessThanOrEqual(RULES.maxCooldownMs);
+    expect(entryOf(await a.tell(), "r").remainingMs).toBeLessThanOrEqual(RULES.maxCooldownMs);
   });
 });

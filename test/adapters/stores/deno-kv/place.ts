@@ -38,7 +38,7 @@ afterEach(async () => {
 export async function createPlace(): Promise<DenoProcesses> {
   const folder = await mkdtemp(join(tmpdir(), "holdfast-deno-"));
   ends.push(() => rm(folder, { recursive: true, force: true }));
-  const path = join(folder, "belief.sqlite");
+  const path = join(folder, "state.sqlite");
   const start: DenoProcesses["start"] = (
     file,
     { prefix = ["holdfast"], byDefault = false, flags } = {},

@@ -8,7 +8,7 @@ import { createPlace, report } from "./place.ts";
 /** A trial is due at once. */
 const TERMS = { rules: { ...CLUSTER_DEFAULTS, cooldownMs: 1, maxCooldownMs: 1 }, random: 0 };
 
-function beliefIn({ endpoints }: Snapshot, id: string): EndpointSnapshot | undefined {
+function entryIn({ endpoints }: Snapshot, id: string): EndpointSnapshot | undefined {
   return endpoints.find((one) => one.id === id);
 }
 
@@ -17,7 +17,7 @@ async function takeOut(one: DenoChild, other: DenoChild): Promise<Snapshot> {
   await one.ask("sync", report("one", 1, { a: "up", b: "up" }), TERMS);
   await other.ask("sync", report("other", 1, { a: "up", b: "up" }), TERMS);
   const alone = await one.ask<Snapshot>("sync", report("one", 2, { a: "down", b: "up" }), TERMS);
-  expect(beliefIn(alone, "a")?.phase).toBe("closed");
+  expect(entryIn(alone, "a")?.phase).toBe("closed");
   return other.ask("sync", report("other", 2, { a: "down", b: "up" }), TERMS);
 }
 
@@ -25,7 +25,7 @@ async function takeOut(one: DenoChild, other: DenoChild): Promise<Snapshot> {
 async function untilDue(member: DenoChild): Promise<void> {
   for (;;) {
     const now = await member.ask<Snapshot>("sync", report("one", 2, {}), TERMS);
-    if (beliefIn(now, "a")?.remainingMs === 0) return;
+    if (entryIn(now, "a")?.remainingMs === 0) return;
   }
 }
 
@@ -34,13 +34,13 @@ describe("denoKvStore() in several Deno processes on one file", () => {
     const { member } = await createPlace();
     const [one, other] = [member(), member()];
     const together = await takeOut(one, other);
-    expect(beliefIn(together, "a")).toMatchObject({ phase: "open", round: 1 });
+    expect(entryIn(together, "a")).toMatchObject({ phase: "open", round: 1 });
     await Promise.all([one.kill(), other.kill()]);
 
     const fresh = await member().ask<Snapshot>("sync", report("third", 1, {}), TERMS);
     expect(fresh.origin).toBe(together.origin);
-    expect(beliefIn(fresh, "a")).toMatchObject({ phase: "open", round: 1 });
-    expect(beliefIn(fresh, "b")?.phase).toBe("closed");
+    expect(entryIn(fresh, "a")).toMatchObject({ phase: "open", round: 1 });
+    expect(entryIn(fresh, "b")?.phase).toBe("closed");
   });
 
   test("exactly one of many trial claims is granted, and its success closes the circuit for all", async () => {
@@ -63,7 +63,7 @@ describe("denoKvStore() in several Deno processes on one file", () => {
     await side.ask("sync", { ...report(reporter, 3, {}), endpoints: [{ id: "a", trial }] }, TERMS);
     const witness = side === one ? other : one;
     const seen = await witness.ask<Snapshot>("sync", report("third", 1, {}), TERMS);
-    expect(beliefIn(seen, "a")).toMatchObject({ phase: "closed", ramp: { overMs: 10_000 } });
+    expect(entryIn(seen, "a")).toMatchObject({ phase: "closed", ramp: { overMs: 10_000 } });
   });
 
   test("concurrent syncs lose no update despite file locking", async () => {
@@ -84,7 +84,7 @@ describe("denoKvStore() in several Deno processes on one file", () => {
     const [one, other] = [member(), member()];
     await one.ask("command", { type: "isolate", endpoint: "a" });
     const seen = await other.ask<Snapshot>("sync", report("other", 1, {}));
-    expect(beliefIn(seen, "a")?.phase).toBe("isolated");
+    expect(entryIn(seen, "a")?.phase).toBe("isolated");
   });
 });
 

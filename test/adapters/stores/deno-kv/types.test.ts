@@ -30,13 +30,13 @@ test("deno check accepts a Deno.Kv, a promise or a function as the kv option", a
   const checked = await check(`
     denoKvStore({ kv: await Deno.openKv() });
     denoKvStore({ kv: Deno.openKv() });
-    denoKvStore({ kv: () => Deno.openKv("belief.sqlite"), prefix: ["shop", "db"] });
+    denoKvStore({ kv: () => Deno.openKv("state.sqlite"), prefix: ["shop", "db"] });
   `);
   expect(checked).toMatchObject({ code: 0 });
 });
 
 test("deno check rejects a file handle as the kv option", async () => {
-  const checked = await check(`denoKvStore({ kv: Deno.open("belief.sqlite") });`);
+  const checked = await check(`denoKvStore({ kv: Deno.open("state.sqlite") });`);
   expect(checked.code).toBe(1);
   expect(checked.stderr).toContain("TS2322");
 });

@@ -8,7 +8,7 @@ import {
   stepCircuit,
 } from "../../../../src/health/rules/circuit-breaker.ts";
 import { adopt, type OwnView, validMs } from "../../../../src/sharing/rules/adopt.ts";
-import { type Belief, merge } from "../../../../src/sharing/rules/merge.ts";
+import { type CachedEndpoint, merge } from "../../../../src/sharing/rules/merge.ts";
 import { outage, Stage, up } from "./stage.ts";
 
 describe("merge()", () => {
@@ -23,8 +23,8 @@ describe("merge()", () => {
     const role = { role: "replica", generation: 3, agoMs: 100 } as const;
     const stage = new Stage().report("a", { a: { ...up, role, lag: { lagMs: 9, agoMs: 100 } } });
     stage.command({ type: "isolate", endpoint: "a" }).command({ type: "release", endpoint: "a" });
-    const [belief] = merge(undefined, stage.at(400).snapshot(), 10_000).endpoints;
-    expect(belief).toMatchObject({
+    const [entry] = merge(undefined, stage.at(400).snapshot(), 10_000).endpoints;
+    expect(entry).toMatchObject({
       ramp: { startedAt: 9_600, overMs: 10_000 },
       role: { role: "replica", generation: 3, at: 9_500 },
       lag: { lagMs: 9, at: 9_500 },
@@ -46,7 +46,7 @@ describe("merge()", () => {
   });
 });
 
-const CLOSED: Belief = {
+const CLOSED: CachedEndpoint = {
   id: "replica",
   phase: "closed",
   round: 0,
@@ -61,8 +61,8 @@ const CLOSED: Belief = {
   lag: undefined,
   removed: false,
 };
-const OPEN: Belief = { ...CLOSED, phase: "open", round: 4, openedAt: 9_000, until: 11_000 };
-const HELD: Belief = { ...CLOSED, held: true, openedAt: 9_000 };
+const OPEN: CachedEndpoint = { ...CLOSED, phase: "open", round: 4, openedAt: 9_000, until: 11_000 };
+const HELD: CachedEndpoint = { ...CLOSED, held: true, openedAt: 9_000 };
 const AROUND = { now: 10_000, fleet: 100, nextSyncMs: 1_000, trialsAreShared: true, random: 0.5 };
 const OWN: OwnView = { circuit: closedCircuit, answeredAt: 8_000, adopted: undefined };
 const OWN_OPEN: Circuit = {
@@ -201,7 +201,7 @@ describe("adopt() with a held endpoint (down, but the last of its role)", () => 
 
 describe("adopt() with an endpoint isolated by an operator", () => {
   const adopted = { kind: "isolated", round: 5 } as const;
-  const isolated: Belief = { ...CLOSED, phase: "isolated", round: 5 };
+  const isolated: CachedEndpoint = { ...CLOSED, phase: "isolated", round: 5 };
 
   test("isolates the local circuit once", () => {
     const first = adopt(isolated, OWN, AROUND);
@@ -212,9 +212,9 @@ describe("adopt() with an endpoint isolated by an operator", () => {
 
   test.each([CLOSED, OPEN, HELD])(
     "releases when the shared isolation ends, whatever the shared phase (%#)",
-    (belief) => {
+    (entry) => {
       const { event, adopted: after } = adopt(
-        belief,
+        entry,
         { ...OWN, circuit: ISOLATED, adopted },
         AROUND,
       );
@@ -225,8 +225,8 @@ describe("adopt() with an endpoint isolated by an operator", () => {
 
   test.each([CLOSED, OPEN, HELD])(
     "never releases a local isolation (%#)",
-    (belief) => {
-      const { event, adopted: after } = adopt(belief, { ...OWN, circuit: ISOLATED }, AROUND);
+    (entry) => {
+      const { event, adopted: after } = adopt(entry, { ...OWN, circuit: ISOLATED }, AROUND);
       expect(event).toBeUndefined();
       expect(after).toBeUndefined();
     },

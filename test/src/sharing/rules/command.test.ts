@@ -28,24 +28,24 @@ test.each<Command>([
 test("an unreported endpoint can be isolated, and no report ends the isolation", () => {
   const stage = new Stage().command({ type: "isolate", endpoint: "replica" });
   stage.all(5, { replica: up }).at(90_000).all(5, { replica: down }).at(200_000).tick();
-  expect(stage.belief("replica")).toMatchObject({ phase: "isolated", round: 1 });
-  expect(stage.belief("replica").remainingMs).toBeUndefined();
+  expect(stage.entry("replica")).toMatchObject({ phase: "isolated", round: 1 });
+  expect(stage.entry("replica").remainingMs).toBeUndefined();
 });
 
 test("a released endpoint returns with slow start", () => {
   const stage = new Stage().command({ type: "isolate", endpoint: "replica" });
   stage.at(5_000).command({ type: "release", endpoint: "replica" });
-  expect(stage.belief("replica")).toMatchObject({ phase: "closed", ramp: { elapsedMs: 0 } });
+  expect(stage.entry("replica")).toMatchObject({ phase: "closed", ramp: { elapsedMs: 0 } });
 });
 
 test("a removed endpoint ignores reports, and returns closed with slow start when added", () => {
   const stage = outage().command({ type: "remove", endpoint: "replica" });
-  expect(stage.belief("replica")).toMatchObject({ phase: "closed", removed: true });
+  expect(stage.entry("replica")).toMatchObject({ phase: "closed", removed: true });
   stage.at(2_000).all(5, { replica: down });
   expect(stage.phase("replica")).toBe("closed");
   stage.command({ type: "add", endpoint: "replica" });
-  expect(stage.belief("replica")).toMatchObject({ phase: "closed", ramp: { elapsedMs: 0 } });
-  expect(stage.belief("replica").removed).toBeUndefined();
+  expect(stage.entry("replica")).toMatchObject({ phase: "closed", ramp: { elapsedMs: 0 } });
+  expect(stage.entry("replica").removed).toBeUndefined();
 });
 
 test("removing and adding an endpoint keeps its isolation", () => {
@@ -59,7 +59,7 @@ test.each(["isolate", "remove"] as const)(
   "%s of the last available endpoint changes an open endpoint to held",
   (type) => {
     const stage = outage().at(1_500).command({ type, endpoint: "primary" });
-    expect(stage.belief("replica")).toMatchObject({
+    expect(stage.entry("replica")).toMatchObject({
       phase: "closed",
       held: true,
       openForMs: 500,

@@ -21,7 +21,7 @@ test("a sole process must report down twice to open the circuit", () => {
   stage.at(1_400).report("a", ILL);
   expect(stage.phase("replica")).toBe("closed");
   stage.at(1_500).report("a", ILL);
-  expect(stage.belief("replica")).toMatchObject({
+  expect(stage.entry("replica")).toMatchObject({
     phase: "open",
     because: "the only process found it down twice",
   });
@@ -29,7 +29,7 @@ test("a sole process must report down twice to open the circuit", () => {
 
 test("a sole process needs only one down report if the prober agrees", () => {
   const stage = new Stage().report("a", WELL).at(1_000).report("a", ILL).report("prober", ILL);
-  expect(stage.belief("replica").because).toBe(
+  expect(stage.entry("replica").because).toBe(
     "1 of about 1 processes that use it find it down, and so does the shared health check",
   );
 });
@@ -38,7 +38,7 @@ test("the circuit opens once more than half of the processes report down", () =>
   const stage = new Stage().all(5, WELL).at(1_000).all(2, ILL);
   expect(stage.phase("replica")).toBe("closed");
   stage.report("a2", ILL);
-  expect(stage.belief("replica")).toMatchObject({
+  expect(stage.entry("replica")).toMatchObject({
     phase: "open",
     because: "3 of about 5 processes that use it find it down",
   });
@@ -105,7 +105,7 @@ test("two down reports from the prober open the circuit of an unused endpoint", 
   stage.at(1_000).report("prober", ILL);
   expect(stage.phase("replica")).toBe("closed");
   stage.at(2_000).report("prober", ILL);
-  expect(stage.belief("replica").because).toBe(
+  expect(stage.entry("replica").because).toBe(
     "no process uses it, and the shared health check failed twice",
   );
 });

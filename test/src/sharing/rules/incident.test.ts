@@ -37,19 +37,19 @@ class Player {
     );
     const trial = trials.length > 0 ? `; a trial of ${trials.join(", ")} is due` : "";
     const wake = wakeInMs === undefined ? "nothing is due" : `looks again in ${wakeInMs} ms`;
-    return `${this.#beliefs()}${trial}; ${wake}`;
+    return `${this.#cached()}${trial}; ${wake}`;
   }
 
   #does(who: string, does: string): string {
     if (does.startsWith("claims ")) {
       const token = this.#stage.claim(who, does.slice("claims ".length));
-      return token === undefined ? "denied" : `granted, token ${token}; ${this.#beliefs()}`;
+      return token === undefined ? "denied" : `granted, token ${token}; ${this.#cached()}`;
     }
     for (const name of namesOf(who)) this.#stage.report(name, wordsOf(does));
-    return `${this.#beliefs()}; come again in ${this.#stage.snapshot().nextSyncMs} ms`;
+    return `${this.#cached()}; come again in ${this.#stage.snapshot().nextSyncMs} ms`;
   }
 
-  #beliefs(): string {
+  #cached(): string {
     const { endpoints, version } = this.#stage.snapshot();
     const told = endpoints.map(describe).filter((one) => one !== undefined);
     return `${version}: ${told.length === 0 ? "all are well" : told.join(", ")}`;
@@ -83,8 +83,8 @@ function wordsOf(does: string): Record<string, Word> {
   );
 }
 
-function describe(belief: EndpointSnapshot): string | undefined {
-  const { id, phase, openForMs, remainingMs, because, held, ramp } = belief;
+function describe(entry: EndpointSnapshot): string | undefined {
+  const { id, phase, openForMs, remainingMs, because, held, ramp } = entry;
   if (phase === "open") {
     return `${id} is out for ${openForMs}, a trial in ${remainingMs} (${because})`;
   }

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { due } from "../../../../src/sharing/rules/due.ts";
-import type { Beliefs } from "../../../../src/sharing/rules/merge.ts";
+import type { CachedSnapshot } from "../../../../src/sharing/rules/merge.ts";
 import { merge } from "../../../../src/sharing/rules/merge.ts";
 import { nextSyncAt, urgentSyncAt } from "../../../../src/sharing/rules/reporting.ts";
 import { down, outage, Stage, up } from "./stage.ts";
@@ -65,13 +65,13 @@ test("nextSyncAt() adds 10% jitter and keeps a minimum gap", () => {
   expect(nextSyncAt(5, 0, 0.5)).toBe(105);
 });
 
-const beliefs = (given: Partial<Beliefs>): Beliefs => ({
+const cached = (given: Partial<CachedSnapshot>): CachedSnapshot => ({
   ...merge(undefined, new Stage().snapshot(), 0),
   ...given,
 });
 
 test("a small fleet syncs an urgent change at once, after the minimum gap", () => {
-  const small = beliefs({ nextSyncMs: 10_000, spreadMs: 25 });
+  const small = cached({ nextSyncMs: 10_000, spreadMs: 25 });
   const told = (now: number) => urgentSyncAt(10_000, small, { now, lastAt: 0 });
   expect(told(50)).toBe(100);
   expect(told(6_000)).toBe(6_010);
@@ -81,7 +81,7 @@ test("a small fleet syncs an urgent change at once, after the minimum gap", () =
 });
 
 test("a large fleet distributes urgent syncs evenly over spreadMs", () => {
-  const large = beliefs({ nextSyncMs: 10_000, spreadMs: 5_000 });
+  const large = cached({ nextSyncMs: 10_000, spreadMs: 5_000 });
   const seconds = Array.from({ length: 5 }, () => 0);
   for (let lastAt = 0; lastAt < 10_000; lastAt += 10) {
     const at = urgentSyncAt(lastAt + 10_000, large, { now: 10_000, lastAt });
@@ -92,7 +92,7 @@ test("a large fleet distributes urgent syncs evenly over spreadMs", () => {
 });
 
 test("calling urgentSyncAt() again does not bring the sync forward", () => {
-  const large = beliefs({ nextSyncMs: 10_000, spreadMs: 5_000 });
+  const large = cached({ nextSyncMs: 10_000, spreadMs: 5_000 });
   const at = (now: number) => urgentSyncAt(10_000, large, { now, lastAt: 0 });
   expect(at(2_000)).toBe(6_000);
   expect(at(4_000)).toBeGreaterThanOrEqual(6_000);

@@ -4,11 +4,11 @@ import { expect, test } from "vitest";
 import { down, outage, Stage, up } from "./stage.ts";
 
 test("the first cooldown is between cooldownMs and twice that", () => {
-  expect(outage().belief("replica").remainingMs).toBe(1_000);
+  expect(outage().entry("replica").remainingMs).toBe(1_000);
   const late = new Stage().all(2, { primary: up, replica: up }).at(1_000);
   late.random = 0.999;
   late.all(2, { replica: down });
-  expect(late.belief("replica").remainingMs).toBeCloseTo(1_999);
+  expect(late.entry("replica").remainingMs).toBeCloseTo(1_999);
 });
 
 test("the last endpoint of a role is marked as held, and its circuit stays closed", () => {
@@ -16,14 +16,14 @@ test("the last endpoint of a role is marked as held, and its circuit stays close
   const replica = { saw: "up", agoMs: 0, role: { role: "replica", agoMs: 0 } } as const;
   const stage = new Stage().all(5, { primary, replica });
   stage.at(1_000).all(5, { primary: down, replica: up });
-  expect(stage.belief("primary")).toMatchObject({ phase: "closed", held: true, openForMs: 0 });
+  expect(stage.entry("primary")).toMatchObject({ phase: "closed", held: true, openForMs: 0 });
   stage.at(4_000).tick();
-  expect(stage.belief("primary")).toMatchObject({ held: true, openForMs: 3_000 });
+  expect(stage.entry("primary")).toMatchObject({ held: true, openForMs: 3_000 });
 });
 
 test("the only endpoint is marked as held, and its circuit stays closed", () => {
   const stage = new Stage().all(5, { only: up }).at(1_000).all(5, { only: down });
-  expect(stage.belief("only")).toMatchObject({ phase: "closed", held: true });
+  expect(stage.entry("only")).toMatchObject({ phase: "closed", held: true });
 });
 
 test("down endpoints beyond the cap on open circuits are marked as held", () => {
@@ -31,13 +31,13 @@ test("down endpoints beyond the cap on open circuits are marked as held", () => 
   const words = (word: typeof up) => Object.fromEntries(ids.map((id) => [id, word]));
   const stage = new Stage().all(5, words(up)).at(1_000).all(5, words(down));
   expect(ids.map((id) => stage.phase(id))).toEqual(["open", "open", "closed", "closed"]);
-  expect(ids.map((id) => stage.belief(id).held ?? false)).toEqual([false, false, true, true]);
+  expect(ids.map((id) => stage.entry(id).held ?? false)).toEqual([false, false, true, true]);
 });
 
 test("an endpoint without recent responses does not count as an alternative", () => {
   const renamed = new Stage().report("old", { former: up }).at(61_000).all(5, { only: up });
   renamed.at(62_000).all(5, { only: down });
-  expect(renamed.belief("only")).toMatchObject({ phase: "closed", held: true });
+  expect(renamed.entry("only")).toMatchObject({ phase: "closed", held: true });
 });
 
 test("an endpoint unreported for an hour is dropped, unless an operator isolated it", () => {
@@ -49,12 +49,12 @@ test("an endpoint unreported for an hour is dropped, unless an operator isolated
 test("the first response after a total outage clears the held mark", () => {
   const stage = new Stage().all(5, { only: up }).at(1_000).all(5, { only: down });
   stage.at(20_000).all(4, { only: { saw: "down", agoMs: 3_000 } });
-  expect(stage.belief("only").held).toBe(true);
+  expect(stage.entry("only").held).toBe(true);
   stage.at(21_000).report("a4", { only: up });
-  expect(stage.belief("only").held).toBeUndefined();
+  expect(stage.entry("only").held).toBeUndefined();
   // What was known before that is no news.
   stage.at(21_500).all(4, { only: { saw: "down", agoMs: 4_500 } });
-  expect(stage.belief("only").held).toBeUndefined();
+  expect(stage.entry("only").held).toBeUndefined();
 });
 
 test("an endpoint stays held if part of the fleet had responses all along", () => {
@@ -64,13 +64,13 @@ test("an endpoint stays held if part of the fleet had responses all along", () =
     for (const far of ["a2", "a3", "a4"]) stage.report(far, { only: down });
   }
   // It was not let up once since then.
-  expect(stage.belief("only")).toMatchObject({ held: true, openForMs: 58_000 });
+  expect(stage.entry("only")).toMatchObject({ held: true, openForMs: 58_000 });
 });
 
 test("the held mark expires with the down reports", () => {
   const stage = new Stage().all(5, { only: up }).at(1_000).all(5, { only: down });
   stage.at(31_001).tick();
-  expect(stage.belief("only").held).toBeUndefined();
+  expect(stage.entry("only").held).toBeUndefined();
 });
 
 test("a trial claim is denied during the cooldown, and then granted to one process at a time", () => {
@@ -80,7 +80,7 @@ test("a trial claim is denied during the cooldown, and then granted to one proce
   expect(stage.claim("a0", "replica")).toBe(1);
   expect(stage.claim("a1", "replica")).toBeUndefined();
   expect(stage.claim("a0", "replica")).toBeUndefined();
-  expect(stage.belief("replica")).toMatchObject({ phase: "halfOpen", remainingMs: 10_000 });
+  expect(stage.entry("replica")).toMatchObject({ phase: "halfOpen", remainingMs: 10_000 });
 });
 
 test("a trial claim for a closed, isolated or unknown endpoint is denied", () => {
@@ -122,11 +122,11 @@ test("each failed trial doubles the cooldown, up to the maximum", () => {
   const stage = outage();
   const pauses: number[] = [];
   for (let i = 0; i < 7; i++) {
-    stage.at(stage.elapsed + (stage.belief("replica").remainingMs ?? 0));
+    stage.at(stage.elapsed + (stage.entry("replica").remainingMs ?? 0));
     const by = `a${i % 2}`;
     const token = stage.claim(by, "replica") ?? 0;
     stage.report(by, { replica: { trial: { token, passed: false } } });
-    pauses.push(stage.belief("replica").remainingMs ?? 0);
+    pauses.push(stage.entry("replica").remainingMs ?? 0);
   }
   expect(pauses).toEqual([2_000, 4_000, 8_000, 15_000, 15_000, 15_000, 15_000]);
 });
@@ -136,15 +136,15 @@ test("a passed trial closes the circuit and begins slow start for the whole flee
   const token = stage.claim("a0", "replica") ?? 0;
   stage.at(2_100).report("a0", { replica: { ...up, trial: { token, passed: true } } });
   stage.at(5_100);
-  expect(stage.belief("replica")).toMatchObject({
+  expect(stage.entry("replica")).toMatchObject({
     phase: "closed",
     round: 1,
     ramp: { elapsedMs: 3_000, overMs: 10_000 },
   });
   stage.at(12_099).tick();
-  expect(stage.belief("replica").ramp).toBeDefined();
+  expect(stage.entry("replica").ramp).toBeDefined();
   stage.at(12_100).tick();
-  expect(stage.belief("replica").ramp).toBeUndefined();
+  expect(stage.entry("replica").ramp).toBeUndefined();
 });
 
 test("with rampMs: 0, a passed trial closes the circuit without slow start", () => {
@@ -152,8 +152,8 @@ test("with rampMs: 0, a passed trial closes the circuit without slow start", () 
   stage.at(1_000).all(2, { replica: down }).at(2_000);
   const token = stage.claim("a0", "replica") ?? 0;
   stage.report("a0", { replica: { trial: { token, passed: true } } });
-  expect(stage.belief("replica")).toEqual(expect.objectContaining({ phase: "closed" }));
-  expect(stage.belief("replica").ramp).toBeUndefined();
+  expect(stage.entry("replica")).toEqual(expect.objectContaining({ phase: "closed" }));
+  expect(stage.entry("replica").ramp).toBeUndefined();
 });
 
 test("only failures from after the recovery reopen the circuit", () => {
@@ -163,7 +163,7 @@ test("only failures from after the recovery reopen the circuit", () => {
   stage.at(2_500).all(5, { replica: { saw: "down", agoMs: 500 } });
   expect(stage.phase("replica")).toBe("closed");
   stage.at(3_000).all(5, { replica: { saw: "down", agoMs: 100 } });
-  expect(stage.belief("replica")).toMatchObject({ phase: "open", round: 2 });
+  expect(stage.entry("replica")).toMatchObject({ phase: "open", round: 2 });
 });
 
 test("a minority cannot reopen a circuit that was open for an hour", () => {
@@ -182,31 +182,31 @@ test("a response while open brings the next trial forward, but not below the fir
   const stage = outage().at(2_000);
   const token = stage.claim("a0", "replica") ?? 0;
   stage.report("a0", { replica: { trial: { token, passed: false } } });
-  expect(stage.belief("replica").remainingMs).toBe(2_000);
+  expect(stage.entry("replica").remainingMs).toBe(2_000);
   // It was answered before that trial failed.
   stage.at(2_100).report("a1", { replica: { saw: "up", agoMs: 200 } });
-  expect(stage.belief("replica").remainingMs).toBe(1_900);
+  expect(stage.entry("replica").remainingMs).toBe(1_900);
   stage.report("a1", { replica: up });
-  expect(stage.belief("replica").remainingMs).toBe(900);
+  expect(stage.entry("replica").remainingMs).toBe(900);
   stage.at(3_500).report("a1", { replica: up });
-  expect(stage.belief("replica").remainingMs).toBe(0);
+  expect(stage.entry("replica").remainingMs).toBe(0);
 });
 
 test("a clock that goes backwards keeps no circuit open beyond the maximum cooldown", () => {
   const stage = outage();
   stage.claim("a0", "replica");
   stage.at(-900_000).report("a1", { primary: up });
-  expect(stage.belief("replica")).toMatchObject({ openForMs: 0 });
-  expect(stage.belief("replica").remainingMs).toBeLessThanOrEqual(30_000);
+  expect(stage.entry("replica")).toMatchObject({ openForMs: 0 });
+  expect(stage.entry("replica").remainingMs).toBeLessThanOrEqual(30_000);
   expect(stage.at(-870_000).claim("a1", "replica")).toBeDefined();
-  expect(stage.at(-900_000).tick().belief("replica").remainingMs).toBeLessThanOrEqual(10_000);
+  expect(stage.at(-900_000).tick().entry("replica").remainingMs).toBeLessThanOrEqual(10_000);
 });
 
 test("an endpoint of unknown role may be the primary, so it is held despite healthy replicas", () => {
   const replica = { ...up, role: { role: "replica", agoMs: 0 } } as const;
   const stage = new Stage().all(5, { unknown: up, replica });
   stage.at(1_000).all(5, { unknown: down, replica: up });
-  expect(stage.belief("unknown")).toMatchObject({ phase: "closed", held: true });
+  expect(stage.entry("unknown")).toMatchObject({ phase: "closed", held: true });
 });
 
 test("a circuit that reopens soon after closing gets a longer cooldown each time", () => {
@@ -214,14 +214,14 @@ test("a circuit that reopens soon after closing gets a longer cooldown each time
   const pauses: number[] = [];
   let at = 1_000;
   for (let round = 0; round < 4; round++) {
-    pauses.push(stage.belief("replica").remainingMs ?? 0);
+    pauses.push(stage.entry("replica").remainingMs ?? 0);
     at += 31_000;
     const token = stage.at(at).claim("a0", "replica");
     stage.report("a0", { replica: { trial: { token: token ?? 0, passed: true } } });
-    expect(stage.belief("replica").phase).toBe("closed");
+    expect(stage.entry("replica").phase).toBe("closed");
     at += 2_000;
     stage.at(at).all(5, { primary: up, replica: down });
-    expect(stage.belief("replica").phase).toBe("open");
+    expect(stage.entry("replica").phase).toBe("open");
   }
   expect(pauses).toEqual([...pauses].sort((one, other) => one - other));
   expect(pauses.at(-1)).toBeGreaterThan(4 * (pauses[0] ?? 0));
@@ -236,7 +236,7 @@ test("a process whose trial failed yields the next trial to other processes", ()
     return true;
   };
   expect(fails("a4", 3_000)).toBe(true);
-  const { remainingMs = 0 } = stage.belief("replica");
+  const { remainingMs = 0 } = stage.entry("replica");
   expect(fails("a4", 3_000 + remainingMs)).toBe(false);
   expect(stage.at(3_001 + remainingMs).claim("a1", "replica")).toBe(2);
 });
@@ -245,7 +245,7 @@ test("a process whose trial failed gets the next trial if no other process claim
   const stage = outage();
   const token = stage.at(3_000).claim("a4", "replica") ?? 0;
   stage.report("a4", { replica: { trial: { token, passed: false } } });
-  const { remainingMs = 0 } = stage.belief("replica");
+  const { remainingMs = 0 } = stage.entry("replica");
   expect(stage.at(3_000 + remainingMs + 2_000).claim("a4", "replica")).toBe(2);
 });
 

@@ -102,14 +102,14 @@ export class Stage {
     return snapshotOf(this.cluster, this.now, this.rules);
   }
 
-  belief(id: string): EndpointSnapshot {
+  entry(id: string): EndpointSnapshot {
     const found = this.snapshot().endpoints.find((one) => one.id === id);
     if (found === undefined) throw new Error(`Nothing is believed of ${id}.`);
     return found;
   }
 
   phase(id: string): string {
-    return this.belief(id).phase;
+    return this.entry(id).phase;
   }
 }
 

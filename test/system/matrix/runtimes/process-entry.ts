@@ -4,7 +4,7 @@ import process from "node:process";
 import { createHoldfast } from "../../../../mod.ts";
 import { keepContract } from "../contract.ts";
 import { wholePath } from "../path.ts";
-import { sharedBelief } from "../shared.ts";
+import { sharedEntry } from "../shared.ts";
 import { strikeAll } from "../strike.ts";
 import type { Settings, Task } from "../words.ts";
 import { connectorOf, optionsOf } from "./connector-of.ts";
@@ -12,7 +12,7 @@ import { storeHere } from "./store-here.ts";
 
 const task = JSON.parse(process.argv[2] ?? "") as Task; // the run's own
 const { store, close } = await storeHere(task);
-const shared = await sharedBelief(() => createHoldfast({ ...optionsOf(task), store }), store);
+const shared = await sharedEntry(() => createHoldfast({ ...optionsOf(task), store }), store);
 close();
 const db = createHoldfast(optionsOf(task));
 const path = await wholePath(db, task);

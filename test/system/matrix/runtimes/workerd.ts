@@ -14,7 +14,7 @@ async function ask(place: Workerd, path: string, isolate = 0): Promise<unknown> 
 }
 
 /** One isolate commands, another one or the object follows. */
-async function sharedBelief(place: Workerd, who: string): Promise<Record<string, unknown>> {
+async function sharedEntry(place: Workerd, who: string): Promise<Record<string, unknown>> {
   // The coordinator has to have heard of the endpoint from somebody.
   await ask(place, "/workers/read/replica");
   const before = await ask(place, `/${who}/read/replica`, 1);
@@ -42,7 +42,7 @@ export function inWorkerd(
       objects: ["Inside", "Coordinator", "Pool", "StruckPool"],
       bindings: { TASK: task as unknown as Json },
     });
-    const shared = await sharedBelief(place, who);
+    const shared = await sharedEntry(place, who);
     return { ...await ask(place, `/${who}/path`) as Omit<Told, "shared">, shared };
   };
 }

@@ -5,7 +5,7 @@
  * What a server acknowledged to it must be there wherever it writes next.
  */
 
-import { Beliefs, tell } from "./beliefs.ts";
+import { KnownRoles, tell } from "./known-roles.ts";
 import { Line } from "./line.ts";
 import { BEGINNING, contains, type Entry } from "./log.ts";
 import type { Server } from "./server.ts";
@@ -16,7 +16,7 @@ const LOOK_EVERY_MS = 20;
 const WRITE_EVERY_MS = 5;
 /** The servers on whom it depends are asked within so long. */
 const ASKING_MS = 5;
-/** A second (`beliefs.ts`). */
+/** A second (`known-roles.ts`). */
 const UNDERWAY_MS = 10;
 /** So many may see what replicas receive. */
 const TOLD_RATIO = 0.7;
@@ -24,7 +24,7 @@ const TOLD_RATIO = 0.7;
 export class Application {
   readonly #world: World;
   readonly #node: number;
-  readonly #beliefs: Beliefs;
+  readonly #roles: KnownRoles;
   readonly #looks = new Set<Server>();
   /** The last commits that were acknowledged to it, and when. */
   #acknowledged: { readonly entry: Entry; readonly at: number }[] = [];
@@ -35,18 +35,18 @@ export class Application {
   constructor(world: World, node: number) {
     this.#world = world;
     this.#node = node;
-    this.#beliefs = new Beliefs(world, world.random() < TOLD_RATIO);
+    this.#roles = new KnownRoles(world, world.random() < TOLD_RATIO);
     for (const server of world.servers) this.#visit(server);
     this.#write();
   }
 
   /** Where it writes; `undefined`: it knows of no primary. */
   get primary(): string | undefined {
-    return this.#beliefs.primary?.endpoint.id;
+    return this.#roles.primary?.endpoint.id;
   }
 
   toString(): string {
-    return `p${this.#node}, ${String(this.#beliefs)}`;
+    return `p${this.#node}, ${String(this.#roles)}`;
   }
 
   die(): void {
@@ -67,8 +67,8 @@ export class Application {
       line.close();
       if (!this.#alive) return;
       const before = this.primary;
-      if (told === undefined) this.#beliefs.miss(server);
-      else for (const other of this.#beliefs.hear(server, told)) this.#look(other);
+      if (told === undefined) this.#roles.miss(server);
+      else for (const other of this.#roles.hear(server, told)) this.#look(other);
       if (this.primary !== before) this.#move();
     });
   }
@@ -100,7 +100,7 @@ export class Application {
         const isHeard = !stray && this.primary === asked.id;
         if (!isHeard) return;
         this.#acknowledged.push({ entry, at: this.#world.agenda.now });
-        this.#beliefs.place(asked, entry.position);
+        this.#roles.place(asked, entry.position);
       });
       return true;
     }, () => line.close());

@@ -6,7 +6,7 @@
 import { newPrimaryIn } from "../../../../src/failover/rules/new-primary.ts";
 import type { FailoverState, FailoverStep } from "../../../../src/failover/rules/state.ts";
 import type { ServerView } from "../../../../src/model/server-view.ts";
-import { type Beliefs, tell } from "./beliefs.ts";
+import { type KnownRoles, tell } from "./known-roles.ts";
 import { Line } from "./line.ts";
 import type { Plans } from "./plans.ts";
 import { type Server, SYSTEM } from "./server.ts";
@@ -29,7 +29,7 @@ interface Attempt {
 }
 
 /** What it knows from before. */
-export interface Belief {
+export interface CachedEndpoint {
   readonly primary: string;
   readonly epoch: number;
   readonly names: readonly string[] | undefined;
@@ -42,21 +42,21 @@ export class Coordinator {
   readonly #lines: (Line | undefined)[] = [];
   readonly #views: (ServerView | undefined)[] = [];
   readonly #met = new Set<string>();
-  belief: Belief;
-  readonly #beliefs: Beliefs | undefined;
+  entry: CachedEndpoint;
+  readonly #roles: KnownRoles | undefined;
   #attempt: Attempt | undefined;
   #wished: string | undefined;
   #missed = 0;
   #suspects = false;
   #alive = true;
 
-  /** `beliefs`: what it goes by beside other primaries than those that failovers make; else the newest one is right. */
-  constructor(world: World, plans: Plans, node: number, belief: Belief, beliefs?: Beliefs) {
+  /** `roles`: what it goes by beside other primaries than those that failovers make; else the newest one is right. */
+  constructor(world: World, plans: Plans, node: number, entry: CachedEndpoint, roles?: KnownRoles) {
     this.#world = world;
-    this.#beliefs = beliefs;
+    this.#roles = roles;
     this.#plans = plans;
     this.node = node;
-    this.belief = belief;
+    this.entry = entry;
     this.#later(between(world.random, 0, LOOK_EVERY_MS), () => this.#look());
   }
 
@@ -86,8 +86,8 @@ export class Coordinator {
       this.#ask(server, tell, (told) => {
         const view = told?.view;
         this.#views[server.node] = view;
-        if (told === undefined) this.#beliefs?.miss(server);
-        else this.#beliefs?.hear(server, told);
+        if (told === undefined) this.#roles?.miss(server);
+        else this.#roles?.hear(server, told);
         if (view !== undefined) this.#met.add(server.id);
         if (--missing === 0) this.#decide();
       });
@@ -100,7 +100,7 @@ export class Coordinator {
     if (attempt === undefined) return this.#later(LOOK_EVERY_MS, () => this.#look());
     const state = this.#state(attempt);
     const risen = attempt.plan === this.#plans.upkeep ? undefined : newPrimaryIn(state);
-    if (risen !== undefined) this.#beliefs?.appoint(attempt.from, risen.id);
+    if (risen !== undefined) this.#roles?.appoint(attempt.from, risen.id);
     const step = attempt.plan(state);
     const { random, tell } = this.#world;
     tell?.(`c${this.node} ${attempt.from}: ${JSON.stringify(step)}`);
@@ -110,7 +110,7 @@ export class Coordinator {
 
   #begin(): Attempt | undefined {
     this.#learn();
-    const { primary: from, epoch, names } = this.belief;
+    const { primary: from, epoch, names } = this.entry;
     const view = this.#viewOf(from);
     this.#missed = view?.role === "primary" ? 0 : this.#missed + 1;
     const about = { from, epoch, names, begun: this.#world.agenda.now };
@@ -128,12 +128,12 @@ export class Coordinator {
   }
 
   #learn(): void {
-    if (this.#beliefs !== undefined) return this.#follow(this.#beliefs);
+    if (this.#roles !== undefined) return this.#follow(this.#roles);
     let newest: Server | undefined;
     for (const server of this.#world.servers) {
       const view = this.#views[server.node];
       if (view?.role !== "primary" || view.timeline === undefined) continue;
-      if (view.timeline < this.belief.epoch) continue;
+      if (view.timeline < this.entry.epoch) continue;
       if (newest !== undefined && view.timeline <= (this.#viewOf(newest.id)?.timeline ?? 0)) {
         continue;
       }
@@ -141,20 +141,20 @@ export class Coordinator {
     }
     const view = newest && this.#views[newest.node];
     if (newest === undefined || view?.timeline === undefined) return;
-    this.belief = {
+    this.entry = {
       primary: newest.id,
       epoch: view.timeline,
       names: view.synchronous > 0 ? view.synchronousNames : undefined,
     };
   }
 
-  #follow({ primary, epoch }: Beliefs): void {
+  #follow({ primary, epoch }: KnownRoles): void {
     if (primary === undefined) return;
     const { id } = primary.endpoint;
     const view = this.#viewOf(id);
-    const known = this.belief.primary === id ? this.belief.names : undefined;
+    const known = this.entry.primary === id ? this.entry.names : undefined;
     const names = view?.role === "primary" && view.synchronous > 0 ? view.synchronousNames : known;
-    this.belief = { primary: id, epoch: primary.generation ?? epoch, names };
+    this.entry = { primary: id, epoch: primary.generation ?? epoch, names };
   }
 
   #state({ from, to, epoch, names, begun }: Attempt): FailoverState {

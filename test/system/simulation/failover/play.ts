@@ -7,7 +7,7 @@ import { seeded } from "../../../support/virtual.ts";
 import { Agenda } from "../fleet/agenda.ts";
 import { leader, tidy } from "./admin.ts";
 import { Application } from "./application.ts";
-import { Beliefs } from "./beliefs.ts";
+import { KnownRoles } from "./known-roles.ts";
 import { Coordinator } from "./coordinator.ts";
 import { type Fleet, INCIDENT_MS, restart, restore, strike, thaw } from "./faults.ts";
 import { Network } from "./network.ts";
@@ -145,12 +145,12 @@ class Run implements Fleet {
   #bear(place: number): void {
     const before = this.#coordinators[place];
     before?.die();
-    const belief = before !== undefined && this.#world.random() < 0.5
-      ? before.belief
+    const entry = before !== undefined && this.#world.random() < 0.5
+      ? before.entry
       : { primary: "s0", epoch: 0, names: undefined };
     const node = this.nodes[place] as number;
-    const beliefs = this.#restores ? new Beliefs(this.#world, true) : undefined;
-    this.#coordinators[place] = new Coordinator(this.#world, this.#plans, node, belief, beliefs);
+    const roles = this.#restores ? new KnownRoles(this.#world, true) : undefined;
+    this.#coordinators[place] = new Coordinator(this.#world, this.#plans, node, entry, roles);
   }
 
   /** One that knows nothing but what was declared takes the place of another one. */

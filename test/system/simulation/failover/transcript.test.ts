@@ -40,12 +40,12 @@ function stage(): Stage {
     replica.seek(0);
   }
   s0.synchronise(1, ["s1", "s2"]);
-  const belief = { primary: "s0", epoch: 1, names: ["s1", "s2"] };
+  const entry = { primary: "s0", epoch: 1, names: ["s1", "s2"] };
   agenda.runUntil(10);
   return {
     world,
     servers: [s0, s1, s2],
-    coordinator: (place) => new Coordinator(world, REAL, 10 + place, belief),
+    coordinator: (place) => new Coordinator(world, REAL, 10 + place, entry),
     run(ms = 300) {
       agenda.runUntil(agenda.now + ms);
       return told.splice(0).map(inWords);
@@ -135,5 +135,5 @@ test("a frozen primary is not replaced while the failover is undecided", () => {
   set.world.network.cut(1, 2);
   const steps = set.run(200);
   expect(steps.slice(0, 2)).toEqual(["c10 lock s1,s2", "c10 fence s1,s2"]);
-  expect(coordinator.belief.primary).toBe("s0");
+  expect(coordinator.entry.primary).toBe("s0");
 });

@@ -11,7 +11,7 @@ import {
   stepCircuit,
 } from "../../../../src/health/rules/circuit-breaker.ts";
 import { validMs } from "../../../../src/sharing/rules/adopt.ts";
-import type { Belief, Beliefs } from "../../../../src/sharing/rules/merge.ts";
+import type { CachedEndpoint, CachedSnapshot } from "../../../../src/sharing/rules/merge.ts";
 import {
   type Report,
   SHARED_STATE_FORMAT,
@@ -38,7 +38,7 @@ export class Correspondent {
   /** Of those whose report got lost half say the same again, and half say it anew. */
   readonly #repeats: boolean;
   #store: Circuit = closedCircuit;
-  #beliefs: Beliefs | undefined;
+  #cached: CachedSnapshot | undefined;
   #seq = 0;
   #ackedAt: number | undefined;
   #sentAt = -Infinity;
@@ -59,31 +59,31 @@ export class Correspondent {
     this.#plan(isolate.clock.now());
   }
 
-  get beliefs(): Beliefs | undefined {
-    return this.#beliefs;
+  get cached(): CachedSnapshot | undefined {
+    return this.#cached;
   }
 
   /** Whether it was told, and not too long ago, that an endpoint is out. */
   isTold(id: string): boolean {
-    const belief = this.#beliefs?.endpoints.find((one) => one.id === id);
-    if (belief === undefined || this.#beliefs === undefined) return false;
-    const { takenAt, nextSyncMs } = this.#beliefs;
-    return (belief.phase !== "closed" || belief.held) &&
+    const entry = this.#cached?.endpoints.find((one) => one.id === id);
+    if (entry === undefined || this.#cached === undefined) return false;
+    const { takenAt, nextSyncMs } = this.#cached;
+    return (entry.phase !== "closed" || entry.held) &&
       this.#isolate.clock.now() - takenAt <= validMs(nextSyncMs);
   }
 
   /** An endpoint began to fail, or its own circuit opened. What it was told of that endpoint holds for this opening too. */
   hasNews(index: number): void {
     const { id } = this.#world.truth.targets[index] ?? {};
-    const belief = this.#beliefs?.endpoints.find((one) => one.id === id);
-    if (belief !== undefined && this.#beliefs !== undefined && this.isTold(belief.id)) {
-      this.#adopt(belief, this.#beliefs, this.#isolate.clock.now());
+    const entry = this.#cached?.endpoints.find((one) => one.id === id);
+    if (entry !== undefined && this.#cached !== undefined && this.isTold(entry.id)) {
+      this.#adopt(entry, this.#cached, this.#isolate.clock.now());
     }
     if (this.#isSending) return;
     const { machine } = this.#world.plan;
     const now = this.#isolate.clock.now();
     const moment = { now, lastAt: this.#sentAt, random: this.#world.random() };
-    this.#plan(machine.urgentSyncAt(this.#dueAt, this.#beliefs, moment));
+    this.#plan(machine.urgentSyncAt(this.#dueAt, this.#cached, moment));
   }
 
   #plan(dueAt: number): void {
@@ -155,7 +155,7 @@ export class Correspondent {
     const { random, plan: { machine, rules } } = this.#world;
     const failure = { type: "failure", totals: NO_TOTALS, random: random() } as const;
     this.#store = stepCircuit(this.#store, failure, now, BREAKER);
-    const paceMs = this.#beliefs?.nextSyncMs ?? rules.busySyncMs;
+    const paceMs = this.#cached?.nextSyncMs ?? rules.busySyncMs;
     this.#plan(Math.max(
       machine.nextSyncAt(now, paceMs, random()),
       now + cooldownMs(this.#store, now),
@@ -165,15 +165,15 @@ export class Correspondent {
   #take(snapshot: Snapshot): void {
     const { random, plan: { machine } } = this.#world;
     const now = this.#isolate.clock.now();
-    this.#beliefs = machine.merge(this.#beliefs, snapshot, now);
-    for (const belief of this.#beliefs.endpoints) {
-      this.#adopt(belief, this.#beliefs, now);
-      this.#tryIfGranted(belief);
+    this.#cached = machine.merge(this.#cached, snapshot, now);
+    for (const entry of this.#cached.endpoints) {
+      this.#adopt(entry, this.#cached, now);
+      this.#tryIfGranted(entry);
     }
     if (this.#isSending) return;
     // A result is waited for by all; there is only one of it.
     if (this.#result !== undefined) return this.#plan(now);
-    const { endpoints, probes, spreadMs } = this.#beliefs;
+    const { endpoints, probes, spreadMs } = this.#cached;
     const pauses = endpoints.filter((one) =>
       one.phase === "open" && one.until > now && (!probes || isLeftToOthers(one))
     );
@@ -181,21 +181,21 @@ export class Correspondent {
     this.#plan(Math.min(trialAt, machine.nextSyncAt(now, snapshot.nextSyncMs, random())));
   }
 
-  #adopt(belief: Belief, beliefs: Beliefs, now: number): void {
+  #adopt(entry: CachedEndpoint, cached: CachedSnapshot, now: number): void {
     const { random, plan: { machine }, truth } = this.#world;
-    const index = truth.indexOf(belief.id);
+    const index = truth.indexOf(entry.id);
     const own = this.#isolate.own[index];
     if (own === undefined) return;
-    const { fleet, nextSyncMs } = beliefs;
+    const { fleet, nextSyncMs } = cached;
     const around = { now, fleet, nextSyncMs, random: random() };
-    const { event, ramp, adopted } = machine.adopt(belief, own, around);
+    const { event, ramp, adopted } = machine.adopt(entry, own, around);
     own.adopted = adopted;
     own.fleetRamp = ramp;
     if (event !== undefined) this.#isolate.move(index, event);
     this.#isolate.count(index);
   }
 
-  #tryIfGranted({ id, trial, suspectSince, openedAt }: Belief): void {
+  #tryIfGranted({ id, trial, suspectSince, openedAt }: CachedEndpoint): void {
     const { truth, agenda, ledger, random, plan } = this.#world;
     const { name, place, clock } = this.#isolate;
     const index = truth.indexOf(id);

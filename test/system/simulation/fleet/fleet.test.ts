@@ -1,5 +1,5 @@
 /**
- * Fleets that share a belief, on virtual time. A failing run prints its seed and the size of its fleet;
+ * Fleets that share their state, on virtual time. A failing run prints its seed and the size of its fleet;
  * `FLEET_SEED=n FLEET_ISOLATES=m npm test -- test/system/simulation/fleet` plays that one again, and
  * `FLEET_RUNS=n` plays n times as many.
  */

@@ -128,9 +128,9 @@ test("play() detects health checks that do not back off", () => {
 });
 
 test("play() detects trials of a held endpoint that scale with the fleet", () => {
-  const adopt: Machine["adopt"] = (belief, own, around) => {
-    const adoption = MACHINE.adopt(belief, own, around);
-    if (!belief.held || adoption.event?.type !== "told") return adoption;
+  const adopt: Machine["adopt"] = (entry, own, around) => {
+    const adoption = MACHINE.adopt(entry, own, around);
+    if (!entry.held || adoption.event?.type !== "told") return adoption;
     return { ...adoption, event: { type: "alive" } };
   };
   const changes = away("primary", 3 * MINUTE_MS, 7 * MINUTE_MS);
@@ -169,10 +169,10 @@ test("play() detects a circuit kept open by lost trial results", () => {
 });
 
 test("play() detects a cold isolate that ignores an open shared circuit", () => {
-  const adopt: Machine["adopt"] = (belief, own, around) => {
-    return own.answeredAt === -Infinity && belief.phase === "open"
+  const adopt: Machine["adopt"] = (entry, own, around) => {
+    return own.answeredAt === -Infinity && entry.phase === "open"
       ? { event: undefined, ramp: undefined, adopted: undefined }
-      : MACHINE.adopt(belief, own, around);
+      : MACHINE.adopt(entry, own, around);
   };
   expect(breachOf({ adopt })).toMatch(/was told that replica1 is out, has no answer/);
 });

@@ -118,14 +118,14 @@ export class Watch {
 
   /** An isolate calls an endpoint. */
   called({ own, clock, correspondent, name }: Isolate, index: number): void {
-    const beliefs = correspondent?.beliefs;
+    const cached = correspondent?.cached;
     const mine = own[index];
-    if (beliefs === undefined || mine === undefined || mine.answeredAt !== -Infinity) return;
-    const belief = beliefs.endpoints.find(({ id }) => id === this.#truth.targets[index]?.id);
-    if (belief?.phase !== "open" && belief?.phase !== "halfOpen") return;
-    if (clock.now() - beliefs.takenAt > validMs(beliefs.nextSyncMs)) return;
+    if (cached === undefined || mine === undefined || mine.answeredAt !== -Infinity) return;
+    const entry = cached.endpoints.find(({ id }) => id === this.#truth.targets[index]?.id);
+    if (entry?.phase !== "open" && entry?.phase !== "halfOpen") return;
+    if (clock.now() - cached.takenAt > validMs(cached.nextSyncMs)) return;
     this.#accuse(
-      `${name} was told that ${belief.id} is out, has no answer of its own, and calls it`,
+      `${name} was told that ${entry.id} is out, has no answer of its own, and calls it`,
     );
   }
 

@@ -6,7 +6,7 @@
  */
 
 import { hostInUse, hostsOf } from "../health/hosts.ts";
-import type { Belief } from "./rules/merge.ts";
+import type { CachedEndpoint } from "./rules/merge.ts";
 import type { SharingClient } from "./state.ts";
 
 /** Of a host that no process has reported yet. */
@@ -18,9 +18,12 @@ const NO_FINDINGS = {
   lag: undefined,
 } as const;
 
-/** The beliefs, with the isolation or removal of an endpoint in that of each of its hosts. */
-export function withHosts(client: SharingClient, beliefs: readonly Belief[]): readonly Belief[] {
-  const byId = new Map(beliefs.map((belief) => [belief.id, belief]));
+/** The cached entries, with the isolation or removal of an endpoint in that of each of its hosts. */
+export function withHosts(
+  client: SharingClient,
+  cached: readonly CachedEndpoint[],
+): readonly CachedEndpoint[] {
+  const byId = new Map(cached.map((entry) => [entry.id, entry]));
   for (const { id, member: { endpoint: { host } } } of client.endpoints.values()) {
     const whole = host && byId.get(host.of.id);
     if (whole === undefined) continue;

@@ -36,7 +36,7 @@ export function tell(server: Server): Told {
   return { view: server.view(), commits: server.committed, replicated: server.replicated };
 }
 
-export class Beliefs {
+export class KnownRoles {
   readonly #world: World;
   /** Whether it may see what replicas receive (`pg_monitor`). */
   readonly #isTold: boolean;
