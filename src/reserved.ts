@@ -10,7 +10,7 @@ import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
 import { Notifications } from "./dispatch/notifications.ts";
-import { checkedOptions, type QueryOptions } from "./options/call.ts";
+import { checkedOptions, driverOptions, NO_OPTIONS } from "./options/call.ts";
 import { show } from "./options/inspector.ts";
 import type { ReservedStatementOptions } from "./options/reserve.ts";
 import { RESERVED_STATEMENT_KEYS } from "./options/generated/keys.ts";
@@ -21,6 +21,7 @@ import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { ReservedStreamOptions } from "./streaming/options.ts";
+import type { InsideCall } from "./call/prepare-operation.ts";
 
 /**
  * A connection that is yours until you release it: one session of the database. You may send any text on it,
@@ -77,11 +78,7 @@ export class ReservedConnection implements AsyncDisposable {
     options?: ReservedStatementOptions,
   ): Promise<Result<R>> {
     const call = readSql(this.#reservation.client, statement, params);
-    const given = readStatement(options);
-    return this.#reservation.run<R>(
-      { mayDecode: given.mayDecode, ...call, ...given },
-      forAnyCaller,
-    );
+    return this.#reservation.run<R>(withOptions(call, options), forAnyCaller);
   }
 
   /** @internal Begins a transaction, for `holdfast/kysely`. The text may be sent with the next statement. */
@@ -126,7 +123,7 @@ export class ReservedConnection implements AsyncDisposable {
    */
   async script(text: string, options?: ReservedStatementOptions): Promise<Result[]> {
     const { client } = this.#reservation;
-    const call = { ...readSql(client, text, undefined), ...readStatement(options) };
+    const call = withOptions(readSql(client, text, undefined), options);
     if (client.dialect === "mysql") {
       const results: Result[] = [];
       for (const one of statementTexts(text, "mysql")) {
@@ -203,8 +200,10 @@ function addTo<T>(listeners: Set<(event: T) => void>, listener: (event: T) => vo
   return () => void listeners.delete(listener);
 }
 
-function readStatement(
-  options: ReservedStatementOptions | undefined,
-): ReservedStatementOptions & Pick<QueryOptions, "mayDecode"> {
-  return options === undefined ? {} : checkedOptions(options, RESERVED_STATEMENT_KEYS);
+function withOptions(
+  { text, params }: InsideCall,
+  given: ReservedStatementOptions = NO_OPTIONS,
+): InsideCall {
+  const { timeoutMs, signal } = checkedOptions(given, RESERVED_STATEMENT_KEYS);
+  return { text, params, timeoutMs, signal, options: driverOptions(given) };
 }

@@ -13,13 +13,13 @@ import type { ReserveTerms } from "./call/take-connection.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
 import { ClosedError, isHoldfastError, UsageError } from "./errors.ts";
-import type { LimitedRead } from "./model/result-limit.ts";
 import type { Executed } from "./model/outcome.ts";
 import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
 import {
   type BatchOptions,
   checkedOptions,
+  driverOptions,
   NO_OPTIONS,
   parseHedge,
   type QueryOptions,
@@ -44,6 +44,7 @@ import type { Tokens } from "./dispatch/tokens.ts";
 import { Transaction } from "./transaction.ts";
 import type { ClientState, IoScope, ScopeSource } from "./client/client-state.ts";
 import type { SessionInternals } from "./dispatch/current-session.ts";
+import type { DriverOptions } from "./ports/connector.ts";
 
 /** Calls that belong together, such as those of one request or unit of work. A session sees its own writes. */
 export class Session implements AsyncDisposable {
@@ -182,12 +183,9 @@ export class Session implements AsyncDisposable {
     startBackgroundTasks(this.#client);
     const batch = sendBatch(this.#scope(), this.#has, texts, {
       ...call,
-      raw: options.raw === true,
-      rowMode: options.rowMode,
-      prepare: options.prepare,
+      options: driverOptions(options),
       idempotent: options.idempotent === true,
       onResult: options.onResult,
-      limit: (options as QueryOptions).limit,
     });
     return await (call.readOnly || this.#bookmarks === undefined ? batch : this.#noting(batch));
   }
@@ -281,7 +279,7 @@ export class Session implements AsyncDisposable {
     text: string,
     params: readonly unknown[] | undefined,
     options: TransactionOptions,
-    read: LimitedRead,
+    read: DriverOptions,
   ): Promise<Result | undefined> {
     // The caller then uses a transaction, which has them.
     if (this.#defaults.settings !== undefined) return undefined;
@@ -473,13 +471,9 @@ export class Session implements AsyncDisposable {
       intent: given.intent,
       idempotent: given.idempotent === true,
       bulk: given.bulk === true,
-      raw: given.raw === true,
-      rowMode: given.rowMode,
-      limit: given.limit,
-      mayDecode: token === undefined ? given.mayDecode : undefined,
+      options: driverOptions(given),
       settings: this.#defaults.settings,
       isolate: this.#defaults.isolate,
-      prepare: given.prepare,
       timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : this.#defaults.timeoutMs),
       signal: given.signal ?? this.#defaults.signal,
       preference,
@@ -487,7 +481,10 @@ export class Session implements AsyncDisposable {
       onPrimary,
       hedge: parseHedge(given.hedge, this.#client.settings.execution.retry),
     };
-    return token === undefined ? call : { ...call, token, fragment };
+    if (token === undefined) return call;
+    // A raw result that may be stored holds only texts.
+    const stored = call.options && { ...call.options, mayDecode: undefined };
+    return { ...call, options: stored, token, fragment };
   }
 
   #writes(call: Call): boolean {

@@ -8,7 +8,7 @@ import { streamingOf } from "./dispatch/capabilities.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
-import { checkedOptions, type StatementOptions } from "./options/call.ts";
+import { checkedOptions, driverOptions, type StatementOptions } from "./options/call.ts";
 import { STATEMENT_KEYS } from "./options/generated/keys.ts";
 import { readSql, type Sql } from "./options/statement.ts";
 import { template } from "./statement/tag/fragment.ts";
@@ -43,12 +43,9 @@ export class Transaction {
   ): Promise<Result<R>> {
     const call = readSql(this.#open.client, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
-    const { raw = false, rowMode, mayDecode, prepare, limit } = checkedOptions(
-      options,
-      STATEMENT_KEYS,
-    );
+    const own = driverOptions(checkedOptions(options, STATEMENT_KEYS));
     return this.#open.run<R>(
-      { text: call.text, params: call.params, raw, rowMode, mayDecode, prepare, limit },
+      { text: call.text, params: call.params, options: own },
       this.#savepoint,
     );
   }

@@ -81,7 +81,11 @@ export class RowEncoder {
 
   /** Queries the column types and the time zone. A missing table or column is reported later, by the COPY itself. */
   async describe(run: RunInside): Promise<void> {
-    const { rows } = await run({ text: COLUMN_TYPES, params: [this.#table], raw: true });
+    const { rows } = await run({
+      text: COLUMN_TYPES,
+      params: [this.#table],
+      options: { raw: true },
+    });
     const columnRows = rows as unknown[] as RawRow[];
     const types = new Map(columnRows.map(([name, type]) => [name, Number(type)]));
     this.#localTime = new LocalTime(this.#zone = columnRows[0]?.[2] ?? "");
@@ -89,7 +93,11 @@ export class RowEncoder {
     const ownTypes = this.#ownTypes = new UserDefinedTypes();
     const missing = (): number[] => this.#types.flatMap((type) => ownTypes.missingFor(type) ?? []);
     for (let next = missing(); next.length > 0; next = missing()) {
-      const found = await run({ text: typeQuery(next), params: [], raw: true, prepare: false });
+      const found = await run({
+        text: typeQuery(next),
+        params: [],
+        options: { raw: true, mayStay: false },
+      });
       ownTypes.learn(next, found.rows as unknown[] as RawRow[]);
     }
   }

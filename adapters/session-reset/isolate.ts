@@ -15,6 +15,7 @@ import type { Isolate } from "../../src/call/state.ts";
 import type { Connection, RunOptions, Step, StepsOutcome } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { RESET, resetBehindPooler } from "./text.ts";
+import { endRequest, type RunRequest, send, statementRequest } from "../../src/ports/send.ts";
 
 export type { Isolate };
 
@@ -32,70 +33,55 @@ const COMMIT: Step = { ...own("commit"), options: { ...UNNAMED, safety: "write" 
 /** Deferred triggers need the caller's settings, and may leave state themselves. */
 const RUN_TRIGGERS = own("set constraints all immediate");
 
-/** Creates the function that gives a call its connection. */
+/** Creates the function that sends the requests of a call. */
 export function createIsolate(): Isolate {
   const poolerResets = new WeakMap<Connection, string | undefined>();
-  return (connection, endpoint, plan) => {
+  return async (connection, request, endpoint, plan) => {
     const { dialect, transport } = endpoint.connector;
-    if (dialect !== "postgres") return connection;
-    const send = async (steps: readonly Step[]): Promise<StepsOutcome> => {
-      if (connection.isPooled !== true) return await resetAfter(connection, steps, RESET);
-      if (!poolerResets.has(connection)) {
-        // The check of a replica's position has to be in the transaction of the caller's statement.
-        const check = connection.positionCheck;
-        connection.positionCheck = undefined;
-        try {
-          poolerResets.set(connection, await resetBehindPooler(connection));
-        } catch (failure) {
-          return { answers: [], failure: failure as Failure };
-        }
-        connection.positionCheck = check;
-      }
-      const reset = poolerResets.get(connection);
-      return await (reset === undefined || knownLending(endpoint, connection) === "kept"
-        ? resetAfter(connection, steps, reset ?? RESET)
-        : resetWithin(connection, steps, reset, plan));
-    };
-    const run = async (
-      text: string,
-      params: readonly unknown[],
-      options: RunOptions,
-    ): Promise<Answer> => {
-      // The session is the other side's, which also resets it.
-      if (transport === "http") {
-        return await connection.run(text, params, { ...options, clearsSession: true });
-      }
-      const { answers, failure } = await send([{ text, params, options }]);
-      if (failure !== undefined) throw failure;
-      return answers[0] as Answer; // one for each step
-    };
-    const replaced: Readonly<Record<PropertyKey, unknown>> = {
-      run,
-      runSteps: connection.runSteps && send,
-    };
-    return new Proxy(connection, {
-      get(target, name) {
-        const member: unknown = replaced[name] ?? Reflect.get(target, name);
-        return typeof member === "function" ? member.bind(target) as unknown : member;
-      },
-    });
+    const { kind, steps } = request;
+    if (dialect !== "postgres" || kind === "script" || kind === "batch") {
+      return await send(connection, request);
+    }
+    // The session is the other side's, which also resets it.
+    if (transport === "http" && kind === "statement") {
+      const { text, params, options } = steps[0] as Step; // never empty
+      return await send(
+        connection,
+        statementRequest(text, params, { ...options, clearsSession: true }),
+      );
+    }
+    if (connection.isPooled === true && !poolerResets.has(connection)) {
+      // The check of a replica's position has to be in the transaction of the caller's statement.
+      const check = connection.positionCheck;
+      connection.positionCheck = undefined;
+      poolerResets.set(connection, await resetBehindPooler(connection));
+      connection.positionCheck = check;
+    }
+    const reset = poolerResets.get(connection);
+    const outcome = reset === undefined || knownLending(endpoint, connection) === "kept"
+      ? resetAfter(connection, steps, reset ?? RESET)
+      : resetWithin(connection, steps, reset, plan);
+    return endRequest(request, await outcome);
   };
 }
 
 /** Runs the steps up to the first failure, together where the connector can. Never rejects. */
 async function runAll(connection: Connection, steps: readonly Step[]): Promise<StepsOutcome> {
-  // Only `run` gives a script its session's settings.
+  // A script gets its session's settings only if it goes alone.
   const mayShare = steps.length > 1 &&
     steps.every(({ options }) => options.prepare || !options.settings);
-  if (mayShare && connection.runSteps) return await connection.runSteps(steps);
+  const together: RunRequest = { kind: "transaction", steps };
   const answers: Answer[] = [];
   try {
-    for (const { text, params, options } of steps) {
-      answers.push(await connection.run(text, params, options));
+    if (mayShare && connection.runSteps) await send(connection, together);
+    else {
+      for (const step of steps) {
+        answers.push(await send(connection, { kind: "statement", steps: [step] }));
+      }
     }
-    return { answers };
+    return together.outcome ?? { answers };
   } catch (failure) {
-    return { answers, failure: failure as Failure };
+    return together.outcome ?? { answers, failure: failure as Failure };
   }
 }
 
@@ -107,7 +93,7 @@ function pipelined(
 ): Promise<StepsOutcome> | undefined {
   let isTaken: boolean | undefined;
   const outcome = new Promise<StepsOutcome>((settle) => {
-    isTaken = connection.runPipelined?.(step.text, step.params, step.options, {
+    isTaken = send(connection, { kind: "statement", steps: [step] }, {
       expectsMore,
       resolve: (answer) => settle({ answers: [answer] }),
       reject: (failure) => settle({ answers: [], failure }),
@@ -229,9 +215,10 @@ async function runCommitting(
   isScript: boolean,
 ): Promise<StepsOutcome> {
   const { text, options } = step;
+  const withReset = { ...step, text: `${text}\n;${reset}` };
   const { answers, failure }: StepsOutcome = isScript && connection.runScript
-    ? await connection.runScript(`${text}\n;${reset}`, options).then(
-      (all) => ({ answers: all.slice(-2) }),
+    ? await send<Answer>(connection, { kind: "script", steps: [withReset] }).then(
+      ({ rows }) => ({ answers: rows.slice(-2) }),
       (thrown: Failure) => ({ answers: [], failure: thrown }),
     )
     : await runAll(connection, [

@@ -7,6 +7,7 @@
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import type { Connection } from "../../src/ports/connector.ts";
+import { RAW, sendText } from "../../src/ports/send.ts";
 
 /**
  * What a rollback leaves. The driver's own prepared statements are not `from_sql`, and stay. Each function and table is
@@ -57,10 +58,7 @@ from (select name from pg_catalog.pg_settings where source = 'session' and name 
 /** The reset for a connection to a pooler. `undefined`: the server cannot run it. */
 export async function resetBehindPooler(connection: Connection): Promise<string | undefined> {
   try {
-    const { rows } = await connection.run<RawRow>(POOLER_SETTINGS, [], {
-      prepare: false,
-      raw: true,
-    });
+    const { rows } = await sendText<RawRow>(connection, POOLER_SETTINGS, RAW);
     return resetWith(rows);
   } catch (failure) {
     // The classes "feature not supported" and "syntax error or access rule violation".

@@ -21,6 +21,7 @@ import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import type { Lease } from "../pool/lease.ts";
 import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
+import { sendText } from "../ports/send.ts";
 
 /**
  * No connection came within `pool.acquireTimeoutMs`: all are in use (`exhausted`), or the endpoint has not accepted a
@@ -186,7 +187,7 @@ export function loginBroke(): LocalFailure {
  * connection knows the reason, and rejects the next statement with it.
  */
 export function connectionEnded(connection: Connection): Promise<LocalFailure> {
-  return connection.run("", [], { prepare: false }).then(
+  return sendText(connection, "").then(
     () => endedWith(undefined),
     (told: unknown) => endedWith(told instanceof Failure ? told : undefined),
   );

@@ -76,7 +76,7 @@ function changesRows({ batch, statement, pinnedConnection }: Operation): boolean
 /** A query in front changes nothing for a query or a BEGIN. Others may not run in a transaction, or after its snapshot. */
 function mayFollowQuestion(operation: Operation): boolean {
   const { batch, statement, pinnedConnection, isScript, transfer } = operation;
-  if (pinnedConnection?.isOpening === true || isScript || transfer || batch?.run) return false;
+  if (pinnedConnection?.isOpening === true || isScript || transfer || batch?.request) return false;
   return (batch?.statements ?? [statement]).every(({ classification: { queryType, statements } }) =>
     statements === 1 && (queryType === "select" || queryType === "transaction")
   );

@@ -8,12 +8,12 @@ import type { Secrets } from "../outcomes/redact.ts";
 import type { Answer } from "../model/result.ts";
 import type { Safety } from "../model/statement.ts";
 import type { RunText } from "../model/transfer.ts";
-import type { Connection, RunOptions } from "../ports/connector.ts";
-import { clientFailure } from "../pool/pool-failure.ts";
+import type { Connection, RunOptions, Step } from "../ports/connector.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Batch, Operation } from "./state.ts";
+import type { Operation } from "./state.ts";
 import type { Pipeline } from "../pool/pipelining/pipeline.ts";
+import { type RunRequest, send, sendText, statementRequest } from "../ports/send.ts";
 
 /** The time left until the deadline; never negative. */
 export function remainingMs(operation: Operation, now: number): number {
@@ -37,25 +37,40 @@ export function pinConnection(
 /** Runs the call's statement, script or batch. The rows of a batch or a script are the answers of its statements. */
 export function runOn<R>(
   endpoint: HealthEndpoint,
-  leased: Connection,
+  connection: Connection,
   operation: Operation,
 ): Promise<Answer<R>> {
-  const { statement, batch, pinnedConnection, isScript, transfer } = operation;
-  if (pinnedConnection?.isOpening === true) {
-    return openSession(endpoint, leased) as Promise<Answer<R>>;
-  }
-  const connection = operation.isolate?.(leased, endpoint, operation.plan) ?? leased;
+  const { statement, batch, pinnedConnection, transfer, plan } = operation;
+  if (pinnedConnection?.isOpening === true) return openSession(endpoint, connection);
   if (batch?.run !== undefined) return batch.run(connection) as Promise<Answer<R>>;
-  if (isScript) return runScriptOn<R>(connection, operation);
   const { connector } = endpoint;
   if (transfer && transfer.kind !== "copy" && !connector.streams && !connector.hasPortals) {
     const how = { ...runOptionsFor(operation), transfer: undefined, isOneOff: true };
-    const run: RunText = (text, params) => connection.run(text, params, how);
+    const run: RunText = (text, params) => {
+      const own = statementRequest(text, params, how);
+      return operation.isolate?.(connection, own, endpoint, plan) ?? send(connection, own);
+    };
     return transfer.portal.emulate(transfer, statement, run) as Promise<Answer<R>>;
   }
-  return batch === undefined
-    ? connection.run<R>(statement.text, statement.params, runOptionsFor(operation, connection))
-    : runBatchOn<R>(connection, batch, runOptionsFor(operation));
+  const request = batch?.request ?? requestOf(operation, connection);
+  const answer = operation.isolate?.(connection, request, endpoint, plan) ??
+    send(connection, request);
+  return answer as Promise<Answer<R>>;
+}
+
+function requestOf(operation: Operation, connection: Connection): RunRequest {
+  const { batch, isScript } = operation;
+  if (isScript) return { kind: "script", steps: [stepOf(operation)] };
+  if (batch === undefined) return { kind: "statement", steps: [stepOf(operation, connection)] };
+  const options = runOptionsFor(operation);
+  const steps = batch.statements.map(({ text, params }) => ({ text, params, options }));
+  return { kind: "batch", steps, terms: batch.terms };
+}
+
+/** The call's statement as the connector gets it. With `connection`, it lacks the settings that are there already. */
+export function stepOf(operation: Operation, connection?: Connection): Step {
+  const { text, params } = operation.statement;
+  return { text, params, options: runOptionsFor(operation, connection) };
 }
 
 /**
@@ -70,7 +85,7 @@ function openSession(
   if (dialect !== "postgres" || transport !== "http" || !transactions) return OPENED;
   // The statements bring their own checks.
   connection.positionCheck &&= undefined;
-  return connection.run("", [], { prepare: false }).then(() => OPENED);
+  return sendText(connection, "").then(() => OPENED);
 }
 
 /** With a command, because a result without one is slow to make (`to-result.ts`). */
@@ -81,48 +96,12 @@ const OPENED: Promise<Answer<never>> = Promise.resolve({
   command: "",
 });
 
-async function runScriptOn<R>(
-  connection: Connection,
-  operation: Operation,
-): Promise<Answer<R>> {
-  if (connection.runScript === undefined) {
-    throw clientFailure("NO_SCRIPT", "This endpoint runs one statement at a time");
-  }
-  const answers = await connection.runScript(operation.statement.text, runOptionsFor(operation));
-  const warning = answers.findLast((answer) => answer.warning !== undefined)?.warning;
-  return {
-    rows: [...answers] as R[],
-    fields: [],
-    rowsAffected: 0,
-    ...(warning === undefined ? {} : { warning }),
-  };
-}
-
-async function runBatchOn<R>(
-  connection: Connection,
-  { statements, terms }: Batch,
-  how: RunOptions,
-): Promise<Answer<R>> {
-  if (connection.runBatch === undefined || terms === undefined) {
-    throw clientFailure("NO_BATCH", `This endpoint cannot run a batch in one message`);
-  }
-  const answers = await connection.runBatch(statements, terms, how);
-  // The caller of a batch reads the answers from `rows`.
-  return { rows: [...answers] as R[], fields: [], rowsAffected: 0 };
-}
-
-/**
- * Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
- * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
- */
-export function runOptionsFor(operation: Operation, connection?: Connection): RunOptions {
-  const { rowMode, native, limit } = operation;
+function runOptionsFor(operation: Operation, connection?: Connection): RunOptions {
+  const { native } = operation;
   const settings = connection && native?.settingsOn
     ? native.settingsOn(connection)
     : operation.settings;
   let how = optionsOfFirstCopy(operation);
-  if (rowMode !== undefined) how = { ...how, rowMode };
-  if (limit !== undefined) how = { ...how, limit };
   if (settings !== undefined) how = withSettings(how, operation, settings);
   return operation.isSecondCopy ? { ...how, readOnly: true } : how;
 }
@@ -155,10 +134,10 @@ export function secretsOf({ statement: { params }, plan, batch, settings }: Oper
 
 function optionsOfFirstCopy(operation: Operation): RunOptions {
   const how = optionsByText(operation);
-  const { transfer, raw } = operation;
+  const { transfer, options } = operation;
   // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
   if (transfer !== undefined) {
-    return { ...how, raw, transfer, prepare: transfer.kind !== "copy", mayStay: false };
+    return { ...how, ...options, transfer, prepare: transfer.kind !== "copy", mayStay: false };
   }
   const protocol = operation.native?.protocol;
   if (protocol !== undefined) {
@@ -167,10 +146,13 @@ function optionsOfFirstCopy(operation: Operation): RunOptions {
     const { safety = "write", mayBeOld = false } = how;
     return { prepare, safety, mayBeOld, raw: true, mayStay: false, protocol };
   }
-  if (!operation.mayStay) return { ...how, raw: operation.raw, mayStay: false };
-  return operation.raw ? { raw: true, mayDecode: operation.mayDecode, ...how } : how;
+  return options === undefined ? how : Object.assign({}, how, options);
 }
 
+/**
+ * Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
+ * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
+ */
 function optionsByText(operation: Operation): RunOptions {
   const { statements, queryType } = operation.statement.classification;
   if (statements !== 1 || queryType === "procedure") return SCRIPT[operation.safety];
@@ -212,12 +194,11 @@ export function sendPipelined(
   operation: Operation,
 ): boolean {
   const { lease } = pipeline;
-  const { batch, bookmark, statement: { text, params }, scope: { client: { hooks } } } = operation;
+  const { batch, bookmark, scope: { client: { hooks } } } = operation;
   if (bookmark !== undefined && hooks.checksFirst?.(endpoint, lease, operation) === true) {
     return false;
   }
   if (operation.settings && endpoint.connector.appliesSettings !== true) return false;
   if (batch !== undefined) return batch.runPipelined?.(lease.connection, pipeline) === true;
-  const how = runOptionsFor(operation, lease.connection);
-  return lease.connection.runPipelined?.(text, params, how, pipeline) === true;
+  return send(lease.connection, requestOf(operation, lease.connection), pipeline);
 }

@@ -5,11 +5,9 @@
  * @module
  */
 
-import type { ResultLimit } from "../model/result-limit.ts";
 import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
-import type { MayDecode, RowMode } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Trace } from "../ports/trace.ts";
 import type { Transfer } from "../model/transfer.ts";
@@ -30,6 +28,8 @@ import type {
 } from "./state.ts";
 import { refuseSessionState } from "./refuse-session-state.ts";
 import type { Break } from "./retry/crashes.ts";
+import type { DriverOptions } from "../ports/connector.ts";
+import { RAW } from "../ports/send.ts";
 
 /** A call with its options, after these were checked. */
 export interface Call {
@@ -61,16 +61,10 @@ export interface Call {
   readonly transfer?: Transfer | undefined;
   /** The pinned connection of the transaction or reservation that the call belongs to. */
   readonly pinnedConnection?: PinnedConnection;
-  /** Whether values come back as the texts that the database sent. */
-  readonly raw?: boolean | undefined;
-  readonly rowMode?: RowMode | undefined;
-  readonly limit?: ResultLimit | undefined;
-  readonly mayDecode?: MayDecode | undefined;
+  readonly options?: DriverOptions | undefined;
   /** The role and the settings of its session. */
   readonly settings?: SessionSettings | undefined;
   readonly isolate?: Isolate | undefined;
-  /** Whether the prepared statement may stay on its connection. @default {true} */
-  readonly prepare?: boolean | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
   readonly isScript?: boolean;
   readonly native?: NativeStatement | undefined;
@@ -93,12 +87,8 @@ export type InsideCall = Pick<
   | "timeoutMs"
   | "signal"
   | "isControl"
-  | "raw"
-  | "rowMode"
-  | "mayDecode"
-  | "limit"
+  | "options"
   | "settings"
-  | "prepare"
   | "trace"
   | "native"
   | "isSecondCopy"
@@ -170,13 +160,9 @@ class CallOperation implements Operation {
   readonly signal;
   readonly trace;
   readonly pinnedConnection;
-  readonly raw;
-  readonly rowMode;
-  readonly mayDecode;
-  readonly limit;
+  readonly options;
   readonly settings;
   readonly isolate;
-  readonly mayStay;
   readonly isScript;
   readonly native;
   readonly isIdempotent;
@@ -231,13 +217,9 @@ class CallOperation implements Operation {
     this.trace = call.trace;
     this.pinnedConnection = call.pinnedConnection;
     this.breaks = call.breaks ?? call.pinnedConnection?.breaks;
-    this.raw = call.raw === true;
-    this.rowMode = call.rowMode;
-    this.limit = call.limit;
-    this.mayDecode = call.mayDecode;
+    this.options = call.native === undefined ? call.options : RAW;
     this.settings = call.settings;
     this.isolate = call.isolate;
-    this.mayStay = call.prepare !== false;
     this.isScript = call.isScript === true;
     this.native = call.native;
     this.isIdempotent = call.idempotent === true;

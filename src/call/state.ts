@@ -4,7 +4,6 @@
  * @module
  */
 
-import type { ResultLimit } from "../model/result-limit.ts";
 import type { HealthEndpoint, HealthScope, ProbeResult } from "../health/state.ts";
 import type { CallerContext } from "../async/caller-context.ts";
 import type { Pool } from "../pool/pool.ts";
@@ -17,17 +16,23 @@ import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Answer, MayDecode, RowMode } from "../model/result.ts";
+import type { Answer } from "../model/result.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
 import type { Safety, Statement } from "../model/statement.ts";
 import type { Trace } from "../ports/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import type { Transfer } from "../model/transfer.ts";
-import type { Connection, PipelineReceiver, RunOptions } from "../ports/connector.ts";
+import type {
+  Connection,
+  DriverOptions,
+  PipelineReceiver,
+  RunOptions,
+} from "../ports/connector.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import type { Break } from "./retry/crashes.ts";
+import type { RunRequest } from "../ports/send.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings {
@@ -125,21 +130,23 @@ export interface PinnedConnection {
 /** A batch: statements that are sent in one message and run in one transaction. */
 export interface Batch {
   readonly statements: readonly Statement[];
-  /** For `runBatch`. */
+  /** Of a whole transaction in one message. */
   readonly terms?: TransactionTerms;
   /** The classification of the batch as a whole. */
   readonly plan: Plan;
-  /** Runs it in place of the connection's `runBatch`. */
-  readonly run?: (connection: Connection) => Promise<Answer<unknown>>;
+  /** In place of `terms`: its steps, each with its own options. */
+  readonly request?: RunRequest;
+  /** Takes the place of `send`. */
+  readonly run?: ((connection: Connection) => Promise<Answer<unknown>>) | undefined;
   /** For how long it has been on its way when its attempt begins: it was sent with a login. */
   readonly aheadMs?: number | undefined;
-  /** Sends it as part of a pipeline, as `Connection.runPipelined` does. Only for a batch that may run twice at the same time. */
+  /** Sends it as part of a pipeline. Only for a batch that may run twice at the same time. */
   readonly runPipelined?:
     | ((connection: Connection, receiver: PipelineReceiver) => boolean)
     | undefined;
 }
 
-/** A statement of another driver's (`holdfast/pg`): a `?` is no placeholder, and the database counts the parameters. */
+/** A statement of another driver's (`holdfast/pg`): rows are raw, `?` is no placeholder, the database counts the parameters. */
 export interface NativeStatement {
   /** How it is sent; `undefined`: it may be prepared. */
   readonly protocol: RunOptions["protocol"];
@@ -160,8 +167,13 @@ export interface AdmissionTicket {
   readonly at: number;
 }
 
-/** Wraps a connection, so that nothing of a call stays in its database session (`adapters/session-reset/`). */
-export type Isolate = (connection: Connection, endpoint: HealthEndpoint, plan: Plan) => Connection;
+/** As `send`, but nothing of the call stays in the database session (`adapters/session-reset/`). */
+export type Isolate = (
+  connection: Connection,
+  request: RunRequest,
+  endpoint: HealthEndpoint,
+  plan: Plan,
+) => Promise<Answer>;
 
 /** The state of one call. */
 export interface Operation {
@@ -202,16 +214,10 @@ export interface Operation {
   readonly trace: Trace | undefined;
   /** The pinned connection, if the call belongs to a transaction or a reservation. */
   readonly pinnedConnection: PinnedConnection | undefined;
-  /** Whether values come back as the texts that the database sent. */
-  readonly raw: boolean;
-  readonly rowMode: RowMode | undefined;
-  readonly limit: ResultLimit | undefined;
-  readonly mayDecode: MayDecode | undefined;
+  readonly options: DriverOptions | undefined;
   /** The role and the settings of its session. */
   readonly settings: SessionSettings | undefined;
   readonly isolate: Isolate | undefined;
-  /** Whether the prepared statement may stay on its connection. */
-  readonly mayStay: boolean;
   /** The text holds several statements, and the result of each is wanted. */
   readonly isScript: boolean;
   readonly native: NativeStatement | undefined;

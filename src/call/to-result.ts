@@ -11,6 +11,7 @@ import type { Classification, QueryType } from "../model/statement.ts";
 import { LocalFailure } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./state.ts";
+import type { DriverOptions } from "../ports/connector.ts";
 
 /** Throws a `LocalFailure` when the database warned that the commit may be lost. */
 export function toResult<R>(
@@ -33,7 +34,7 @@ export function toResult<R>(
   const { lastInsertId, command = commandOf(operation.statement.classification) } = answer;
   const result: { -readonly [Key in keyof Result<R>]: Result<R>[Key] } = {
     kind: answer.fields.length > 0 ? "rows" : "command",
-    rows: operation.rowMode === "array" ? asArrays(answer) : answer.rows,
+    rows: rowsOf(answer, operation.options),
     fields: answer.fields,
     rowsAffected: answer.rowsAffected,
     command: command ?? "",
@@ -59,9 +60,9 @@ const COMMANDS: { readonly [Type in QueryType]?: string } = {
   delete: "DELETE",
 };
 
-/** The rows as arrays, also of a connector that knows no `rowMode`. */
-export function asArrays<R>({ rows, fields }: Answer<R>): R[] {
-  if (fields.length === 0 || Array.isArray(rows[0])) return rows;
+/** The rows in the form that was asked for, also of a connector that only returns objects. */
+export function rowsOf<R>({ rows, fields }: Answer<R>, options: DriverOptions | undefined): R[] {
+  if (options?.rowMode !== "array" || fields.length === 0 || Array.isArray(rows[0])) return rows;
   return rows.map((row) => fields.map(({ name }) => (row as Row)[name]) as R);
 }
 

@@ -169,7 +169,6 @@ export class NativeSession {
     return run(() => ({
       text,
       params,
-      raw: true,
       native,
       timeoutMs,
       signal,
@@ -201,7 +200,6 @@ export class NativeSession {
     const asked = this.#parts.run<R>(() => ({
       text: takesScript ? `set local jit = off; ${query}` : query,
       params: [],
-      raw: true,
       intent: "read",
       idempotent: true,
       hedge: false,

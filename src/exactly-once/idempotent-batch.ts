@@ -20,6 +20,7 @@ import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import { termsV1 } from "./rules/terms-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { explained } from "./token-error.ts";
+import { RAW } from "../ports/send.ts";
 
 /** A statement whose whole result is a number of rows, which the server can count. */
 interface Countable {
@@ -61,7 +62,7 @@ export async function runBatchOnce(
       ? fingerprintsV1({
         kind: "batch",
         statements: [...texts, ...termsV1(call)],
-        raw: call.raw,
+        raw: call.options?.raw === true,
         dialect: scope.client.dialect,
       })
       : [],
@@ -70,7 +71,7 @@ export async function runBatchOnce(
     revive: (kept) => (decode(kept, makers) as string[]).map((one) => reviveResult(one, makers)),
   };
   // Its caller checks the results in `onResult`.
-  call.limit?.store(MAX_OUTCOME_LENGTH);
+  call.options?.limit?.store(MAX_OUTCOME_LENGTH);
   return await runKept(scope, call, keeping, runEach(texts, call));
 }
 
@@ -82,7 +83,7 @@ function runCounted(
   call: BatchCall,
 ): Promise<Result[]> {
   const { client } = scope;
-  const { raw, prepare } = call;
+  const options = call.options && { ...call.options, limit: undefined };
   const revive = (counts: string, answer?: Result): Result[] => {
     const [, ...numbers] = counts.split(" ").map(Number);
     const { servedBy = "", attempts = 1, elapsedMs = 0 } = answer ?? {};
@@ -103,12 +104,12 @@ function runCounted(
     const results: Result[] = [];
     for (const [index, { marked, params }] of statements.entries()) {
       open.defer({
-        call: { text: marked.counting, params, raw, prepare },
+        call: { text: marked.counting, params, options },
         toError: (error) => indexed(withOwnPosition(error, marked.shift), index),
       });
     }
     open.defer({
-      call: { text, params: [token.id], raw: true },
+      call: { text, params: [token.id], options: RAW },
       onResult: (answer) => {
         const [row] = answer.rows as unknown[] as RawRow[]; // it was asked for texts
         results.push(...revive(row?.[0] ?? "", answer));

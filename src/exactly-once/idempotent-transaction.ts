@@ -26,6 +26,7 @@ import type { OpenTransaction, TransactionCall } from "../transactions/transacti
 import type { QueuedStatement } from "../transactions/queued-statement.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
+import { RAW } from "../ports/send.ts";
 
 /** What is stored with the key, and how to read it back. */
 export interface Keeping<T> {
@@ -158,7 +159,7 @@ function tokenInsert<T>(
   const { token, fingerprints: [print = ""] } = keeping;
   const params = token.kind === "chosen" ? [token.id, print, null] : [token.id, null, run];
   return {
-    call: { text: client.tokenTexts().insert, params, raw: keeping.keep === undefined },
+    call: { text: client.tokenTexts().insert, params, options: keeping.keep ? undefined : RAW },
     toError: (error) => isTaken(error) ? new Taken(error) : explained(client, error),
   };
 }

@@ -86,7 +86,7 @@ export function markedOf(
 }
 
 function fingerprintsOf({ dialect }: ExactlyOnceClient, call: MarkedCall): readonly string[] {
-  const raw = call.raw === true;
+  const raw = call.options?.raw === true;
   return fingerprintsV1({ kind: "statement", statements: [call, ...termsV1(call)], raw, dialect });
 }
 
@@ -151,7 +151,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
     try {
       answer = await query<unknown>(scope, {
         ...call,
-        limit: undefined,
+        options: call.options && { ...call.options, limit: undefined },
         text: marked.text,
         params,
         intent: "write",
@@ -241,7 +241,7 @@ export function withOwnPosition(error: unknown, shift: number): unknown {
 async function asTransaction<R>(once: Once): Promise<Result<R>> {
   const { scope, call, token, fingerprints, timeoutMs, signal } = once;
   const startedAt = scope.client.runtime.clock.now();
-  const check = call.limit?.store(MAX_OUTCOME_LENGTH);
+  const check = call.options?.limit?.store(MAX_OUTCOME_LENGTH);
   const { value, found } = await runTransactionOnce<Result<R>>(
     scope,
     {
@@ -266,14 +266,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
       },
       revive: (text) => reviveResult<R>(text, makersIn(scope.client.runtime)),
     },
-    (open) =>
-      open.run<R>({
-        text: call.text,
-        params: call.params,
-        raw: call.raw === true,
-        rowMode: call.rowMode,
-        limit: call.limit,
-      }),
+    (open) => open.run<R>({ text: call.text, params: call.params, options: call.options }),
   );
   const elapsedMs = scope.client.runtime.clock.now() - startedAt;
   if (found === undefined) return { ...value, elapsedMs };

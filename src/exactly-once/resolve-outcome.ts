@@ -87,7 +87,7 @@ export async function findToken(
       params: [id],
       intent: "write",
       idempotent: true,
-      raw,
+      options: { raw },
       timeoutMs: Math.max(0, deadlineAt - scope.client.runtime.clock.now()),
       signal,
       settings,

@@ -23,6 +23,7 @@ import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, wait, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
+import { RAW, sendText } from "../ports/send.ts";
 
 /** `unknown`: neither could be proven. */
 export type Lending = "lent" | "kept" | "unknown";
@@ -153,7 +154,7 @@ function isHeldBy(pid: unknown): string {
 
 function askOver(connection: Connection, bound: Bound): Ask {
   return async (text) => {
-    const answer = connection.run<RawRow>(text, [], { prepare: false, raw: true });
+    const answer = sendText<RawRow>(connection, text, RAW);
     const { rows: [row = []] } = await inTime(connection, answer, bound);
     return { pid: row[0], held: row[1] };
   };

@@ -57,12 +57,3 @@ export interface ValueForm {
   /** Parses any text of the column's type. */
   readonly parse: (text: string) => unknown;
 }
-
-/** A query in a read-only transaction of its own. */
-export interface LimitedRead {
-  /** Whether values come back as the texts that the database sent. */
-  readonly raw: boolean;
-  readonly limit?: ResultLimit | undefined;
-  /** The statement that removes what a rollback leaves in the session. @default it releases advisory locks */
-  readonly reset?: string | undefined;
-}

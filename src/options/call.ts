@@ -18,6 +18,7 @@ import { readHedge, refuseHedgeWithoutRetry } from "./hedge.ts";
 import { Inspector } from "./inspector.ts";
 import { readPreference } from "./read-preference.ts";
 import type { HedgeOptions, ReadPreferenceName, ReadPreferenceOptions } from "./types.ts";
+import type { DriverOptions } from "../ports/connector.ts";
 
 /** The options of `query()` and `execute()`. */
 export interface QueryOptions {
@@ -248,6 +249,17 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
   }
   refuseToken(inspector, given);
   inspector.finish();
+  return options;
+}
+
+/** Those of the checked options that are for the driver. A copy, because the caller may change its object. */
+export function driverOptions(given: QueryOptions): DriverOptions | undefined {
+  const { raw, rowMode, mayDecode, limit, prepare } = given;
+  let options: { -readonly [Key in keyof DriverOptions]: DriverOptions[Key] } | undefined;
+  if (raw === true) options = { raw, mayDecode };
+  if (rowMode !== undefined) (options ??= {}).rowMode = rowMode;
+  if (limit !== undefined) (options ??= {}).limit = limit;
+  if (prepare === false) (options ??= {}).mayStay = false;
   return options;
 }
 

@@ -9,6 +9,7 @@ import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import { noResponse } from "./pool-failure.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
+import { sendText } from "../ports/send.ts";
 
 /**
  * What DISCARD ALL does (PostgreSQL 18's discard.c), without plans and prepared statements, because
@@ -34,7 +35,7 @@ export async function clearSession(
   const text = mayHaveSet && connection.clearsByDiscard ? "discard all" : CLEARS[dialect];
   if (text === undefined) return false;
   try {
-    await withTimeout(connection.run(text, [], { prepare: false }), bound, () => {
+    await withTimeout(sendText(connection, text), bound, () => {
       return noResponse("The connection was not cleared in time");
     });
     return true;

@@ -25,6 +25,7 @@ import {
 import { cancelAll, type CancelSet } from "../async/wait.ts";
 import type { Pool } from "./pool.ts";
 import type { Classification, Dialect } from "../model/statement.ts";
+import { send, statementRequest } from "../ports/send.ts";
 
 /** The parts of a pool proxy that its clients use. */
 export interface ProxiedPool {
@@ -87,7 +88,10 @@ export class PoolProxyClient {
       const { leavesState, callsUnknown } = this.#proxy.classify(text);
       this.#isTainted ||= leavesState;
       this.#isDoubtful ||= callsUnknown === true || options.clearsSession === true;
-      return await this.#runOn(lease, () => lease.connection.run(text, params, options));
+      return await this.#runOn(
+        lease,
+        () => send(lease.connection, statementRequest(text, params, options)),
+      );
     } finally {
       this.#isBusy = false;
     }

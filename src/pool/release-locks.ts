@@ -9,6 +9,7 @@ import { type Bound, withTimeout } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import { noResponse } from "./pool-failure.ts";
+import { RAW, sendText } from "../ports/send.ts";
 
 const UNLOCK: Readonly<Record<Dialect, string>> = {
   postgres: "select pg_catalog.pg_advisory_unlock_all()",
@@ -27,7 +28,7 @@ export async function releaseLocks(
   bound: Bound,
 ): Promise<void> {
   const run = (text: string): Promise<unknown> =>
-    withTimeout(connection.run(text, [], { prepare: false, raw: true }), bound, () => {
+    withTimeout(sendText(connection, text, RAW), bound, () => {
       return noResponse("The locks were not released in time");
     });
   try {

@@ -7,7 +7,7 @@
 import type { Backend } from "../model/backend.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure, ServerReport } from "../model/failure.ts";
-import type { LimitedRead, ResultLimit } from "../model/result-limit.ts";
+import type { ResultLimit } from "../model/result-limit.ts";
 import type {
   PositionCheck,
   PositionWait,
@@ -114,12 +114,17 @@ export interface RunOptions {
    * @default {false}
    */
   readonly readOnly?: boolean;
+  /** @internal With `readOnly`: removes what the rollback leaves in the session. @default it releases advisory locks */
+  readonly reset?: string | undefined;
   /**
    * @internal Sends a `raw` statement as `pg` does, with nothing remembered from earlier runs: in a simple query, or as
    * the unnamed statement.
    */
   readonly protocol?: "simple" | "unnamed" | undefined;
 }
+
+/** @internal What the caller's options ask of the driver. The core passes it on as one value. */
+export type DriverOptions = Partial<Omit<RunOptions, "prepare" | "safety">>;
 
 /** A notification, as `NOTIFY` sends it to sessions that `LISTEN`. */
 export interface Notification {
@@ -156,7 +161,7 @@ export interface PipelineReceiver<A = Answer> {
   readonly reject: (failure: Failure) => void;
 }
 
-/** @internal One of several statements that are sent together. */
+/** @internal One statement of a request (`send.ts`). */
 export interface Step extends BoundText {
   readonly options: RunOptions;
 }
@@ -269,19 +274,11 @@ export interface Connection {
    * transaction is open, or the first step begins it; only the last step may end it. It stops at the first failure, and
    * never rejects. Steps that begin their transaction may be rolled back and sent again before the outcome is reported;
    * if they commit it, only if the commit's `safety` is `read`, or it has not run.
+   *
+   * A single step with `readOnly` gets a read-only transaction of its own, here and in `runPipelined`. That is rolled back
+   * and the session is reset, also after an error.
    */
   runSteps?(steps: readonly Step[]): Promise<StepsOutcome>;
-  /**
-   * @internal Runs one query in a read-only transaction, rolls that back and releases the session's advisory locks, also
-   * after an error.
-   */
-  runReadOnly?(query: BoundText, read: LimitedRead): Promise<Answer>;
-  /** @internal As `runReadOnly`, by the rules of `runPipelined`. */
-  runReadOnlyPipelined?(
-    query: BoundText,
-    read: LimitedRead,
-    receiver: PipelineReceiver,
-  ): boolean;
   /**
    * Asks the server for its role. The query bypasses any query cache. With `isFull`, `rehearse` and `measure` are called
    * next, with the result: a connector may ask for everything in this one statement, and answer those two from it.
@@ -419,7 +416,7 @@ export interface Connector {
   readonly hasPortals?: boolean;
   /** @internal Whether it can receive notifications. @default whether `transport` is `socket` */
   readonly listens?: boolean;
-  /** @internal Whether its connections have `runSteps` and `runReadOnly`. */
+  /** @internal Whether its connections have `runSteps`. */
   readonly runsSteps?: boolean;
   /** @internal Whether its connections heed `RunOptions.settings`. Otherwise a call with settings is refused. */
   readonly appliesSettings?: boolean;

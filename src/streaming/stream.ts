@@ -21,6 +21,7 @@ import { isPlainRead, type RunInside, type TransferHost } from "./host.ts";
 import { readTransferOptions, type StreamOptions } from "./options.ts";
 import { activityOn, runTransfer } from "./run-transfer.ts";
 import { asPortal, bytesOf, SqlCursor } from "./sql-cursor.ts";
+import { driverOptions } from "../options/call.ts";
 
 /** A batch is so many times as large as the one before, up to so many rows, or to about so many bytes (our choices). */
 const GROWTH = 8;
@@ -50,9 +51,7 @@ export function stream<R>(
   const call = {
     text,
     params: [...values],
-    raw: options.raw === true,
-    rowMode: options.rowMode,
-    limit: host.limit,
+    options: driverOptions({ ...options, limit: host.limit }),
   };
   const plan = planFor(client.plans, text, client.dialect);
   const { statements, intent, queryType } = plan.classification;

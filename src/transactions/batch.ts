@@ -5,10 +5,9 @@
  * @module
  */
 
-import type { ResultLimit } from "../model/result-limit.ts";
 import { isHoldfastError, UsageError } from "../errors.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import type { Answer, Result, RowMode } from "../model/result.ts";
+import type { Answer, Result } from "../model/result.ts";
 import type { Classification, Safety, Statement } from "../model/statement.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { bind } from "../statement/placeholders.ts";
@@ -18,22 +17,18 @@ import { commitsItself } from "../statement/implicit-commit.ts";
 import { refuseTooMany } from "../call/prepare-operation.ts";
 import { type Plan, planFor, refusalTogether } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
-import { asArrays, commandOf } from "../call/to-result.ts";
+import { commandOf, rowsOf } from "../call/to-result.ts";
 import { runTransaction } from "./retry-transaction.ts";
 import type { OpenTransaction, TransactionCall } from "./transaction.ts";
 import { runsSteps } from "./steps.ts";
 import type { Batch } from "../call/state.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import type { DriverOptions } from "../ports/connector.ts";
 
 /** The options of a batch, after they were checked. It may run again whenever nothing was kept. */
 export type BatchCall = Omit<TransactionCall, "attempts"> & {
   readonly preference: ReadPreference | undefined;
-  /** Whether values come back as the texts that the database sent. */
-  readonly raw: boolean;
-  readonly limit?: ResultLimit | undefined;
-  readonly rowMode?: RowMode | undefined;
-  /** Whether the prepared statements may stay on their connection. @default {true} */
-  readonly prepare?: boolean | undefined;
+  readonly options: DriverOptions | undefined;
   /** The caller allows it to be committed twice. */
   readonly idempotent?: boolean;
   /** Called with each result as it arrives. If it throws, the transaction is rolled back. */
@@ -102,14 +97,15 @@ export function checkBatch(
  */
 export function runEach(
   texts: readonly BoundText[],
-  { raw, rowMode, prepare, onResult, limit }: BatchCall,
+  { options, onResult }: BatchCall,
   isCommitSentAlong = false,
 ): (open: OpenTransaction) => Promise<Result[]> {
   return async (open) => {
     const results: Result[] = [];
     for (const [index, { text, params }] of texts.entries()) {
+      const limit = options?.limit?.at(index);
       open.defer({
-        call: { text, params, raw, rowMode, prepare, limit: limit?.at(index) },
+        call: { text, params, options: limit ? { ...options, limit } : options },
         // A caller that limits the size of the results has to see each before the next one is read.
         isAwaited: onResult !== undefined && mayReturnRows(open.client, text),
         onResult: (result) => {
@@ -136,7 +132,7 @@ async function runInOneMessage(
   statements: readonly Statement[],
   call: BatchCall,
 ): Promise<Result[]> {
-  const { readOnly, isolation, deferrable, timeoutMs, signal, raw, rowMode } = call;
+  const { readOnly, isolation, deferrable, timeoutMs, signal, options } = call;
   const plan = planOfBatch(statements);
   const batch: Batch = { statements, terms: { readOnly, isolation, deferrable }, plan };
   const { rows, servedBy, attempts, elapsedMs } = await query<Answer>(scope, {
@@ -152,9 +148,7 @@ async function runInOneMessage(
     signal,
     preference: call.preference,
     bookmark: call.bookmark,
-    raw,
-    rowMode,
-    limit: call.limit,
+    options,
     settings: call.settings,
     trace: call.trace,
   });
@@ -163,7 +157,7 @@ async function runInOneMessage(
     const { fields, rowsAffected, lastInsertId, command = commandOf(classification) } = answer;
     return {
       kind: fields.length > 0 ? "rows" : "command",
-      rows: rowMode === "array" ? asArrays(answer) : answer.rows,
+      rows: rowsOf(answer, options),
       fields,
       rowsAffected,
       ...(lastInsertId === undefined ? undefined : { lastInsertId }),

@@ -9,7 +9,6 @@ import { query } from "../call/query.ts";
 import type { Batch } from "../call/state.ts";
 import { DeadlineError, isHoldfastError } from "../errors.ts";
 import { Failure, type FailureFacts } from "../model/failure.ts";
-import type { LimitedRead } from "../model/result-limit.ts";
 import type { Answer, Result } from "../model/result.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { statementOf, traced } from "../observability/trace.ts";
@@ -21,18 +20,23 @@ import { checkStatement, planOfBatch, withIndex } from "./batch.ts";
 import { runsSteps } from "./steps.ts";
 import type { TransactionCall } from "./queued-statement.ts";
 import { tooLate } from "./transaction-connection.ts";
+import { type RunRequest, send } from "../ports/send.ts";
+import type { DriverOptions } from "../ports/connector.ts";
 
 /** Resolves to `undefined`, with nothing sent, if a connector cannot do this. */
 export async function queryReadOnly(
   scope: SessionScope,
   given: BoundText,
   call: TransactionCall,
-  read: LimitedRead,
+  read: DriverOptions,
 ): Promise<Result | undefined> {
   const { client } = scope;
   if (!runsSteps(scope)) return undefined;
   const statement = withIndex(0, () => checkStatement(client, given));
   const { pace, cost, session, classification } = planFor(client.plans, given.text, client.dialect);
+  const options = { ...read, prepare: true, readOnly: true };
+  const steps = [{ text: statement.text, params: statement.params, options }];
+  const request: RunRequest = { kind: "transaction", steps };
   let isSent = false;
   let isRefusedWrite = false;
   const judge = (failure: Failure): Failure => {
@@ -40,14 +44,14 @@ export async function queryReadOnly(
     return isRefusedWrite ? asStatementFailure(failure) : failure;
   };
   const runPipelined: Batch["runPipelined"] = (connection, pipeline) => {
-    const isTaken = connection.runReadOnlyPipelined?.(statement, read, {
+    const isTaken = connection.runSteps !== undefined && send(connection, request, {
       expectsMore: pipeline.expectsMore,
       resolve: (answer) => pipeline.resolve(asBatchAnswer(answer)),
       reject: (failure) =>
         failure.passOn
           ? pipeline.resolve(asBatchAnswer(failure.passOn))
           : pipeline.reject(judge(failure)),
-    }) === true;
+    });
     isSent ||= isTaken;
     return isTaken;
   };
@@ -55,13 +59,13 @@ export async function queryReadOnly(
     !classification.leavesState && session === undefined;
   const batch: Batch = {
     statements: [statement],
-    terms: call,
+    request,
     // A batch's plan, so that the text is never sent without its transaction.
     plan: { ...planOfBatch([statement]), pace, cost },
     run: async (connection) => {
       isSent = true;
       try {
-        return asBatchAnswer(await connection.runReadOnly?.(statement, read));
+        return asBatchAnswer(connection.runSteps && await send(connection, request));
       } catch (thrown) {
         const failure = asFailure(thrown);
         if (failure.passOn) return asBatchAnswer(failure.passOn);

@@ -11,6 +11,7 @@ import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { SessionScope } from "../sessions/state.ts";
+import { sendText } from "../ports/send.ts";
 
 /**
  * State that only the end of the session removes: prepared statements (the connector's own may have gone as well), loaded
@@ -72,7 +73,7 @@ export class SessionChanges {
 
 async function rollBack({ connection }: Lease, bound: Bound): Promise<boolean> {
   try {
-    await withTimeout(connection.run("rollback", [], { prepare: false }), bound, () => {
+    await withTimeout(sendText(connection, "rollback"), bound, () => {
       return noResponse("The transaction was not rolled back in time");
     });
     return true;

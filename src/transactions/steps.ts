@@ -8,7 +8,7 @@
 import { attempt } from "../call/attempt.ts";
 import { awaitConfirmation } from "../call/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
-import { runOptionsFor } from "../call/operation.ts";
+import { stepOf } from "../call/operation.ts";
 import type { Operation } from "../call/state.ts";
 import { prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
@@ -17,12 +17,12 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { Failure } from "../model/failure.ts";
 import type { Answer, Row } from "../model/result.ts";
 import { tellAttempt } from "../observability/trace.ts";
-import { clientFailure } from "../pool/pool-failure.ts";
-import type { Connection, Step, StepsOutcome } from "../ports/connector.ts";
+import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { freshPace } from "../time/pace.ts";
 import { type PinnedCall, pinnedError, type PinnedResult } from "./pinned-statement.ts";
+import { type RunRequest, send } from "../ports/send.ts";
 
 /** The most steps of one attempt: the largest batch fits, with BEGIN, its key and COMMIT (our choice). */
 export const MAX_STEPS = 1_024;
@@ -42,7 +42,8 @@ interface FailedStep {
 /** Steps that were sent with the login of `connection`. */
 export interface SentAhead {
   readonly connection: Connection;
-  readonly outcome: Promise<StepsOutcome>;
+  readonly request: RunRequest;
+  readonly answer: Promise<Answer>;
   readonly sentAt: number;
 }
 
@@ -86,10 +87,12 @@ export function sendAhead(
     // `Steps` refuses it again.
     return undefined;
   }
-  const outcome = operations.length > 1
-    ? connection.runSteps?.(operations.map(portStep))
-    : undefined;
-  return outcome && { connection, outcome, sentAt: scope.client.runtime.clock.now() };
+  if (operations.length === 1 || connection.runSteps === undefined) return undefined;
+  const request = requestOf(operations);
+  const answer = send(connection, request);
+  // Nobody waits for it if the login fails.
+  answer.catch(() => {});
+  return { connection, request, answer, sentAt: scope.client.runtime.clock.now() };
 }
 
 /** One or more calls, up to the first one that is refused unsent. Only the first may be BEGIN, and only the last COMMIT. */
@@ -101,7 +104,6 @@ export class Steps {
   readonly #calls: readonly PinnedCall[];
   /** The operation of the attempt as a whole. */
   readonly #whole: Operation;
-  #outcome: StepsOutcome | undefined;
   #answers = NO_ANSWERS;
 
   /** Throws if the first call is refused. */
@@ -127,9 +129,9 @@ export class Steps {
     const answered = awaitConfirmation(this.#endpoint, whole)
       ?.then(() => attempt<Row>(client, this.#endpoint, whole), (thrown) => this.#giveUp(thrown));
     return (answered ?? attempt<Row>(client, this.#endpoint, whole)).then(
-      (answer) => this.#ended(this.#outcome?.answers ?? [answer]),
+      (answer) => this.#ended(whole.batch?.request?.outcome?.answers ?? [answer]),
       (thrown: unknown) => {
-        const outcome = this.#outcome;
+        const outcome = whole.batch?.request?.outcome;
         this.#ended(
           outcome !== undefined && outcome.failure === thrown ? outcome.answers : NO_ANSWERS,
         );
@@ -193,19 +195,11 @@ export class Steps {
       batch: {
         statements: operations.map(({ statement }) => statement),
         plan: { ...first, pace },
-        run: (connection) => this.#runOn(connection, ahead),
+        request: ahead?.request ?? requestOf(operations),
+        run: ahead && (() => ahead.answer),
         aheadMs: ahead && this.#scope.client.runtime.clock.now() - ahead.sentAt,
       },
     });
-  }
-
-  async #runOn(connection: Connection, ahead: SentAhead | undefined): Promise<Answer> {
-    if (connection.runSteps === undefined) {
-      throw clientFailure("NO_STEPS", "This endpoint runs one statement at a time");
-    }
-    this.#outcome = await (ahead?.outcome ?? connection.runSteps(this.operations.map(portStep)));
-    if (this.#outcome.failure !== undefined) throw this.#outcome.failure;
-    return NO_ANSWER;
   }
 
   #ended(answers: readonly Answer[]): void {
@@ -245,7 +239,6 @@ export class Steps {
   }
 }
 
-const NO_ANSWER: Answer = { rows: [], fields: [], rowsAffected: 0 };
 const NO_ANSWERS: readonly Answer[] = [];
 
 function prepareSteps(scope: SessionScope, calls: readonly PinnedCall[]): Steps["operations"] {
@@ -259,7 +252,6 @@ function prepareSteps(scope: SessionScope, calls: readonly PinnedCall[]): Steps[
   return operations as [Operation, ...Operation[]];
 }
 
-function portStep(operation: Operation): Step {
-  const { text, params } = operation.statement;
-  return { text, params, options: runOptionsFor(operation) };
+function requestOf(operations: readonly Operation[]): RunRequest {
+  return { kind: "transaction", steps: operations.map((operation) => stepOf(operation)) };
 }

@@ -113,7 +113,6 @@ export class OwnConnection {
     const call = {
       text,
       params,
-      raw: true,
       native,
       timeoutMs,
       signal,
@@ -213,7 +212,7 @@ export class OwnConnection {
     text: string,
     native: NativeOptions["native"] = { protocol: "unnamed" },
   ): Promise<Result<R>> {
-    return this.reservation.run({ text, params: [], raw: true, native });
+    return this.reservation.run({ text, params: [], native });
   }
 
   #count(): void {

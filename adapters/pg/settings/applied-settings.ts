@@ -109,7 +109,7 @@ export class AppliedSettings {
     if (assignments.length === 0) return [];
     this.isOnSession = true;
     // As a read it is repeated if the connection turns out to be dead.
-    const how = { raw: true, native: { protocol: "unnamed" }, intent: "read" } as const;
+    const how = { native: { protocol: "unnamed" }, intent: "read" } as const;
     // pgpool-II sends a SET to all servers of the session, but a query to only one.
     if (this.#reservation.connection?.clearsByDiscard) {
       return assignments.map((one) => ({ ...how, text: `set ${assignment(...one)}`, params: [] }));

@@ -171,7 +171,6 @@ export class PerTransaction {
       const result = await this.#reservation.run<RawRow>({
         text: "select pg_catalog.current_setting($1, true)",
         params: [name],
-        raw: true,
         native: { protocol: "unnamed" },
       }).catch(() => undefined);
       if (result !== undefined) values.set(name, result.rows[0]?.[0] ?? "");

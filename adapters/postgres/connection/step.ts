@@ -53,8 +53,6 @@ export class Step implements RowSource {
   params: readonly unknown[];
   readonly options: RunOptions;
   readonly rowMode: RowMode | undefined;
-  /** See `LimitedRead`. */
-  readonly reset: string | undefined;
   /** Whether the step is sent as a Query message, which may hold several commands. */
   isSimple: boolean;
   /** How the step is sent (`plan`), and its encoded parameters (`values`), which are dropped once written. */
@@ -85,12 +83,11 @@ export class Step implements RowSource {
   #name = "";
   formats: ResultFormats | undefined = undefined;
 
-  constructor(text: string, params: readonly unknown[], options: RunOptions, reset?: string) {
+  constructor(text: string, params: readonly unknown[], options: RunOptions) {
     this.text = text;
     this.options = options;
     this.params = this.format?.prepare?.(text, params) ?? params;
     this.rowMode = options.rowMode;
-    this.reset = reset;
     this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);

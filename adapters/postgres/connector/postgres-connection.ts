@@ -9,10 +9,8 @@ import type { Socket } from "node:net";
 import type { Backend } from "../../../src/model/backend.ts";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { LimitedRead } from "../../../src/model/result-limit.ts";
 import type { PositionCheck } from "../../../src/model/replication-position.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
-import type { BoundText } from "../../../src/model/transaction.ts";
 import type * as port from "../../../src/ports/connector.ts";
 import { HealthChecks } from "../admin/health-checks.ts";
 import { firstRoleQuery } from "../admin/inspect-role.ts";
@@ -32,7 +30,7 @@ import { runOnHeldSession } from "../connection/statements/held-session.ts";
 import { continuePortal } from "../connection/statements/portal.ts";
 import { checkedRun } from "../connection/statements/position-check.ts";
 import { readOnlyRun } from "../connection/statements/read-only.ts";
-import { type Receiver, Run } from "../connection/statements/run.ts";
+import { Run } from "../connection/statements/run.ts";
 import { shareSync } from "../connection/statements/shared-sync.ts";
 import { StatementSender } from "../connection/statements/statement-sender.ts";
 import { statementRun } from "../connection/statements/with-settings.ts";
@@ -245,6 +243,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
 
   runSteps(given: readonly port.Step[]): Promise<port.StepsOutcome> {
     const check = this.#takeCheck();
+    const isReadOnly = given.length === 1 && given[0]?.options.readOnly === true;
+    // Never run inside a transaction that was left open, because that transaction may allow writes.
+    if (isReadOnly && this.inTransaction) this.destroy();
     const steps: Step[] = [];
     let problem: Failure | undefined;
     for (const { text, params, options } of given) {
@@ -253,11 +254,12 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       steps.push(step);
     }
     return new Promise((resolve) => {
-      const settle = (failure: Failure | undefined, completed: number): void => {
+      const settle = (failure: Failure | undefined, completed = failure ? 0 : 1): void => {
         const answers = steps.slice(0, completed).map((step) => step.answer);
         resolve({ answers, failure: failure ?? problem });
       };
-      if (steps.length === 0) settle(undefined, 0);
+      if (steps[0] === undefined) settle(undefined, 0);
+      else if (isReadOnly) readOnlyRun(this.#sender, steps[0], settle, check).send();
       else checkedRun(this.#sender, steps, settle, check).send();
     });
   }
@@ -269,9 +271,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     receiver: port.PipelineReceiver,
   ): boolean {
     const { last, writes, status } = this.#pipeline;
+    const step = new Step(text, params, options);
+    if (options.readOnly === true) return this.#pipelineReadOnly(step, receiver);
     // A queued request with several steps is a read-only transaction. If it failed, this statement would too (25P02).
     if ((last?.steps.length ?? 1) > 1) return false;
-    const step = new Step(text, params, options);
     // A simple query cannot share a Sync, because it always gets its own ReadyForQuery.
     const canShare = !step.isSimple && last?.steps[0]?.isSimple === false;
     if (status.isPooled && last !== undefined && !canShare) return false;
@@ -289,44 +292,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
 
   flush(): void {
     this.#pipeline.writes.flush();
-  }
-
-  runReadOnly({ text, params }: BoundText, read: LimitedRead): Promise<Answer> {
-    const check = this.#takeCheck();
-    return new Promise((resolve, reject) => {
-      const step = new Step(
-        text,
-        params,
-        { prepare: true, raw: read.raw, limit: read.limit },
-        read.reset,
-      );
-      // Never run inside a transaction that was left open, because that transaction may allow writes.
-      if (this.inTransaction) this.destroy();
-      const problem = this.#refusal(step);
-      if (problem === undefined) this.#limitedRun(step, { resolve, reject }, check).send();
-      else reject(problem);
-    });
-  }
-
-  runReadOnlyPipelined(
-    { text, params }: BoundText,
-    read: LimitedRead,
-    { resolve, reject, expectsMore }: port.PipelineReceiver,
-  ): boolean {
-    const step = new Step(
-      text,
-      params,
-      { prepare: true, raw: read.raw, limit: read.limit },
-      read.reset,
-    );
-    if (this.isPooled || this.#planAmongOthers(step)?.mode !== "prepared") return false;
-    // The driver closed the connection to stop another oversized result, which is not a failure of the endpoint.
-    const failed = (failure: Failure): void =>
-      reject(
-        failure.code === "CONNECTION_DESTROYED" && !failure.passOn ? notRun("broken") : failure,
-      );
-    this.#limitedRun(step, { resolve, reject: failed }).send(expectsMore);
-    return true;
   }
 
   async promote(): Promise<void> {
@@ -358,16 +323,15 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return new Step(uncacheable(text), params, { ...options, mayStay: false });
   }
 
-  #limitedRun(
-    step: Step,
-    { resolve, reject }: Receiver,
-    check?: PositionCheck,
-  ): Run {
-    return readOnlyRun(this.#sender, step, (failure) => {
-      const { rows = [], fields = [] } = step.result ?? {};
-      if (failure === undefined) resolve({ rows, fields, rowsAffected: 0 });
-      else reject(failure);
-    }, check);
+  #pipelineReadOnly(step: Step, receiver: port.PipelineReceiver): boolean {
+    if (this.isPooled || this.#planAmongOthers(step)?.mode !== "prepared") return false;
+    readOnlyRun(this.#sender, step, (failure) => {
+      if (failure === undefined) return receiver.resolve(step.answer);
+      // The driver closed the connection to stop another oversized result, which is not a failure of the endpoint.
+      const isForOther = failure.code === "CONNECTION_DESTROYED" && !failure.passOn;
+      receiver.reject(isForOther ? notRun("broken") : failure);
+    }).send(receiver.expectsMore);
+    return true;
   }
 
   #takeCheck(): PositionCheck | undefined {

@@ -11,14 +11,14 @@ import type { GivenStatement } from "./fingerprint-v1.ts";
 
 interface Terms {
   readonly settings?: SessionSettings | undefined;
-  readonly rowMode?: RowMode | undefined;
+  readonly options?: { readonly rowMode?: RowMode | undefined } | undefined;
 }
 
 /** As further statements, whose NUL no real one has. A call without either has none. */
-export function termsV1({ settings, rowMode }: Terms): GivenStatement[] {
+export function termsV1({ settings, options }: Terms): GivenStatement[] {
   const params = settings?.entries.map((entry) => entry.join("\0")).sort();
   return [
     ...(params === undefined ? [] : [{ text: "\0settings", params }]),
-    ...(rowMode === "array" ? [{ text: "\0arrays", params: [] }] : []),
+    ...(options?.rowMode === "array" ? [{ text: "\0arrays", params: [] }] : []),
   ];
 }

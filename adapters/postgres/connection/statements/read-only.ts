@@ -38,7 +38,7 @@ export function readOnlyRun(
 ): Run {
   const { pipeline } = sender;
   const command = (text: string): Step => new Step(text, [], COMMAND);
-  const reset = step.reset ?? UNLOCK;
+  const reset = step.options.reset ?? UNLOCK;
   const steps = [
     command("begin read only"),
     ...stepsFor(sender, step),

@@ -188,18 +188,14 @@ describe.skipIf(missing)(`results ${missing ?? ""}`, { timeout: 60_000 }, () => 
       outcomes.push(new Promise((settle) => resolve = settle));
       return { expectsMore: true, resolve, reject: resolve };
     };
+    const options = { prepare: true, readOnly: true, limit };
     // Only prepared statements are pipelined.
     for (let run = 0; run < 3; run++) {
-      await connection.runReadOnly?.({ text, params: [1] }, { raw: false, limit });
+      await connection.runSteps?.([{ text, params: [1], options }]);
       await connection.run(write, [], { prepare: true });
     }
     const sendWrite = () => connection.runPipelined?.(write, [], { prepare: true }, receiver());
-    const sendRead = (size: number) =>
-      connection.runReadOnlyPipelined?.(
-        { text, params: [size] },
-        { raw: false, limit },
-        receiver(),
-      );
+    const sendRead = (size: number) => connection.runPipelined?.(text, [size], options, receiver());
     expect([sendWrite(), sendRead(9_000_000), sendRead(1), sendWrite()]).toEqual([
       true,
       true,

@@ -84,11 +84,12 @@ describe.skipIf(missing).each(["directly", "through PgBouncer"])(
     });
 
     // Other callers' requests may follow it at once, and must not land inside its transaction.
-    test("runReadOnly() takes one round trip even with a non-ISO DateStyle", async () => {
+    test("a read-only step takes one round trip even with a non-ISO DateStyle", async () => {
       await connection.run("set datestyle = 'German'", [], { prepare: false });
       trips.count = 0;
       const query = { text: "select date '2026-03-04' as v", params: [] };
-      const answer = await connection.runReadOnly?.(query, { raw: false });
+      const options = { prepare: true, readOnly: true };
+      const answer = (await connection.runSteps?.([{ ...query, options }]))?.answers[0];
       expect([answer, trips.count]).toMatchObject([{ rows: [{ v: new Date("2026-03-04") }] }, 1]);
     });
 
