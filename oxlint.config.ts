@@ -434,7 +434,7 @@ const config: OxlintConfig = {
       message: "What is built on a holdfast uses mod.ts, the lexer, and adapters/wire/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
-    forbidImports(["adapters/command/doctor/collect/**/*.ts"], {
+    forbidImports(["adapters/{command/doctor/collect/**/*,wire/wait}.ts"], {
       group: [
         "**/src/*",
         "**/src/*/**",

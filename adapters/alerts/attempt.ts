@@ -6,6 +6,8 @@
  */
 
 import { cacheBustedUrl, uncached } from "../wire/uncached.ts";
+import { pause } from "../wire/wait.ts";
+import type { Timer } from "../../src/ports/runtime.ts";
 
 /** The network, clock and randomness that a webhook uses. Tests replace them. */
 export interface WebhookRuntime {
@@ -16,8 +18,8 @@ export interface WebhookRuntime {
   random(): number;
   /** Returns a unique string for a message id. */
   unique(): string;
-  /** Calls `callback` once after `delayMs`. Returns a function that cancels the timer. */
-  after(delayMs: number, callback: () => void): () => void;
+  /** Calls `callback` once after `delayMs`. */
+  after(delayMs: number, callback: () => void): Timer;
 }
 
 /** A signed HTTP POST request. */
@@ -40,48 +42,38 @@ export type DeliveryOutcome =
   };
 
 /** Sends the request once, and never rejects. Resolves on timeout or abort even if `fetch` ignores its signal. */
-export function attempt(
+export async function attempt(
   runtime: WebhookRuntime,
   request: WebhookRequest,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<DeliveryOutcome> {
+  if (signal?.aborted === true) return CANCELLED;
   const controller = new AbortController();
-  return new Promise((resolve) => {
-    const end = (outcome: DeliveryOutcome): void => {
-      cancelTimer();
-      signal?.removeEventListener("abort", onAbort);
-      resolve(outcome);
-    };
-    const abort = (reason: string, retryable: boolean): void => {
-      end({ ok: false, reason, retryable });
-      controller.abort();
-    };
-    const onAbort = (): void => abort("the delivery was cancelled", false);
-    const cancelTimer = runtime.after(
-      timeoutMs,
-      () => abort(`no response within ${timeoutMs} ms`, true),
-    );
-    if (signal?.aborted === true) return onAbort();
-    signal?.addEventListener("abort", onAbort);
-    const send = async (): Promise<Response> =>
-      await runtime.fetch(cacheBustedUrl(request.url), {
-        method: "POST",
-        headers: request.headers,
-        body: request.body,
-        redirect: "manual",
-        ...uncached("aside"),
-        signal: controller.signal,
-      });
-    send().then(
-      (response) => {
-        // Discard the body: it is not needed, and it may be large or endless.
-        response.body?.cancel().catch(() => {});
-        end(classifyResponse(response, runtime.now()));
-      },
-      (thrown: unknown) => end({ ok: false, reason: describeFetchError(thrown), retryable: true }),
-    );
-  });
+  const outcome = post(runtime, request, controller.signal);
+  const end = await pause(timeoutMs, signal, outcome, runtime);
+  if (end === "done") return await outcome;
+  controller.abort();
+  if (end === "aborted") return CANCELLED;
+  return { ok: false, reason: `no response within ${timeoutMs} ms`, retryable: true };
+}
+
+const CANCELLED = { ok: false, reason: "the delivery was cancelled", retryable: false } as const;
+
+async function post(
+  runtime: WebhookRuntime,
+  { url, headers, body }: WebhookRequest,
+  signal: AbortSignal,
+): Promise<DeliveryOutcome> {
+  try {
+    const init = { method: "POST", headers, body, redirect: "manual", signal } as const;
+    const response = await runtime.fetch(cacheBustedUrl(url), { ...init, ...uncached("aside") });
+    // Discard the body: it is not needed, and it may be large or endless.
+    response.body?.cancel().catch(() => {});
+    return classifyResponse(response, runtime.now());
+  } catch (thrown) {
+    return { ok: false, reason: describeFetchError(thrown), retryable: true };
+  }
 }
 
 /** Treats 2xx as success, as Standard Webhooks specifies. Of the failures, only 408, 429 and 5xx are retryable. */

@@ -9,6 +9,7 @@ import { attempt, type WebhookRequest, type WebhookRuntime } from "./attempt.ts"
 import { signatures, type SignedContent } from "./signature.ts";
 import { readWebhook, type WebhookOptions, type WebhookSettings } from "./webhook-options.ts";
 import { backoffMs } from "../../src/time/backoff.ts";
+import { pause, PLATFORM_CLOCK } from "../wire/wait.ts";
 
 /** The JSON body of a webhook request. */
 export interface WebhookPayload {
@@ -69,10 +70,7 @@ const DEFAULT_RUNTIME: WebhookRuntime = {
   now: () => Date.now(),
   random: () => Math.random(),
   unique: () => crypto.randomUUID(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
+  after: (delayMs, callback) => PLATFORM_CLOCK.after(delayMs, callback),
 };
 
 async function deliver(
@@ -91,7 +89,8 @@ async function deliver(
       const times = tries === 1 ? "1 attempt" : `${tries} attempts`;
       throw new Error(`The webhook gave up after ${times}: ${outcome.reason}`);
     }
-    await pause(runtime, retryDelayMs(tries, outcome.retryAfterMs, runtime.random()), signal);
+    const delayMs = retryDelayMs(tries, outcome.retryAfterMs, runtime.random());
+    await pause(delayMs, signal, undefined, runtime);
   }
 }
 
@@ -142,21 +141,4 @@ function retryDelayMs(tries: number, retryAfterMs: number | undefined, random: n
     backoffMs(tries, random, BACKOFF),
     Math.min(retryAfterMs ?? 0, MAX_RETRY_AFTER_MS),
   );
-}
-
-function pause(
-  runtime: WebhookRuntime,
-  delayMs: number,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancelTimer();
-      signal?.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancelTimer = runtime.after(delayMs, end);
-    if (signal?.aborted === true) return end();
-    signal?.addEventListener("abort", end);
-  });
 }

@@ -16,7 +16,7 @@ export interface Bound {
   readonly clock: Pick<Clock, "now" | "after">;
   /** Measured by the time in which the event loop was free. */
   readonly limitMs: number;
-  readonly cancels: CancelSet;
+  readonly cancels?: CancelSet;
 }
 
 /** The scope of a wait: a request's, or the client's. */
@@ -24,6 +24,11 @@ export interface Waiting {
   readonly runtime: Runtime;
   readonly over: boolean;
   readonly cancels: CancelSet;
+}
+
+/** The limits of a wait in a scope, or of a client. */
+export function boundOf({ runtime, cancels }: Omit<Waiting, "over">, limitMs: number): Bound {
+  return { clock: runtime.clock, limitMs, cancels };
 }
 
 /** How a wait ended. */
@@ -43,7 +48,7 @@ export function beginWait(
   const end = (how: WaitEnd): boolean => {
     if (isOver) return false;
     isOver = true;
-    cancels.delete(closed);
+    cancels?.delete(closed);
     timer.cancel();
     signal?.removeEventListener("abort", aborted);
     onEnd(how);
@@ -56,7 +61,7 @@ export function beginWait(
   // seen its end.
   const timer = isPause ? clock.after(limitMs, late) : afterAwake(clock, limitMs, late);
   signal?.addEventListener("abort", aborted);
-  cancels.add(closed);
+  cancels?.add(closed);
   return end;
 }
 
@@ -83,7 +88,7 @@ export function wait(
 export function withTimeout<T>(
   work: Promise<T>,
   bound: Bound,
-  failure: (how: WaitEnd) => Error,
+  failure: (how: WaitEnd) => Error = (how) => new Error(how),
   discard?: (value: T) => void,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -93,6 +98,16 @@ export function withTimeout<T>(
       (reason: Error) => end("done") && reject(reason),
     );
   });
+}
+
+/** Whether `work` ends in time and without an error. Never rejects. */
+export async function succeeds(work: () => Promise<unknown>, bound: Bound): Promise<boolean> {
+  try {
+    await withTimeout(work(), bound);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Ends every wait in the set. */

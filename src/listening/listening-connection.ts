@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Bound, wait, type Waiting, withTimeout } from "../async/wait.ts";
+import { boundOf, wait, type Waiting, withTimeout } from "../async/wait.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
@@ -201,10 +201,6 @@ export class ListeningConnection {
       silent,
     );
   }
-}
-
-function boundOf({ runtime, cancels }: Waiting, limitMs: number): Bound {
-  return { clock: runtime.clock, limitMs, cancels };
 }
 
 function silent(): Error {

@@ -8,31 +8,23 @@
 
 import { WaitQueue } from "./wait-queue.ts";
 import type { Waiter } from "./lease.ts";
-import type { Permits } from "./rules/permits.ts";
-import type { Clock } from "../ports/runtime.ts";
+import type { PoolParts } from "./pool-parts.ts";
 
 /** In a smaller pool one connection is too large a share to keep from slow statements (our choice). */
 const MIN_CONNECTIONS = 5;
 /** The connection is kept for this long after the last quick statement (our choice). */
 const KEPT_MS = 100;
 
-/** The parts of a pool that its bulkhead uses. */
-export interface BulkheadPool {
-  readonly permits: Permits;
-  readonly clock: Clock;
-  requeue(waiter: Waiter): void;
-}
-
 export class Bulkhead {
   /** When the last quick statement arrived. */
   quickAt: number = -Infinity;
-  readonly #pool: BulkheadPool;
+  readonly #pool: PoolParts;
   /** The slow statements that have a connection, or a place in the pool's queue. */
   readonly #admitted = new Set<Waiter>();
   readonly heldBack: WaitQueue<Waiter>;
   #isTimerSet = false;
 
-  constructor(pool: BulkheadPool) {
+  constructor(pool: PoolParts) {
     this.#pool = pool;
     this.heldBack = new WaitQueue(pool.permits);
   }

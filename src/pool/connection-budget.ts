@@ -33,15 +33,11 @@ export interface BudgetedPool {
   closeIdle(): boolean;
 }
 
-interface WaitingProbe {
-  served: boolean;
-  serve(): void;
-}
-
 /** Counts the connections of one request. */
 export class ConnectionBudget {
   readonly #pools: BudgetedPool[] = [];
-  readonly #waitingProbes: WaitingProbe[] = [];
+  /** The functions that wake the probes, in the order of their arrival. */
+  readonly #waitingProbes = new Set<() => void>();
   #probes = 0;
   /** How many sessions share it. */
   sessions = 1;
@@ -71,13 +67,10 @@ export class ConnectionBudget {
       this.#probes++;
       return true;
     }
-    const probe: WaitingProbe = { served: false, serve: () => {} };
-    const served = new Promise<void>((resolve) => probe.serve = resolve);
-    this.#waitingProbes.push(probe);
+    let serve = (): void => {};
+    const served = new Promise<void>((resolve) => this.#waitingProbes.add(serve = resolve));
     await wait(scope, undefined, limitMs, served);
-    if (probe.served) return true;
-    this.#waitingProbes.splice(this.#waitingProbes.indexOf(probe), 1);
-    return false;
+    return !this.#waitingProbes.delete(serve);
   }
 
   /** Returns the place: the probe has ended, or a pool has taken over its connection. */
@@ -88,12 +81,11 @@ export class ConnectionBudget {
 
   /** Gives free places to the probes and pools that wait: a connection was closed, or is idle. */
   freed(): void {
-    while (this.#waitingProbes.length > 0 && this.#roomForProbes() > 0) {
-      const probe = this.#waitingProbes.shift();
-      if (probe === undefined) break;
+    for (const serve of this.#waitingProbes) {
+      if (this.#roomForProbes() === 0) break;
+      this.#waitingProbes.delete(serve);
       this.#probes++;
-      probe.served = true;
-      probe.serve();
+      serve();
     }
     for (const pool of this.#pools) if (pool.permits.waiting > 0) pool.grow();
   }

@@ -5,21 +5,18 @@
  * @module
  */
 
-import { connectsToBegin, mayGrow, type PermitLimits, type Permits } from "./rules/permits.ts";
+import { connectsToBegin, mayGrow, type PermitLimits } from "./rules/permits.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { ConnectReason } from "../model/connection-event.ts";
 import type { Failure } from "../model/failure.ts";
-import type { Connection, Connector } from "../ports/connector.ts";
-import type { Clock, Timer } from "../ports/runtime.ts";
-import type { EarlyReads } from "./early-reads.ts";
-import type { GracefulClose } from "./graceful-close.ts";
-import { isAnyUsable, type Lease, type Waiter } from "./lease.ts";
+import type { Connector } from "../ports/connector.ts";
+import type { Timer } from "../ports/runtime.ts";
+import { isAnyUsable } from "./lease.ts";
 import { openConnection } from "./open-connection.ts";
 import type { PoolCounts } from "./pool-counts.ts";
-import type { PoolWatch } from "./pool-limits.ts";
-import type { Queue } from "../async/queue.ts";
 import { cancelAll, type CancelSet } from "../async/wait.ts";
 import { type Backoff, backoffMs, nthDraw } from "../time/backoff.ts";
+import type { PoolParts } from "./pool-parts.ts";
 
 /** The pauses after refused connections, if others are open; the first is as long as a circuit's. */
 const REFUSED_PAUSES = { firstMs: 1_000, maxMs: 10_000, jitterRatio: 0.1 };
@@ -45,48 +42,11 @@ const ENOUGH_WAITED_MS = 100;
  */
 const WAITS_SPAN_MS = 1_000;
 
-/** The limits on opening connections. */
-export interface FactoryLimits extends PermitLimits {
-  readonly connectTimeoutMs: number;
-}
-
-/** The pool for which it opens connections. The pool keeps all counts but `connecting`. */
-export interface FactoryHost {
-  readonly permits: Permits;
-  readonly counts: PoolCounts;
-  readonly waiters: Queue<Waiter>;
-  readonly clock: Clock;
-  readonly keeps: boolean;
-  /** A uniform draw from [0, 1), for jitter. */
-  readonly offset: number;
-  readonly closer: GracefulClose;
-  readonly isClosed: boolean;
-  /** Rises when connections that are being opened are not wanted any more. */
-  readonly generation: number;
-  progressAt: number;
-  /** The open connections. */
-  readonly leases: ReadonlySet<Lease>;
-  add(connection: Connection, askedAt: number, because: ConnectReason): void;
-  /**
-   * How many more may be opened, if a limit is shared with other pools. They call `grow` again when
-   * there is more room.
-   */
-  room?(): number;
-  /** Keeps the platform awake for what a connection has to do after its caller was answered. */
-  readonly waitUntil?: (work: Promise<unknown>) => void;
-  /** Absent: connections live so long that a round trip of their login does not matter. */
-  readonly earlyReads?: EarlyReads;
-  /** Called when a connect has succeeded or failed: the next one may be worth it. */
-  ended(): void;
-}
-
-/** Opens connections and hands them to the pool. */
+/** Opens connections and hands them to the pool. Counts `connecting`. */
 export class ConnectionFactory {
   #connector: Connector;
-  readonly #host: FactoryHost;
-  readonly #limits: FactoryLimits;
-  readonly #coldLimits: FactoryLimits;
-  readonly #watch: PoolWatch;
+  readonly #host: PoolParts;
+  readonly #coldLimits: PermitLimits;
   readonly #cancels: CancelSet = new Set();
   /** Whether to keep the minimum open. */
   #isWarm = false;
@@ -107,12 +67,10 @@ export class ConnectionFactory {
   #waitedMs = 0;
   #waitedSince = -Infinity;
 
-  constructor(connector: Connector, limits: FactoryLimits, host: FactoryHost, watch: PoolWatch) {
+  constructor(connector: Connector, host: PoolParts) {
     this.#connector = connector;
-    this.#limits = limits;
-    this.#coldLimits = { ...limits, min: 0 };
+    this.#coldLimits = { ...host.limits, min: 0 };
     this.#host = host;
-    this.#watch = watch;
   }
 
   /** Keeps the minimum open from now on, or no longer. */
@@ -124,7 +82,7 @@ export class ConnectionFactory {
   /** Begins as many connects as are worth it now. */
   grow(): void {
     // Every call that queues at a full pool comes here: it must not read the clock or allocate.
-    if (!this.#host.isClosed && mayGrow(this.#host.permits, this.#limits)) this.#growNow();
+    if (!this.#host.isClosed && mayGrow(this.#host.permits, this.#host.limits)) this.#growNow();
   }
 
   /**
@@ -132,11 +90,15 @@ export class ConnectionFactory {
    * it may not. Never rejects.
    */
   openOne(because: "minimum" | "first need"): Promise<void> | undefined {
-    const { isClosed, keeps, leases, permits, clock } = this.#host;
-    if (isClosed || !keeps || clock.now() < this.#pausedUntil) return undefined;
+    const { leases, clock } = this.#host;
     if (because === "minimum" && leases.size === 0) return undefined;
-    const hasRoom = mayGrow(permits, this.#limits) && this.#host.room?.() !== 0;
-    return hasRoom ? this.#connect(because) : undefined;
+    return this.#mayOpenSpare(clock.now()) ? this.#connect(because) : undefined;
+  }
+
+  #mayOpenSpare(now: number): boolean {
+    const { isClosed, keeps, permits, limits } = this.#host;
+    if (isClosed || !keeps || now < this.#pausedUntil) return false;
+    return mayGrow(permits, limits) && this.#host.room?.() !== 0;
   }
 
   /** The end of the pause after a refused connection. Any new connection ends it, also that of a probe. */
@@ -177,8 +139,10 @@ export class ConnectionFactory {
     }
     const isPausing = now < this.#pausedUntil;
     if (!(isPausing && leases.size > 0)) {
-      const isForCallers = this.#watch.isPaused?.() === true;
-      const limits = this.#isWarm && !isPausing && !isForCallers ? this.#limits : this.#coldLimits;
+      const isForCallers = this.#host.watch.isPaused?.() === true;
+      const limits = this.#isWarm && !isPausing && !isForCallers
+        ? this.#host.limits
+        : this.#coldLimits;
       const wanted = connectsToBegin(permits, limits, (place) => this.#waitLeftMs(place, now) <= 0);
       const count = wanted === 0 ? 0 : Math.min(wanted, this.#host.room?.() ?? wanted);
       for (let n = count; n > 0; n--) void this.#connect(this.#reason());
@@ -187,7 +151,7 @@ export class ConnectionFactory {
         void this.#connect("callers waited");
       }
     }
-    if (permits.waiting > permits.connecting && mayGrow(permits, this.#limits)) {
+    if (permits.waiting > permits.connecting && mayGrow(permits, this.#host.limits)) {
       this.#growLater(now, this.#pausedUntil);
     }
   }
@@ -201,7 +165,7 @@ export class ConnectionFactory {
     const { permits, counts, leases, keeps } = this.#host;
     const isShared = this.#host.room !== undefined;
     return counts.refusal !== undefined && !counts.isFull && keeps && !isShared &&
-      leases.size > 0 && permits.connecting === 0 && mayGrow(permits, this.#limits);
+      leases.size > 0 && permits.connecting === 0 && mayGrow(permits, this.#host.limits);
   }
 
   /**
@@ -217,12 +181,11 @@ export class ConnectionFactory {
       this.#waitedMs = 0;
     }
     this.#waitedMs += waitedMs;
-    const { permits, isClosed, keeps } = this.#host;
+    const { permits } = this.#host;
     if (!(this.#waitedMs >= ENOUGH_WAITED_MS) || this.#waitedMs === Infinity) return;
-    if (!keeps || isClosed || now < this.#pausedUntil || permits.connecting > 0) return;
     // A request's first caller waits for a whole connect, which is no reason for a second one.
     if (this.#host.room !== undefined && permits.waiting === 0) return;
-    if (!mayGrow(permits, this.#limits) || this.#host.room?.() === 0) return;
+    if (permits.connecting > 0 || !this.#mayOpenSpare(now)) return;
     this.#waitedMs = Infinity;
     void this.#connect("callers waited");
   }
@@ -287,8 +250,8 @@ export class ConnectionFactory {
     const askedAt = clock.now();
     const early = host.earlyReads?.begin();
     try {
-      const limitMs = this.#limits.connectTimeoutMs;
-      const asksRole = this.#watch.asksRole?.();
+      const limitMs = this.#host.limits.connectTimeoutMs;
+      const asksRole = this.#host.watch.asksRole?.();
       const onProgress = (): void => void (host.progressAt = clock.now());
       const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole, onProgress };
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);
@@ -332,7 +295,7 @@ export class ConnectionFactory {
     this.#refusedAt = at;
     this.#createdThen = counts.created;
     if (permits.waiting === 0 || failure.origin === "server") return;
-    this.#watch.refused?.(failure, () => this.#refuseAll(failure));
+    this.#host.watch.refused?.(failure, () => this.#refuseAll(failure));
   }
 
   /** Refuses the callers that wait, if they began to `before` then. */

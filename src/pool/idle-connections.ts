@@ -1,46 +1,33 @@
 /**
  * The idle connections of a pool. The one used last is taken first (LIFO), so connections that are
- * not needed stay idle long enough to be closed.
+ * not needed stay idle long enough to be closed. One that was idle for long is validated before a caller gets it.
  *
  * @module
  */
 
-import { type ConnectionOwner, type Lease, replaceable } from "./lease.ts";
-import { type Permits, sizeOf } from "./rules/permits.ts";
+import { type Lease, replaceable } from "./lease.ts";
+import { sizeOf } from "./rules/permits.ts";
 import type { CloseReason } from "../model/connection-event.ts";
-import type { Clock, Timer } from "../ports/runtime.ts";
-import type { PoolLimits, PoolWatch } from "./pool-limits.ts";
+import type { Timer } from "../ports/runtime.ts";
+import type { PoolParts } from "./pool-parts.ts";
+import { cancelAll, type CancelSet, succeeds } from "../async/wait.ts";
 
 /**
  * The longest time between two sweeps for old connections; the shortest lifetime has twenty sweeps.
  */
 const SWEEP_MS = 10_000;
 
-/** The pool to which the idle connections belong. */
-export interface IdleHost extends ConnectionOwner {
-  readonly permits: Permits;
-  readonly clock: Clock;
-  readonly isClosed: boolean;
-  /** Closes a connection that broke or has to go; it counts as neither in use nor idle. */
-  left(lease: Lease, because: CloseReason): void;
-  /** Called after a sweep. */
-  ended(): void;
-}
-
-/** The idle connections, with the one used last at the end. Counts `idle`. */
+/** The idle connections, with the one used last at the end. Counts `idle` and `checking`. */
 export class IdleConnections {
   #leases: Lease[] = [];
-  readonly #limits: PoolLimits;
-  readonly #host: IdleHost;
-  readonly #watch: PoolWatch;
+  readonly #host: PoolParts;
+  readonly #validations: CancelSet = new Set();
   #timer: Timer | undefined;
   #allowsExit: boolean;
 
-  constructor(limits: PoolLimits, host: IdleHost, watch: PoolWatch) {
-    this.#watch = watch;
-    this.#limits = limits;
+  constructor(host: PoolParts) {
     this.#host = host;
-    this.#allowsExit = limits.allowExitOnIdle === true;
+    this.#allowsExit = host.limits.allowExitOnIdle === true;
   }
 
   /** From now on idle connections do not keep the process alive. */
@@ -79,6 +66,29 @@ export class IdleConnections {
     return undefined;
   }
 
+  /** Whether a connection has to be validated before a caller gets it. */
+  isInDoubt({ idleSince, heardAt }: Pick<Lease, "idleSince" | "heardAt">, now: number): boolean {
+    const { validateAfterIdleMs } = this.#host.limits;
+    return validateAfterIdleMs > 0 && now - Math.max(idleSince, heardAt) >= validateAfterIdleMs;
+  }
+
+  /** Validates a connection that counts as neither in use nor idle: asks for the server's role, which no cache answers. */
+  async validate(lease: Lease): Promise<void> {
+    const { permits, clock, limits } = this.#host;
+    const bound = { clock, limitMs: limits.validateTimeoutMs, cancels: this.#validations };
+    lease.state = "checking";
+    permits.checking++;
+    const answers = await succeeds(() => lease.connection.inspect(), bound);
+    permits.checking--;
+    const now = clock.now();
+    if (answers) return this.#host.makeAvailable(lease, now);
+    // Those that have been idle for as long are not trusted either. They go first, or the next of them would be validated.
+    const limit = now - limits.validateAfterIdleMs;
+    this.clear("failed validation", ({ idleSince }) => idleSince <= limit);
+    lease.connection.destroy();
+    this.#host.left(lease, "failed validation");
+  }
+
   /**
    * As `take`, but prefers the connection that was lent last. A failover's questions take a server
    * ten times as long in a session that has never answered them.
@@ -111,7 +121,7 @@ export class IdleConnections {
 
   /** Starts the sweeps for old connections, if there can be any. */
   watch(): void {
-    const { idleTimeoutMs, maxLifetimeMs, min } = this.#limits;
+    const { idleTimeoutMs, maxLifetimeMs, min } = this.#host.limits;
     if (this.#timer !== undefined || this.#host.isClosed) return;
     const now = this.#host.clock.now();
     const next = this.#leases.find(({ idleSince }) => idleSince + idleTimeoutMs > now);
@@ -132,6 +142,7 @@ export class IdleConnections {
 
   stop(): void {
     this.#timer?.cancel();
+    cancelAll(this.#validations);
   }
 
   /**
@@ -139,13 +150,13 @@ export class IdleConnections {
    * needed, however new it is.
    */
   sweep(isQuiet?: boolean): void {
-    const { idleTimeoutMs, min } = this.#limits;
+    const { idleTimeoutMs, min } = this.#host.limits;
     const now = this.#host.clock.now();
     const most = replaceable(this.#host);
     this.clear("lifetime", ({ expiresAt }) => expiresAt <= now, most);
     const spare = Math.min(most, Math.max(0, sizeOf(this.#host.permits) - min));
     const limit = idleTimeoutMs === 0 ? -Infinity : now - (isQuiet ? 0 : idleTimeoutMs);
-    const kept = this.#watch.keepsOne?.() === true ? this.newest : undefined;
+    const kept = this.#host.watch.keepsOne?.() === true ? this.newest : undefined;
     this.clear("idle", (lease) => lease.idleSince <= limit && lease !== kept, spare);
     // No caller needs it now, so it must not keep the process alive.
     if (kept !== undefined && kept.idleSince <= limit) setRef(kept, false);

@@ -18,6 +18,7 @@ import {
   countUse,
   freshPermits,
   mayServe,
+  mayValidate,
   type Permits,
   sizeOf,
 } from "./rules/permits.ts";
@@ -44,13 +45,10 @@ import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { IdleSessions } from "./idle-sessions.ts";
 import { SerialExecutor } from "../async/serial-executor.ts";
-import { Validation } from "./connection-validation.ts";
+import type { PoolParts } from "./pool-parts.ts";
 
-/**
- * The connection pool of one endpoint. Members that `IdleConnections` and `ConnectionFactory` need
- * are public too.
- */
-export class Pool {
+/** The connection pool of one endpoint. */
+export class Pool implements PoolParts {
   readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
@@ -58,15 +56,14 @@ export class Pool {
   readonly clock: Clock;
   readonly keeps: boolean;
   readonly offset: number;
-  readonly #limits: PoolLimits;
-  readonly #watch: PoolWatch;
+  readonly limits: PoolLimits;
+  readonly watch: PoolWatch;
   readonly counts: PoolCounts;
   /** All open connections: idle, in use, and lent ones. */
   readonly leases: Set<Lease> = new Set();
   readonly #idle: IdleConnections;
   readonly #sessions: IdleSessions | undefined;
   readonly #factory: ConnectionFactory;
-  readonly #validation: Validation;
   readonly closer: GracefulClose;
   readonly pipelines: Pipelines;
   readonly bulkhead: Bulkhead;
@@ -86,18 +83,17 @@ export class Pool {
     this.clock = place.clock;
     this.keeps = place.keeps;
     this.offset = place.offset;
-    this.#limits = limits;
-    this.#watch = watch;
+    this.limits = limits;
+    this.watch = watch;
     this.permits = freshPermits(limits);
     this.waiters = new WaitQueue(this.permits);
     this.bulkhead = new Bulkhead(this);
     this.counts = place.counts ?? createCounts(place.clock.now());
     this.closer = new GracefulClose(place.clock, () => this.size === 0);
-    this.#idle = new IdleConnections(limits, this, watch);
+    this.#idle = new IdleConnections(this);
     this.#sessions = place.keepsSessions ? new IdleSessions(place, limits, this.closer) : undefined;
-    this.#factory = new ConnectionFactory(connector, limits, this, watch);
+    this.#factory = new ConnectionFactory(connector, this);
     this.pipelines = new Pipelines(this, limits);
-    this.#validation = new Validation(limits, this);
   }
 
   /** The number of open connections and of those being opened. */
@@ -106,7 +102,7 @@ export class Pool {
   }
 
   get mayFreeze(): boolean {
-    return this.#limits.mayFreeze === true;
+    return this.limits.mayFreeze === true;
   }
 
   stats(): PoolStats {
@@ -115,14 +111,14 @@ export class Pool {
 
   /** Opens `min` connections and keeps that many open from now on; `false` ends that. */
   warm(isWarm: boolean = true): void {
-    if (!this.keeps || this.#limits.min === 0) return;
+    if (!this.keeps || this.limits.min === 0) return;
     this.#factory.warm(isWarm);
     this.#idle.watch();
   }
 
   /** Returns an idle connection at once, or `undefined`: then `waiter` is called later. */
   acquire(waiter: Waiter, now: number): Lease | undefined {
-    const admitted = admission(this.permits, this.#limits);
+    const admitted = admission(this.permits, this.limits);
     const mayWait = admitted !== "refuse" && !this.isClosed;
     if (waiter.lane === "slow" && mayWait && !this.bulkhead.admits(waiter, now)) return undefined;
     if (admitted === "now") {
@@ -172,7 +168,7 @@ export class Pool {
   /** Whether the next idle connection would have to be validated before a caller writes on it. */
   get isIdleInDoubt(): boolean {
     const { newest } = this.#idle;
-    return newest !== undefined && this.#validation.isDue(newest, this.clock.now());
+    return newest !== undefined && this.#idle.isInDoubt(newest, this.clock.now());
   }
 
   /** Removes a waiter from the queue: its deadline passed or its call was aborted. */
@@ -229,7 +225,8 @@ export class Pool {
       this.#endHold(lease, "cutOff", this.clock.now());
     }
     this.permits.inUse--;
-    this.#cut(lease, because);
+    lease.connection.destroy();
+    this.left(lease, because);
   }
 
   /** Adds a connection that was opened outside, or closes it when there is no room. */
@@ -275,7 +272,7 @@ export class Pool {
 
   /** Raises the limit of connections; `false`: the application set it, so it stays. */
   raiseDefaultMax(max: number): boolean {
-    if (this.#limits.isMaxDefault !== true) return false;
+    if (this.limits.isMaxDefault !== true) return false;
     this.permits.most = max;
     this.allow(max);
     return true;
@@ -293,8 +290,7 @@ export class Pool {
    */
   clear(because: CloseReason): void {
     this.generation++;
-    this.#sessions?.clear();
-    this.#idle.clear(because, () => true);
+    this.closeIdleOnes(because);
   }
 
   /** Closes the idle connections as if their idle timeout had passed. */
@@ -303,9 +299,9 @@ export class Pool {
   }
 
   /** Closes the idle connections, also those of the minimum. */
-  closeIdleOnes(): void {
+  closeIdleOnes(because: CloseReason = "idle"): void {
     this.#sessions?.clear();
-    this.#idle.clear("idle", () => true);
+    this.#idle.clear(because, () => true);
   }
 
   /**
@@ -329,7 +325,6 @@ export class Pool {
     }
     // Connections that are being opened or validated have no caller left.
     this.#factory.stop();
-    this.#validation.stop();
     this.#idle.stop();
     this.clear("closing");
     return this.closer.whenDone();
@@ -343,35 +338,27 @@ export class Pool {
   /** Adds an opened connection to the pool. */
   add(connection: Connection, askedAt: number, because: ConnectReason): void {
     const now = this.clock.now();
-    const { maxLifetimeMs } = this.#limits;
+    const { maxLifetimeMs } = this.limits;
     const lifeMs = lifetimeMs(maxLifetimeMs || Infinity, this.counts.created++, this.offset);
     const lease = createLease(connection, now, lifeMs);
     if (connection.detachSession !== undefined) connection.idleSessions = this.#sessions;
     this.leases.add(lease);
     this.pipelines.connected(lease, now - askedAt);
-    this.#watch.opened(connection, askedAt, because);
+    this.watch.opened(connection, askedAt, because);
     // The role that its handshake reported may have begun a new generation: the connection belongs
     // to that one.
     lease.generation = this.generation;
     lease.wasLent = because === "a failover left it";
-    if (!this.#validation.mayBeStale(askedAt, now)) return this.makeAvailable(lease, now);
-    this.permits.inUse++;
-    void this.#validation.begin(lease);
+    // Its last answer may have waited in a frozen process.
+    if (this.mayFreeze && this.#idle.isInDoubt({ idleSince: askedAt, heardAt: askedAt }, now)) {
+      void this.#idle.validate(lease);
+    } else this.makeAvailable(lease, now);
   }
 
   /** Makes a connection available to the next caller. It must count as neither in use nor idle. */
   makeAvailable(lease: Lease, now: number): void {
     lease.idleSince = now;
     this.#place(lease, now);
-  }
-
-  /**
-   * After a connection failed its validation: cuts it, and closes those that have been idle for at
-   * least as long, before the next of them is validated.
-   */
-  failedValidation(lease: Lease, limit: number): void {
-    this.#idle.clear("failed validation", ({ idleSince }) => idleSince <= limit);
-    this.#cut(lease, "failed validation");
   }
 
   /**
@@ -383,7 +370,7 @@ export class Pool {
     this.leases.delete(lease);
     this.closer.close(lease.connection);
     countClosed(this.counts, because);
-    this.#watch.closed(because);
+    this.watch.closed(because);
     this.ended();
   }
 
@@ -404,7 +391,7 @@ export class Pool {
     if (this.#placements.deferIfBusy()) return;
     while (mayServe(this.permits)) {
       const now = this.clock.now();
-      if (!this.#validation.isWorthTaking(this.#idle.newest, now)) break;
+      if (!mayValidate(this.permits) && this.isIdleInDoubt) break;
       const lease = this.#takeValidated(now);
       if (lease !== undefined) this.putBack(lease, now);
     }
@@ -435,7 +422,7 @@ export class Pool {
       return next.granted(heldBy(lease, next, now));
     }
     if (!this.keeps) this.left(lease, "used once"); // Its caller no longer waits.
-    else if (this.#watch.isPaused?.() === true) this.left(lease, "idle");
+    else if (this.watch.isPaused?.() === true) this.left(lease, "idle");
     else this.#idle.put(lease);
   }
 
@@ -445,8 +432,9 @@ export class Pool {
    */
   #takeValidated(now: number): Lease | undefined {
     const lease = this.takeIdle();
-    if (lease === undefined || !this.#validation.isDue(lease, now)) return lease;
-    void this.#validation.begin(lease);
+    if (lease === undefined || !this.#idle.isInDoubt(lease, now)) return lease;
+    this.permits.inUse--;
+    void this.#idle.validate(lease);
     return undefined;
   }
 
@@ -471,10 +459,5 @@ export class Pool {
     this.permits[count] -= shed.length;
     const failure = clientFailure(QUEUE_TOO_SLOW, "More calls came than the pool could run");
     for (const waiter of shed) waiter.refused(failure);
-  }
-
-  #cut(lease: Lease, because: CloseReason): void {
-    lease.connection.destroy();
-    this.left(lease, because);
   }
 }

@@ -11,7 +11,7 @@ import { validMs } from "./rules/adopt.ts";
 import { isFresh, isLeasing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { probesByClock } from "../health/is-monitored.ts";
-import { withTimeout } from "../async/wait.ts";
+import { boundOf, succeeds, withTimeout } from "../async/wait.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
 
 /** The name of the lease. */
@@ -109,14 +109,7 @@ export async function returnLease(
   if (sharedState === undefined || !isHeld || !isLeasing(sharedState.store)) return;
   sharedState.prober = "none";
   const { store, reporter: holder } = sharedState;
-  const bound = {
-    clock: client.runtime.clock,
-    limitMs: client.settings.sharing.timeoutMs,
-    cancels: client.cancels,
-  };
-  try {
-    await withTimeout(store.unlease({ name: PROBER, holder }), bound, () => new Error("late"));
-  } catch {
-    // The lease expires by itself.
-  }
+  // If this fails, the lease expires by itself.
+  const bound = boundOf(client, client.settings.sharing.timeoutMs);
+  await succeeds(() => store.unlease({ name: PROBER, holder }), bound);
 }

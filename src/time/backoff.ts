@@ -30,7 +30,7 @@ export function backoffMs(
   return longestMs * (1 - jitterRatio) + random * longestMs * jitterRatio;
 }
 
-/** The `n`-th of a series of evenly spread draws, made from a single one by steps of the golden ratio. */
+/** The `n`-th of a series of evenly spread draws, made from a single one by steps of the golden ratio, whose multiples keep furthest apart. */
 export function nthDraw(random: number, n: number): number {
   return (random + n * 0.618_033_988_749_895) % 1;
 }

@@ -1,8 +1,8 @@
 /**
- * A sliding window of call counts, as plain mutable data.
+ * Counts over a sliding window, as plain mutable data: for circuit breakers and the retry budget.
  *
- * The time it covers is cut into buckets. A bucket is emptied when the clock reaches it again, so a
- * record costs a fixed few steps and no allocation, whatever the number of calls or the length of a
+ * The time it covers is cut into buckets. The oldest is dropped when the clock reaches a new one, so a
+ * record costs a fixed few steps, whatever the number of calls or the length of a
  * pause. The price is granularity: the counts cover between `span − span / buckets` and `span`.
  * (Opossum's rolling buckets and Hystrix's have the same trade-off.)
  *
@@ -22,65 +22,50 @@ export interface CallTotals {
   readonly slow: number;
 }
 
-/** The buckets. Plain arrays of one length, so that it survives JSON; changed in place. */
+/** The buckets, with the newest first. Plain data that survives JSON; changed in place. */
 export interface CallWindow {
   readonly bucketMs: number;
-  readonly calls: number[];
-  readonly failures: number[];
-  readonly slow: number[];
-  /**
-   * The number of the newest bucket since the clock's zero; its slot is that number modulo the
-   * length.
-   */
+  readonly buckets: [Bucket, ...Bucket[]];
+  /** The number of the newest bucket since the clock's zero. */
   newest: number;
 }
+
+type Bucket = Record<keyof CallTotals, number>;
 
 /**
  * An empty window.
  *
  * @param spanMs how far back the counts reach
- * @param buckets how finely the span is cut; opossum cuts its 10 s into 10 as well
+ * @param length how finely the span is cut; opossum and Finagle cut their 10 s into 10 as well
  */
-export function createWindow(spanMs: number, buckets = 10): CallWindow {
-  return {
-    bucketMs: spanMs / buckets,
-    calls: zeros(buckets),
-    failures: zeros(buckets),
-    slow: zeros(buckets),
-    newest: 0,
-  };
+export function createWindow(spanMs: number, length = 10): CallWindow {
+  const buckets = Array.from({ length }, emptyBucket) as CallWindow["buckets"];
+  return { bucketMs: spanMs / length, buckets, newest: 0 };
 }
 
 /** Counts one call that ended at `now`. */
 export function record(window: CallWindow, now: number, outcome: CallOutcome): void {
-  const slot = advance(window, now);
-  add(window.calls, slot);
-  switch (outcome) {
-    case "success":
-      return;
-    case "failure":
-      add(window.failures, slot);
-      return;
-    case "slow":
-      add(window.slow, slot);
-      return;
-    default:
-      return outcome satisfies never;
+  const { buckets } = window;
+  const passed = bucketsPassed(window, now);
+  window.newest += passed;
+  for (let left = Math.min(passed, buckets.length); left > 0; left--) {
+    buckets.pop();
+    buckets.unshift(emptyBucket());
   }
+  buckets[0].calls++;
+  if (outcome === "failure") buckets[0].failures++;
+  if (outcome === "slow") buckets[0].slow++;
 }
 
 /** The counts at `now`, without changing the window. */
 export function totals(window: CallWindow, now: number): CallTotals {
-  const length = window.calls.length;
-  // Buckets that time has left behind since the last record still hold their counts, and are left
-  // out.
-  const left = Math.max(0, bucketAt(window, now) - window.newest);
-  const sums = { calls: 0, failures: 0, slow: 0 };
-  for (let age = 0; age < length - left; age++) {
-    const slot = slotOf(window.newest - age, length);
-    sums.calls += window.calls[slot] ?? 0;
-    sums.failures += window.failures[slot] ?? 0;
-    sums.slow += window.slow[slot] ?? 0;
+  // Buckets that time has left behind since the last record still hold their counts.
+  const kept = Math.max(0, window.buckets.length - bucketsPassed(window, now));
+  const sums = emptyBucket();
+  for (const { calls, failures, slow } of window.buckets.slice(0, kept)) {
+    sums.calls += calls;
+    sums.failures += failures;
+    sums.slow += slow;
   }
   return sums;
 }
@@ -88,43 +73,15 @@ export function totals(window: CallWindow, now: number): CallTotals {
 /**
  * Empties the window: the failures that opened a circuit must not count again after it has closed.
  */
-export function clear(window: CallWindow): void {
-  window.calls.fill(0);
-  window.failures.fill(0);
-  window.slow.fill(0);
+export function clear({ buckets }: CallWindow): void {
+  for (const bucket of buckets) Object.assign(bucket, emptyBucket());
 }
 
-/** Empties the buckets that the clock has passed, and returns the slot of `now`. */
-function advance(window: CallWindow, now: number): number {
-  const length = window.calls.length;
-  const current = bucketAt(window, now);
-  // A reading before the newest bucket (a late report) counts as now: no bucket is emptied for it.
-  if (current > window.newest) {
-    const passed = Math.min(current - window.newest, length);
-    for (let step = 0; step < passed; step++) {
-      const slot = slotOf(current - step, length);
-      window.calls[slot] = 0;
-      window.failures[slot] = 0;
-      window.slow[slot] = 0;
-    }
-    window.newest = current;
-  }
-  return slotOf(window.newest, length);
+/** A reading before the newest bucket (a late report) counts as now. */
+function bucketsPassed({ bucketMs, newest }: CallWindow, now: number): number {
+  return Math.max(0, Math.floor(now / bucketMs) - newest);
 }
 
-function bucketAt(window: CallWindow, now: number): number {
-  return Math.floor(now / window.bucketMs);
-}
-
-/** The remainder that stays positive for clock readings below zero. */
-function slotOf(bucket: number, length: number): number {
-  return ((bucket % length) + length) % length;
-}
-
-function add(counts: number[], slot: number): void {
-  counts[slot] = (counts[slot] ?? 0) + 1;
-}
-
-function zeros(length: number): number[] {
-  return new Array<number>(length).fill(0);
+function emptyBucket(): Bucket {
+  return { calls: 0, failures: 0, slow: 0 };
 }

@@ -13,7 +13,7 @@ import {
 } from "../../../src/model/failure.ts";
 import type { OutcomeKind } from "../../../src/model/outcome.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
-import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { withinDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { credentialsFailure } from "../../postgres/protocol/failure.ts";
 import { asyncLocalClass } from "../../runtimes/async-local.ts";
 import { frameworkSignal } from "../http-shared/framework-signal.ts";
@@ -105,12 +105,9 @@ async function secretOf(
   options: ConnectOptions,
 ): Promise<string | undefined> {
   if (typeof secret !== "function") return secret;
-  const deadline = new ConnectDeadline(options);
   try {
-    return await deadline.race(Promise.resolve().then(secret));
+    return await withinDeadline(options, Promise.resolve().then(secret));
   } catch (thrown) {
     throw frameworkSignal(thrown) ?? ofCaller(credentialsFailure(thrown), kind, CREDENTIALS_FAILED);
-  } finally {
-    deadline.stop();
   }
 }

@@ -8,7 +8,7 @@
 
 import type { Answer } from "../../../src/model/result.ts";
 import type { ConnectOptions, IdleSession, SessionSource } from "../../../src/ports/connector.ts";
-import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { ConnectDeadline, withinDeadline } from "../../postgres/connection/connect-deadline.ts";
 import type { Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { connectionFailure } from "../../postgres/protocol/failure.ts";
 import { sendCancel } from "./cancel.ts";
@@ -56,20 +56,15 @@ export class SessionHolder {
     if (text === "") return [];
     if (idle === undefined) return undefined;
     const isBegin = text !== undefined && PLAIN_BEGIN.test(text);
-    const deadline = new ConnectDeadline({
-      timeoutMs: this.#source?.validateTimeoutMs ?? 0,
-      signal,
-    });
+    const limits = { timeoutMs: this.#source?.validateTimeoutMs ?? 0, signal };
     try {
-      const answers = await deadline.race(idle.resume(isBegin ? text : ""));
+      const answers = await withinDeadline(limits, idle.resume(isBegin ? text : ""));
       idle.user = this.#user;
       return isBegin ? answers : undefined;
     } catch {
       idle.destroy();
       // The other idle sessions are older.
       if (!signal.aborted) this.#source?.clear();
-    } finally {
-      deadline.stop();
     }
     await this.#open(password, signal);
     return undefined;

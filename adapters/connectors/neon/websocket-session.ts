@@ -30,6 +30,7 @@ import type { NeonTarget } from "./options.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import type { RowReader } from "./values.ts";
 import type { DriverWebSocket } from "./websocket.ts";
+import { pause } from "../../wire/wait.ts";
 
 /** How long `close()` waits for the server to close the WebSocket. */
 const CLOSE_TIMEOUT_MS = 1000;
@@ -195,16 +196,11 @@ export class WebSocketSession implements IdleSession {
   }
 
   /** Sends Terminate and waits for the WebSocket to close. Never rejects. */
-  close(): Promise<void> {
-    if (!this.usable) return Promise.resolve();
+  async close(): Promise<void> {
+    if (!this.usable) return;
     this.usable = false;
-    return new Promise((resolve) => {
-      const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
-      void this.#parts.socket.sendAndClose(new Uint8Array(TERMINATE)).then(() => {
-        clearTimeout(timer);
-        resolve();
-      });
-    });
+    const closed = this.#parts.socket.sendAndClose(new Uint8Array(TERMINATE));
+    await pause(CLOSE_TIMEOUT_MS, undefined, closed);
   }
 
   async #discard(): Promise<void> {

@@ -7,6 +7,7 @@
 import { HttpRequest } from "./http-request.ts";
 import { transportFailure } from "./failure.ts";
 import type { PlanetscaleTarget } from "./options.ts";
+import { pause } from "../../wire/wait.ts";
 
 /** The timeout for all attempts together. */
 const TIMEOUT_MS = 1_000;
@@ -29,7 +30,7 @@ export async function rollBack(target: PlanetscaleTarget, session: unknown): Pro
       request = new HttpRequest(target, true);
       const { error } = await request.send("rollback", session);
       if (error === undefined || pauseMs === undefined || isTimedOut) return;
-      await new Promise<void>((resolve) => setTimeout(resolve, pauseMs));
+      await pause(pauseMs);
     }
   } catch {
     // The request failed or timed out.

@@ -12,7 +12,7 @@ import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
 import { urlOfBinding, warnOfCache } from "../../postgres/config/hyperdrive.ts";
 import { refuseToConnect } from "../../postgres/config/raw-options.ts";
-import { ConnectDeadline } from "../../postgres/connection/connect-deadline.ts";
+import { ConnectDeadline, withinDeadline } from "../../postgres/connection/connect-deadline.ts";
 import { toHosts } from "../../postgres/connection/several-hosts.ts";
 import { CANCEL_LIMIT_MS, Cancels } from "../../postgres/protocol/cancel-request.ts";
 import { connectionFailure, credentialsFailure } from "../../postgres/protocol/failure.ts";
@@ -151,12 +151,10 @@ async function endSession(
   { processId, server }: BackendProcess,
 ): Promise<void> {
   const sql = newInstance(target, { connect_timeout: CANCEL_LIMIT_MS / 1000, onnotice: () => {} });
-  const deadline = new ConnectDeadline({ timeoutMs: CANCEL_LIMIT_MS });
   const text = `select pg_catalog.pg_terminate_backend($1) where ${SERVER} = $2`;
   try {
-    await deadline.race(sql.unsafe(text, [processId, server]));
+    await withinDeadline({ timeoutMs: CANCEL_LIMIT_MS }, sql.unsafe(text, [processId, server]));
   } finally {
-    deadline.stop();
     await endAtOnce(sql);
   }
 }

@@ -6,34 +6,36 @@
 
 import type { Failure } from "../../../src/model/failure.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
-import type { Timer } from "../../../src/ports/runtime.ts";
-import { afterAwake } from "../../../src/time/awake.ts";
 import { connectionFailure, silentFailure } from "../protocol/failure.ts";
+import { beginWait, PLATFORM_CLOCK } from "../../wire/wait.ts";
 
-const clock = {
-  now: () => performance.now(),
-  after(delayMs: number, wake: () => void): Timer {
-    const timer = setTimeout(wake, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-};
+/** Settles like `work`, or rejects on timeout or abort. Does not cancel `work`. */
+export function withinDeadline<T>(options: ConnectOptions, work: Promise<T>): Promise<T> {
+  const deadline = new ConnectDeadline(options);
+  return deadline.race(work).finally(() => deadline.stop());
+}
 
 /** Expires once, on timeout or abort, and notifies its listeners. */
 export class ConnectDeadline {
   readonly #listeners = new Set<(failure: Failure) => void>();
-  readonly #timer: Timer;
-  readonly #signal: AbortSignal | undefined;
+  readonly #end: ReturnType<typeof beginWait>;
   #failure: Failure | undefined;
   /** Whether the server accepted the socket. A timeout after that may mean that a suspended database is resuming. */
   isReached = false;
   readonly onProgress: () => void;
 
-  constructor(options: ConnectOptions) {
-    this.#timer = afterAwake(clock, options.timeoutMs, () => this.#end("CONNECT_TIMEOUT"));
-    this.onProgress = options.onProgress ?? (() => {});
-    this.#signal = options.signal;
-    if (this.#signal?.aborted === true) this.#end("ABORT_ERR");
-    else this.#signal?.addEventListener("abort", this.#aborted);
+  constructor({ timeoutMs: limitMs, signal, onProgress = () => {} }: ConnectOptions) {
+    this.onProgress = onProgress;
+    this.#end = beginWait({ clock: PLATFORM_CLOCK, limitMs }, (how) => {
+      const listeners = [...this.#listeners];
+      this.#listeners.clear();
+      if (how === "done") return;
+      this.#failure = how === "late" && this.isReached
+        ? silentFailure()
+        : connectionFailure(how === "late" ? "CONNECT_TIMEOUT" : "ABORT_ERR", "connecting");
+      for (const listener of listeners) listener(this.#failure);
+    }, signal);
+    if (signal?.aborted === true) this.#end("aborted");
   }
 
   /** Calls the listener on expiry, or at once if already expired. Returns a function that removes the listener. */
@@ -56,18 +58,6 @@ export class ConnectDeadline {
 
   /** Cancels the timer and removes all listeners. */
   stop(): void {
-    this.#timer.cancel();
-    this.#signal?.removeEventListener("abort", this.#aborted);
-    this.#listeners.clear();
-  }
-
-  readonly #aborted = (): void => this.#end("ABORT_ERR");
-
-  #end(code: "CONNECT_TIMEOUT" | "ABORT_ERR"): void {
-    const isSilent = this.isReached && code === "CONNECT_TIMEOUT";
-    this.#failure ??= isSilent ? silentFailure() : connectionFailure(code, "connecting");
-    const listeners = [...this.#listeners];
-    this.stop();
-    for (const listener of listeners) listener(this.#failure);
+    this.#end("done");
   }
 }

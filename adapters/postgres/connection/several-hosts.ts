@@ -14,7 +14,7 @@ import type {
 } from "../../../src/ports/connector.ts";
 import { firstRow } from "../admin/internal-query.ts";
 import type { SessionType } from "../config/url.ts";
-import { ConnectDeadline } from "./connect-deadline.ts";
+import { withinDeadline } from "./connect-deadline.ts";
 import { alreadyEndedFailure, connectionFailure, socketFailure } from "../protocol/failure.ts";
 
 type Connect = Connector["connect"];
@@ -134,15 +134,13 @@ async function queryState(
   connection: Connection,
   limits: ConnectOptions,
 ): Promise<readonly unknown[]> {
-  const deadline = new ConnectDeadline(limits);
   try {
-    return firstRow(await deadline.race(connection.run(STATE, [], { prepare: false, raw: true })));
+    const answer = connection.run(STATE, [], { prepare: false, raw: true });
+    return firstRow(await withinDeadline(limits, answer));
   } catch (error) {
     const failure = socketFailure(error, "connecting");
     if (failure.connection === "usable") return [];
     connection.destroy();
     throw alreadyEndedFailure(failure);
-  } finally {
-    deadline.stop();
   }
 }

@@ -37,19 +37,6 @@ export function throwIfAborted(store: string, signal: AbortSignal | undefined): 
   if (signal?.aborted === true) throw timeoutError(store, signal);
 }
 
-/** Resolves after `ms`, or as soon as the signal fires. */
-export function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal?.addEventListener("abort", end, { once: true });
-  });
-}
-
 function timeoutError(store: string, signal: AbortSignal): StoreError {
   return new StoreError(
     `The ${store} store did not answer in time. If this persists, check its reachability and latency.`,

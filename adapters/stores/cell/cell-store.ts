@@ -23,9 +23,10 @@ import {
   type StoreOperation,
   syncOperation,
 } from "./store-operation.ts";
-import { pause, throwIfAborted, unlessAborted } from "./abortable.ts";
+import { throwIfAborted, unlessAborted } from "./abortable.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
 import { backoffMs, nthDraw } from "../../../src/time/backoff.ts";
+import { pause } from "../../wire/wait.ts";
 
 /** The limit on syncs per second of all processes together (our choice). Each sync rewrites the same value. */
 export const MAX_SYNCS_PER_SECOND = 50;

@@ -5,10 +5,10 @@
  */
 
 import { StoreError } from "../../../src/errors.ts";
-import { pause } from "../cell/abortable.ts";
 import { isClosed, isLocked, storeError } from "./failure.ts";
 import type { DenoKv } from "./kv.ts";
 import { backoffMs } from "../../../src/time/backoff.ts";
+import { pause } from "../../wire/wait.ts";
 
 /**
  * The maximum number of attempts while the database file is locked, after which the call fails as overloaded. The
@@ -45,7 +45,7 @@ export class KvHandle {
         if (isClosed(thrown)) this.#opened = undefined;
         if (!isLocked(thrown) || tries === MAX_TRIES) throw storeError(action, thrown);
       }
-      await pause(backoffMs(tries, Math.random(), BACKOFF), undefined);
+      await pause(backoffMs(tries, Math.random(), BACKOFF));
     }
   }
 

@@ -9,11 +9,12 @@ import { OptionError, type OptionProblem } from "../../../src/errors.ts";
 import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import type { ClaimAnswer, StoreTerms, StrongStore } from "../../../src/ports/store.ts";
 import { unknownOptions } from "../cell/unknown-options.ts";
-import { pause, throwIfAborted, unlessAborted } from "../cell/abortable.ts";
+import { throwIfAborted, unlessAborted } from "../cell/abortable.ts";
 import { readClaimAnswer } from "./claim-answer.ts";
 import { storeErrorOf } from "./failure.ts";
 import type { CoordinatorNamespace, CoordinatorStub, LocationHint } from "./namespace.ts";
 import { invalidReplyError, readReply } from "./reply.ts";
+import { pause } from "../../wire/wait.ts";
 
 /** Storage for a copy of the shared state, which a new isolate uses if the coordinator is slow or unreachable. */
 export interface SnapshotCopy {
@@ -140,7 +141,7 @@ export function durableObject(
 /** Returns the object's response, or the copy if that response is late. A missing or unreadable copy is ignored. */
 function raceWithCopy(rpc: Promise<Snapshot>, copy: SnapshotCopy): Promise<Snapshot> {
   return new Promise((resolve, reject) => {
-    const copied = Promise.all([copy.read(), pause(HEAD_START_MS, undefined)]).then(([found]) => {
+    const copied = Promise.all([copy.read(), pause(HEAD_START_MS)]).then(([found]) => {
       if (found === undefined) return false;
       resolve({ ...found, nextSyncMs: Math.min(found.nextSyncMs, COPY_TTL_MS) });
       return true;

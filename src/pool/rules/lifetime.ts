@@ -9,11 +9,7 @@
  * @module
  */
 
-/**
- * The golden ratio's fractional part; of all numbers its multiples keep furthest apart (Hurwitz
- * 1891).
- */
-const GOLDEN: number = (Math.sqrt(5) - 1) / 2;
+import { nthDraw } from "../../time/backoff.ts";
 
 /**
  * How long the `nth` connection of a pool may live: between half and the whole of `maxLifetimeMs`
@@ -29,6 +25,5 @@ const GOLDEN: number = (Math.sqrt(5) - 1) / 2;
  * not agree
  */
 export function lifetimeMs(maxLifetimeMs: number, nth: number, offset: number): number {
-  const spread = (offset + ((nth * GOLDEN) % 1)) % 1;
-  return maxLifetimeMs * (1 + spread) / 2;
+  return maxLifetimeMs * (1 + nthDraw(offset, nth)) / 2;
 }

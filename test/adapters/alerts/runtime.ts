@@ -29,11 +29,11 @@ export function testPlace(random = 0, given: Partial<WebhookRuntime> = {}): Test
     after: (delayMs, wake) => {
       if (delayMs === LIMIT_MS) {
         limits.add(wake);
-        return () => limits.delete(wake);
+        return { cancel: () => limits.delete(wake) };
       }
       pauses.push(delayMs);
       const soon = setImmediate(wake);
-      return () => clearImmediate(soon);
+      return { cancel: () => clearImmediate(soon) };
     },
     pauses,
     late: () => {

@@ -238,7 +238,7 @@ describe("webhook() with a failing receiver", () => {
       after: (delayMs, wake) => {
         if (delayMs === LIMIT_MS) return place.after(delayMs, wake);
         setImmediate(() => controller.abort());
-        return () => {};
+        return { cancel: () => {} };
       },
     };
     expect(await messageOf(sinkTo(to, still)(ALERT, controller.signal))).toContain("cancelled");

@@ -11,11 +11,7 @@ import { queryBound } from "./queries.ts";
 /** The host's IP addresses; empty for a Unix socket, or if the lookup fails or times out. Never rejects. */
 export async function addressesOf(host: string): Promise<readonly string[]> {
   if (host.startsWith("/")) return [];
-  const found = await withTimeout(
-    lookup(host, { all: true }),
-    queryBound(),
-    (how) => new Error(how),
-  ).catch(() => []);
+  const found = await withTimeout(lookup(host, { all: true }), queryBound()).catch(() => []);
   return found.map(({ address }) => address);
 }
 

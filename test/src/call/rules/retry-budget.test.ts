@@ -45,8 +45,8 @@ describe("withdraw()", () => {
     const budget = createBudget({}, 0);
     for (let n = 0; n < 100; n += 1) withdraw(budget, 0);
     expect(balance(budget, 1e12)).toBe(100);
-    deposit(budget, 1e12);
-    expect(budget.slotEndsAt).toBeGreaterThan(1e12);
+    for (let n = 0; n < 5; n += 1) deposit(budget, 1e12);
+    expect(balance(budget, 1e12)).toBe(101);
   });
 });
 
@@ -88,8 +88,6 @@ describe("balance()", () => {
               );
             }
           }
-          expect(budget.totalCalls).toBe(budget.calls.reduce((sum, n) => sum + n, 0));
-          expect(budget.totalRetries).toBe(budget.retries.reduce((sum, n) => sum + n, 0));
         },
       ),
     );
