@@ -15,10 +15,10 @@ import { readEvents, type ServerSentEvent } from "./server-sent-events.ts";
 import { type StatsResponse, statusText } from "./status-table.ts";
 import { currentTerminal, isTerminal, print, printDiagnostic } from "./terminal.ts";
 import { colourise, escapeControls, truncate } from "./text.ts";
+import { backoffMs } from "../../src/time/backoff.ts";
 
 /** The pause between reconnects doubles up to the limit, and half of it is jitter (our choice). */
-const FIRST_DELAY_MS = 1_000;
-const MAX_DELAY_MS = 10_000;
+const BACKOFF = { firstMs: 1_000, maxMs: 10_000 };
 /** How many of the last events a terminal shows. */
 const MAX_SHOWN_EVENTS = 12;
 
@@ -60,8 +60,7 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
       }
     }
     if (stop.signal.aborted) break;
-    const delayMs = Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** failures++) * (1 + Math.random()) /
-      2;
+    const delayMs = backoffMs(++failures, Math.random(), BACKOFF);
     printDiagnostic(
       `The connection to ${api.url} was lost: reconnecting in ${Math.ceil(delayMs / 1_000)} s`,
     );

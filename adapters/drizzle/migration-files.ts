@@ -10,6 +10,7 @@
 
 import { UsageError } from "../../mod.ts";
 import { builtinModule } from "../runtimes/async-local.ts";
+import { sha256Of } from "../wire/hex.ts";
 
 /** The part of `node:fs` that is used. */
 interface MigrationFileSystem {
@@ -42,9 +43,7 @@ export async function readMigrations(folder: string, isV1: boolean): Promise<obj
   const listed = isV1 ? listSubfolders(files, folder) : listJournal(files, folder);
   return await Promise.all(listed.map(async ({ path, ...fields }) => {
     const text = files.readFileSync(path, "utf8");
-    const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
-    const digits = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"));
-    return { ...fields, sql: text.split("--> statement-breakpoint"), hash: digits.join("") };
+    return { ...fields, sql: text.split("--> statement-breakpoint"), hash: await sha256Of(text) };
   }));
 }
 

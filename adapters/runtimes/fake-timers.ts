@@ -8,9 +8,3 @@
 export function isFake(timer: unknown): boolean {
   return typeof timer === "function" && ("clock" in timer || "_isMockFunction" in timer);
 }
-
-/** Whether the global `setTimeout` or `setImmediate` is fake now. */
-export function hasFakeTimers(): boolean {
-  const { setTimeout, setImmediate } = globalThis as Readonly<Record<string, unknown>>;
-  return isFake(setTimeout) || isFake(setImmediate);
-}

@@ -8,6 +8,7 @@ import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import type { Connection } from "../../src/ports/connector.ts";
 import { RAW, sendText } from "../../src/ports/send.ts";
+import { hexOf } from "../wire/hex.ts";
 
 /**
  * What a rollback leaves. The driver's own prepared statements are not `from_sql`, and stay. Each function and table is
@@ -34,10 +35,7 @@ function resetWith(settings: readonly RawRow[]): string {
     ...settings.map(([call]) => call),
     "select pg_catalog.set_config('synchronous_commit', $1, true)",
   ].join("; ");
-  const hex = Array.from(
-    new TextEncoder().encode(commands),
-    (byte) => byte.toString(16).padStart(2, "0"),
-  ).join("");
+  const hex = hexOf(new TextEncoder().encode(commands)).slice(2);
   return "do $$ /* holdfast: clears the session */ declare one pg_catalog.text; begin " +
     `execute pg_catalog.convert_from(pg_catalog.decode('${hex}', 'hex'), 'UTF8') ` +
     `using pg_catalog.current_setting('synchronous_commit'); ${NOT_TRANSACTIONAL} end $$`;

@@ -54,6 +54,15 @@ const MAY_LOSE_PRECISION = /[[,:\s]-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/;
 /** Matches the strings and numbers of valid JSON. Strings are matched so that digits inside them are skipped. */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
+/** Like `JSON.parse`, but returns `undefined` for a text that is not JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
 let mark: string | undefined;
 
 /** Like `JSON.parse`, but returns an `ExactNumber` for each number in an object or array that would be rounded. */

@@ -28,3 +28,9 @@ export function hexOf({ buffer, byteOffset, byteLength }: ArrayBufferView): stri
   }
   return `\\x${UTF8.decode(digits)}`;
 }
+
+/** The SHA-256 of a text, in hexadecimal digits. */
+export async function sha256Of(text: string): Promise<string> {
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
+  return hexOf(new Uint8Array(digest)).slice(2);
+}

@@ -158,16 +158,3 @@ function advise(plan: PlaceholderPlan, expected: number, given: number): string 
     : "";
   return `pass one parameter for each ?${operator}`;
 }
-
-/**
- * {@link analyse} and {@link bind} in one: the text and parameters as the dialect's driver wants them.
- * Throws what `bind` throws.
- */
-export function bindPlaceholders(
-  text: string,
-  params: readonly unknown[],
-  dialect: Dialect = "postgres",
-): { readonly text: string; readonly params: readonly unknown[] } {
-  const plan = analyse(text, dialect);
-  return { text: plan.text, params: bind(plan, params) };
-}

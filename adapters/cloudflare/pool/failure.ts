@@ -8,6 +8,7 @@
 
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import { requestLimit } from "../../connectors/http-shared/request-limit.ts";
+import { readRpcError } from "../../stores/durable-object/failure.ts";
 
 /** The runtime's messages for a value that cannot be cloned or is too large for RPC. */
 const UNCLONABLE = /could not be cloned|could not serialize|RPC arguments or return values/i;
@@ -26,7 +27,7 @@ const WRONG_CLASS = /does not implement|is not a function|not an? RPC/i;
  */
 export function callFailure(thrown: unknown): Failure {
   if (thrown instanceof Failure) return thrown;
-  const { message, remote, overloaded, durableObjectReset } = readError(thrown);
+  const { message, remote, overloaded, durableObjectReset } = readRpcError(thrown);
   // Only the Worker's own subrequest and connection limits are recognised here. With `remote` set, the pool object
   // reached the limit, and the error does not show whether the statement was sent.
   const limit = remote ? undefined : requestLimit(thrown);
@@ -86,22 +87,4 @@ export function poolFailure(
   },
 ): Failure {
   return new Failure({ origin, phase, code, message, connection: "broken" });
-}
-
-interface PoolErrorFlags {
-  readonly message: string;
-  readonly overloaded: boolean;
-  readonly remote: boolean;
-  readonly durableObjectReset: boolean;
-}
-
-function readError(thrown: unknown): PoolErrorFlags {
-  const error = typeof thrown === "object" && thrown !== null ? thrown : {};
-  const is = (flag: string): boolean => flag in error && Reflect.get(error, flag) === true;
-  return {
-    message: "message" in error ? String(error.message) : "",
-    overloaded: is("overloaded"),
-    remote: is("remote"),
-    durableObjectReset: is("durableObjectReset"),
-  };
 }

@@ -12,6 +12,7 @@ import { flawless, flawOf, hasMethod, jsonOf, kindOf } from "../../../src/model/
 import { ExactNumber } from "../../wire/exact-json.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
+import { hexOf } from "../../wire/hex.ts";
 
 /** Characters that need a hexadecimal literal: backslash, and NUL and Ctrl-Z, which may be read as end of input. */
 // oxlint-disable-next-line no-control-regex -- the pattern has to match control characters
@@ -71,9 +72,7 @@ function objectLiteral(value: object, parameterNumber: number): string {
   if (value instanceof ExactNumber) return value.text;
   if (isDate(value)) return `'${formatDate(value, parameterNumber)}'`;
   if (value instanceof ArrayBuffer) return hexLiteral(new Uint8Array(value));
-  if (ArrayBuffer.isView(value)) {
-    return hexLiteral(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
-  }
+  if (ArrayBuffer.isView(value)) return hexLiteral(value);
   try {
     return stringLiteral(flawless(textOf(value)));
   } catch {
@@ -123,15 +122,8 @@ function formatDate(date: Date, parameterNumber: number): string {
   return date.toISOString().replace("T", " ").replace("Z", "");
 }
 
-const HEX: readonly string[] = Array.from(
-  { length: 256 },
-  (_, byte) => byte.toString(16).padStart(2, "0"),
-);
-
-function hexLiteral(from: Uint8Array): string {
-  let digits = "";
-  for (const byte of from) digits += HEX[byte];
-  return `x'${digits}'`;
+function hexLiteral(from: ArrayBufferView): string {
+  return `x'${hexOf(from).slice(2)}'`;
 }
 
 function invalidParameter(parameterNumber: number, description: string): Error {

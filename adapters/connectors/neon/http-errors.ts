@@ -17,14 +17,8 @@ import { isUnsentStatus } from "../http-shared/no-response.ts";
 import { serverFailure } from "../../postgres/protocol/failure.ts";
 import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
 import { fieldsOf } from "./error-fields.ts";
-
-/** A response with a status other than 200. */
-export interface HttpErrorResponse {
-  readonly status: number;
-  readonly body: string;
-  /** The value of the `Retry-After` header. */
-  readonly retryAfter: string | null;
-}
+import { readRetryAfter } from "../../wire/retry-after.ts";
+import { parseJson } from "../../wire/exact-json.ts";
 
 /** The classification of an error message or an HTTP status. */
 interface NeonErrorClass {
@@ -143,7 +137,7 @@ const ABORTED_BY_PROXY = /^query (was )?cancelled, connection was terminated/i;
 const INTERNAL_ERROR = "XX000";
 
 /** Converts an HTTP error response to a `Failure`. */
-export function httpFailure({ status, body, retryAfter }: HttpErrorResponse): Failure {
+export function httpFailure(status: number, body: string, retryAfter: string | null): Failure {
   const json = parse(body);
   const fields = fieldsOf(json);
   const { code = "", message = "" } = fields;
@@ -160,7 +154,7 @@ export function httpFailure({ status, body, retryAfter }: HttpErrorResponse): Fa
     : classifyMessage(message);
   const errorClass = known ??
     (isRefusal ? NO_COMPUTE : classifyStatus(status, message));
-  const retryAfterMs = parseRetryAfter(retryAfter);
+  const retryAfterMs = readRetryAfter(retryAfter, Date.now());
   const pause = retryAfterMs === undefined ? {} : { retryAfterMs };
   return new Failure({
     origin: errorClass.origin,
@@ -229,18 +223,6 @@ function classifyStatus(status: number, message: string): NeonErrorClass {
 
 /** The body may be a JSON string: a message, or with a JWT the JSON of an error, which the proxy encodes twice. */
 function parse(body: string): Readonly<Record<string, unknown>> | null | undefined {
-  try {
-    const json = JSON.parse(body) as Record<string, unknown> | string | null;
-    return typeof json === "string" ? parse(json) ?? { message: json } : json;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Converts `Retry-After`, a number of seconds or a date (RFC 9110, 10.2.3), to a delay in milliseconds. */
-function parseRetryAfter(header: string | null): number | undefined {
-  if (header === null) return undefined;
-  const seconds = /^\d+$/.test(header.trim()) ? Number(header) : Number.NaN;
-  const ms = Number.isNaN(seconds) ? Date.parse(header) - Date.now() : seconds * 1000;
-  return Number.isNaN(ms) ? undefined : Math.max(0, ms);
+  const json = parseJson(body) as Record<string, unknown> | string | null | undefined;
+  return typeof json === "string" ? parse(json) ?? { message: json } : json;
 }

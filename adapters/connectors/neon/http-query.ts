@@ -6,21 +6,19 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
-import { limitedText } from "../http-shared/limited-response.ts";
 import type { RowReader } from "./values.ts";
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { Isolation, TransactionTerms } from "../../../src/model/transaction.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
-import { cacheBustedUrl, uncached } from "../../wire/uncached.ts";
-import { sendOnce } from "../http-shared/send-once.ts";
+import { clientFailure, unreadable } from "../../postgres/protocol/failure.ts";
+import { fetchText } from "../http-shared/send-once.ts";
 import type { NeonTarget } from "./options.ts";
 import { isToken, type Secrets } from "./secrets.ts";
 import { httpFailure } from "./http-errors.ts";
-import { invalidResponse, noResponse } from "../http-shared/no-response.ts";
+import { invalidResponse } from "../http-shared/no-response.ts";
 import { textsOf } from "../../postgres/types/text-values.ts";
+import { parseJson } from "../../wire/exact-json.ts";
 
 /** A statement with its parameters encoded as text. */
 export interface EncodedStatement {
@@ -128,8 +126,9 @@ async function send(
     throw clientFailure(message, "AUTH_TOKEN", "connecting", "broken");
   }
   secrets.connectionString ??= connectionString(target, password);
-  const init: RequestInit = {
-    method: "POST",
+  const [response, text] = await fetchText({
+    url: target.sqlUrl,
+    fetch: target.fetch,
     headers: {
       "Neon-Connection-String": secrets.connectionString,
       "Neon-Raw-Text-Output": "true",
@@ -138,27 +137,14 @@ async function send(
       ...headers,
     },
     signal,
-    // Following a redirect would send the password to another location.
-    redirect: "manual",
-    ...uncached(isInternal ? "aside" : undefined),
-    ...sendOnce(JSON.stringify(body)),
-  };
-  const response = await (target.fetch ?? fetch)(cacheBustedUrl(target.sqlUrl), init)
-    .catch((error: unknown) => {
-      throw noResponse(error);
-    });
+    body,
+    isBackground: isInternal,
+  }, limit);
   const { status } = response;
-  const text = await limitedText(response, limit, "yes").catch((error: unknown) => {
-    throw error instanceof Failure ? error : invalidResponse("The response was truncated");
-  });
-  if (status !== 200) {
-    throw httpFailure({ status, body: text, retryAfter: response.headers.get("Retry-After") });
-  }
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    throw invalidResponse("The response is not JSON");
-  }
+  if (status !== 200) throw httpFailure(status, text, response.headers.get("Retry-After"));
+  const json = parseJson(text);
+  if (json === undefined) throw invalidResponse("The response is not JSON");
+  return json;
 }
 
 function connectionString(target: NeonTarget, password: string | undefined): string {
@@ -205,8 +191,7 @@ export function toRawAnswer({ fields, rows, command, count }: TextResult): Answe
   try {
     return answerOf({ rows: textsOf(fields, rows), fields, tag, warning: undefined });
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw clientFailure(message, undefined, "answering", "broken");
+    throw unreadable(error, "broken");
   }
 }
 

@@ -7,11 +7,10 @@
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
 import { limitedText } from "../http-shared/limited-response.ts";
-import { sendOnce } from "../http-shared/send-once.ts";
-import { cacheBustedUrl, uncached } from "../../wire/uncached.ts";
+import { fetchOnce } from "../http-shared/send-once.ts";
 import { fetchFailure, transportFailure } from "./failure.ts";
 import { statusFailure } from "./http-status.ts";
-import type { PlanetscaleFetch, PlanetscaleTarget } from "./options.ts";
+import type { PlanetscaleTarget } from "./options.ts";
 import { type PlanetscaleReply, readReply } from "./reply.ts";
 
 /** One request to PlanetScale's API. */
@@ -51,19 +50,16 @@ export class HttpRequest {
   }
 
   async #post(query: string, session: unknown, limit?: ResultLimit): Promise<PlanetscaleReply> {
-    const { base, authorization, fetch: customFetch } = this.#target;
-    // workerd's `fetch` throws if it is called as a method of another object.
-    const send: PlanetscaleFetch = customFetch ?? fetch;
+    const { base, authorization, fetch } = this.#target;
     let text: string;
     try {
-      const response = await send(cacheBustedUrl(`${base}Execute`), {
-        method: "POST",
+      const response = await fetchOnce({
+        url: `${base}Execute`,
+        fetch,
         headers: { "Content-Type": "application/json", Authorization: authorization },
-        ...sendOnce(JSON.stringify({ query, session })),
+        body: { query, session },
         signal: this.#controller.signal,
-        // Following a redirect could run the statement twice, and send the password to another address.
-        redirect: "manual",
-        ...uncached(this.#isBackground ? "aside" : undefined),
+        isBackground: this.#isBackground,
       });
       this.#phase = "answering";
       // An error also has status 200, and a transaction may be open.

@@ -7,13 +7,8 @@
 import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
 import { databaseFailure } from "./failure.ts";
 import { parse, readError } from "./reply.ts";
-
-/**
- * Cloudflare statuses which mean that the request was not forwarded: the origin refused the connection (521), was
- * unreachable (523), or TLS failed (525, 526). With 520, 522, 524 and others it may have been forwarded
- * (developers.cloudflare.com/support/troubleshooting/http-status-codes/cloudflare-5xx-errors).
- */
-const NOT_FORWARDED: ReadonlySet<number> = new Set([521, 523, 525, 526]);
+import { readRetryAfter } from "../../wire/retry-after.ts";
+import { isUnsentStatus } from "../http-shared/no-response.ts";
 
 /** The failure for a response whose status is not 2xx. */
 export function statusFailure(status: number, text: string, retryAfter: string | null): Failure {
@@ -38,7 +33,10 @@ function meaningOf(
   status: number,
 ): { origin: "client" | "network" | "server"; phase: FailurePhase; code: string } {
   const code = `HTTP_${status}`;
-  if (NOT_FORWARDED.has(status)) return { origin: "network", phase: "connecting", code };
+  // In this connector a 530 counts as possibly forwarded.
+  if (isUnsentStatus(status) && status !== 530) {
+    return { origin: "network", phase: "connecting", code };
+  }
   switch (status) {
     case 401:
       return { origin: "server", phase: "connecting", code: "UNAUTHENTICATED" };
@@ -74,10 +72,4 @@ function apiFailure(
     connection: status >= 500 || isLogin ? "broken" : "usable",
     retryAfterMs,
   });
-}
-
-/** Converts `Retry-After` from seconds to milliseconds. A date is ignored, because the server's clock may differ. */
-function readRetryAfter(text: string | null): number | undefined {
-  const seconds = text === null || text === "" ? Number.NaN : Number(text);
-  return seconds >= 0 && Number.isFinite(seconds) ? seconds * 1_000 : undefined;
 }

@@ -4,12 +4,12 @@
  * @module
  */
 
-import { invalidResponse, noResponse } from "../http-shared/no-response.ts";
-import { sendOnce } from "../http-shared/send-once.ts";
-import { cacheBustedUrl, uncached } from "../../wire/uncached.ts";
+import { invalidResponse } from "../http-shared/no-response.ts";
+import { fetchText } from "../http-shared/send-once.ts";
 import { toProxyFailure } from "./proxy-errors.ts";
 import type { RemoteTarget } from "./options.ts";
 import { isProblem, toRemoteFailure } from "./remote-errors.ts";
+import { parseJson } from "../../wire/exact-json.ts";
 
 /** A request to the HTTP API: a POST if it has a body, otherwise a GET. */
 export interface RemoteRequest {
@@ -23,32 +23,20 @@ export async function sendRequest(
   { path, body }: RemoteRequest,
   signal: AbortSignal,
 ): Promise<unknown> {
-  // Called as a plain function, because workerd's `fetch` throws when called as a method of another object.
-  const send = customFetch ?? fetch;
-  const init: RequestInit = {
-    method: body === undefined ? "GET" : "POST",
+  const [response, text] = await fetchText({
+    url: base + path,
+    fetch: customFetch,
     headers: {
       Accept: "application/json",
       Authorization: `Bearer ${token}`,
       ...(body === undefined ? {} : { "Content-Type": "application/json" }),
     },
     signal,
-    // Following a redirect could send the token to another location.
-    redirect: "manual",
-    // A request without a body is a health check. `"aside"` keeps Next.js from treating it as part of a page render.
-    ...uncached(body === undefined ? "aside" : undefined),
-    ...(body === undefined ? {} : sendOnce(JSON.stringify(body))),
-  };
-  let response: Response;
-  try {
-    response = await send(cacheBustedUrl(`${base}${path}`), init);
-  } catch (error) {
-    throw noResponse(error);
-  }
-  const text = await response.text().catch(() => {
-    throw invalidResponse("The response was truncated");
+    body,
+    // A request without a body is a health check.
+    isBackground: body === undefined,
   });
-  const json = parse(text);
+  const json = parseJson(text);
   // The application's `fetch` may add the credentials of each caller.
   const mayBeCallers = customFetch !== undefined && body !== undefined;
   if (isProblem(json)) throw toRemoteFailure(json.error, mayBeCallers);
@@ -59,12 +47,4 @@ export async function sendRequest(
       : toProxyFailure(response.status, response.headers.get("Retry-After"));
   }
   return json;
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }

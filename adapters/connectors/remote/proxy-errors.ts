@@ -6,12 +6,13 @@
 
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import { isUnsentStatus } from "../http-shared/no-response.ts";
+import { readRetryAfter } from "../../wire/retry-after.ts";
 
 type ProxyErrorClass = Pick<FailureFacts, "origin" | "phase" | "code">;
 
 /** Converts a proxy's HTTP status to a `Failure`. The response body is not shown, because it could contain anything. */
 export function toProxyFailure(status: number, retryAfter: string | null): Failure {
-  const retryAfterMs = parseRetryAfter(retryAfter);
+  const retryAfterMs = readRetryAfter(retryAfter);
   return new Failure({
     ...classifyStatus(status),
     message: status === 404
@@ -34,9 +35,4 @@ function classifyStatus(status: number): ProxyErrorClass {
   // A rate limiter refused the request before forwarding it.
   if (status === 429) return { origin: "network", phase: "connecting", code };
   return { origin: "network", phase: "sent", code };
-}
-
-/** Converts a `Retry-After` in seconds to milliseconds. A date is ignored, because the two clocks may differ. */
-function parseRetryAfter(header: string | null): number | undefined {
-  return header !== null && /^\d{1,9}$/.test(header.trim()) ? Number(header) * 1_000 : undefined;
 }

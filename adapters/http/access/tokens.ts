@@ -5,6 +5,7 @@
  */
 
 import type { TokenEntry } from "./scope.ts";
+import { sha256Of } from "../../wire/hex.ts";
 
 /** The random bytes in a token: 256 bits. */
 const BYTES = 32;
@@ -49,10 +50,7 @@ export function newToken(): string {
 
 /** Hashes a token for `options.tokens`. The result is `"sha256:"` and 64 hexadecimal digits. */
 export async function hashToken(token: string): Promise<string> {
-  if (hashSync !== undefined) return `sha256:${hashSync("sha256", token)}`;
-  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(token));
-  const hex = Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0"));
-  return `sha256:${hex.join("")}`;
+  return `sha256:${hashSync?.("sha256", token) ?? await sha256Of(token)}`;
 }
 
 /** Whether the value has the format that `hashToken` returns. */

@@ -7,7 +7,6 @@
 
 import {
   type BatchStatement,
-  type Classification,
   classify,
   type HoldfastError,
   isHoldfastError,
@@ -23,6 +22,7 @@ import { RESET_BEFORE_ROLLBACK } from "../../session-reset/text.ts";
 import { Refusal } from "../refusal.ts";
 import { QUERY, readEach, type ReadOptions } from "./read.ts";
 import { refuseWrite } from "./refuse.ts";
+import { type Caller, hasScope } from "../access/scope.ts";
 
 /** The maximum number of attempts of a read-only transaction, which is safe to retry. */
 const ATTEMPTS = 3;
@@ -43,28 +43,37 @@ export type ReadOnlyRequestOptions =
   & Pick<TransactionOptions, "isolation" | "deferrable" | "timeoutMs" | "readPreference" | "signal">
   & ReadOptions;
 
-/** Runs the statements in order for a caller without the scope `write`. */
+/**
+ * Runs the statements in order, for a caller without the scope `write` or one that requested `readOnly`. The statements
+ * of the latter are not rejected in advance, and get the database's own errors.
+ */
 export async function readOnly(
-  api: HttpApi,
-  session: Session,
+  { api, session, caller }: { api: HttpApi; session: Session; caller: Caller },
   statements: readonly StatementBody[],
   options: ReadOnlyRequestOptions,
 ): Promise<readonly Result<unknown>[]> {
   const { dialect } = api.db;
-  const classified = statements.map(({ statement }) => refuseWrite(statement, dialect));
-  const callsUnknown = classified.some(mayTakeLock);
+  const isWriter = hasScope(caller, "write");
+  if (isWriter && dialect !== "postgres") return await runAsBatch(session, statements, options);
+  // A function that the classifier does not know could take a session-level advisory lock, which survives a rollback.
+  const callsUnknown = statements
+    .map(({ statement }) => isWriter ? classify(statement) : refuseWrite(statement, dialect))
+    .some((one) => one.callsUnknown === true);
   const read = (tx: Transaction): Promise<readonly Result<unknown>[]> =>
     dialect === "postgres"
       ? withAdvisoryUnlock(tx, callsUnknown, () => readEach(tx, statements, options))
       : readEach(tx, statements, options);
   try {
-    return await readSingle(session, statements, options, callsUnknown) ??
-      await rolledBack(session, options, read);
+    const single = isWriter
+      ? undefined
+      : await readSingle(session, statements, options, callsUnknown);
+    return single ?? await rolledBack(session, options, read);
   } catch (thrown) {
     // A connector that forwards to another HTTP API cannot hold a transaction open. Send the statements as one batch,
     // which that API runs read-only.
     if (isNoSessionError(thrown)) return await runAsBatch(session, statements, options);
-    if (isHoldfastError(thrown) && (thrown.kind === "readOnly" || isMysqlReadOnlyError(thrown))) {
+    if (isWriter || !isHoldfastError(thrown)) throw thrown;
+    if (thrown.kind === "readOnly" || isMysqlReadOnlyError(thrown)) {
       throw new Refusal("NOT_ALLOWED", `This token may only read: ${thrown.message}`);
     }
     throw thrown;
@@ -84,41 +93,6 @@ async function readSingle(
   const read = { reset: callsUnknown ? RESET_BEFORE_ROLLBACK : undefined, raw, limit };
   const result = await session.queryReadOnly(only.statement, only.params, optionsOf(options), read);
   return result && [result];
-}
-
-/**
- * Runs statements for a caller that has the scope `write` but requested `readOnly`. No statement is rejected in
- * advance. On PostgreSQL the transaction is rolled back, and advisory locks are released.
- */
-export async function readOnlyForWriter(
-  api: HttpApi,
-  session: Session,
-  statements: readonly StatementBody[],
-  options: ReadOnlyRequestOptions,
-): Promise<readonly Result<unknown>[]> {
-  const { dialect } = api.db;
-  if (dialect !== "postgres") return await runAsBatch(session, statements, options);
-  const needsSavepoint = statements.some(({ statement }) =>
-    mayTakeLock(classify(statement, { dialect }))
-  );
-  try {
-    return await rolledBack(
-      session,
-      options,
-      (tx) => withAdvisoryUnlock(tx, needsSavepoint, () => readEach(tx, statements, options)),
-    );
-  } catch (thrown) {
-    if (isNoSessionError(thrown)) return await runAsBatch(session, statements, options);
-    throw thrown;
-  }
-}
-
-/**
- * Whether the statement calls a function that the SQL classifier does not know. The function could take a session-level
- * advisory lock, which survives a rollback.
- */
-function mayTakeLock({ callsUnknown }: Classification): boolean {
-  return callsUnknown === true;
 }
 
 /** Runs `read` in a read-only transaction, which is retried after an error of the client, and always rolled back. */

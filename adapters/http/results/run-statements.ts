@@ -8,7 +8,7 @@ import { type BatchOptions, classify, type QueryOptions, type Result } from "../
 import type { StatementBody } from "../../wire/statement.ts";
 import { type Caller, hasScope } from "../access/scope.ts";
 import type { HttpApi } from "../http-api.ts";
-import { readOnly, readOnlyForWriter, textsOf } from "../read-only/run.ts";
+import { readOnly, textsOf } from "../read-only/run.ts";
 import type { JsonBuffer } from "./json-buffer.ts";
 import { ResponseLimit, type ResultFormat } from "./response-limit.ts";
 import { type RequestValues, withArrayTypes } from "../values/request-values.ts";
@@ -35,7 +35,7 @@ export async function runOne(
   const { api, caller, session, format, values } = run;
   if (!hasScope(caller, "write")) {
     const limit = readLimit(run);
-    const [result] = await readOnly(api, session, [body], { ...options, limit });
+    const [result] = await readOnly(run, [body], { ...options, limit });
     return { result: result as Result<unknown>, limit }; // one result per statement
   }
   // Even a plain read may write through a view.
@@ -55,34 +55,15 @@ export async function runAll(
   rollsBack = false,
 ): Promise<JsonBuffer> {
   const { api, caller, session, format, values } = run;
-  if (!hasScope(caller, "write")) {
-    const limit = readLimit(run);
-    return await bodyOf(
-      run,
-      limit,
-      await readOnly(api, session, statements, { ...options, limit }),
-    );
-  }
+  const isWriter = hasScope(caller, "write");
   // On MySQL, statements such as DDL commit implicitly.
   const ifCancelled = () => api.db.dialect === "postgres" || rollsBack ? "no" : "unknown";
-  const limit = new ResponseLimit(api.limits, { format, values, ifCancelled });
-  return await bodyOf(
-    run,
-    limit,
-    rollsBack
-      ? await readOnlyForWriter(api, session, statements, { ...options, limit })
-      : await session.batch(
-        textsOf(statements),
-        limit.on({ ...options, onResult: limit.onResult }),
-      ),
-  );
-}
-
-async function bodyOf(
-  run: StatementRun,
-  limit: ResponseLimit,
-  results: readonly Result<unknown>[],
-): Promise<JsonBuffer> {
+  const limit = isWriter
+    ? new ResponseLimit(api.limits, { format, values, ifCancelled })
+    : readLimit(run);
+  const results = isWriter && !rollsBack
+    ? await session.batch(textsOf(statements), limit.on({ ...options, onResult: limit.onResult }))
+    : await readOnly(run, statements, { ...options, limit });
   return limit.body(await withArrayTypes(run, results));
 }
 

@@ -10,6 +10,7 @@ import { emptyCluster } from "../../../src/sharing/rules/step.ts";
 import { StoreError } from "../../../src/errors.ts";
 import { SHARED_STATE_FORMAT } from "../../../src/model/shared-state.ts";
 import type { CellValue } from "./cell.ts";
+import { parseJson } from "../../wire/exact-json.ts";
 
 /** The largest difference between clocks that counts as skew (our choice). Beyond it, one clock is treated as wrong. */
 const MAX_SKEW_MS = 60_000;
@@ -69,13 +70,8 @@ export function lastReportTime({ fleet: { reporters: [last] } }: Cluster): numbe
 }
 
 function isNewer(text: string): boolean {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null && "v" in value &&
-      typeof value.v === "number" && value.v > SHARED_STATE_FORMAT;
-  } catch {
-    return false;
-  }
+  const format = (parseJson(text) as { readonly v?: unknown } | null | undefined)?.v;
+  return typeof format === "number" && format > SHARED_STATE_FORMAT;
 }
 
 /** The error for data that a newer version wrote. This process neither uses nor overwrites such data. */

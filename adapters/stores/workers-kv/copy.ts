@@ -12,6 +12,7 @@ import { readSnapshot } from "../../../src/sharing/rules/codec.ts";
 import { field, fieldsOf, readNumber } from "../../../src/sharing/rules/read-json.ts";
 import { SHARED_STATE_FORMAT, type Snapshot } from "../../../src/model/shared-state.ts";
 import { ageSnapshot } from "./age-snapshot.ts";
+import { parseJson } from "../../wire/exact-json.ts";
 
 /** Encodes a snapshot and the current time as JSON. */
 export function writeCopy(snapshot: Snapshot, now: number): string {
@@ -20,17 +21,9 @@ export function writeCopy(snapshot: Snapshot, now: number): string {
 
 /** Decodes a copy and adjusts its durations for its age. Returns `undefined` if the text is invalid. */
 export function readCopy(text: string, now: number): Snapshot | undefined {
-  const fields = fieldsOf(parse(text));
+  const fields = fieldsOf(parseJson(text));
   const at = fields && readNumber(field(fields, "at"));
   const snapshot = fields && readSnapshot(field(fields, "snapshot"));
   if (at === undefined || snapshot === undefined) return undefined;
   return ageSnapshot(snapshot, Math.max(0, now - at));
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

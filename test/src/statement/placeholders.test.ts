@@ -1,10 +1,16 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { ParameterError } from "../../../src/errors.ts";
-import { analyse, bind, bindPlaceholders } from "../../../src/statement/placeholders.ts";
+import { analyse, bind } from "../../../src/statement/placeholders.ts";
 import { loadModule, scanPlaces } from "./oracle.ts";
+import type { Dialect } from "../../../src/model/statement.ts";
 
 beforeAll(loadModule);
+
+function bindPlaceholders(text: string, params: readonly unknown[], dialect: Dialect = "postgres") {
+  const plan = analyse(text, dialect);
+  return { text: plan.text, params: bind(plan, params) };
+}
 
 const ARE_PLACEHOLDERS: readonly [string, string][] = [
   ["select ?", "select $1"],
