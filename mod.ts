@@ -141,7 +141,6 @@ export type {
   RowsResult,
   ServerWarning,
 } from "./src/model/result.ts";
-export type { Backend } from "./src/model/backend.ts";
 export type { ServerView } from "./src/model/server-view.ts";
 export type { Instance, Instances } from "./src/ports/instances.ts";
 export type { Signer } from "./src/ports/signer.ts";
@@ -158,6 +157,7 @@ export type {
 export type { LoggedQuery, QueryLogOptions } from "./src/observability/query-log.ts";
 export type { Trace, TracedAttempt, TracedCall, Tracer } from "./src/ports/trace.ts";
 export type {
+  Backend,
   Connection,
   ConnectOptions,
   Connector,

@@ -22,6 +22,7 @@ import { statementTexts } from "./statement/statements.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { ReservedStreamOptions } from "./streaming/options.ts";
 import type { InsideCall } from "./call/prepare-operation.ts";
+import { resultsOf } from "./call/to-result.ts";
 
 /**
  * A connection that is yours until you release it: one session of the database. You may send any text on it,
@@ -131,20 +132,8 @@ export class ReservedConnection implements AsyncDisposable {
       }
       return results;
     }
-    const { rows, servedBy, attempts, elapsedMs } = await this.#reservation.run<Answer>({
-      ...call,
-      isScript: true,
-    }, forAnyCaller);
-    return rows.map(({ rows: own, fields, rowsAffected, command = "" }) => ({
-      kind: fields.length > 0 ? "rows" : "command",
-      rows: own,
-      fields,
-      rowsAffected,
-      command,
-      servedBy,
-      attempts,
-      elapsedMs,
-    }));
+    const whole = await this.#reservation.run<Answer>({ ...call, isScript: true }, forAnyCaller);
+    return resultsOf(whole, call.options);
   }
 
   /**

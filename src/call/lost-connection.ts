@@ -6,7 +6,6 @@
  * @module
  */
 
-import type { Backend } from "../model/backend.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Lease } from "../pool/lease.ts";
 import { askOverAny } from "../health/ask-over-any-connection.ts";
@@ -16,6 +15,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { sharedCheckMs } from "./liveness-check-delay.ts";
 import { LOOK_MS } from "./rules/silence.ts";
 import type { CallScope, IdleQuestion, Operation } from "./state.ts";
+import type { Backend } from "../ports/connector.ts";
 
 /**
  * The server has to report the connection as idle twice, this far apart, with nothing received in between. Even a good

@@ -11,7 +11,6 @@ import type { RoutingClient, RoutingSettings } from "../routing/state.ts";
 import type { ExecutionStrategy } from "./rules/execution.ts";
 import type { HedgeStrategy } from "./rules/hedge.ts";
 import type { Budget } from "./rules/retry-budget.ts";
-import type { Backend } from "../model/backend.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -23,6 +22,7 @@ import type { Trace } from "../ports/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import type { Transfer } from "../model/transfer.ts";
 import type {
+  Backend,
   Connection,
   DriverOptions,
   PipelineReceiver,

@@ -7,7 +7,7 @@
 
 import { judgeAnswer } from "../outcomes/answer-warnings.ts";
 import type { Answer, Result, Row } from "../model/result.ts";
-import type { Classification, QueryType } from "../model/statement.ts";
+import type { Classification, QueryType, Statement } from "../model/statement.ts";
 import { LocalFailure } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./state.ts";
@@ -48,8 +48,32 @@ export function toResult<R>(
   return result;
 }
 
+/** The result of each statement of a batch or a script, whose answers are the rows of `whole`. */
+export function resultsOf(
+  whole: Result<Answer>,
+  options: DriverOptions | undefined,
+  statements?: readonly Statement[],
+): Result[] {
+  const { servedBy, attempts, elapsedMs } = whole;
+  return whole.rows.map((answer, index) => {
+    const known = statements?.[index]?.classification;
+    const { fields, rowsAffected, lastInsertId, command = known ? commandOf(known) : "" } = answer;
+    return {
+      kind: fields.length > 0 ? "rows" : "command",
+      rows: rowsOf(answer, options),
+      fields,
+      rowsAffected,
+      ...(lastInsertId === undefined ? undefined : { lastInsertId }),
+      ...(command === undefined ? undefined : { command }),
+      servedBy,
+      attempts,
+      elapsedMs,
+    };
+  });
+}
+
 /** For a database without command tags. */
-export function commandOf({ queryType, statements }: Classification): string | undefined {
+function commandOf({ queryType, statements }: Classification): string | undefined {
   return statements === 1 ? COMMANDS[queryType] : undefined;
 }
 
@@ -61,7 +85,7 @@ const COMMANDS: { readonly [Type in QueryType]?: string } = {
 };
 
 /** The rows in the form that was asked for, also of a connector that only returns objects. */
-export function rowsOf<R>({ rows, fields }: Answer<R>, options: DriverOptions | undefined): R[] {
+function rowsOf<R>({ rows, fields }: Answer<R>, options: DriverOptions | undefined): R[] {
   if (options?.rowMode !== "array" || fields.length === 0 || Array.isArray(rows[0])) return rows;
   return rows.map((row) => fields.map(({ name }) => (row as Row)[name]) as R);
 }

@@ -4,7 +4,6 @@
  * @module
  */
 
-import type { Backend } from "../model/backend.ts";
 import type { Role } from "../model/endpoint.ts";
 import type { Failure, ServerReport } from "../model/failure.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
@@ -66,6 +65,20 @@ export interface Vitals {
    * received or replayed, whichever is higher). It never falls.
    */
   readonly position?: bigint;
+}
+
+/** The server process behind one session. Other sessions of the same server can ask what it is doing. */
+export interface Backend {
+  /** The server that it belongs to, by the name in `RoleReport.server`. */
+  readonly server?: string;
+  /** Changes with every message that arrives from the process. */
+  readonly received: number;
+  /**
+   * Asks, over this session, which of `others` do nothing for the statement they have under way: they wait for
+   * their client, or they are gone. Processes of another server, and those that this session may not inspect,
+   * are left out. Rejects with a `Failure`.
+   */
+  idleAmong(others: readonly Backend[]): Promise<readonly Backend[]>;
 }
 
 /** How to run one statement. */

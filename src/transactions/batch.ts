@@ -17,7 +17,7 @@ import { commitsItself } from "../statement/implicit-commit.ts";
 import { refuseTooMany } from "../call/prepare-operation.ts";
 import { type Plan, planFor, refusalTogether } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
-import { commandOf, rowsOf } from "../call/to-result.ts";
+import { resultsOf } from "../call/to-result.ts";
 import { runTransaction } from "./retry-transaction.ts";
 import type { OpenTransaction, TransactionCall } from "./transaction.ts";
 import { runsSteps } from "./steps.ts";
@@ -135,7 +135,7 @@ async function runInOneMessage(
   const { readOnly, isolation, deferrable, timeoutMs, signal, options } = call;
   const plan = planOfBatch(statements);
   const batch: Batch = { statements, terms: { readOnly, isolation, deferrable }, plan };
-  const { rows, servedBy, attempts, elapsedMs } = await query<Answer>(scope, {
+  const whole = await query<Answer>(scope, {
     text: plan.text,
     // All parameters, so that their values are redacted in messages.
     params: statements.flatMap(({ params }) => params),
@@ -152,21 +152,7 @@ async function runInOneMessage(
     settings: call.settings,
     trace: call.trace,
   });
-  return rows.map((answer, index) => {
-    const { classification } = statements[index] as Statement; // one answer for each
-    const { fields, rowsAffected, lastInsertId, command = commandOf(classification) } = answer;
-    return {
-      kind: fields.length > 0 ? "rows" : "command",
-      rows: rowsOf(answer, options),
-      fields,
-      rowsAffected,
-      ...(lastInsertId === undefined ? undefined : { lastInsertId }),
-      ...(command === undefined ? undefined : { command }),
-      servedBy,
-      attempts,
-      elapsedMs,
-    };
-  });
+  return resultsOf(whole, options, statements);
 }
 
 /** Checks one statement, and binds its parameters. */

@@ -294,10 +294,11 @@ export class NeonConnection implements Connection {
   #runBatch(
     statements: readonly BoundText[],
     terms: TransactionTerms,
-    { raw, rowMode, settings, limit }: Partial<RunOptions>,
+    options: Partial<RunOptions>,
     check: PositionCheck | undefined,
   ): Promise<readonly Answer[]> {
     const { target } = this.#parts;
+    const { settings, limit } = options;
     const setting = settings === undefined ? [] : [settingsQuery(settings)];
     const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
       this.#start(() => {
@@ -308,9 +309,7 @@ export class NeonConnection implements Connection {
           const batch = { statements: encoded, terms };
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
           const results = answers.slice(ahead.length + setting.length)
-            .map((one, at) =>
-              withValues(one, target.types, { raw: raw === true, rowMode, limit: limit?.at(at) })
-            );
+            .map((one, at) => withValues(one, target.types, { ...options, limit: limit?.at(at) }));
           return [...answers.slice(0, ahead.length), ...results];
         };
       });

@@ -7,14 +7,12 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
 import { keptRows } from "../http-shared/limited-response.ts";
-import type { RunOptions } from "../../../src/ports/connector.ts";
+import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { PG_PARSERS, type PgTypes } from "../../postgres/types/pg-values.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
-
-type RowOptions = Partial<Pick<RunOptions, "raw" | "rowMode" | "limit">>;
 
 /** Decodes the rows of one result. It returns `undefined` for a row beyond the limit, and throws only a `Failure`. */
 export type RowReader = (texts: RawRow) => Row | undefined;
@@ -23,7 +21,7 @@ export type RowReader = (texts: RawRow) => Row | undefined;
 export function withValues(
   answer: Answer,
   types: PgTypes | undefined,
-  options: RowOptions,
+  options: DriverOptions,
 ): Answer {
   if (options.raw === true || "isDecoded" in answer) return answer;
   const { fields, command = "", rowsAffected, warning } = answer;
@@ -37,15 +35,16 @@ export function withValues(
 export function rowReader(
   fields: readonly Field[],
   types: PgTypes | undefined,
-  { raw, rowMode, limit }: RowOptions,
+  options: DriverOptions,
 ): RowReader {
+  const { raw, limit } = options;
   let parsers: readonly (((text: string) => unknown) | undefined)[] | undefined;
   const decode = (texts: RawRow, isLazy: boolean): Row => {
     if (raw === true) return texts as unknown as Row;
     parsers ??= fields.map(({ type }) =>
       types === undefined ? PG_PARSERS[type] : types.getTypeParser(type, "text")
     );
-    const row = newRow(rowMode);
+    const row = newRow(options);
     let i = 0;
     for (const { name, type } of fields) {
       const parse = parsers[i], text = texts[i++] ?? null;

@@ -11,6 +11,7 @@ import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type {
   Connection,
+  DriverOptions,
   Inspection,
   RunOptions,
   TransactionState,
@@ -41,12 +42,9 @@ export interface PlanetscaleConnectionParts {
   readonly waitUntil: ((work: Promise<unknown>) => void) | undefined;
 }
 
-interface StatementOptions {
-  readonly raw: boolean;
-  readonly limit?: RunOptions["limit"];
-  readonly rowMode?: RunOptions["rowMode"];
+interface StatementOptions extends DriverOptions {
   /** Whether the statement is a health check rather than an application's statement. */
-  readonly isBackground: boolean;
+  readonly isBackground?: boolean;
   /** Whether parameter values were escaped into the text. @default {false} */
   readonly hasValues?: boolean;
 }
@@ -96,12 +94,10 @@ export class PlanetscaleConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { raw = false, limit, rowMode }: Partial<RunOptions> = {},
+    options: Partial<RunOptions> = {},
   ): Promise<Answer<R>> {
     // The row type is the caller's assertion and cannot be checked.
-    return this.#run(text, params, { raw, rowMode, limit, isBackground: false }) as Promise<
-      Answer<R>
-    >;
+    return this.#run(text, params, options) as Promise<Answer<R>>;
   }
 
   async #run(text: string, params: readonly unknown[], options: StatementOptions): Promise<Answer> {
@@ -176,7 +172,7 @@ export class PlanetscaleConnection implements Connection {
   }
 
   readonly #runHealthQuery = (text: string): Promise<Answer> =>
-    this.#run(text, [], { raw: false, isBackground: true });
+    this.#run(text, [], { isBackground: true });
 
   /**
    * Reuses a cached session or runs the setup statements. A setup failure gets the phase `connecting`, because the
@@ -272,7 +268,7 @@ export class PlanetscaleConnection implements Connection {
 
   async #send(
     query: string,
-    options: StatementOptions = { raw: false, isBackground: false },
+    options: StatementOptions = { isBackground: false },
   ): Promise<Answer> {
     // The connection may have been destroyed between the setup and the statement.
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
@@ -287,20 +283,16 @@ export class PlanetscaleConnection implements Connection {
 
   #handleReply(
     { session, error, result }: PlanetscaleReply,
-    { raw, rowMode, limit, isBackground, hasValues = false }: StatementOptions,
+    options: StatementOptions,
   ): Answer {
+    const { isBackground, hasValues = false } = options;
     if (session !== null) this.#session = session;
     if (error !== undefined) {
       throw databaseFailure(error, { phase: "answering", connection: "usable", hasValues });
     }
     try {
       // The application's `cast` does not apply to the results of health checks.
-      return answerOf(
-        result,
-        raw ? "raw" : isBackground ? undefined : this.#parts.target.cast,
-        rowMode,
-        limit,
-      );
+      return answerOf(result, isBackground ? undefined : this.#parts.target.cast, options);
     } catch (cause) {
       // The statement ran, but the result is malformed or the application's `cast` threw.
       const reason = cause instanceof Error ? cause.message : "a non-Error value was thrown";

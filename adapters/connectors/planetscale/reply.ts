@@ -4,8 +4,7 @@
  * @module
  */
 
-import type { Answer, Field, Row, RowMode } from "../../../src/model/result.ts";
-import type { ResultLimit } from "../../../src/model/result-limit.ts";
+import type { Answer, Field, Row } from "../../../src/model/result.ts";
 import { keptRows } from "../http-shared/limited-response.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 import {
@@ -17,6 +16,7 @@ import {
   textReaderOf,
   unreadDocument,
 } from "./values.ts";
+import type { DriverOptions } from "../../../src/ports/connector.ts";
 
 /** An error in the API's format. */
 export interface ApiError {
@@ -90,29 +90,27 @@ export function parse(text: string): Readonly<Record<string, unknown>> | undefin
   }
 }
 
-/** How to decode values: with the application's `cast`, as text (`raw`), or by the default rules (`undefined`). */
-export type ValueDecoding = PlanetscaleCast | "raw" | undefined;
-
 /** Converts the API's result to rows and fields. Throws if the result is malformed. */
 export function answerOf(
   result: unknown,
-  decoding: ValueDecoding,
-  rowMode?: RowMode,
-  limit?: ResultLimit,
+  ownCast: PlanetscaleCast | undefined,
+  options: DriverOptions = {},
 ): Answer {
+  const { raw, limit } = options;
+  const cast = raw ? undefined : ownCast;
   const { fields: parsed, rows, rowsAffected, insertId } = isObject(result) ? result : EMPTY;
   const fields = list(parsed).map(fieldOf);
   if (fields.length > 0) {
-    const decode = rowDecoder(fields, decoding, rowMode);
+    const decode = rowDecoder(fields, cast, options);
     const filter = limit?.open(fields.map(toResultField));
     return {
       rows: keptRows(list(rows), (row) => {
         const values = valuesIn(row, fields.length);
         if (filter === undefined) return decode(values, false);
         const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
-        return filter(bytes, (isLazy) => decode(values, isLazy && decoding === undefined));
+        return filter(bytes, (isLazy) => decode(values, isLazy && !raw && cast === undefined));
       }),
-      fields: typeof decoding === "function" && rowMode === "array"
+      fields: cast !== undefined && options.rowMode === "array"
         ? withUncastValues(fields, list(rows))
         : fields.map(toResultField),
       rowsAffected: 0,
@@ -145,20 +143,19 @@ function withUncastValues(fields: readonly PlanetscaleField[], rows: readonly un
 
 function rowDecoder(
   fields: readonly PlanetscaleField[],
-  decoding: ValueDecoding,
-  rowMode: RowMode | undefined,
+  cast: PlanetscaleCast | undefined,
+  options: DriverOptions,
 ): (values: readonly (string | null)[], isLazy: boolean) => Row {
-  const isRaw = decoding === "raw", cast = isRaw ? undefined : decoding;
   // The API omits the type of a NULL literal. Like PlanetScale's client, pass the type "NULL" to `cast`.
   const typed = cast === undefined ? fields : fields.map((field) => ({ type: "NULL", ...field }));
   const readers = typed.map((field) =>
     cast === undefined
-      ? (isRaw ? textReaderOf : readerOf)(field)
+      ? (options.raw ? textReaderOf : readerOf)(field)
       : (value: string) => cast(field, value)
   );
   const nulls = typed.map((field) => cast === undefined ? null : cast(field, null));
   return (values, isLazy) => {
-    const row = newRow(isRaw ? "array" : rowMode);
+    const row = newRow(options);
     for (let column = 0; column < values.length; column++) {
       const value = values[column] ?? null, field = fields[column];
       const read = isLazy && field?.type === "JSON" ? unreadDocument : readers[column];

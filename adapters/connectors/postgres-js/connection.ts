@@ -298,7 +298,7 @@ export class PostgresJsConnection implements Connection {
   }
 
   async #run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
-    const { prepare, raw = false, limit, rowMode } = options;
+    const { prepare, raw = false, limit } = options;
     const parameters = this.#values.parameters(this.#instance, text, params, options);
     if (this.#values.hasListItems && !this.#hasLookedUp) {
       await this.#lookUp(0);
@@ -318,19 +318,14 @@ export class PostgresJsConnection implements Connection {
         return limit === undefined ? rows : rows.forEach((values: unknown, ofResult: unknown) => {
           try {
             if (this.usable) {
-              this.#values.addRow(
-                values as unknown[],
-                ofResult as PostgresJsResult,
-                limit,
-                rowMode,
-              );
+              this.#values.addRow(values as unknown[], ofResult as PostgresJsResult, limit);
             }
           } catch (error) {
             this.destroy(unreadable(error, "broken"));
           }
         });
       });
-      answer = this.#values.answer(result, this.#warning, options.rowMode);
+      answer = this.#values.answer(result, this.#warning);
     } catch (error) {
       const failure = this.#values.encodeFailure ?? this.#failureOf(error);
       if (failure.connection === "broken") this.#fail(failure);

@@ -15,7 +15,6 @@ import type {
   Field,
   RawRow,
   Row,
-  RowMode,
   ServerWarning,
   ValueFormat,
 } from "../../../src/model/result.ts";
@@ -34,7 +33,7 @@ import { parameterText, valueText } from "../../postgres/types/value-text.ts";
 import { type ResultLimit, type RowFilter, UnreadValue } from "../../../src/model/result-limit.ts";
 import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import type { PostgresJsOptions } from "./instance.ts";
-import type { RunOptions } from "../../../src/ports/connector.ts";
+import type { DriverOptions, RunOptions } from "../../../src/ports/connector.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
 
 /** The most parameters per statement that postgres.js 3 accepts. */
@@ -82,8 +81,7 @@ export class ValueConverter {
   readonly codecs: TypeMap;
   /** The arrays of the running statement that stand for one item of `in (…)`. */
   readonly #listItems = new WeakSet<object>();
-  #isRaw = false;
-  #isLimited = false;
+  #statement: DriverOptions = {};
   /** Under a limit, the rows that are kept of the last result that had any. */
   #kept: {
     readonly result: PostgresJsResult;
@@ -122,7 +120,8 @@ export class ValueConverter {
       const serialize = (value: unknown): string => this.#encode(inner(value), oid);
       const mayWait = !transform.value && !transform.row && codecs.isBuiltIn(oid) &&
         codecs.isBuiltIn(ELEMENT_TYPES.get(oid) ?? oid);
-      const lazy = (text: string) => this.#isLimited ? parseLazily(text, oid, parse) : parse(text);
+      const lazy = (text: string) =>
+        this.#statement.limit ? parseLazily(text, oid, parse) : parse(text);
       all[`oid ${oid}`] = { to: oid, from: [oid], parse: mayWait ? lazy : parse, serialize };
     }
     // The row transform is withheld from postgres.js, which would call it with rows as arrays. `answer()` applies the
@@ -147,9 +146,9 @@ export class ValueConverter {
     sql: postgres.Sql,
     text: string,
     given: readonly unknown[],
-    { raw: isRaw = false, limit, values: format }: RunOptions,
+    options: RunOptions,
   ): postgres.Parameter[] {
-    this.#format = limit?.values ?? format;
+    this.#format = options.limit?.values ?? options.values;
     const params = (this.#format?.prepare?.(text, given) ?? given).map((value) =>
       this.codecs.inZone(value)
     );
@@ -161,8 +160,7 @@ export class ValueConverter {
     const problem = parameterProblem(values);
     if (problem !== undefined) throw problem;
     this.encodeFailure = this.missingType = undefined;
-    this.#isRaw = isRaw;
-    this.#isLimited = limit !== undefined;
+    this.#statement = options;
     this.#kept = undefined;
     this.hasListItems = false;
     const listed = values.some(Array.isArray) ? listItems(text) : undefined;
@@ -203,14 +201,14 @@ export class ValueConverter {
   }
 
   /** Converts the driver's result for the last statement to an `Answer`. */
-  answer(result: PostgresJsResult, warning: ServerWarning | undefined, rowMode?: RowMode): Answer {
+  answer(result: PostgresJsResult, warning: ServerWarning | undefined): Answer {
     const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
-    if (!this.#isRaw) { for (const { type } of fields) this.codecs.noteColumn(type); }
+    if (!this.#statement.raw) { for (const { type } of fields) this.codecs.noteColumn(type); }
     // `filter` drops holes: after a statement fails partway through its rows, postgres.js 3 returns the next result as
     // a sparse array.
     const rows = this.#kept?.result === result
       ? this.#kept.rows
-      : result.filter(Array.isArray).map((values) => this.#rowOf(values, fields, rowMode));
+      : result.filter(Array.isArray).map((values) => this.#rowOf(values, fields));
     this.#kept = undefined;
     return answerOf({
       rows,
@@ -221,12 +219,7 @@ export class ValueConverter {
   }
 
   /** Takes a row as it arrives. Throws the limit's `Failure`. */
-  addRow(
-    values: readonly unknown[],
-    result: PostgresJsResult,
-    limit: ResultLimit,
-    rowMode?: RowMode,
-  ): void {
+  addRow(values: readonly unknown[], result: PostgresJsResult, limit: ResultLimit): void {
     if (this.#kept?.result !== result) {
       const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
       this.#kept = { result, fields, filter: limit.open(fields), rows: [] };
@@ -238,17 +231,17 @@ export class ValueConverter {
         : value;
     const row = filter(
       rowBytes(values),
-      (isLazy) => this.#rowOf(isLazy ? values : values.map(read), fields, rowMode),
+      (isLazy) => this.#rowOf(isLazy ? values : values.map(read), fields),
     );
     if (row !== undefined) rows.push(row);
   }
 
-  #rowOf(values: readonly unknown[], fields: readonly Field[], rowMode?: RowMode): Row {
+  #rowOf(values: readonly unknown[], fields: readonly Field[]): Row {
     // A raw row is an array, and `raw()` gives each of its values as a Buffer.
-    if (this.#isRaw) return values.map(textOf) as unknown as Row;
-    const row = newRow(rowMode);
+    if (this.#statement.raw) return values.map(textOf) as unknown as Row;
+    const row = newRow(this.#statement);
     for (const [i, { name }] of fields.entries()) setColumn(row, name, values[i]);
-    const made = this.#transformRow === undefined || rowMode === "array"
+    const made = this.#transformRow === undefined || Array.isArray(row)
       ? row
       : this.#transformRow(row);
     return this.#format?.correct?.(made, fields, (i) => this.#texts.get(values[i] as object)) ??
@@ -256,7 +249,9 @@ export class ValueConverter {
   }
 
   #encode(value: unknown, oid: number): string {
-    if (this.#isRaw && this.#format === undefined && typeof value === "string") return value;
+    if (this.#statement.raw && this.#format === undefined && typeof value === "string") {
+      return value;
+    }
     const { codecs } = this;
     if (typeof value === "object" && value !== null) {
       if (this.#listItems.has(value) && codecs.joinsArray(value, oid)) this.#fail(ARRAY_IN_LIST);
@@ -268,7 +263,9 @@ export class ValueConverter {
   #encodeUserDefined(given: unknown, oid: number): string {
     const value = inner(given);
     // A lookup takes three round trips here, which the label of an enum should not cost.
-    if (riskOfUnknownType(value) !== "change" || (this.#isRaw && typeof value === "string")) {
+    if (
+      riskOfUnknownType(value) !== "change" || (this.#statement.raw && typeof value === "string")
+    ) {
       return String(given);
     }
     this.missingType = this.codecs.missingFor(oid);

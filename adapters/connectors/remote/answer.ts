@@ -5,14 +5,16 @@
  */
 
 import type { Answer, Field } from "../../../src/model/result.ts";
-import type { RunOptions } from "../../../src/ports/connector.ts";
+import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
-import { decode, textsOf } from "../../postgres/types/text-values.ts";
+import { parsersOf, textsOf } from "../../postgres/types/text-values.ts";
 import { invalidResponse } from "../http-shared/no-response.ts";
-import { decodeMysql } from "./mysql-values.ts";
 import type { RemoteTarget } from "./options.ts";
 import type { ArrayTypes } from "../../wire/typed-values.ts";
+import { newRow, setColumn } from "../../postgres/types/set-column.ts";
+import { parseDocument } from "../../wire/exact-json.ts";
+import { bytesOfHex } from "../../wire/hex.ts";
 
 /** The fields of a `ResultBody` that the connector needs. */
 interface RemoteResultJson {
@@ -31,36 +33,52 @@ interface RemoteResultJson {
 export function answerFrom(
   json: unknown,
   { dialect, timestamp }: RemoteTarget,
-  { raw = false, rowMode, limit }: Partial<RunOptions>,
+  options: DriverOptions,
 ): Answer {
   if (!isResultJson(json)) throw invalidResponse("The response is not in holdfast's format");
-  const { rows, rowsAffected, arrays } = json;
+  const { rowsAffected, arrays } = json;
   const fields = json.fields.map(({ name, type, bytes }): Field =>
     bytes === true ? { name, type, bytes } : { name, type }
   );
   const command = typeof json.command === "string" ? json.command : "";
   try {
-    if ((json.dialect ?? dialect) === "postgres") {
-      const read = raw
-        ? textsOf(fields, rows)
-        : decode(fields, rows, rowMode, { zone: timestamp, arrays }).map((row, at) =>
-          limit?.values?.correct?.(row, fields, (i) => rows[at]?.[i]) ?? row
-        );
+    const isPostgres = (json.dialect ?? dialect) === "postgres";
+    let rows = textsOf(fields, json.rows);
+    if (options.raw !== true) {
+      const parsers = isPostgres ? parsersOf(fields, timestamp, arrays) : fields.map(mysqlParserOf);
+      const format = isPostgres ? options.limit?.values : undefined;
+      rows = rows.map((texts) => {
+        const row = newRow(options);
+        for (const [i, { name }] of fields.entries()) {
+          const parse = parsers[i];
+          const text = texts[i] as string | null; // `textsOf` has checked it
+          setColumn(row, name, text === null || parse === undefined ? text : parse(text));
+        }
+        return format?.correct?.(row, fields, (i) => texts[i]) ?? row;
+      });
+    }
+    if (isPostgres) {
       const tag = command === "" ? "" : `${command} ${rowsAffected}`;
-      return answerOf({ rows: read, fields, tag, warning: undefined });
+      return answerOf({ rows, fields, tag, warning: undefined });
     }
     const { lastInsertId } = json;
     const hasId = typeof lastInsertId === "string" || typeof lastInsertId === "number";
-    return {
-      rows: raw ? textsOf(fields, rows) : decodeMysql(fields, rows, rowMode),
-      fields,
-      rowsAffected,
-      ...(hasId ? { lastInsertId } : {}),
-    };
+    return { rows, fields, rowsAffected, ...(hasId ? { lastInsertId } : {}) };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     throw clientFailure(message, undefined, "answering", "usable");
   }
+}
+
+/** MySQL type codes (`field_types.h`) whose values fit in a double: TINY, SHORT, LONG, FLOAT, DOUBLE, INT24, YEAR. */
+const NUMBERS: ReadonlySet<number> = new Set([1, 2, 3, 4, 5, 9, 13]);
+const JSON_TYPE = 245;
+
+/** Gives the same values as `holdfast/planetscale`. */
+function mysqlParserOf({ type, bytes }: Field): ((text: string) => unknown) | undefined {
+  if (bytes === true) return bytesOfHex;
+  if (NUMBERS.has(type)) return Number;
+  return type === JSON_TYPE ? parseDocument : undefined;
 }
 
 function isResultJson(json: unknown): json is RemoteResultJson {

@@ -64,18 +64,13 @@ export class RemoteConnection implements Connection {
   run<R = Row>(
     text: string,
     params: readonly unknown[],
-    { safety = "write", mayBeOld = false, raw = false, rowMode, readOnly, prepare, limit }:
-      RunOptions,
+    options: RunOptions,
   ): Promise<Answer<R>> {
+    const { safety = "write", mayBeOld = false, raw = false, readOnly, prepare } = options;
     // To enforce `readOnly`, send the statement as a batch, which runs in a read-only transaction. This is not possible
     // for a multi-statement script (`prepare` is false).
     if (readOnly === true && prepare) {
-      const answers = this.runBatch([{ text, params }], READ_ONLY, {
-        raw,
-        rowMode,
-        mayBeOld,
-        limit,
-      });
+      const answers = this.runBatch([{ text, params }], READ_ONLY, options);
       return answers.then(([answer]) => answer as Answer<R>);
     }
     const answer = this.#startTyped(raw, (isTyped) => {
@@ -89,7 +84,7 @@ export class RemoteConnection implements Connection {
         ...(safety === "idempotent" ? { idempotent: true } : {}),
       };
       return { path: safety === "read" ? "/query" : "/execute", body };
-    }, (json) => answerFrom(json, this.#target, { raw, rowMode, limit }));
+    }, (json) => answerFrom(json, this.#target, options));
     // The row type is the caller's assertion and cannot be checked.
     return answer as Promise<Answer<R>>;
   }
@@ -97,8 +92,9 @@ export class RemoteConnection implements Connection {
   runBatch(
     statements: readonly BoundText[],
     { readOnly, isolation, deferrable }: TransactionTerms,
-    { raw = false, rowMode, mayBeOld = false, limit }: Partial<RunOptions> = {},
+    options: Partial<RunOptions> = {},
   ): Promise<readonly Answer[]> {
+    const { raw = false, mayBeOld = false } = options;
     return this.#startTyped(raw, (isTyped) => {
       const body: TransactionBody = {
         statements: statements.map((one) => this.#bodyOf(one, isTyped)),
@@ -116,7 +112,7 @@ export class RemoteConnection implements Connection {
       if (!Array.isArray(results) || results.length !== statements.length) {
         throw invalidResponse("The response lacks a result for a statement of the batch");
       }
-      return results.map((one) => answerFrom(one, this.#target, { raw, rowMode, limit }));
+      return results.map((one) => answerFrom(one, this.#target, options));
     });
   }
 

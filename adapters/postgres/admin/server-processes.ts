@@ -4,8 +4,8 @@
  * @module
  */
 
-import type { Backend } from "../../../src/model/backend.ts";
 import { firstRow, type RunQuery, unlessRefused } from "./internal-query.ts";
+import type { Backend } from "../../../src/ports/connector.ts";
 
 /** One process of one server. */
 export interface BackendProcess {

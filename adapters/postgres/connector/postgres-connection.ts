@@ -6,7 +6,6 @@
  */
 
 import type { Socket } from "node:net";
-import type { Backend } from "../../../src/model/backend.ts";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import type { PositionCheck } from "../../../src/model/replication-position.ts";
@@ -57,6 +56,15 @@ export interface ConnectionParts {
   readonly ownTypes: UserDefinedTypes;
 }
 
+/** A script is a simple query that runs once, on the server, whatever its caller says of it. */
+const SCRIPT: port.RunOptions = {
+  prepare: false,
+  protocol: undefined,
+  safety: "write",
+  mayBeOld: false,
+  readOnly: false,
+};
+
 /** One connection to PostgreSQL or to a pooler. */
 export class PostgresConnection extends HealthChecks implements port.Connection {
   onLost: (() => void) | undefined;
@@ -65,7 +73,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   positionCheck: PositionCheck | undefined;
   /** `replication` and `backend` are absent behind a pooler, where the next statement may run in another session. */
   replication?: port.Replication;
-  backend?: Backend;
+  backend?: port.Backend;
   loginReport: port.LoginReport | undefined;
   readonly #parts: ConnectionParts;
   readonly #pipeline: Pipeline;
@@ -219,8 +227,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   runScript(text: string, given: Partial<port.RunOptions> = {}): Promise<readonly Answer[]> {
-    const { raw = false, rowMode, settings, limit } = given;
-    const options = { prepare: false, raw, rowMode, settings, limit };
+    const options = { ...given, ...SCRIPT };
     const check = this.#takeCheck();
     if (check !== undefined) {
       return this.runChecked(check, {

@@ -4,11 +4,12 @@
  * @module
  */
 
-import type { Row, RowMode } from "../../../src/model/result.ts";
+import type { Row } from "../../../src/model/result.ts";
+import type { DriverOptions } from "../../../src/ports/connector.ts";
 
-/** Creates an empty row: an array if `rowMode` requests one, otherwise an object. */
-export function newRow(rowMode: RowMode | undefined): Row {
-  return rowMode === "array" ? [] as unknown as Row : {};
+/** Creates an empty row: an array if the options request one, otherwise an object. */
+export function newRow({ raw, rowMode }: DriverOptions): Row {
+  return raw === true || rowMode === "array" ? [] as unknown as Row : {};
 }
 
 /** Adds a column to the row. The name `__proto__` needs `defineProperty`: an assignment would change the prototype. */

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Field, Row, RowMode } from "../../../src/model/result.ts";
+import type { Field, Row } from "../../../src/model/result.ts";
 import {
   type BufferClass,
   type Decoders,
@@ -13,7 +13,6 @@ import {
   readBytea,
   zoneDecoders,
 } from "./codecs.ts";
-import { newRow, setColumn } from "./set-column.ts";
 import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 import { BYTEA } from "./type-oids.ts";
@@ -37,35 +36,20 @@ export function textsOf(fields: readonly Field[], rows: readonly (readonly unkno
 const UNEVEN = "The number of values in a row differs from the number of columns";
 const NO_TEXT = "A value is not a text";
 
-/** Decodes rows of strings. Throws if a string is invalid for its type. */
-export function decode(
+/** The parser of each column; `undefined`: its text is its value. A parser throws for an invalid text. */
+export function parsersOf(
   fields: readonly Field[],
-  rows: readonly (readonly unknown[])[],
-  rowMode?: RowMode,
-  { zone, arrays }: {
-    readonly zone?: TimestampZone | undefined;
-    readonly arrays?: ArrayTypes | undefined;
-  } = {},
-): Row[] {
+  zone: TimestampZone | undefined,
+  arrays: ArrayTypes | undefined,
+): (((text: string) => unknown) | undefined)[] {
   const parsers = PARSERS[zone ?? ""] ??= decodersWith({
     ...zone && zoneDecoders(zone),
     [BYTEA]: (text) => readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer),
   });
   if (zone === undefined) { for (const { type } of fields) noteColumn(type); }
-  const columns = fields.map(({ name, type }) => {
+  return fields.map(({ type }) => {
     const delimiter = arrays?.[type];
-    return {
-      name,
-      parse: delimiter ? (text: string) => readArray(text, undefined, delimiter) : parsers[type],
-    };
-  });
-  return textsOf(fields, rows).map((texts) => {
-    const row = newRow(rowMode);
-    for (const [i, { name, parse }] of columns.entries()) {
-      const text = texts[i] as string | null; // `textsOf` has checked it
-      setColumn(row, name, text === null || parse === undefined ? text : parse(text));
-    }
-    return row;
+    return delimiter ? (text: string) => readArray(text, undefined, delimiter) : parsers[type];
   });
 }
 

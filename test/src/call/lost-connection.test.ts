@@ -3,8 +3,8 @@ import type {
   ScriptedConnection,
   ScriptedConnector,
 } from "../../../adapters/connectors/scripted/mod.ts";
-import type { Backend } from "../../../src/model/backend.ts";
 import { caught, soloStage, type Stage, stage, told } from "../../support/stage/mod.ts";
+import type { Backend } from "../../../src/ports/connector.ts";
 
 /** The server's side of a scripted connection: idle while `idle` has it. */
 class Process implements Backend {
