@@ -272,7 +272,7 @@ export class PlanetscaleConnection implements Connection {
   ): Promise<Answer> {
     // The connection may have been destroyed between the setup and the statement.
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
-    const request = new HttpRequest(this.#parts.target, options.isBackground);
+    const request = new HttpRequest(this.#parts.target, options.isBackground === true);
     this.#request = request;
     try {
       return this.#handleReply(await request.send(query, this.#session, options.limit), options);
