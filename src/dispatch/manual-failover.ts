@@ -8,7 +8,7 @@ import { declaredId } from "../model/endpoint.ts";
 import type { FailoverReport } from "../failover/failover-report.ts";
 import { inScope } from "../client/open-scope.ts";
 import { publish } from "../sharing/broadcast-command.ts";
-import { failover, FAILOVER_TIMEOUT_MS } from "../failover/promote-only-failover.ts";
+import { changePrimary as failover } from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
 import { show } from "../options/inspector.ts";
@@ -22,7 +22,7 @@ export async function changePrimary(
   client: ClientState,
   from: string,
   to: string,
-  timeoutMs: number = FAILOVER_TIMEOUT_MS,
+  timeoutMs?: number,
 ): Promise<FailoverReport> {
   if (from === to) throw new UsageError(`A failover needs two endpoints; both are ${show(from)}`);
   const target = endpointOf(client, to);
@@ -38,7 +38,7 @@ export async function changePrimary(
     throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
   }
   return await inScope(client, async (scope) => {
-    const report = await failover(scope, source, target, { timeoutMs });
+    const report = await failover(scope, source, target, timeoutMs);
     // Other processes see a promotion in the database itself. If only the roles were switched, they learn it
     // from the store.
     if (!report.promoted) await publish(client, { type: "failover", from, to });

@@ -16,16 +16,14 @@ import {
   type PromotionAttempts,
   stepPromotionAttempts,
 } from "./rules/promotion-attempts.ts";
-import { chooseCandidate } from "./candidates.ts";
+import { type Choice, chooseCandidate } from "./candidates.ts";
 import { probe } from "../health/probe.ts";
 import { isReplicated } from "./server-sessions.ts";
 import { otherPrimaries, whyNotReplaced } from "./failover-preconditions.ts";
-import { failover } from "./promote-only-failover.ts";
+import { promotionPlan } from "./promotion-plan.ts";
+import { AUTOMATIC_TIMEOUT_MS, emitFailover, runFailover } from "./run-failover.ts";
 import { isMonitored } from "../health/is-monitored.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
-
-/** A promotion takes a tenth of a second. Until this timeout a primary that came back gets no calls. */
-const TIMEOUT_MS = 10_000;
 
 /** Begins a failover when the recovery of the primary has reached its last step, isolation (`health/recovery.ts`). */
 export function watchRecoveries(client: FailoverClient): void {
@@ -70,17 +68,16 @@ function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void 
   void attempt(client, endpoint, own).then((end) => {
     // The endpoint was alive since, or there is another primary: the result of this try no longer counts.
     if (endpoint.promotionAttempts !== own || client.closed) return;
-    const { to, because } = end;
+    const { to, because } = end ?? {};
     const type = to === undefined ? "postponed" : "failed";
     const { clock, random } = client.runtime;
     endpoint.promotionAttempts = stepPromotionAttempts(own, { type }, clock.now(), random());
     if (to !== undefined && endpoint.promotionAttempts.phase === "over") {
-      tellFailed(
-        client,
-        endpoint,
-        to,
-        `holdfast stops after ${MAX_TRIES} tries, fail over by hand: ${because}`,
-      );
+      emitFailover(client, endpoint.id, to.id, {
+        phase: "failed",
+        promoted: false,
+        because: `holdfast stops after ${MAX_TRIES} tries, fail over by hand: ${because}`,
+      });
     }
   });
 }
@@ -92,38 +89,29 @@ function forgetSuccession(client: FailoverClient, endpoint: FailoverEndpoint): v
   if (client.runningFailover?.from !== endpoint) endpoint.askedToPromote = [];
 }
 
-/** How a try failed. Without `to` there was no replica to ask. */
-interface TryEnd {
-  readonly to?: FailoverEndpoint;
-  readonly because: string;
-}
-
+/** Resolves to the replica for which the try failed; `undefined`: it succeeded, or there was none to ask. */
 async function attempt(
   client: FailoverClient,
   endpoint: FailoverEndpoint,
   own: PromotionAttempts,
-): Promise<TryEnd> {
+): Promise<Choice | undefined> {
   const whyNotYet = (): string | undefined => {
     if (endpoint.promotionAttempts !== own) return `Endpoint "${endpoint.id}" was alive meanwhile`;
     return whyNot(client, endpoint);
   };
   const choice = await chooseCandidate(client, endpoint, () => whyNotYet() === undefined);
-  switch (choice.kind) {
-    case "nobody":
-      return { because: "" };
-    case "doubtful":
-      tellFailed(client, endpoint, choice.about, choice.because);
-      return { to: choice.about, because: choice.because };
-    case "chosen":
-      break;
-    default:
-      return choice satisfies never;
+  if (choice === undefined) return undefined;
+  const { to, because } = choice;
+  if (because !== undefined) {
+    emitFailover(client, endpoint.id, to.id, { phase: "failed", promoted: false, because });
+    return choice;
   }
-  const to = choice.endpoint;
-  if (whyNotYet() !== undefined || client.runningFailover !== undefined) return { because: "" };
+  if (whyNotYet() !== undefined || client.runningFailover !== undefined) return undefined;
   try {
-    await failover(client.scope, endpoint, to, { timeoutMs: TIMEOUT_MS, whyNotYet });
-    return { because: "" };
+    const startedAt = client.runtime.clock.now();
+    const terms = { startedAt, timeoutMs: AUTOMATIC_TIMEOUT_MS, whyNotYet };
+    await runFailover(client, promotionPlan(client.scope, endpoint, to, terms));
+    return undefined;
   } catch (error) {
     return { to, because: error instanceof Error ? error.message : String(error) };
   }
@@ -146,14 +134,4 @@ function lookAtRivals(client: FailoverClient, endpoint: FailoverEndpoint): void 
   for (const rival of otherPrimaries(client, endpoint)) {
     if (!isMonitored(client, rival)) void probe(client.scope, rival);
   }
-}
-
-function tellFailed(
-  client: FailoverClient,
-  from: FailoverEndpoint,
-  to: FailoverEndpoint,
-  because: string,
-): void {
-  const names = { from: from.id, to: to.id };
-  client.bus.emit({ type: "failover", ...names, phase: "failed", promoted: false, because });
 }

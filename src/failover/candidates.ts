@@ -20,12 +20,11 @@ const MAX_ROUNDS = 4;
 const MAX_JOINED = 20;
 
 /** The result of the selection. */
-export type Choice =
-  | { readonly kind: "chosen"; readonly endpoint: FailoverEndpoint }
-  /** No replica that may be promoted is alive, or none is needed any more. */
-  | { readonly kind: "nobody" }
-  /** Any choice could be wrong. */
-  | { readonly kind: "doubtful"; readonly about: FailoverEndpoint; readonly because: string };
+export interface Choice {
+  readonly to: FailoverEndpoint;
+  /** Why it is not to be promoted: any choice could be wrong. */
+  readonly because?: string;
+}
 
 /** The position of a replica by this selection's probe; `incapable`: its connector never reports one. */
 type ReplicaPosition = bigint | "dead" | "untold" | "incapable";
@@ -37,36 +36,37 @@ interface Positions {
   readonly round: number;
 }
 
-const NOBODY: Choice = { kind: "nobody" };
-
-/** Probes all replicas at least twice, as long as `isWanted` holds. Never rejects. */
+/**
+ * Probes all replicas at least twice, as long as `isWanted` holds. `undefined`: no replica that may be promoted is alive,
+ * or none is needed any more. Never rejects.
+ */
 export async function chooseCandidate(
   client: FailoverClient,
   from: FailoverEndpoint,
   isWanted: () => boolean,
-): Promise<Choice> {
+): Promise<Choice | undefined> {
   const first: Positions["first"] = new Map();
   let vague: FailoverEndpoint | undefined;
   for (let round = 0; round < MAX_ROUNDS; round++) {
-    if (round > 0 && (await wait(client, undefined, APART_MS)) === "closed") return NOBODY;
+    if (round > 0 && (await wait(client, undefined, APART_MS)) === "closed") return undefined;
     // The old primary is probed as well: it may have come back within the second between two rounds.
     const [now, old] = await Promise.all([
       probeReplicas(client),
       round > 0 && probe(client.scope, from),
     ]);
-    if ((old !== false && old.alive) || !isWanted()) return NOBODY;
+    if ((old !== false && old.alive) || !isWanted()) return undefined;
     const hearing: Positions = { now, first, round };
     const moving = findMoving(hearing);
     if (moving !== undefined) return stillWrites(from, moving);
     const living = [...now.keys()].filter((endpoint) => {
       return now.get(endpoint) !== "dead" && mayBecomePrimary(client, endpoint);
     });
-    if (living.length === 0) return NOBODY;
+    if (living.length === 0) return undefined;
     if (round === 0) continue;
     vague = findWithoutPosition(living, hearing);
-    if (vague === undefined) return { kind: "chosen", endpoint: mostAdvanced(living, hearing) };
+    if (vague === undefined) return { to: mostAdvanced(living, hearing) };
   }
-  return vague === undefined ? NOBODY : tellsNothing(vague);
+  return vague && tellsNothing(vague);
 }
 
 /** Probes all replicas, including those that may not be promoted: they too show whether the primary still writes. */
@@ -154,11 +154,11 @@ function stillWrites(from: FailoverEndpoint, about: FailoverEndpoint): Choice {
   const because =
     `endpoint "${about.id}" still receives changes: "${from.id}" seems to be alive, ` +
     "and only unreachable from here";
-  return { kind: "doubtful", about, because };
+  return { to: about, because };
 }
 
 function tellsNothing(about: FailoverEndpoint): Choice {
   const because =
     `endpoint "${about.id}" lives, but did not report its replication position: without it no replica is chosen`;
-  return { kind: "doubtful", about, because };
+  return { to: about, because };
 }

@@ -22,11 +22,8 @@ import { newPrimaryIn } from "./rules/new-primary.ts";
 import { computeQuorum, countVoters } from "./rules/quorum.ts";
 import { FENCED } from "../model/server-view.ts";
 import { wait } from "../async/wait.ts";
-import { executeFailover, type FailoverResult } from "./execute-failover.ts";
-import { runExclusively } from "./run-exclusively.ts";
 import { ServerSessions } from "./server-sessions.ts";
 import { isSilence, type ServerSession } from "./server-session.ts";
-import { emitFailoverDone, emitFailoverFailed, emitFailoverStarted } from "./failover-events.ts";
 import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
 import { timelineOf } from "./primary-timeline.ts";
@@ -35,9 +32,9 @@ import { mayInvestigate, whyNotReplaced } from "./failover-preconditions.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { backoffMs } from "../time/backoff.ts";
+import { clusterPlan } from "./cluster-plan.ts";
+import { AUTOMATIC_TIMEOUT_MS, reportOnce, runFailover } from "./run-failover.ts";
 
-/** A failover takes a tenth of a second. One that has to wait for replicas ends after this time and begins anew. */
-const TIMEOUT_MS = 10_000;
 /** Between two rounds of queries: short at first, as a dead server shows within milliseconds. */
 const POLL_MS = 10;
 const HURRY_MS = 300;
@@ -70,8 +67,8 @@ function investigate(client: FailoverClient, endpoint: HealthEndpoint): void {
   const { failoverMemory } = client;
   if (failoverMemory.investigated !== undefined || !mayInvestigate(client, endpoint)) return;
   failoverMemory.investigated = endpoint;
-  const sessions = new ServerSessions(client);
-  void failOver(client, endpoint, sessions).then((because) => {
+  const sessions = new ServerSessions(client, endpoint);
+  void failOver(sessions).then((because) => {
     sessions.close();
     failoverMemory.investigated = undefined;
     scheduleNext(client, endpoint, because);
@@ -96,40 +93,24 @@ function scheduleNext(
     maxMs: MAX_AGAIN_MS,
   });
   failoverMemory.nextInvestigationAt = clock.now() + pauseMs;
-  if (client.closed || failoverMemory.lastReportedReason === because) return;
-  failoverMemory.lastReportedReason = because;
-  emitFailoverFailed(client, endpoint.id, undefined, because);
+  reportOnce(client, endpoint.id, because);
 }
 
 /** Investigates, and fails over from a dead primary. Returns why there was no failover; `undefined`: done, or no need. */
-async function failOver(
-  client: FailoverClient,
-  from: HealthEndpoint,
-  sessions: ServerSessions,
-): Promise<string | undefined> {
+async function failOver(sessions: ServerSessions): Promise<string | undefined> {
+  const { client, from } = sessions;
   try {
-    const found = await detectFailure(client, from, sessions);
+    const found = await detectFailure(sessions);
     if (!found.dead) return found.because;
-    const { clock } = client.runtime;
-    const deadlineAt = clock.now() + TIMEOUT_MS;
-    let result: FailoverResult | undefined;
-    await runExclusively(client, from, { timeoutMs: TIMEOUT_MS }, async (onPrimary) => {
-      emitFailoverStarted(client, from.id, undefined);
-      result = await executeFailover(client, sessions, {
-        from,
-        to: undefined,
-        deadlineAt,
-        decide: nextFailoverStep,
-        whyNotYet: () => whyNotReplaced(client, from),
-        onPrimary,
-      });
+    const plan = clusterPlan(sessions, nextFailoverStep, {
+      startedAt: client.runtime.clock.now(),
+      timeoutMs: AUTOMATIC_TIMEOUT_MS,
+      whyNotYet: () => whyNotReplaced(client, from),
     });
-    if (result !== undefined) {
-      emitFailoverDone(client, from.id, result, sessions);
-      await wakeReplicas(client, sessions, from);
-    }
+    await runFailover(client, plan);
+    await wakeReplicas(sessions);
     // If all is in order, further queries would only delay the writes that have waited.
-    if (result?.isInOrder !== true) void reconcile(client);
+    if (!plan.isInOrder) void reconcile(client);
     return undefined;
   } catch (error) {
     // Probes have found a new primary meanwhile: that is no failure.
@@ -142,11 +123,8 @@ async function failOver(
 type Finding = { readonly dead: true } | { readonly dead: false; readonly because?: string };
 
 /** Queries all servers until it is clear whether the primary is dead. Never rejects. */
-async function detectFailure(
-  client: FailoverClient,
-  from: HealthEndpoint,
-  sessions: ServerSessions,
-): Promise<Finding> {
+async function detectFailure(sessions: ServerSessions): Promise<Finding> {
+  const { client, from } = sessions;
   const { clock } = client.runtime;
   const { failoverAfterMs } = client.settings.recovery;
   const beganAt = clock.now();
@@ -159,28 +137,22 @@ async function detectFailure(
     const because = whyNotReplaced(client, from);
     if (because !== undefined || client.runningFailover !== undefined) return { dead: false };
     // Another process has failed over already: a search finds the new primary.
-    if (
-      newPrimaryIn(sessions.state({ from: from.id, to: undefined }, false, epoch)) !== undefined
-    ) {
+    if (newPrimaryIn(sessions.state(epoch)) !== undefined) {
       await searchPrimary(client.scope);
       return { dead: false };
     }
-    investigation = stepInvestigation(
-      investigation,
-      observe(client, from, sessions, askedAt),
-      clock.now(),
-    );
+    investigation = stepInvestigation(investigation, observe(sessions, askedAt), clock.now());
     const { finding } = investigation;
     switch (finding.is) {
       case "alive":
         return { dead: false };
       case "doubtful":
-        return { dead: false, because: whyRefused(from, sessions, epoch) ?? finding.because };
+        return { dead: false, because: whyRefused(sessions, epoch) ?? finding.because };
       case "dead":
         deadSince ??= clock.now();
         if (clock.now() - deadSince >= failoverAfterMs) {
           // If the plan refuses its first step, no failover begins, and no call waits for one.
-          const refused = whyRefused(from, sessions, epoch);
+          const refused = whyRefused(sessions, epoch);
           return refused === undefined ? { dead: true } : { dead: false, because: refused };
         }
         break;
@@ -196,21 +168,13 @@ async function detectFailure(
 }
 
 /** Why a failover could not take its first step, with the names of missing servers; `undefined`: it could. */
-function whyRefused(
-  from: HealthEndpoint,
-  sessions: ServerSessions,
-  epoch: number,
-): string | undefined {
-  const first = nextFailoverStep(sessions.state({ from: from.id, to: undefined }, false, epoch));
+function whyRefused(sessions: ServerSessions, epoch: number): string | undefined {
+  const first = nextFailoverStep(sessions.state(epoch));
   return first.do === "refuse" ? first.because : undefined;
 }
 
-function observe(
-  client: FailoverClient,
-  from: HealthEndpoint,
-  sessions: ServerSessions,
-  askedAt: number,
-): Observations {
+function observe(sessions: ServerSessions, askedAt: number): Observations {
+  const { from } = sessions;
   const others = sessions.all.filter(({ endpoint }) => endpoint !== from);
   const replicas = others.flatMap(({ endpoint, view, silent }): ReplicaStream[] => {
     if (view === undefined || silent || view.role === "primary") return [];
@@ -219,7 +183,7 @@ function observe(
     const receiving = view.receiving && view.upstream !== FENCED && !isAstray;
     return [{ id: endpoint.id, position: view.position, receiving }];
   });
-  const quorum = computeQuorum(sessions.state({ from: from.id, to: undefined }, false, 0));
+  const quorum = computeQuorum(sessions.state(0));
   return {
     response: primaryResponse(sessions.of(from.id), from.answeredAt > askedAt),
     replicas,

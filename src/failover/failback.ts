@@ -9,12 +9,10 @@ import { UsageError } from "../errors.ts";
 import { changePrimary } from "./switchover.ts";
 import { isProber } from "../sharing/monitor-lease.ts";
 import { isReplicated } from "./server-sessions.ts";
-import { FAILOVER_TIMEOUT_MS } from "./promote-only-failover.ts";
-import type { FailoverClient } from "./state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
+import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
 /** The endpoint declared as the primary; `undefined`: none was, or it is being removed. */
-function declaredPrimary(client: FailoverClient): HealthEndpoint | undefined {
+function declaredPrimary(client: FailoverClient): FailoverEndpoint | undefined {
   return [...client.endpoints.values()].find(({ member: { endpoint, draining } }) =>
     endpoint.role === "primary" && endpoint.access === "readWrite" && !draining
   );
@@ -53,7 +51,7 @@ export function watchFailback(client: FailoverClient): void {
   client.bus.on("circuit", forget);
 }
 
-function consider(client: FailoverClient, home: HealthEndpoint): void {
+function consider(client: FailoverClient, home: FailoverEndpoint): void {
   const { failoverMemory, settings, runtime: { clock } } = client;
   const primary = [...client.endpoints.values()].find(({ member }) => member.role === "primary");
   if (primary === undefined || primary === home || !isFit(client, home)) {
@@ -68,12 +66,12 @@ function consider(client: FailoverClient, home: HealthEndpoint): void {
   }
   // One failback per hold-down, also if it fails: an event reports that.
   failoverMemory.healthyReplicaSince = now;
-  void changePrimary(client.scope, primary, home, FAILOVER_TIMEOUT_MS).catch(() => {});
+  void changePrimary(client.scope, primary, home).catch(() => {});
 }
 
 function isFit(
   client: FailoverClient,
-  { id, member, health, circuit, connector }: HealthEndpoint,
+  { id, member, health, circuit, connector }: FailoverEndpoint,
 ): boolean {
   return member.role === "replica" && health.state === "alive" && circuit.phase === "closed" &&
     member.endpoint.promotable && connector.followAt !== undefined && client.endpoints.has(id);

@@ -13,13 +13,11 @@ import { nextReconciliationStep } from "./rules/reconcile-cluster.ts";
 import { generationOf } from "../model/topology.ts";
 import { isProber } from "../sharing/monitor-lease.ts";
 import { isReplicated, ServerSessions } from "./server-sessions.ts";
-import { promote } from "./promote.ts";
 import { searchPrimary } from "./waiting/find-primary.ts";
-import { describeStep } from "./describe-step.ts";
-import { emitFailoverFailed, emitReconciliationStep } from "./failover-events.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { AUTOMATIC_TIMEOUT_MS, reportOnce } from "./run-failover.ts";
 
 /** Between two rounds of queries. */
 const POLL_MS = 20;
@@ -27,8 +25,6 @@ const POLL_MS = 20;
 const LIMIT_MS = 3_000;
 /** After a failover, reconciliation waits for one to two times this, so that it does not delay the waiting calls (our choice). */
 const SETTLED_MS = 500;
-/** The timeout of a promotion, as in a failover: a provider takes as long here. */
-const PROMOTE_MS = 10_000;
 
 /** Reconciles the cluster after health checks of the primary, but no more often than those. */
 export function startReconciling(client: FailoverClient): void {
@@ -68,11 +64,11 @@ export async function reconcile(client: FailoverClient): Promise<void> {
   if (client.runningFailover !== undefined || !isReplicated(client, primary)) return;
   failoverMemory.isReconciling = true;
   failoverMemory.reconciledAt = client.runtime.clock.now();
-  const sessions = new ServerSessions(client);
+  const sessions = new ServerSessions(client, primary);
   try {
-    if (await putInOrder(client, primary, sessions)) await searchPrimary(client.scope);
+    if (await putInOrder(sessions)) await searchPrimary(client.scope);
   } catch (error) {
-    reportOnce(client, primary, error instanceof Error ? error.message : String(error));
+    reportUnable(client, primary, error instanceof Error ? error.message : String(error));
   } finally {
     sessions.close();
     failoverMemory.isReconciling = false;
@@ -80,59 +76,35 @@ export async function reconcile(client: FailoverClient): Promise<void> {
 }
 
 /** Takes the steps. Resolves to whether there may be another primary now. Rejects with a server's `Failure`. */
-async function putInOrder(
-  client: FailoverClient,
-  primary: HealthEndpoint,
-  sessions: ServerSessions,
-): Promise<boolean> {
+async function putInOrder(sessions: ServerSessions): Promise<boolean> {
+  const { client, from: primary } = sessions;
   const { clock, random } = client.runtime;
   const until = clock.now() + LIMIT_MS;
   const epoch = primary.member.generation ?? generationOf(client.topology);
-  const said: string[] = [];
   while (clock.now() < until && !client.closed && client.runningFailover === undefined) {
     await sessions.queryAll();
-    remember(client, primary, sessions);
-    const step = nextReconciliationStep(
-      sessions.state({ from: primary.id, to: undefined }, false, epoch),
-    );
-    switch (step.do) {
-      case "done":
-        reportImpossibleQuorum(client, primary, sessions, epoch);
-        return false;
-      case "refuse":
-      case "yield":
-        return false;
-      case "await":
-        await wait(client, undefined, POLL_MS * (1 + random()));
-        break;
-      case "lock":
-        await sessions.lock(step.ids);
-        break;
-      case "fence":
-      case "follow":
-      case "synchronise":
-      case "refuseWrites":
-        emitReconciliationStep(client, primary.id, describeStep(step), said);
-        await sessions.act(step);
-        break;
-      case "promote":
-        emitReconciliationStep(client, primary.id, describeStep(step), said);
-        await promote(client, sessions, {
-          to: step.id,
-          from: primary.id,
-          epoch,
-          deadlineAt: clock.now() + PROMOTE_MS,
-        });
-        return true;
-      default:
-        step satisfies never;
+    remember(sessions);
+    const state = sessions.state(epoch);
+    const step = nextReconciliationStep(state);
+    // Reports in time that a failover could never succeed.
+    const because = step.do === "done" ? whyQuorumImpossible(state) : undefined;
+    if (because !== undefined) reportOnce(client, primary.id, because);
+    if (step.do === "done" || step.do === "refuse" || step.do === "yield") return false;
+    if (step.do === "await") {
+      await wait(client, undefined, POLL_MS * (1 + random()));
+      continue;
     }
+    if (step.do !== "lock") sessions.report(step);
+    // A provider takes as long for a promotion as in a failover.
+    await sessions.act(step, epoch, clock.now() + AUTOMATIC_TIMEOUT_MS);
+    if (step.do === "promote") return true;
   }
   return false;
 }
 
 /** Stores what a dead primary could no longer report. */
-function remember(client: FailoverClient, primary: HealthEndpoint, sessions: ServerSessions): void {
+function remember(sessions: ServerSessions): void {
+  const { client, from: primary } = sessions;
   const { failoverMemory } = client;
   for (const { endpoint, name } of sessions.all) {
     if (name !== undefined) failoverMemory.standbyNames.set(endpoint.id, name);
@@ -143,32 +115,15 @@ function remember(client: FailoverClient, primary: HealthEndpoint, sessions: Ser
     failoverMemory.lastPrimary = { id: primary.id, system, synchronous, synchronousNames };
   }
   const refusal = sessions.all.find(({ failure }) => failure?.origin === "server");
-  if (refusal?.failure !== undefined) reportOnce(client, refusal.endpoint, refusal.failure.message);
-}
-
-/** Reports in time that a failover could never succeed. */
-function reportImpossibleQuorum(
-  client: FailoverClient,
-  { id }: HealthEndpoint,
-  sessions: ServerSessions,
-  epoch: number,
-): void {
-  const because = whyQuorumImpossible(sessions.state({ from: id, to: undefined }, false, epoch));
-  const { failoverMemory } = client;
-  if (because === undefined || failoverMemory.lastReportedReason === because || client.closed) {
-    return;
+  if (refusal?.failure !== undefined) {
+    reportUnable(client, refusal.endpoint, refusal.failure.message);
   }
-  failoverMemory.lastReportedReason = because;
-  emitFailoverFailed(client, id, undefined, because);
 }
 
 /** Reports a server that could not take part in a failover, while there is still time to mend that. */
-function reportOnce(client: FailoverClient, { id }: HealthEndpoint, message: string): void {
-  const { failoverMemory } = client;
+function reportUnable(client: FailoverClient, { id }: HealthEndpoint, message: string): void {
   const because = `endpoint "${id}" could not take part in a failover: ${message}`;
-  if (failoverMemory.lastReportedReason === because || client.closed) return;
-  failoverMemory.lastReportedReason = because;
-  emitFailoverFailed(client, primaryOf(client)?.id ?? id, undefined, because);
+  reportOnce(client, primaryOf(client)?.id ?? id, because);
 }
 
 function primaryOf(client: FailoverClient): HealthEndpoint | undefined {

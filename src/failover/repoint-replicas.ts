@@ -11,7 +11,6 @@ import type { ServerSessions } from "./server-sessions.ts";
 import { wait } from "../async/wait.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import type { FailoverClient } from "./state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
 
 /** A repointed standby streams after 10 to 40 ms. */
 export const WAKE_MS = 25;
@@ -19,17 +18,14 @@ export const WAKE_MS = 25;
 const MAX_TIMES = 10;
 
 /** Wakes the repointed replicas until all of them stream from their new primary. Never rejects. */
-export async function wakeReplicas(
-  client: FailoverClient,
-  sessions: ServerSessions,
-  from: HealthEndpoint,
-): Promise<void> {
+export async function wakeReplicas(sessions: ServerSessions): Promise<void> {
+  const { client } = sessions;
   for (let times = 0; times < MAX_TIMES; times++) {
-    const told = toldToFollow(sessions, from);
+    const told = toldToFollow(sessions);
     if (told.length === 0 || (await wait(client, undefined, WAKE_MS)) === "closed") return;
     await Promise.all(told.map((session) => session.query()));
     for (const session of told) readmitReplica(client, session);
-    if (!(await wakeWaitingReplicas(sessions, from))) return;
+    if (!(await wakeWaitingReplicas(sessions))) return;
   }
 }
 
@@ -52,12 +48,9 @@ function readmitReplica(client: FailoverClient, { endpoint, view }: ServerSessio
  * Wakes the replicas that had no changes of the newest timeline at the last query, and resolves to whether there were any.
  * Never rejects. A replica may report that it receives although it only waits at the end of an older timeline.
  */
-export async function wakeWaitingReplicas(
-  sessions: ServerSessions,
-  from: HealthEndpoint,
-): Promise<boolean> {
+export async function wakeWaitingReplicas(sessions: ServerSessions): Promise<boolean> {
   const newest = Math.max(...sessions.all.map(({ view }) => view?.timeline ?? 0));
-  const asleep = toldToFollow(sessions, from).filter(({ view, locked }) => {
+  const asleep = toldToFollow(sessions).filter(({ view, locked }) => {
     // Without its lock another process may have fenced the replica since.
     if (view === undefined || locked !== "us") return false;
     return !view.receiving || (view.timeline ?? newest) < newest;
@@ -72,7 +65,7 @@ export async function wakeWaitingReplicas(
   return asleep.length > 0;
 }
 
-function toldToFollow({ all }: ServerSessions, from: HealthEndpoint): readonly ServerSession[] {
+function toldToFollow({ all, from }: ServerSessions): readonly ServerSession[] {
   const leaders = new Set(
     all.filter(({ endpoint }) => endpoint !== from)
       .map(({ endpoint }) => endpoint.connector.followAt),

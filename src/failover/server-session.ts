@@ -11,7 +11,7 @@ import type { ServerView } from "../model/server-view.ts";
 import type { Replication } from "../ports/connector.ts";
 import { connectPatienceMs } from "../health/connect-time.ts";
 import { openConnection } from "../pool/open-connection.ts";
-import { BorrowedConnection, borrowIdleConnection } from "./borrowed-connection.ts";
+import { asBorrowed, type BorrowedConnection, borrowIdle } from "../health/borrowed-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
@@ -29,6 +29,11 @@ const REFUSED_MS = 50;
 /** The timeout of a change: `ALTER SYSTEM` writes a file, and disks are slow at such times. */
 const ACT_MS = 2_000;
 
+interface HeldConnection extends BorrowedConnection {
+  /** Whether it ran anything but queries: its session may hold a lock then. */
+  hasActed?: boolean;
+}
+
 /** The failover's session on one endpoint. */
 export class ServerSession {
   readonly endpoint: HealthEndpoint;
@@ -43,18 +48,20 @@ export class ServerSession {
   silent = false;
   readonly #client: FailoverClient;
   #mayTakeIdle: boolean;
-  #borrowed: BorrowedConnection | undefined;
+  #borrowed: HeldConnection | undefined;
   #queryUnderWay: Promise<void> | undefined;
   #refusedUntil = -Infinity;
   /** How many changes are under way. */
   #changes = 0;
   #closed = false;
 
-  constructor(client: FailoverClient, endpoint: HealthEndpoint, lines: "new" | "idle or new") {
+  constructor(client: FailoverClient, endpoint: HealthEndpoint) {
     this.#client = client;
     this.endpoint = endpoint;
+    // Writes need the primary's idle connections, and only a new connection shows whether its port is open.
     // If the endpoint has a direct address, the pool's connections lead through a pooler.
-    this.#mayTakeIdle = lines === "idle or new" && endpoint.connector.direct === undefined;
+    this.#mayTakeIdle = endpoint.member.role !== "primary" &&
+      endpoint.connector.direct === undefined;
   }
 
   /** Queries the server's state, or joins the query under way. Never rejects. */
@@ -92,7 +99,7 @@ export class ServerSession {
     try {
       const replication = await this.#replication();
       if (this.#borrowed !== undefined) this.#borrowed.hasActed = true;
-      return await this.#within(replication, work, ACT_MS);
+      return await this.#within(work(replication), ACT_MS);
     } catch (thrown) {
       throw this.#toFailure(thrown);
     } finally {
@@ -105,23 +112,48 @@ export class ServerSession {
     if (this.locked !== "no") this.#destroyConnection();
   }
 
-  /** Gives the lock up, and hands the connection over to the endpoint's pool. Never rejects. */
-  async handOver(): Promise<void> {
-    const borrowed = this.#borrowed;
-    if (borrowed?.connection.usable !== true || this.#isBusy) return;
-    this.#borrowed = undefined;
-    this.locked = "no";
-    await borrowed.handOver(this.#bound(ASK_MS));
+  /** Gives the lock up, and hands the connection over to the calls that wait for the new primary. */
+  handOver(): void {
+    if (this.#borrowed?.connection.usable !== true || this.#isBusy) return;
+    this.#client.scope.keep(this.#giveBack(this.#borrowed, true));
   }
 
   close(): void {
     const borrowed = this.#borrowed;
     this.#closed = true;
+    // Each failover opens a new connection to the primary: the pool would grow with each.
+    const stays = borrowed?.lease !== undefined || this.endpoint.member.role !== "primary";
+    if (borrowed === undefined || !stays || this.#isBusy || this.#client.closed) {
+      this.#destroyConnection();
+    } else this.#client.scope.keep(this.#giveBack(borrowed, false));
+  }
+
+  /** Gives the lock back and the connection to the pool, or closes it. Never rejects. */
+  async #giveBack(borrowed: HeldConnection, isAwaited: boolean): Promise<void> {
+    const { pool, connector } = this.endpoint;
+    // Calls must not use a connection that bypasses the pooler.
+    if (connector.direct !== undefined) return this.#destroyConnection();
     this.#borrowed = undefined;
     this.locked = "no";
-    if (borrowed === undefined) return;
-    if (this.#isBusy || this.#client.closed) borrowed.destroy();
-    else this.#client.scope.keep(borrowed.release(this.#bound(ASK_MS)));
+    const askedAt = this.#client.runtime.clock.now();
+    // Before it is cleared: a connection given up meanwhile must not come back.
+    if (isAwaited && borrowed.lease !== undefined) pool.renew(borrowed.lease);
+    // Counted as connecting, so that the pool opens no other connection for the first waiting call.
+    if (isAwaited) pool.permits.connecting++;
+    const isClear = await this.#unlock(borrowed).catch(() => false);
+    if (isAwaited) pool.permits.connecting--;
+    // A session that still reports a replica would change the topology back.
+    const isOutdated = isAwaited && borrowed.connection.toldRole === "replica";
+    if (isClear && !isOutdated) return borrowed.giveBack(askedAt, "a failover left it");
+    destroy(borrowed);
+    if (isAwaited) pool.ended();
+  }
+
+  /** Resolves to whether the connection is as good as new. */
+  async #unlock({ hasActed, connection }: HeldConnection): Promise<boolean> {
+    const { replication, usable } = connection;
+    if (hasActed && usable && replication) await this.#within(replication.unlock(), ASK_MS);
+    return usable;
   }
 
   /** Whether something runs on the connection. */
@@ -134,7 +166,7 @@ export class ServerSession {
     this.view = undefined;
     try {
       const view = await this.#viewByIdle() ??
-        await this.#within(await this.#replication(), (one) => one.view(), ASK_MS);
+        await this.#within((await this.#replication()).view(), ASK_MS);
       this.failure = undefined;
       this.name = view.name;
       this.silent = false;
@@ -149,15 +181,15 @@ export class ServerSession {
     }
   }
 
-  /** Queries the server on an idle connection of the pool; `undefined`: there is none, or it is dead. */
+  /** Queries the server on an idle connection, as no call can write while a new one is opened; `undefined`: there is none, or it is dead. */
   async #viewByIdle(): Promise<ServerView | undefined> {
     if (!this.#mayTakeIdle) return undefined;
     this.#mayTakeIdle = false;
-    this.#borrowed = borrowIdleConnection(this.endpoint);
+    this.#borrowed = borrowIdle(this.#client.scope, this.endpoint, this.endpoint.pool.lend(), true);
     if (this.#borrowed === undefined) return undefined;
     const limitMs = Math.min(ASK_MS, connectPatienceMs(this.#client, this.endpoint, IDLE_MS));
     try {
-      return await this.#within(await this.#replication(), (one) => one.view(), limitMs);
+      return await this.#within((await this.#replication()).view(), limitMs);
     } catch (thrown) {
       const isOver = this.#closed || this.#client.over;
       if (this.#toFailure(thrown).connection === "usable" || isOver) throw thrown;
@@ -171,20 +203,16 @@ export class ServerSession {
       const { connector } = this.endpoint;
       const connection = await openConnection(connector.direct ?? connector, this.#bound(ASK_MS));
       if (this.#closed) connection.destroy();
-      this.#borrowed = new BorrowedConnection(this.endpoint, connection);
+      this.#borrowed = asBorrowed(this.#client.scope, this.endpoint, connection);
     }
     const { replication } = this.#borrowed.connection;
     if (replication === undefined) throw incapable(this.endpoint.id);
     return replication;
   }
 
-  #within<T>(
-    replication: Replication,
-    work: (replication: Replication) => Promise<T>,
-    limitMs: number,
-  ): Promise<T> {
+  #within<T>(work: Promise<T>, limitMs: number): Promise<T> {
     return withTimeout(
-      work(replication),
+      work,
       this.#bound(limitMs),
       () => noResponse(`Endpoint "${this.endpoint.id}" did not answer within ${limitMs} ms`),
     );
@@ -204,10 +232,14 @@ export class ServerSession {
   }
 
   #destroyConnection(): void {
-    this.#borrowed?.destroy();
+    destroy(this.#borrowed);
     this.#borrowed = undefined;
     this.locked = "no";
   }
+}
+
+function destroy(held: HeldConnection | undefined): void {
+  held?.destroy(held.hasActed ? "carries session state" : "failed a probe");
 }
 
 /** Whether the server gave no answer at all, not even an error. */

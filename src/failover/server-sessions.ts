@@ -8,22 +8,28 @@ import type { FailoverState, FailoverStep, ObservedServer } from "./rules/state.
 import { ServerSession } from "./server-session.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { callPromoteHook } from "./hooks.ts";
+import { emitFailover } from "./run-failover.ts";
+import { describeStep } from "./describe-step.ts";
+
+/** A step that is sent to servers. */
+export type ServerStep = Exclude<FailoverStep, { do: "await" | "done" | "yield" | "refuse" }>;
 
 /** The sessions on all endpoints that can take part in a failover. */
 export class ServerSessions {
   readonly all: readonly ServerSession[];
-  readonly #client: FailoverClient;
+  readonly client: FailoverClient;
+  /** The primary so far, and the next one if a person chose it. */
+  readonly from: HealthEndpoint;
+  readonly to: HealthEndpoint | undefined;
+  /** The steps that were reported, in words. */
+  readonly steps: string[] = [];
 
-  constructor(client: FailoverClient) {
-    this.#client = client;
-    this.all = failoverServers(client).map((endpoint) => {
-      // Writes need the primary's idle connections, and only a new connection shows whether its port is open.
-      return new ServerSession(
-        client,
-        endpoint,
-        endpoint.member.role === "primary" ? "new" : "idle or new",
-      );
-    });
+  constructor(client: FailoverClient, from: HealthEndpoint, to?: HealthEndpoint) {
+    this.client = client;
+    this.from = from;
+    this.to = to;
+    this.all = failoverServers(client).map((endpoint) => new ServerSession(client, endpoint));
   }
 
   of(id: string): ServerSession | undefined {
@@ -41,7 +47,7 @@ export class ServerSessions {
   observed(): readonly ObservedServer[] {
     return this.all.map(({ endpoint, view, name, locked, silent }) => ({
       id: endpoint.id,
-      name: name ?? this.#client.failoverMemory.standbyNames.get(endpoint.id),
+      name: name ?? this.client.failoverMemory.standbyNames.get(endpoint.id),
       view: silent ? undefined : view,
       locked,
       isPromotable: isPromotable(endpoint),
@@ -49,17 +55,21 @@ export class ServerSessions {
     }));
   }
 
-  /** Takes the locks in order, and stops at one that another process holds: otherwise two processes could block each other. */
-  async lock(ids: readonly string[]): Promise<void> {
-    for (const id of ids) {
-      const session = this.of(id);
-      if (session !== undefined && !(await session.lock())) return;
-    }
+  /** Reports a step, but not the same one twice in a row. */
+  report(step: ServerStep, to?: string): void {
+    const says = describeStep(step);
+    if (this.steps.at(-1) === says) return;
+    this.steps.push(says);
+    emitFailover(this.client, this.from.id, to, { phase: "step", step: says, promoted: false });
   }
 
-  /** Carries out a step that changes servers. Rejects with the first `Failure`. */
-  async act(step: Exclude<FailoverStep, { readonly do: "lock" }>): Promise<void> {
+  /** Carries out a step. Rejects with the first `Failure`, or the error of the promote hook, which is awaited until `deadlineAt`. */
+  async act(step: ServerStep, epoch: number, deadlineAt: number): Promise<void> {
     switch (step.do) {
+      case "lock":
+        // In order, and no further than one that another process holds: otherwise two processes could block each other.
+        for (const id of step.ids) if (await this.of(id)?.lock() === false) return;
+        return;
       case "fence":
         await Promise.all(
           step.ids.map(async (id) => await this.of(id)?.change((one) => one.fence())),
@@ -71,13 +81,12 @@ export class ServerSessions {
         return await this.of(step.id)?.change((one) => one.synchronise(step.count, step.names));
       case "refuseWrites":
         return await this.of(step.id)?.change((one) => one.refuseWrites(step.refuses));
-      case "promote":
-        return await this.of(step.id)?.change((one) => one.promote());
-      case "await":
-      case "done":
-      case "yield":
-      case "refuse":
-        return;
+      case "promote": {
+        const hook = this.client.settings.recovery.promote;
+        if (hook === undefined) return await this.of(step.id)?.change((one) => one.promote());
+        const promotion = { to: step.id, from: this.from.id, epoch, deadlineAt };
+        return await callPromoteHook(this.client, hook, promotion);
+      }
       default:
         return step satisfies never;
     }
@@ -93,16 +102,13 @@ export class ServerSessions {
   }
 
   /** The input of the plan. */
-  state(
-    { from, to }: { readonly from: string; readonly to: string | undefined },
-    isWaitOver: boolean,
-    epoch: number,
-  ): FailoverState {
-    const { failoverMemory, settings } = this.#client;
+  state(epoch: number, isWaitOver = false): FailoverState {
+    const from = this.from.id;
+    const { failoverMemory, settings } = this.client;
     const { lastPrimary } = failoverMemory;
     return {
       from,
-      to,
+      to: this.to?.id,
       confirmedPrimary: failoverMemory.confirmedPrimary,
       system: lastPrimary?.system,
       epoch,

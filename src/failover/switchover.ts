@@ -8,21 +8,16 @@
 import { FailoverError } from "../errors.ts";
 import { nextFailoverStep } from "./rules/plan.ts";
 import { nextSwitchoverStep } from "./rules/switchover.ts";
-import { executeFailover, type FailoverResult } from "./execute-failover.ts";
 import type { FailoverReport } from "./failover-report.ts";
-import { runExclusively } from "./run-exclusively.ts";
-import { ServerSessions } from "./server-sessions.ts";
-import {
-  emitFailoverDone,
-  emitFailoverFailed,
-  emitFailoverStarted,
-  emitManualStep,
-} from "./failover-events.ts";
-import { withTimeout } from "../async/wait.ts";
+import { isReplicated, ServerSessions } from "./server-sessions.ts";
 import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
-import type { FailoverClient, FailoverScope } from "./state.ts";
+import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { clusterPlan } from "./cluster-plan.ts";
+import { callHook } from "./hooks.ts";
+import { promotionPlan } from "./promotion-plan.ts";
+import { emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
 
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
@@ -30,14 +25,16 @@ const DEMOTE_TIMEOUT_MS = 60_000;
 /** Makes `to` the primary. Rejects with a `FailoverError`. */
 export async function changePrimary(
   scope: FailoverScope,
-  from: HealthEndpoint,
-  to: HealthEndpoint,
-  timeoutMs: number,
+  from: FailoverEndpoint,
+  to: FailoverEndpoint,
+  timeoutMs: number = FAILOVER_TIMEOUT_MS,
 ): Promise<FailoverReport> {
   const { client } = scope;
-  const { clock } = client.runtime;
-  const startedAt = clock.now();
-  const sessions = new ServerSessions(client);
+  const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
+  if (!isReplicated(client, from) || !isReplicated(client, to) || !to.member.endpoint.promotable) {
+    return await runFailover(client, promotionPlan(scope, from, to, terms));
+  }
+  const sessions = new ServerSessions(client, from, to);
   try {
     await sessions.queryAll();
     refuseIfUnable(sessions, to);
@@ -45,41 +42,19 @@ export async function changePrimary(
     const isPromoted = sessions.of(to.id)?.view?.role === "primary";
     if (isPromoted) client.failoverMemory.confirmedPrimary = to.id;
     const lives = sessions.of(from.id)?.view?.role === "primary";
-    const report = await runExclusively(
-      client,
-      from,
-      { timeoutMs, isPlanned: lives },
-      async (onPrimary) => {
-        const pausedAt = clock.now();
-        emitFailoverStarted(client, from.id, to.id);
-        const result = await executeFailover(client, sessions, {
-          from,
-          to,
-          deadlineAt: startedAt + timeoutMs,
-          decide: lives && !isPromoted ? nextSwitchoverStep : nextFailoverStep,
-          patienceMs: lives ? timeoutMs / 2 : undefined,
-          onPrimary,
-        });
-        if (result.to !== to) {
-          throw new FailoverError(`Endpoint "${result.to.id}" became the primary meanwhile`, {
-            endpoint: to.id,
-          });
-        }
-        emitFailoverDone(client, from.id, result, sessions);
-        return reportOf(client, from, result, { startedAt, pausedAt });
-      },
-    );
-    await wakeReplicas(client, sessions, from);
+    const decide = lives && !isPromoted ? nextSwitchoverStep : nextFailoverStep;
+    const plan = clusterPlan(sessions, decide, { ...terms, isPlanned: lives });
+    const report = await runFailover(client, plan);
+    await wakeReplicas(sessions);
     if (lives) await demote(client, from, to, report.generation ?? 0);
-    scope.keep(reconcile(client));
     return report;
   } catch (error) {
     const because = error instanceof Error ? error.message : String(error);
-    emitFailoverFailed(client, from.id, to.id, because);
-    // The change may have ended halfway: reconciliation ends read-only mode and fencing.
-    scope.keep(reconcile(client));
+    emitFailover(client, from.id, to.id, { phase: "failed", promoted: false, because });
     throw error;
   } finally {
+    // The change may have ended halfway: reconciliation ends read-only mode and fencing.
+    scope.keep(reconcile(client));
     sessions.close();
   }
 }
@@ -94,26 +69,6 @@ function refuseIfUnable(sessions: ServerSessions, to: HealthEndpoint): void {
   );
 }
 
-function reportOf(
-  client: FailoverClient,
-  from: HealthEndpoint,
-  { to, generation, steps, token, availableAt }: FailoverResult,
-  { startedAt, pausedAt }: { readonly startedAt: number; readonly pausedAt: number },
-): FailoverReport {
-  const { lastPrimary } = client.failoverMemory;
-  return {
-    from: from.id,
-    to: to.id,
-    promoted: true,
-    generation,
-    elapsedMs: client.runtime.clock.now() - startedAt,
-    pauseMs: availableAt - pausedAt,
-    synchronous: Math.max(client.settings.recovery.synchronous, lastPrimary?.synchronous ?? 0),
-    steps,
-    ...(token === undefined ? {} : { token }),
-  };
-}
-
 /** Calls the demote hook, or reports what a person has to do. Never rejects, as the switchover itself succeeded. */
 async function demote(
   client: FailoverClient,
@@ -122,22 +77,21 @@ async function demote(
   epoch: number,
 ): Promise<void> {
   const hook = client.settings.recovery.demote;
-  const advice =
+  let because =
     `endpoint "${from.id}" is a primary of an older timeline now and takes no writes: ` +
     `stop it, pg_rewind it (its last checkpoint is its own), start it as a replica of "${to.id}"`;
-  if (hook === undefined) return emitManualStep(client, from.id, to.id, advice);
-  const controller = new AbortController();
-  const bound = {
-    clock: client.runtime.clock,
-    limitMs: DEMOTE_TIMEOUT_MS,
-    cancels: client.cancels,
-  };
-  try {
-    const work = hook(from.id, { to: to.id, epoch, signal: controller.signal });
-    await withTimeout(work, bound, () => new Error(`it took more than ${DEMOTE_TIMEOUT_MS} ms`));
-  } catch (error) {
-    controller.abort();
-    const said = error instanceof Error ? error.message : String(error);
-    emitManualStep(client, from.id, to.id, `the demote hook failed (${said}); ${advice}`);
+  if (hook !== undefined) {
+    try {
+      await callHook(
+        { clock: client.runtime.clock, limitMs: DEMOTE_TIMEOUT_MS, cancels: client.cancels },
+        () => new Error(`it took more than ${DEMOTE_TIMEOUT_MS} ms`),
+        (signal) => hook(from.id, { to: to.id, epoch, signal }),
+      );
+      return;
+    } catch (error) {
+      const said = error instanceof Error ? error.message : String(error);
+      because = `the demote hook failed (${said}); ${because}`;
+    }
   }
+  emitFailover(client, from.id, to.id, { phase: "step", step: "demote", promoted: true, because });
 }

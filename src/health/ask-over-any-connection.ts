@@ -5,12 +5,11 @@
  */
 
 import type { Connection } from "../ports/connector.ts";
-import { connectPatienceMs } from "./connect-time.ts";
-import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { withTimeout } from "../async/wait.ts";
 import { MIN_INTERVAL_MS } from "./rules/probe-schedule.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
+import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
 
 /**
  * Asks over the connection used last, which is the likeliest to work, and else over a new one if
@@ -25,38 +24,28 @@ export async function askOverAny<T>(
   const { client } = scope;
   const { clock } = client.runtime;
   const bound = { clock, limitMs: client.settings.probe.timeoutMs, cancels: scope.cancels };
-  const ask = (connection: Connection, limitMs: number): Promise<T> =>
-    withTimeout(
-      question(connection),
-      { ...bound, limitMs },
-      () => noResponse("The endpoint did not answer in time"),
-    );
-  const pool = scope.poolOf(endpoint);
-  const lease = pool.takeIdle();
-  if (lease !== undefined) {
+  const late = (): Error => noResponse("The endpoint did not answer in time");
+  const ask = async (over: BorrowedConnection, limitMs: number, askedAt: number): Promise<T> => {
     try {
-      const answer = await ask(lease.connection, bound.limitMs / 2);
-      pool.putBack(lease, clock.now());
+      const answer = await withTimeout(question(over.connection), { ...bound, limitMs }, late);
+      over.giveBack(askedAt);
       return answer;
-    } catch {
-      pool.destroy(lease, "failed a probe");
+    } catch (thrown) {
+      over.destroy();
+      throw thrown;
     }
+  };
+  const idle = borrowIdle(scope, endpoint, scope.poolOf(endpoint).takeIdle());
+  try {
+    if (idle !== undefined) return await ask(idle, bound.limitMs / 2, clock.now());
+  } catch {
+    // Only that connection may be dead.
   }
-  const isFull = clock.now() - pool.counts.probeRefusedAt < MIN_INTERVAL_MS;
+  const isFull = clock.now() - endpoint.pool.counts.probeRefusedAt < MIN_INTERVAL_MS;
   // A request has few connections, and keeps those that it may still open for its probes.
   if (scope.connectionBudget !== undefined || isFull || !mayOpen()) {
     throw noResponse("No connection is free for a health check");
   }
   const askedAt = clock.now();
-  const limitMs = connectPatienceMs(client, endpoint, bound.limitMs);
-  const { counts } = pool;
-  const connection = await openConnection(endpoint.connector, { ...bound, limitMs, counts });
-  try {
-    const answer = await ask(connection, bound.limitMs);
-    pool.adopt(connection, askedAt);
-    return answer;
-  } catch (thrown) {
-    connection.destroy();
-    throw thrown;
-  }
+  return await ask(await borrowNew(scope, endpoint, bound), bound.limitMs, askedAt);
 }

@@ -13,13 +13,12 @@ import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { redact } from "../outcomes/redact.ts";
 import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../model/failure.ts";
-import type { Connection, LoginReport } from "../ports/connector.ts";
+import type { LoginReport } from "../ports/connector.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
 import { runDeepHealthCheck } from "./deep-health-check.ts";
 import { isAnyUsable, type Lease } from "../pool/lease.ts";
 import { nextFree } from "../pool/next-free.ts";
-import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { recordFailedRequest } from "../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
@@ -28,6 +27,7 @@ import { saidBy } from "../outcomes/error-details.ts";
 import { followLogin, noteStage } from "../topology/first-round.ts";
 import { recordError } from "./unavailable-reason.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
+import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
 
 /** An endpoint that takes seconds to answer calls gets this many times as long for a probe … */
 const SLOWER = 3;
@@ -42,62 +42,52 @@ const FREE_MS = 250;
 /** How thorough a probe is: does the endpoint answer (`quick`), or also how well (`full`). */
 export type ProbeDepth = "quick" | "full";
 
-/**
- * Receives the function that returns the connection to the pool, to be called after the result was
- * applied (`probe.ts`).
- */
-export type OnDone = (giveBack: () => void) => void;
-
 /** The answer to a probe's question that came with the login of a caller's connection. */
 export interface EarlierAnswer extends LoginReport {
   /** When that connect began. */
   readonly askedAt: number;
 }
 
-interface ProbeContext {
-  readonly depth: ProbeDepth;
-  readonly bound: Bound;
-  readonly onDone: OnDone;
-  /** Of a connection that was opened just now. */
-  readonly atLogin?: LoginReport | undefined;
+/** One probe under way. */
+export interface ProbeRun {
+  readonly scope: HealthScope;
+  readonly endpoint: HealthEndpoint;
+  readonly how: ProbeDepth | EarlierAnswer;
+  readonly startedAt: number;
+  /** Returns its connection and its place in the request's budget, to be called after the result was applied (`probe.ts`). */
+  readonly releases: (() => void)[];
 }
 
 /**
  * Asks, within the probe's timeout for each check and the time that connecting takes. Never
  * rejects.
  */
-export async function probeConnection(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  how: ProbeDepth | EarlierAnswer,
-  onDone: OnDone,
-): Promise<ProbeResult> {
+export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
+  const { scope, endpoint, how, startedAt } = run;
   const { client } = scope;
   const limitMs = checkLimitMs(client, endpoint);
   if (scope.over) return notAsked(endpoint);
   if (typeof how !== "string") {
     return { alive: true, report: noteReport(client, endpoint, how), failed: undefined };
   }
-  const startedAt = client.runtime.clock.now();
   const bound = { clock: client.runtime.clock, limitMs, cancels: scope.cancels };
-  const context = { depth: how, bound, onDone };
   try {
     const lease = scope.poolOf(endpoint).takeIdle();
-    if (lease === undefined) return await askOverNew(scope, endpoint, context);
+    if (lease === undefined) return await askOverNew(run, bound);
     // A firewall drops idle connections, and a healthy endpoint closes them: half of the time is
     // left for a new one.
-    const half = { ...context, bound: { ...bound, limitMs: limitMs / 2 } };
-    const result = await askIdle(scope, endpoint, lease, half);
+    const half = { ...bound, limitMs: limitMs / 2 };
+    const result = await askIdle(run, half, lease);
     if (result !== undefined || scope.over || isRemoved(client, endpoint)) {
       return result ?? notAsked(endpoint);
     }
-    return await askOverNew(scope, endpoint, half);
+    return await askOverNew(run, half);
   } catch (thrown) {
     const failure = thrown instanceof Failure ? thrown : noAnswer(endpoint.id, limitMs);
     if (isOtherRequestIo(failure) || isOwnLimit(failure, endpoint)) return NO_NEWS;
     endpoint.lacksCredentials = failure.code === NO_CALLER;
     if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
-    const open = await askInUse(scope, endpoint, { ...context, startedAt }, failure);
+    const open = await askInUse(run, bound, failure);
     if (open !== undefined) return open;
     const { kind } = classifyFailure(failure, endpoint.connector.dialect);
     // A failure does not count if close() caused it, or if the endpoint has answered a call
@@ -110,7 +100,7 @@ export async function probeConnection(
     }
     const answered = failure.origin === "server" && kind !== "unavailable" &&
       kind !== "disconnected";
-    if (isNews && !answered) noteStall(scope, endpoint, failure, startedAt);
+    if (isNews && !answered) noteStall(run, failure);
     return answered
       ? { alive: true, report: undefined, failed: undefined }
       : { alive: false, failure };
@@ -118,15 +108,10 @@ export async function probeConnection(
 }
 
 /** A server that has stopped refuses connections, and has closed the open ones. Any other failure may be a stall. */
-function noteStall(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  { code }: Failure,
-  since: number,
-): void {
+function noteStall({ scope, endpoint, startedAt }: ProbeRun, { code }: Failure): void {
   const isLate = code === "CONNECT_TIMEOUT";
   const isStall = isLate || code === "SILENT" || isAnyUsable(scope.poolOf(endpoint).leases);
-  endpoint.stalledSince = isStall ? endpoint.stalledSince ?? since : undefined;
+  endpoint.stalledSince = isStall ? endpoint.stalledSince ?? startedAt : undefined;
   // A request would be kept alive for it, and logs in anyway while the endpoint gets calls.
   const isWanted = scope.connectionBudget === undefined || endpoint.health.state === "down";
   if (isWanted && (isLate || code === CREDENTIALS_FAILED)) {
@@ -169,31 +154,12 @@ export function silenceMs(client: HealthClient, endpoint: HealthEndpoint): numbe
 
 /** Asks over an idle connection; `undefined`: the connection is dead. */
 async function askIdle(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  lease: Lease,
-  context: ProbeContext,
+  run: ProbeRun,
+  bound: Bound,
+  lease?: Lease,
 ): Promise<ProbeResult | undefined> {
-  try {
-    const askedAt = context.bound.clock.now();
-    const result = await runChecks(scope.client, endpoint, lease.connection, context);
-    // The next write may need it again.
-    if (endpoint.roleCheck.isWanted === true) lease.heardAt = askedAt;
-    const { role } = endpoint.member;
-    context.onDone(() => {
-      const pool = scope.poolOf(endpoint);
-      // The connection reported the endpoint's new role itself, so it does not belong to the time
-      // before.
-      const isNew = endpoint.member.role !== role && result.alive &&
-        result.report?.role === endpoint.member.role;
-      if (isNew && knowsPresentRole(endpoint, lease.connection)) pool.renew(lease);
-      pool.putBack(lease, context.bound.clock.now());
-    });
-    return result;
-  } catch {
-    scope.poolOf(endpoint).destroy(lease, "failed a probe");
-    return undefined;
-  }
+  const idle = borrowIdle(run.scope, run.endpoint, lease);
+  return idle && await askOver(run, bound, idle, bound.clock.now()).catch(() => undefined);
 }
 
 /**
@@ -201,11 +167,11 @@ async function askIdle(
  * ones may be as good as before. `undefined`: none of them speaks for the endpoint.
  */
 async function askInUse(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  context: ProbeContext & { readonly startedAt: number },
+  run: ProbeRun,
+  bound: Bound,
   failure: Failure,
 ): Promise<ProbeResult | undefined> {
+  const { scope, endpoint, startedAt } = run;
   const pool = scope.poolOf(endpoint);
   const isRefused = failure.phase === "connecting" && !isRemoved(scope.client, endpoint) &&
     !scope.over;
@@ -214,79 +180,79 @@ async function askInUse(
   if (scope.connectionBudget === undefined) {
     const usualMs = SLOWER * endpoint.member.load.latencyMs;
     // While the connect was without an answer, the open connections had time to answer.
-    const elapsedMs = context.bound.clock.now() - context.startedAt;
-    const limitMs = Math.min(context.bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;
+    const elapsedMs = bound.clock.now() - startedAt;
+    const limitMs = Math.min(bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;
     const isFull = classifyFailure(failure, endpoint.connector.dialect).kind === "overloaded";
-    const lease = limitMs > 0
-      ? await nextFree(pool, { ...context.bound, limitMs }, isFull)
-      : undefined;
-    if (isFull) pool.counts.probeRefusedAt = context.bound.clock.now();
-    const result = lease && await askIdle(scope, endpoint, lease, context);
+    const lease = limitMs > 0 ? await nextFree(pool, { ...bound, limitMs }, isFull) : undefined;
+    if (isFull) pool.counts.probeRefusedAt = bound.clock.now();
+    const result = lease && await askIdle(run, bound, lease);
     if (result !== undefined) return result;
   }
   const isOpen = isAnyUsable(pool.leases) && !isAboutServer(failure, endpoint.connector.dialect);
   return isOpen ? NO_NEWS : undefined;
 }
 
-async function askOverNew(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  context: ProbeContext,
-): Promise<ProbeResult> {
-  const { connectionBudget } = scope;
-  if (connectionBudget === undefined) return await openAndAsk(scope, endpoint, context);
+async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
+  const { scope, scope: { connectionBudget }, endpoint } = run;
+  if (connectionBudget === undefined) return await openAndAsk(run, bound);
   // That the request's own connections are all taken says nothing about the endpoint.
-  const limitMs = connectPatienceMs(scope.client, endpoint, context.bound.limitMs);
+  const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
   if (!(await connectionBudget.take(scope, limitMs))) return NO_NEWS;
-  let isReturned = false;
-  const onDone: OnDone = (giveBack) => {
-    isReturned = true;
-    context.onDone(() => {
-      giveBack();
-      connectionBudget.release();
-    });
-  };
   try {
-    return await openAndAsk(scope, endpoint, { ...context, onDone });
-  } finally {
-    if (!isReturned) connectionBudget.release();
+    const result = await openAndAsk(run, bound);
+    run.releases.push(() => connectionBudget.release());
+    return result;
+  } catch (thrown) {
+    connectionBudget.release();
+    throw thrown;
   }
 }
 
-async function openAndAsk(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  context: ProbeContext,
-): Promise<ProbeResult> {
-  const { bound } = context;
-  const startedAt = bound.clock.now();
-  const keep = scope.connectionBudget && ((work: Promise<unknown>) => scope.keep(work));
-  const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
-  const { counts } = endpoint.pool;
+async function openAndAsk(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
+  const { scope, endpoint, how } = run;
+  const askedAt = bound.clock.now();
   // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
   const isUrgent = endpoint.member.said === undefined || endpoint.roleCheck.isWanted === true ||
-    (context.depth === "full" && endpoint.measurementAskedAt !== undefined);
-  const asksRole = isUrgent && (context.depth === "full" ? "full" : true);
+    (how === "full" && endpoint.measurementAskedAt !== undefined);
+  const asksRole = isUrgent && (how === "full" ? "full" : true);
   const onProgress = followLogin(scope.client, endpoint);
   // The client's own scope is that of the background tasks.
   const isForCall = isUrgent && scope !== scope.client.scope;
-  const connectBound = { ...bound, limitMs, counts, asksRole, isForCall, onProgress } as const;
-  const connection = await openConnection(endpoint.connector, connectBound, keep);
-  noteConnect(scope.client, endpoint, startedAt);
+  const opened = await borrowNew(scope, endpoint, { ...bound, asksRole, isForCall, onProgress });
+  noteConnect(scope.client, endpoint, askedAt);
   noteStage(scope.client, endpoint, "answering");
+  return await askOver(run, bound, opened, askedAt);
+}
+
+/** Runs the checks. A connection that fails them is cut. */
+async function askOver(
+  run: ProbeRun,
+  bound: Bound,
+  borrowed: BorrowedConnection,
+  askedAt: number,
+): Promise<ProbeResult> {
+  const { scope, endpoint } = run;
+  const { connection, lease } = borrowed;
   try {
-    const atLogin = connection.loginReport;
-    const result = await runChecks(scope.client, endpoint, connection, { ...context, atLogin });
-    const { role } = endpoint.member;
-    context.onDone(() => {
+    const result = await runChecks(run, bound, borrowed);
+    // The next write may need it again.
+    if (lease !== undefined && endpoint.roleCheck.isWanted === true) lease.heardAt = askedAt;
+    const before = endpoint.member.role;
+    run.releases.push(() => {
       const pool = scope.poolOf(endpoint);
-      if (endpoint.member.role === role || knowsPresentRole(endpoint, connection)) {
-        pool.adopt(connection, startedAt);
-      } else pool.closer.close(connection);
+      const { role } = endpoint.member;
+      // A session that logged in before a change of role may not know the new one.
+      const knowsRole = (connection.toldRole ?? role) === role;
+      if (role !== before && !knowsRole && !lease) return pool.closer.close(connection);
+      // The connection reported the endpoint's new role itself, so it does not belong to the time
+      // before.
+      const isNew = role !== before && result.alive && result.report?.role === role;
+      if (isNew && knowsRole && lease) pool.renew(lease);
+      borrowed.giveBack(askedAt);
     });
     return result;
   } catch (thrown) {
-    connection.destroy();
+    borrowed.destroy();
     throw thrown;
   }
 }
@@ -299,24 +265,19 @@ function isOwnLimit(failure: Failure, { connector }: HealthEndpoint): boolean {
   return kind === "exhausted" && scope === "client";
 }
 
-/** Whether the session knows the endpoint's new role: one that logged in before may not. */
-function knowsPresentRole({ member }: HealthEndpoint, { toldRole }: Connection): boolean {
-  return toldRole === undefined || toldRole === member.role;
-}
-
 /** The endpoint was not asked, and its state stays as it was. */
 export const NO_NEWS: ProbeResult = { alive: true, report: undefined, failed: undefined };
 
 async function runChecks(
-  client: HealthClient,
-  endpoint: HealthEndpoint,
-  connection: Connection,
-  { depth, bound, atLogin }: ProbeContext,
+  { scope: { client }, endpoint, how }: ProbeRun,
+  bound: Bound,
+  { connection, lease }: BorrowedConnection,
 ): Promise<ProbeResult> {
+  const atLogin = lease === undefined ? connection.loginReport : undefined;
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
   const told = atLogin?.report ?? await withTimeout(
-    connection.inspect(depth === "full"),
+    connection.inspect(how === "full"),
     bound,
     () => noAnswer(endpoint.id, limitMs),
   );
@@ -325,7 +286,7 @@ async function runChecks(
   // The first calls of a process wait for this report, and would wait for the deep check too.
   const isAwaited = report.role === "primary" && endpoint.member.role === "unknown" &&
     client.running > 0 && told.vitals === undefined;
-  const failed = depth === "full" && !isAwaited
+  const failed = how === "full" && !isAwaited
     ? await runDeepHealthCheck(endpoint, connection, {
       client,
       known: { ...told, ...report },

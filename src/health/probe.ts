@@ -21,9 +21,9 @@ import { afterAwake } from "../time/awake.ts";
 import {
   type EarlierAnswer,
   NO_NEWS,
-  type OnDone,
   probeConnection,
   type ProbeDepth,
+  type ProbeRun,
 } from "./probe-connection.ts";
 import { probeForComparison } from "./rejoining.ts";
 import { shareProbe } from "./cross-request-probe.ts";
@@ -161,26 +161,21 @@ async function probeAndRelease(
   endpoint: HealthEndpoint,
   how: ProbeDepth | EarlierAnswer,
 ): Promise<ProbeResult> {
-  let giveBack = (): void => {};
+  const startedAt = typeof how === "string" ? scope.runtime.clock.now() : how.askedAt;
+  const run: ProbeRun = { scope, endpoint, how, startedAt, releases: [] };
   try {
-    return await probeAndApply(scope, endpoint, how, (give) => giveBack = give);
+    return await probeAndApply(run);
   } finally {
-    giveBack();
+    for (const release of run.releases) release();
   }
 }
 
-async function probeAndApply(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  how: ProbeDepth | EarlierAnswer,
-  onDone: OnDone,
-): Promise<ProbeResult> {
-  const { client } = scope;
-  const startedAt = typeof how === "string" ? client.runtime.clock.now() : how.askedAt;
+async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
+  const { scope, scope: { client }, endpoint, startedAt } = run;
   const { round } = endpoint.circuit;
   const doubt = reportSlowPrimary(scope, endpoint);
   noteStage(client, endpoint, "asking");
-  const asked = await probeConnection(scope, endpoint, how, onDone);
+  const asked = await probeConnection(run);
   doubt?.cancel();
   if (scope.over || isRemoved(client, endpoint)) return asked;
   const found = correctedByCalls(endpoint, asked, startedAt);

@@ -8,7 +8,6 @@
 import type { RoleReport } from "../../model/role-report.ts";
 import type { Connection } from "../../ports/connector.ts";
 import { connectPatienceMs } from "../../health/connect-time.ts";
-import { openConnection } from "../../pool/open-connection.ts";
 import { probe } from "../../health/probe.ts";
 import { applyRoleReport, askRivals } from "../../topology/split-brain.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
@@ -21,6 +20,7 @@ import {
   loginDueInMs,
   MIN_INTERVAL_MS,
 } from "../../health/rules/probe-schedule.ts";
+import { type BorrowedConnection, borrowNew } from "../../health/borrowed-connection.ts";
 
 /** After so long without a refusal the next one has another cause (our choice). */
 const FORGOTTEN_MS = 60_000;
@@ -116,10 +116,9 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
   if (scope.over || isRemoved(client, endpoint)) return NO_RESULT;
   if (client.suspension?.stopsProbes === true) return NO_RESULT;
   const { clock } = client.runtime;
-  const pool = scope.poolOf(endpoint);
   if (scope.connectionBudget !== undefined) {
     // A request has few connections: the probe that follows opens a new one.
-    pool.clear("retired");
+    scope.poolOf(endpoint).clear("retired");
     return NO_RESULT;
   }
   const refusals = client.waitQueue.refusals.get(endpoint);
@@ -130,9 +129,10 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
     limitMs: connectPatienceMs(client, endpoint, FAST_INTERVAL_MS),
     cancels: scope.cancels,
   };
-  let connection: Connection | undefined;
+  let opened: BorrowedConnection | undefined;
   try {
-    connection = await openConnection(endpoint.connector, { ...bound, counts: pool.counts });
+    opened = await borrowNew(scope, endpoint, bound);
+    const { connection } = opened;
     const report = await withTimeout(connection.inspect(), bound, late);
     if (refusals !== undefined) refusals.takesWrites = await takesWrites(connection, report, bound);
     if (scope.over || isRemoved(client, endpoint)) throw late();
@@ -145,10 +145,10 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
       });
     }
     if (refusals?.takesWrites === true) replaceReaders(client, endpoint, refusals);
-    pool.adopt(connection, askedAt);
+    opened.giveBack(askedAt);
     return { alive: true, report, failed: undefined };
   } catch {
-    connection?.destroy();
+    opened?.destroy();
     return NO_RESULT;
   }
 }

@@ -48,7 +48,7 @@ describe("choosing the promotion candidate", () => {
     let left = 3;
     const again = (): unknown => left-- > 0 && probe(s.client.scope, b).then(again);
     again();
-    expect(await s.clock.runUntil(s.choose())).toEqual({ kind: "chosen", endpoint: b });
+    expect(await s.clock.runUntil(s.choose())).toEqual({ to: b });
   });
 
   test("chooses no candidate if the old primary passes the second health check", async () => {
@@ -56,21 +56,18 @@ describe("choosing the promotion candidate", () => {
     const choice = s.choose();
     await s.clock.advance(500);
     s.a.revive();
-    expect(await s.clock.runUntil(choice)).toEqual({ kind: "nobody" });
+    expect(await s.clock.runUntil(choice)).toBeUndefined();
   });
 
   test("chooses the first replica if none reports a position, and no replica if only some do", async () => {
     const s = await lost();
     s.b.position = undefined;
     s.c.position = undefined;
-    expect(await s.clock.runUntil(s.choose())).toEqual({
-      kind: "chosen",
-      endpoint: siteOf(s.client, "b"),
-    });
+    expect(await s.clock.runUntil(s.choose())).toEqual({ to: siteOf(s.client, "b") });
     s.b.position = 100n;
     expect(await s.clock.runUntil(s.choose())).toMatchObject({
-      kind: "doubtful",
-      about: siteOf(s.client, "c"),
+      because: expect.stringContaining("did not report its replication position"),
+      to: siteOf(s.client, "c"),
     });
   });
 });

@@ -7,7 +7,8 @@ import {
 } from "../../../adapters/connectors/scripted/mod.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import { tooManyClients } from "../../../adapters/connectors/scripted/condition.ts";
-import { borrowIdleConnection } from "../../../src/failover/borrowed-connection.ts";
+import { ServerSession } from "../../../src/failover/server-session.ts";
+import type { FailoverClient } from "../../../src/failover/state.ts";
 import { type FailoverStage, failoverStage } from "../../support/stage/failover.ts";
 import { INSERT } from "../../support/stage/replicated.ts";
 import { connectTimes } from "../../support/stage/watch.ts";
@@ -201,14 +202,16 @@ test("close() during a failover query on an idle connection opens no new connect
 test("a connection is retired if its pool is rebuilt while it is being unlocked", async () => {
   const b = new Bench();
   b.release(await b.get());
-  const site = { pool: b.pool, connector: b.endpoint } as Partial<EndpointState> as EndpointState; // all it looks at
-  const leaving = borrowIdleConnection(site)?.handOver({
-    clock: b.clock,
-    limitMs: 500,
-    cancels: new Set(),
-  });
+  // Only what a session looks at.
+  const site = { pool: b.pool, connector: b.endpoint, member: {} } as unknown as EndpointState;
+  const runtime = { clock: b.clock };
+  const scope = { runtime, poolOf: () => b.pool, keep() {} };
+  const client = { runtime, scope, settings: { pool: { connectTimeoutMs: 500 } } };
+  const session = new ServerSession(client as unknown as FailoverClient, site);
+  await b.clock.runUntil(session.query());
+  session.handOver();
   b.pool.rebuild(b.endpoint);
-  await b.clock.runUntil(leaving ?? Promise.resolve());
+  await b.clock.advance(1);
   expect(b.pool.stats()).toMatchObject({ idle: 0, closed: { retired: 1 } });
 });
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { FENCED } from "../../../src/model/server-view.ts";
 import { type FailoverStage, failoverStage } from "../../support/stage/failover.ts";
-import { errorOf, told } from "../../support/stage/mod.ts";
+import { errorOf, stage, told } from "../../support/stage/mod.ts";
 import type { PromoteHook } from "../../../src/failover/state.ts";
 
 /** Three servers and a provider that notes when it is called, and for whom. */
@@ -104,4 +104,12 @@ test("reconciliation lets a slow promote hook finish without aborting it", async
   c.upstream = b.at;
   await s.clock.advance(20_000);
   expect([s.db.stats().primary, aborted]).toEqual(["b", 0]);
+});
+
+test("without followAt, the promote hook's signal fires when the failover times out", async () => {
+  const signals: AbortSignal[] = [];
+  const promote: PromoteHook = (_, { signal }) => new Promise(() => void signals.push(signal));
+  const s = stage({ recovery: { promote } });
+  await errorOf(s, s.db.failover("a", "b", { timeoutMs: 1_000 }));
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
 });
