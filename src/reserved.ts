@@ -21,7 +21,7 @@ import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { ReservedStreamOptions } from "./streaming/options.ts";
-import type { InsideCall } from "./call/prepare-operation.ts";
+import type { ReservedCall } from "./transactions/reserved-statement.ts";
 import { resultsOf } from "./call/to-result.ts";
 
 /**
@@ -44,12 +44,12 @@ export class ReservedConnection implements AsyncDisposable {
 
   /** The id of the connection's endpoint. */
   get endpoint(): string | undefined {
-    return this.#reservation.endpoint;
+    return this.#reservation.endpointId;
   }
 
   /** The id of the server process, for `pg_cancel_backend` and the server's logs; `undefined`: not known (yet). */
   get processId(): number | undefined {
-    return this.#reservation.processId;
+    return this.#reservation.connection?.processId;
   }
 
   /**
@@ -190,9 +190,9 @@ function addTo<T>(listeners: Set<(event: T) => void>, listener: (event: T) => vo
 }
 
 function withOptions(
-  { text, params }: InsideCall,
+  { text, params }: ReservedCall,
   given: ReservedStatementOptions = NO_OPTIONS,
-): InsideCall {
+): ReservedCall {
   const { timeoutMs, signal } = checkedOptions(given, RESERVED_STATEMENT_KEYS);
   return { text, params, timeoutMs, signal, options: driverOptions(given) };
 }

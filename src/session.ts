@@ -9,7 +9,7 @@ import type { Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import { type Call, closedError } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
-import type { ReserveTerms } from "./call/take-connection.ts";
+import type { ReserveTerms } from "./transactions/reserved-statement.ts";
 import type { OpenTransaction } from "./transactions/transaction.ts";
 import type { MarkedCall } from "./exactly-once/idempotent-write.ts";
 import { ClosedError, isHoldfastError, UsageError } from "./errors.ts";

@@ -29,7 +29,7 @@ export class Transaction {
 
   /** The id of the endpoint that the transaction runs on. */
   get endpoint(): string | undefined {
-    return this.#open.endpoint;
+    return this.#open.connection.endpointId;
   }
 
   /**
@@ -73,7 +73,12 @@ export class Transaction {
 
   /** @internal For streams, and for `holdfast/copy`. */
   get transferHost(): TransferHost {
-    return { kind: "transaction", owner: this.#open, savepoint: this.#savepoint };
+    const open = this.#open;
+    return {
+      kind: "transaction",
+      owner: open.connection,
+      run: (call) => open.run(call, this.#savepoint),
+    };
   }
 
   /** Runs a tagged template. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL text. */

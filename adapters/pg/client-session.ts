@@ -127,7 +127,7 @@ export class ClientSession implements HoldingClient {
     }
     const idle = this.#own === undefined ? this.#group.session.reserveIdle(this) : undefined;
     const own = idle === undefined ? this.#own : this.#holder.take(idle);
-    this.#lastProcessId = own?.reservation.processId;
+    this.#lastProcessId = own?.reservation.connection?.processId;
     if (this.#lastProcessId !== undefined) {
       this.#holder.isSpare = false;
       own?.keepPermanently();
@@ -215,7 +215,7 @@ export class ClientSession implements HoldingClient {
 
   /** Sets whether the client's own connection, if any, keeps the process alive. */
   setRef(keepsAlive: boolean): void {
-    this.#own?.reservation.setRef(keepsAlive);
+    this.#own?.reservation.connection?.setRef?.(keepsAlive);
   }
 
   /** Ends the client. Resolves when its own connection has been reset or closed. */

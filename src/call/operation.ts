@@ -26,12 +26,11 @@ export function pinConnection(
   endpoint: HealthEndpoint,
   lease: Lease,
 ): void {
-  const { pinnedConnection, statement } = operation;
+  const { pinnedConnection } = operation;
   if (pinnedConnection === undefined) return;
   if (pinnedConnection.lease !== lease) pinnedConnection.routedAs = operation;
   pinnedConnection.lease = lease;
   pinnedConnection.endpoint = endpoint;
-  pinnedConnection.tainted ||= statement.classification.leavesState;
 }
 
 /** Runs the call's statement, script or batch. The rows of a batch or a script are the answers of its statements. */

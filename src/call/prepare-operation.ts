@@ -78,18 +78,16 @@ export interface Call {
   readonly hasIdempotencyKey?: boolean;
 }
 
-/** A statement inside a transaction. */
+/** A statement on a pinned connection. */
 export type InsideCall = Pick<
   Call,
   | "text"
   | "params"
   | "transfer"
-  | "timeoutMs"
   | "signal"
-  | "isControl"
   | "options"
   | "settings"
-  | "trace"
+  | "isScript"
   | "native"
   | "isSecondCopy"
 >;

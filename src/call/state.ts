@@ -107,8 +107,6 @@ export interface ClassifiedFailure {
 export interface PinnedConnection {
   endpoint: HealthEndpoint | undefined;
   lease: Lease | undefined;
-  /** A statement changed the state of the session: the connection is closed afterwards, not used again. */
-  tainted: boolean;
   /** It was taken for writes: no statement counts once its server is replaced as the primary. */
   readonly needsPrimary: boolean;
   /** It is known to write, so it waits for a server that takes writes. */

@@ -10,7 +10,7 @@ import type { AsyncLocal, Runtime } from "../ports/runtime.ts";
 import type { SessionContext } from "../sessions/session-context.ts";
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Call } from "../call/prepare-operation.ts";
-import type { ReserveTerms } from "../call/take-connection.ts";
+import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { Result } from "../model/result.ts";
 import type { SessionTerms } from "../options/call.ts";
 import type { SessionReads } from "./session-reads.ts";

@@ -6,7 +6,7 @@
 
 import { addFrames, forCaller, withCallerStack } from "../async/caller-stack.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
-import type { ReserveTerms } from "../call/take-connection.ts";
+import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import { wait } from "../async/wait.ts";
 import { ClosedError } from "../errors.ts";
 import type { SessionTerms } from "../options/call.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { NativeStatement } from "../call/state.ts";
-import type { ReserveTerms } from "../call/take-connection.ts";
+import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { ClientState, EndpointState, ScopeSource } from "../client/client-state.ts";
 import { raiseDefaultPoolMax } from "../client/endpoints.ts";
 import type { RequestScope } from "../client/request-scope.ts";
@@ -24,7 +24,7 @@ import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { Reservation, reserve } from "../transactions/reservation.ts";
 
 export type { RequestScope, Reservation };
-export type { ReservedCall } from "../transactions/reserved-statement.ts";
+export { keepsSession, type ReservedCall } from "../transactions/reserved-statement.ts";
 export { AbortListeners } from "../async/abort-listeners.ts";
 export { type Queued, WaitQueue } from "../pool/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";

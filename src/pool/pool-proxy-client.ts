@@ -10,10 +10,9 @@ import { isCold } from "./rules/permits.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Role } from "../model/endpoint.ts";
 import { Failure } from "../model/failure.ts";
-import type { Answer } from "../model/result.ts";
+import type { Answer, Row } from "../model/result.ts";
 import type { Connection, RunOptions } from "../ports/connector.ts";
-import type { Clock, Timer } from "../ports/runtime.ts";
-import { afterAwake } from "../time/awake.ts";
+import type { Clock } from "../ports/runtime.ts";
 import type { Lease, Waiter } from "./lease.ts";
 import {
   ACQUIRE_TIMEOUT,
@@ -22,43 +21,35 @@ import {
   noFirstConnection,
   usageOf,
 } from "./pool-failure.ts";
-import { cancelAll, type CancelSet } from "../async/wait.ts";
+import { cancelAll, type CancelSet, withTimeout } from "../async/wait.ts";
 import type { Pool } from "./pool.ts";
 import type { Classification, Dialect } from "../model/statement.ts";
-import { send, statementRequest } from "../ports/send.ts";
+import { type RunRequest, send, statementRequest } from "../ports/send.ts";
+import { LeaseHolder } from "./lease-holder.ts";
 
 /** The parts of a pool proxy that its clients use. */
 export interface ProxiedPool {
   readonly pool: Pool;
   readonly terms: {
     readonly clock: Clock;
+    readonly limits: { readonly validateTimeoutMs: number };
     readonly acquireTimeoutMs: number;
     readonly idleTransactionMs: number;
   };
   readonly dialect: Dialect;
+  readonly cancels: CancelSet;
   open(cancels: CancelSet): Promise<Connection>;
   classify(text: string): Classification;
-  clear(lease: Lease): Promise<void>;
 }
 
 /** One client of the pool proxy. It runs one statement at a time. */
-export class PoolProxyClient {
+export class PoolProxyClient extends LeaseHolder {
   readonly #proxy: ProxiedPool;
-  /** The connection of the present statement or open transaction. */
-  #lease: Lease | undefined;
   #isBusy = false;
   /** Why no further statement can run. */
   #end: Failure | undefined;
-  /** Leaves the pool's queue. */
-  #leaveQueue: ((why: Failure) => void) | undefined;
-  #patience: Timer | undefined;
-  #idle: Timer | undefined;
-  /** Cancels a promotion under way. */
+  /** Cancels the wait for a connection, or a promotion. */
   readonly #cancels: CancelSet = new Set();
-  /** Whether something was left on the connection, so that no other client may get it. */
-  #isTainted = false;
-  /** Whether unknown code (a function or procedure) ran on it. */
-  #isDoubtful = false;
   /**
    * Set by the owner: called when the connection of an open transaction is lost between two
    * statements.
@@ -68,30 +59,31 @@ export class PoolProxyClient {
   toldRole: Role | undefined;
 
   constructor(proxy: ProxiedPool) {
+    super(proxy.terms.clock);
     this.#proxy = proxy;
+  }
+
+  protected get pool(): Pool {
+    return this.#proxy.pool;
   }
 
   /** Whether a connection is kept, because a transaction is open on it. */
   get holds(): boolean {
-    return this.#lease !== undefined;
+    return this.lease !== undefined;
   }
 
   /** Runs one statement. Rejects with a `Failure`; before it was sent, in phase `connecting`. */
   async run(text: string, params: readonly unknown[], options: RunOptions): Promise<Answer> {
     this.#begin();
-    this.#idle?.cancel();
+    this.setBusy();
     try {
-      const lease = this.#lease ?? await this.#acquire();
+      const { connection } = this.lease ?? await this.#acquire();
       // The client may have ended between the grant and now.
       this.#throwIfEnded();
-      lease.connection.onLost = undefined;
       const { leavesState, callsUnknown } = this.#proxy.classify(text);
-      this.#isTainted ||= leavesState;
-      this.#isDoubtful ||= callsUnknown === true || options.clearsSession === true;
-      return await this.#runOn(
-        lease,
-        () => send(lease.connection, statementRequest(text, params, options)),
-      );
+      this.isTainted ||= leavesState;
+      this.needsReset ||= callsUnknown === true || options.clearsSession === true;
+      return await this.#runOn(connection, statementRequest(text, params, options));
     } finally {
       this.#isBusy = false;
     }
@@ -105,14 +97,17 @@ export class PoolProxyClient {
   async promote(): Promise<void> {
     this.#begin();
     try {
-      const connection = await this.#connect();
+      const connection = await this.#proxy.open(this.#cancels).catch((thrown: unknown) => {
+        throw this.#end ?? thrown;
+      });
       try {
+        this.#throwIfEnded();
         if (connection.promote === undefined) {
           throw clientFailure("CANNOT_PROMOTE", "The connector cannot promote its endpoint");
         }
         this.#cancels.add(() => connection.destroy());
         await connection.promote();
-        this.#proxy.pool.closer.close(connection);
+        this.pool.closer.close(connection);
       } catch (thrown) {
         connection.destroy();
         throw asFailure(thrown);
@@ -141,37 +136,23 @@ export class PoolProxyClient {
     this.#isBusy = true;
   }
 
-  /** Opens a connection, and closes it at once if the client has ended meanwhile. */
-  async #connect(): Promise<Connection> {
+  async #runOn(connection: Connection, request: RunRequest): Promise<Answer> {
+    const { pool } = this;
     try {
-      const connection = await this.#proxy.open(this.#cancels);
-      if (this.#end === undefined) return connection;
-      connection.destroy();
-    } catch (thrown) {
-      this.#throwIfEnded();
-      throw thrown;
-    }
-    throw this.#end;
-  }
-
-  async #runOn(lease: Lease, work: () => Promise<Answer>): Promise<Answer> {
-    const { pool } = this.#proxy;
-    try {
-      const answer = await work();
-      this.#afterStatement(lease);
+      const answer = await send<Row>(connection, request);
+      this.#afterStatement(connection);
       return answer;
     } catch (thrown) {
       const failure = asFailure(thrown);
       const isCut = this.#end !== undefined;
-      if (failure.connection === "usable" && lease.connection.usable) {
+      if (failure.connection === "usable" && connection.usable) {
         // The endpoint's sessions cannot write any more. A transaction may have asked for read-only
         // itself.
         const isRefused = classifyFailure(failure, this.#proxy.dialect).kind === "readOnly";
-        if (isRefused && lease.connection.inTransaction !== true) pool.clear("role changed");
-        this.#afterStatement(lease);
+        if (isRefused && connection.inTransaction !== true) pool.clear("role changed");
+        this.#afterStatement(connection);
       } else {
-        this.#lease = undefined;
-        pool.destroy(lease, "broken");
+        this.destroy("broken");
         // What broke this connection most often broke the others too: else one caller after another
         // would find out.
         if (!isCut && failure.origin !== "client") pool.clear("retired");
@@ -181,75 +162,38 @@ export class PoolProxyClient {
   }
 
   /** After a statement: keeps the connection if a transaction is open, else returns it. */
-  #afterStatement(lease: Lease): void {
-    const { pool, terms } = this.#proxy;
-    this.toldRole = lease.connection.toldRole;
-    if (this.#end !== undefined) return;
-    if (lease.connection.inTransaction === true) {
-      this.#idle = terms.clock.background(terms.idleTransactionMs, () => {
-        const message =
-          `The transaction was idle for ${terms.idleTransactionMs} ms and was given up`;
-        this.#loseTransaction("IDLE_TRANSACTION", message);
-      });
-      lease.connection.onLost = () => {
-        this.#loseTransaction(
-          "CONNECTION_CLOSED",
-          "The connection of the open transaction was lost",
-        );
-      };
-      return;
+  #afterStatement(connection: Connection): void {
+    const { dialect, cancels, terms: { clock, limits, idleTransactionMs } } = this.#proxy;
+    this.toldRole = connection.toldRole;
+    if (connection.inTransaction !== true) {
+      return void this.reset(dialect, { clock, limitMs: limits.validateTimeoutMs, cancels });
     }
-    this.#lease = undefined;
-    const [isTainted, isDoubtful] = [this.#isTainted, this.#isDoubtful];
-    this.#isTainted = this.#isDoubtful = false;
-    if (isDoubtful && !isTainted) void this.#proxy.clear(lease);
-    else pool.release(lease, !isTainted, terms.clock.now());
-  }
-
-  #acquire(): Promise<Lease> {
-    const { pool, terms: { clock, acquireTimeoutMs } } = this.#proxy;
-    return new Promise((resolve, reject) => {
-      const over = (): void => {
-        this.#patience?.cancel();
-        this.#patience = undefined;
-        this.#leaveQueue = undefined;
-      };
-      const waiter: Waiter = {
-        waitsSince: 0,
-        granted: (lease) => {
-          over();
-          this.#lease = lease;
-          resolve(lease);
-        },
-        refused: (failure) => {
-          over();
-          reject(failure);
-        },
-      };
-      this.#leaveQueue = (why) => {
-        pool.forget(waiter);
-        waiter.refused(why);
-      };
-      const lease = pool.acquire(waiter, clock.now());
-      if (lease !== undefined) return waiter.granted(lease);
-      // The waiter may have been refused already.
-      if (this.#leaveQueue === undefined) return;
-      this.#patience = afterAwake(clock, acquireTimeoutMs, () => {
-        const message = `No connection of the pool came free within ${acquireTimeoutMs} ms (${
-          usageOf(pool.permits)
-        })`;
-        this.#leaveQueue?.(
-          isCold(pool.permits)
-            ? noFirstConnection(acquireTimeoutMs)
-            : clientFailure(ACQUIRE_TIMEOUT, message),
-        );
-      });
+    this.setIdle(clock.now() + idleTransactionMs, (isTimeout) => {
+      const message = isTimeout
+        ? `The transaction was idle for ${idleTransactionMs} ms and was given up`
+        : "The connection of the open transaction was lost";
+      this.#finish(isTimeout ? "IDLE_TRANSACTION" : "CONNECTION_CLOSED", message);
+      this.onLost?.();
     });
   }
 
-  #loseTransaction(code: string, message: string): void {
-    this.#finish(code, message);
-    this.onLost?.();
+  #acquire(): Promise<Lease> {
+    const { pool, terms: { clock, acquireTimeoutMs: limitMs } } = this.#proxy;
+    let waiter!: Waiter;
+    const granted = new Promise<Lease>((resolve, refused) => {
+      waiter = { waitsSince: 0, granted: (lease) => resolve(this.lease = lease), refused };
+    });
+    const lease = pool.acquire(waiter, clock.now());
+    if (lease !== undefined) return Promise.resolve(this.lease = lease);
+    return withTimeout(granted, { clock, limitMs, cancels: this.#cancels }, () => {
+      pool.forget(waiter);
+      if (this.#end !== undefined) return this.#end;
+      // One may have been granted in this very turn.
+      this.giveBack();
+      if (isCold(pool.permits)) return noFirstConnection(limitMs);
+      const message = `No connection of the pool came free within ${limitMs} ms`;
+      return clientFailure(ACQUIRE_TIMEOUT, `${message} (${usageOf(pool.permits)})`);
+    });
   }
 
   #finish(code: string, message: string): void {
@@ -261,12 +205,7 @@ export class PoolProxyClient {
       message,
       connection: "broken",
     });
-    this.#idle?.cancel();
-    this.#leaveQueue?.(this.#end);
     cancelAll(this.#cancels);
-    const lease = this.#lease;
-    this.#lease = undefined;
-    if (lease === undefined) return;
-    this.#proxy.pool.destroy(lease, this.#isBusy ? "abandoned" : "transaction lost");
+    this.destroy(this.#isBusy ? "abandoned" : "transaction lost");
   }
 }

@@ -10,8 +10,6 @@ import type { Classification, Dialect } from "../model/statement.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import type { Clock } from "../ports/runtime.ts";
 import { PoolProxyClient } from "./pool-proxy-client.ts";
-import { clearSession } from "./clear-session.ts";
-import type { Lease } from "./lease.ts";
 import { connectLimitMs, openConnection } from "./open-connection.ts";
 import {
   createPlans,
@@ -48,7 +46,7 @@ export class PoolProxy {
   readonly terms: PoolProxyLimits;
   readonly #connector: Connector;
   readonly #plans: Plans;
-  readonly #cancels: CancelSet = new Set();
+  readonly cancels: CancelSet = new Set();
   /** Probes that are asked for and have not begun: a further caller gets the same answer. */
   readonly #next = new Map<string, Promise<unknown>>();
   #lastProbe: Promise<unknown> = Promise.resolve();
@@ -86,18 +84,6 @@ export class PoolProxy {
   /** What a text does, and may leave on its connection. */
   classify(text: string): Classification {
     return planFor(this.#plans, text, this.dialect).classification;
-  }
-
-  /**
-   * Returns a connection on which something may have been left: it is cleared, or closed if that
-   * fails. Never rejects.
-   */
-  async clear(lease: Lease): Promise<void> {
-    const { clock, limits: { validateTimeoutMs: limitMs } } = this.terms;
-    const bound = { clock, limitMs, cancels: this.#cancels };
-    if (await clearSession(lease.connection, this.dialect, bound)) {
-      this.pool.release(lease, true, clock.now());
-    } else this.pool.destroy(lease, "carries session state");
   }
 
   /**
@@ -150,7 +136,7 @@ export class PoolProxy {
     endsAt: number,
   ): Promise<T> {
     const askedAt = this.terms.clock.now();
-    const connection = await this.open(this.#cancels, endsAt - askedAt);
+    const connection = await this.open(this.cancels, endsAt - askedAt);
     try {
       this.pool.counts.connectMs = this.terms.clock.now() - askedAt;
       const told = await this.#within(ask(connection), endsAt);
@@ -176,7 +162,7 @@ export class PoolProxy {
   #within<T>(work: Promise<T>, endsAt: number): Promise<T> {
     const { clock, limits: { validateTimeoutMs } } = this.terms;
     const limitMs = Math.max(1, Math.min(validateTimeoutMs, endsAt - clock.now()));
-    return withTimeout(work, { clock, limitMs, cancels: this.#cancels }, () => {
+    return withTimeout(work, { clock, limitMs, cancels: this.cancels }, () => {
       return noResponse(`The endpoint did not answer within ${limitMs} ms`);
     });
   }

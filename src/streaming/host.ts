@@ -5,7 +5,7 @@
  */
 
 import type { InsideCall } from "../call/prepare-operation.ts";
-import type { ReserveTerms } from "../call/take-connection.ts";
+import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { ScopeSource } from "../client/client-state.ts";
 import { UsageError } from "../errors.ts";
 import type { Result } from "../model/result.ts";
@@ -14,10 +14,9 @@ import type { Connector } from "../ports/connector.ts";
 import type { SessionClient } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import type { Reservation } from "../transactions/reservation.ts";
-import type { Scope } from "../transactions/rules/savepoint-scope.ts";
-import type { OpenTransaction } from "../transactions/transaction.ts";
 import type { Activity } from "./activity.ts";
 import type { TransferOptions } from "./options.ts";
+import type { ConnectionHolder } from "../transactions/connection-holder.ts";
 
 /** A session, which has to reserve a connection first. */
 export interface SessionHost {
@@ -31,11 +30,7 @@ export interface SessionHost {
 /** A session, a transaction or a reserved connection. */
 export type TransferHost =
   | SessionHost
-  | {
-    readonly kind: "transaction";
-    readonly owner: OpenTransaction;
-    readonly savepoint: Scope | undefined;
-  }
+  | { readonly kind: "transaction"; readonly owner: ConnectionHolder; readonly run: RunInside }
   | { readonly kind: "reserved"; readonly owner: Reservation };
 
 /** Runs a statement in the transfer's transaction. */

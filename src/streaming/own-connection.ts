@@ -96,7 +96,7 @@ async function runOnce<T>(
   { plan, options, activity, work }: TransferCall<T>,
   cancel: () => void,
 ): Promise<T | undefined> {
-  refuseConnector(reservation.client, plan, reservation.endpoint);
+  refuseConnector(reservation.client, plan, reservation.endpointId);
   await reservation.run({ text: "begin", params: [], mayDefer: true });
   const value = await work((statement) => {
     activity.onStop.add(cancel);

@@ -55,11 +55,11 @@ async function runOnPinned<T>(
   const earlier = host.kind === "reserved" && !owner.exclusiveUse && host.owner.flushBegin();
   // A COPY takes the connection before it waits: its source is running already.
   if (earlier && !isCopy) await earlier;
-  refuseConnector(owner.client, plan, owner.endpoint);
+  refuseConnector(owner.client, plan, owner.endpointId);
   if (owner.exclusiveUse !== undefined) throw new UsageError(owner.exclusiveUse.refusal);
   const isIdle = (): boolean => host.kind === "reserved" && host.owner.transactionState === "idle";
   const run: RunInside = (call) => {
-    if (host.kind === "transaction") return host.owner.run(call, host.savepoint);
+    if (host.kind === "transaction") return host.run(call);
     // Its clean-up has to be sent after the signal has fired.
     return host.owner.run({ ...call, timeoutMs, signal: activity.isStopped ? undefined : signal });
   };

@@ -16,7 +16,6 @@ import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
 import { probe } from "../health/probe.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
-import type { Lease } from "../pool/lease.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { isBarred } from "../model/role-event.ts";
 import { loneReplica } from "../routing/rules/lone-replica.ts";
@@ -50,11 +49,8 @@ export function plainBeginCommand(text: string, onPrimary: boolean): string | un
 }
 
 /** Whether a transaction that may write has begun in a session that only reads. If not, that is noted on its lease. */
-export function mayBeOnReadOnly(
-  call: { readonly readOnly: boolean },
-  lease: Lease | undefined,
-): boolean {
-  if (call.readOnly || lease === undefined) return false;
+export function mayBeOnReadOnly({ needsPrimary, lease }: PinnedConnection): boolean {
+  if (!needsPrimary || lease === undefined) return false;
   if (lease.connection.onlyReads === true) return true;
   lease.onlyReads = false;
   return false;
@@ -68,16 +64,16 @@ export function mayBeOnReadOnly(
  */
 export async function isBegunOnReadOnly(
   scope: SessionScope,
-  call: { readonly readOnly: boolean; readonly signal: AbortSignal | undefined },
-  { endpoint, lease, writes }: PinnedConnection,
+  pinned: PinnedConnection,
+  signal: AbortSignal | undefined,
   leftMs: number,
 ): Promise<boolean> {
-  const { client } = scope;
-  if (endpoint === undefined || lease === undefined || !mayBeOnReadOnly(call, lease)) return false;
+  const { client } = scope, { endpoint, lease, writes } = pinned;
+  if (endpoint === undefined || lease === undefined || !mayBeOnReadOnly(pinned)) return false;
   if (endpoint.member.role === "replica" && loneReplica(client.topology)) return false;
   const waits = (): boolean => writes === true || isHandingOver(client, endpoint);
   const asked = takesWritesOnNewSession(scope, endpoint);
-  if ((await wait(scope, call.signal, leftMs, asked)) === "done" && await asked) return true;
+  if ((await wait(scope, signal, leftMs, asked)) === "done" && await asked) return true;
   if (isBarred(endpoint.member.role)) return true;
   const isSettled = endpoint.refusesWritesSince !== undefined &&
     !(isRefusing(client, endpoint) && waits());
@@ -87,7 +83,7 @@ export async function isBegunOnReadOnly(
   const probed = probe(scope, endpoint)
     .then((found) => isJoined && !isRefusing(client, endpoint) ? probe(scope, endpoint) : found);
   const askedAt = client.runtime.clock.now();
-  await wait(scope, call.signal, leftMs, probed);
+  await wait(scope, signal, leftMs, probed);
   if (endpoint.member.role !== "primary") return true;
   if (!isRefusing(client, endpoint)) {
     lease.onlyReads = endpoint.shared.probedAt > askedAt;

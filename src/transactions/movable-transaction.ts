@@ -10,19 +10,15 @@
 
 import { isDemoted, isReparent } from "../outcomes/vitess.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
-import type { PinnedConnection } from "../call/state.ts";
 import {
   isRefusing,
   primaryPolicy,
   refusingPrimary,
 } from "../failover/waiting/primary-availability.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import type { SessionScope } from "../sessions/state.ts";
-import { planFor } from "../statement/statement-cache.ts";
-import { isReplacedPrimary, type PinnedCall } from "./pinned-statement.ts";
-import { Steps } from "./steps.ts";
+import { isReplacedPrimary } from "./pinned-statement.ts";
 import { isHoldfastError } from "../errors.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
+import type { ConnectionHolder } from "./connection-holder.ts";
 
 const SETUP =
   /^\s*(?:begin|start|savepoint|release|set\s+(?:local|transaction|constraints)|select\s+set_config\([^()]*,\s*true(?=\)[\s;]*$))\b/i;
@@ -38,8 +34,7 @@ export function asksToWrite(text: string): boolean {
 
 /** Whether a transaction that has just begun may be on such a primary, and a write would wait. */
 export function mayHaveToMove(
-  { client }: SessionScope,
-  { needsPrimary, writes, endpoint }: PinnedConnection,
+  { client, needsPrimary, writes, endpoint }: ConnectionHolder,
 ): boolean {
   if (client.dialect === "mysql") return true;
   return needsPrimary && writes !== true && endpoint !== undefined &&
@@ -47,26 +42,13 @@ export function mayHaveToMove(
     primaryPolicy(client) !== undefined;
 }
 
-/** What holds the transaction's connection. */
-interface Holder {
-  readonly terms: Pick<PinnedCall, "signal" | "settings">;
-  /** Puts another connection in the place of the pinned one. */
-  readonly exchange: (leftMs: () => number) => Promise<void>;
-  /** The move has failed: no statement may run any more. */
-  readonly lose: (error: unknown) => void;
-}
-
 export class MovableTransaction {
   canMove = true;
-  readonly #scope: SessionScope;
-  readonly #pinned: PinnedConnection;
-  readonly #holder: Holder;
+  readonly #holder: ConnectionHolder;
   readonly #setup: InsideCall[] = [];
   #keepsSnapshot: boolean | undefined;
 
-  constructor(scope: SessionScope, pinned: PinnedConnection, holder: Holder) {
-    this.#scope = scope;
-    this.#pinned = pinned;
+  constructor(holder: ConnectionHolder) {
     this.#holder = holder;
   }
 
@@ -77,9 +59,8 @@ export class MovableTransaction {
     send: () => Promise<T>,
     errorIn?: (sent: T) => unknown,
   ): Promise<T> {
-    const { client } = this.#scope;
-    const { endpoint, lease } = this.#pinned;
-    const { classification, control } = planFor(client.plans, call.text, client.dialect);
+    const { client, endpoint, lease } = this.#holder;
+    const { classification, control } = this.#holder.planOf(call);
     this.canMove = false;
     if (endpoint === undefined || lease === undefined) return await send();
     if (client.dialect === "mysql") {
@@ -102,7 +83,7 @@ export class MovableTransaction {
         if (!isRefusal(error)) throw error;
       }
     }
-    this.#pinned.writes = true;
+    this.#holder.writes = true;
     if (refusingPrimary(client) === endpoint) beginPrimarySearch(client, endpoint);
     await this.#move(leftMs);
     return await send();
@@ -128,18 +109,18 @@ export class MovableTransaction {
 
   /** Whether the error is a refusal by a primary that will be replaced. Calls wait from now on. */
   #awaitsPrimary(error: unknown): boolean {
-    const { endpoint, needsPrimary } = this.#pinned;
+    const { endpoint, needsPrimary } = this.#holder;
     if (!isHoldfastError(error) || error.executed !== "no") return false;
     const isWrite = needsPrimary && isDemoted(error.sqlState, error.message);
-    if (isWrite) this.#pinned.writes = true;
+    if (isWrite) this.#holder.writes = true;
     return (isWrite || isReparent(error.sqlState)) &&
       (needsPrimary || endpoint?.member.role !== "replica") &&
-      beginPrimarySearch(this.#scope.client, endpoint);
+      beginPrimarySearch(this.#holder.client, endpoint);
   }
 
   async #move(leftMs: () => number): Promise<void> {
     try {
-      await this.#holder.exchange(leftMs);
+      await this.#holder.replaceConnection(leftMs);
       for (const setup of this.#setup) await this.#send(setup, leftMs);
     } catch (error) {
       this.#holder.lose(error);
@@ -149,9 +130,8 @@ export class MovableTransaction {
 
   /** Notes a statement that has succeeded. */
   async note(call: InsideCall, leftMs: () => number): Promise<void> {
-    const { plans, dialect } = this.#scope.client;
     const { intent, callsUnknown, leavesState, statements, queryType } =
-      planFor(plans, call.text, dialect).classification;
+      this.#holder.planOf(call).classification;
     this.canMove = false;
     if (statements !== 1 || call.transfer !== undefined) return;
     if (SETUP.test(call.text)) {
@@ -166,20 +146,8 @@ export class MovableTransaction {
   }
 
   async #send(call: InsideCall, leftMs: () => number): Promise<unknown> {
-    const steps = new Steps(this.#scope, this.#pinned.endpoint as HealthEndpoint, [{
-      ...call,
-      timeoutMs: leftMs(),
-      signal: this.#holder.terms.signal,
-      settings: call.settings ?? this.#holder.terms.settings,
-      pinnedConnection: this.#pinned,
-      isControl: true,
-      idempotent: true,
-      readOnly: false,
-      because: "it belongs to a transaction",
-    }]);
-    await steps.send();
-    const { results, failed } = steps.judge();
-    if (failed !== undefined) throw failed.error;
-    return results[0]?.rows;
+    // The signal of a statement that is sent again belongs to a call that has ended.
+    const statement = { call: { ...call, signal: undefined }, isControl: true };
+    return (await this.#holder.runOne(statement, leftMs())).rows;
   }
 }

@@ -1,22 +1,15 @@
 /**
- * One statement on a pinned connection, of a transaction or a reservation. It has one attempt: another connection would
- * not have what was done before.
+ * What follows when a statement on a pinned connection finds its primary replaced, or loses the connection.
  *
  * @module
  */
 
-import type { Result } from "../model/result.ts";
 import { isBarred } from "../model/role-event.ts";
-import { attributeFailure } from "../call/attribute-failure.ts";
-import type { Call } from "../call/prepare-operation.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import { probe } from "../health/probe.ts";
-import { toError } from "../call/to-error.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { isRefusing } from "../failover/waiting/primary-availability.ts";
-import type { Operation, PinnedConnection } from "../call/state.ts";
-import { classifyAttempt } from "../call/local-failure.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import {
@@ -27,39 +20,6 @@ import {
   UnavailableError,
 } from "../errors.ts";
 import { saidIn } from "../outcomes/error-details.ts";
-
-/** A statement for a pinned connection. */
-export interface PinnedCall extends Call {
-  readonly pinnedConnection: PinnedConnection;
-  /** Whether the connection was taken for reads: that it refuses writes is expected then. */
-  readonly readOnly: boolean;
-  /** Why there is no further attempt, for the error's message. */
-  readonly because: string;
-}
-
-/** A statement that was checked, and can be sent. */
-interface PreparedStep {
-  readonly call: PinnedCall;
-  readonly operation: Operation;
-}
-
-/** The result, with the command tag of the database, such as `COMMIT`. */
-export type PinnedResult<R> = Result<R> & { readonly command?: string };
-
-/** Reports a failed statement, and makes the caller's error. `pinnedConnection.lease` is `undefined` if the connection is lost. */
-export function pinnedError(
-  scope: SessionScope,
-  endpoint: HealthEndpoint,
-  { call, operation }: PreparedStep,
-  thrown: unknown,
-): Error {
-  const failed = classifyAttempt(thrown, endpoint, operation);
-  attributeFailure(scope.client, endpoint, operation, failed);
-  if (failed.outcome.kind === "readOnly" && !call.readOnly) {
-    scope.keep(findPrimaryAgain(scope, endpoint));
-  }
-  return failed.failure?.passOn ?? toError(endpoint, operation, failed, call.because);
-}
 
 /** A write was refused as read-only: the endpoint is not the primary, or no longer. Searches the primary. */
 export async function findPrimaryAgain(

@@ -1,12 +1,12 @@
 /**
- * A statement of a transaction, from when it is asked for until it has a result or an error.
+ * A statement for a pinned connection, from when it is asked for until it has a result or an error.
  *
  * @module
  */
 
-import type { Isolate, PinnedConnection } from "../call/state.ts";
-import type { InsideCall } from "../call/prepare-operation.ts";
-import type { Row } from "../model/result.ts";
+import type { Isolate } from "../call/state.ts";
+import type { Call, InsideCall } from "../call/prepare-operation.ts";
+import type { Result } from "../model/result.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
@@ -14,7 +14,6 @@ import type { Safety } from "../model/statement.ts";
 import type { Trace } from "../ports/trace.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import { endTrace } from "../observability/trace.ts";
-import type { PinnedCall, PinnedResult } from "./pinned-statement.ts";
 import type { Break } from "../call/retry/crashes.ts";
 
 /** The options of a transaction, after they were checked. */
@@ -45,65 +44,40 @@ export interface TransactionCall extends TransactionTerms {
 }
 
 /** A statement that waits to be sent. */
-export interface QueuedStatement {
+export interface QueuedStatement
+  extends Pick<Call, "isControl" | "intent" | "preference" | "bookmark" | "mayCommit"> {
   readonly call: InsideCall;
   /** If it throws, the statements that were not sent yet stay in their queue. */
-  readonly onResult?: (result: PinnedResult<Row>) => void;
+  readonly onResult?: (result: Result) => void;
   /** Makes the caller's error, if this statement is known to be the one that failed. */
   readonly toError?: (error: unknown) => unknown;
   /** No later statement may be sent before `onResult` was called. */
   readonly isAwaited?: boolean;
-  /** It can be repeated, and selects the endpoint for all statements that follow. */
-  readonly isBegin?: boolean;
+  /** @default {true} */
+  readonly idempotent?: boolean;
   readonly isCommit?: boolean;
   /** Set from when it is first sent until it has a result or an error. */
   trace?: Trace | undefined;
 }
 
-/** A BEGIN, COMMIT or ROLLBACK of our own. */
-export function controlCall(text: string): InsideCall {
-  return { text, params: [], isControl: true };
+/** A BEGIN or ROLLBACK of our own. */
+export function controlStatement(text: string): QueuedStatement {
+  return { call: { text, params: [] }, isControl: true };
 }
 
-/** Whether it is the COMMIT of a transaction that may have written. */
-export function mayCommit({ isCommit }: QueuedStatement, terms: TransactionCall): boolean {
-  return isCommit === true && !(terms.readOnly && terms.safety === "read");
-}
-
-/** Its call. Every field is named, so that all calls have one shape: with more than four, V8 looks each field up in a table. */
-export function callOf(
-  statement: QueuedStatement,
-  terms: TransactionCall,
-  pinnedConnection: PinnedConnection,
-  remainingMs: number,
-): PinnedCall & Record<keyof InsideCall, unknown> {
-  const { call, isBegin = false, isCommit = false } = statement;
-  const { readOnly, safety = "write" } = terms;
-  const commits = mayCommit(statement, terms);
-  const hasIntent = isBegin || (isCommit && !(readOnly && commits));
+export function commitStatement(
+  { readOnly, safety = "write" }: TransactionCall,
+  onResult: (result: Result) => void,
+): QueuedStatement {
+  const mayCommit = !(readOnly && safety === "read");
   return {
-    text: call.text,
-    params: call.params,
-    transfer: call.transfer,
-    isControl: call.isControl,
-    options: call.options,
-    native: call.native,
-    isSecondCopy: call.isSecondCopy,
-    batch: undefined,
-    trace: statement.trace,
-    settings: terms.settings,
-    isolate: terms.isolate,
-    pinnedConnection,
-    intent: !hasIntent ? undefined : readOnly ? "read" : "write",
-    preference: isBegin ? terms.preference : undefined,
-    bookmark: isBegin ? terms.bookmark : undefined,
-    idempotent: !isCommit || safety !== "write",
-    mayCommit: commits,
-    hasIdempotencyKey: terms.hasIdempotencyKey === true,
-    timeoutMs: Math.min(call.timeoutMs ?? remainingMs, remainingMs),
-    signal: call.signal ?? terms.signal,
-    readOnly,
-    because: "it belongs to a transaction",
+    call: { text: "commit", params: [] },
+    isControl: true,
+    intent: !readOnly ? "write" : mayCommit ? undefined : "read",
+    idempotent: safety !== "write",
+    mayCommit,
+    isCommit: true,
+    onResult,
   };
 }
 

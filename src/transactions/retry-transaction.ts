@@ -113,7 +113,7 @@ export async function runOnce<T>(
   const { client } = scope;
   const connection = new TransactionConnection(scope, call, deadlineAt);
   await connection.open();
-  const open = new OpenTransaction(scope, connection, call);
+  const open = new OpenTransaction(connection);
   const working = open.complete(work);
   const remainingMs = Math.max(0, deadlineAt - client.runtime.clock.now());
   const how = await wait(scope, call.signal, remainingMs, working);

@@ -9,27 +9,28 @@ import { attempt } from "../call/attempt.ts";
 import { awaitConfirmation } from "../call/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
-import type { Operation } from "../call/state.ts";
-import { prepareOperation } from "../call/prepare-operation.ts";
+import type { Operation, PinnedConnection } from "../call/state.ts";
+import { type Call, prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
 import { reportSuccess } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Failure } from "../model/failure.ts";
-import type { Answer, Row } from "../model/result.ts";
+import type { Answer, Result, Row } from "../model/result.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
-import type { Plan } from "../statement/statement-cache.ts";
 import { freshPace } from "../time/pace.ts";
-import { type PinnedCall, pinnedError, type PinnedResult } from "./pinned-statement.ts";
+import { findPrimaryAgain } from "./pinned-statement.ts";
 import { type RunRequest, send } from "../ports/send.ts";
+import { attributeFailure } from "../call/attribute-failure.ts";
+import { toError } from "../call/to-error.ts";
 
 /** The most steps of one attempt: the largest batch fits, with BEGIN, its key and COMMIT (our choice). */
 export const MAX_STEPS = 1_024;
 
 /** The results of the first steps, and the caller's error for the one that failed. */
 export interface JudgedSteps {
-  readonly results: readonly PinnedResult<Row>[];
+  readonly results: readonly Result[];
   readonly failed: FailedStep & { readonly error: unknown } | undefined;
 }
 
@@ -55,30 +56,11 @@ export function runsSteps({ client }: SessionScope): boolean {
   return true;
 }
 
-/**
- * Whether a BEGIN may wait for the first statement. Where there is a doubt about the endpoint or the session, BEGIN goes
- * first and settles it.
- */
-export function mayDeferBegin(
-  { circuit, refusesWritesSince }: HealthEndpoint,
-  connection: Connection,
-): boolean {
-  return connection.runSteps !== undefined && connection.usable &&
-    connection.onlyReads !== true && refusesWritesSince === undefined && circuit.phase === "closed";
-}
-
-/** Whether a text may be sent together with others. Session state is checked, and cleared, for one statement at a time. */
-export function isStep({ classification, control }: Plan): boolean {
-  const { statements, leavesState, intent, queryType } = classification;
-  return statements === 1 && !leavesState && intent !== "unknown" && queryType !== "procedure" &&
-    queryType !== "copy" && control?.movesBoundary !== true;
-}
-
 /** Sends BEGIN and statements on a connection that is logging in. `Steps` of the same calls have to follow. */
 export function sendAhead(
   scope: SessionScope,
   connection: Connection,
-  calls: readonly PinnedCall[],
+  calls: readonly Call[],
 ): SentAhead | undefined {
   let operations: readonly Operation[];
   try {
@@ -101,7 +83,6 @@ export class Steps {
   failed: FailedStep & { readonly thrown: unknown } | undefined;
   readonly #scope: SessionScope;
   readonly #endpoint: HealthEndpoint;
-  readonly #calls: readonly PinnedCall[];
   /** The operation of the attempt as a whole. */
   readonly #whole: Operation;
   #answers = NO_ANSWERS;
@@ -110,18 +91,19 @@ export class Steps {
   constructor(
     scope: SessionScope,
     endpoint: HealthEndpoint,
-    calls: readonly PinnedCall[],
+    calls: readonly Call[],
     ahead?: SentAhead,
   ) {
     this.#scope = scope;
     this.#endpoint = endpoint;
-    this.#calls = calls;
     this.operations = prepareSteps(scope, calls);
-    this.#whole = this.operations.length === 1 ? this.operations[0] : this.#together(ahead);
+    this.#whole = this.operations.length === 1
+      ? this.operations[0]
+      : this.#together(calls[0] as Call, ahead);
   }
 
   /** Makes the attempt. Never rejects, and reports nothing: see `judge`. */
-  send(): Promise<void> {
+  send(): Promise<this> {
     const whole = this.#whole;
     whole.attempts = 1;
     whole.circuitRound = this.#endpoint.circuit.round;
@@ -136,22 +118,23 @@ export class Steps {
           outcome !== undefined && outcome.failure === thrown ? outcome.answers : NO_ANSWERS,
         );
         this.failed = { thrown, ...this.#failedStep(thrown) };
+        return this;
       },
     );
   }
 
   /** As an attempt that is given up: steps that were sent with the login may still run on the connection. */
   #giveUp(thrown: unknown): never {
-    const { pinnedConnection: pinned } = this.#calls[0] as PinnedCall;
+    const pinned = this.#whole.pinnedConnection as PinnedConnection;
     if (pinned.lease) this.#scope.poolOf(this.#endpoint).destroy(pinned.lease, "abandoned");
     pinned.lease = undefined;
     throw thrown;
   }
 
   /** Reports the steps, and makes their results. Those before `from` get none, and `failed.at` counts from there. */
-  judge(from = 0): JudgedSteps {
+  judge(from: number, because: string): JudgedSteps {
     const endpoint = this.#endpoint;
-    const results: PinnedResult<Row>[] = [];
+    const results: Result[] = [];
     let { failed } = this;
     const answered = Math.min(this.#answers.length, this.operations.length);
     for (let at = 0; at < answered; at++) {
@@ -173,16 +156,19 @@ export class Steps {
     }
     if (failed === undefined) return { results, failed };
     const { at, isKnown, thrown } = failed;
-    const step = {
-      call: this.#calls[at] as PinnedCall,
-      operation: this.operations[at] as Operation,
-    };
-    const error = pinnedError(this.#scope, endpoint, step, thrown);
+    const operation = this.operations[at] as Operation;
+    const judged = classifyAttempt(thrown, endpoint, operation);
+    attributeFailure(this.#scope.client, endpoint, operation, judged);
+    // Of a connection that was taken for reads, that refusal is expected.
+    if (judged.outcome.kind === "readOnly" && operation.pinnedConnection?.needsPrimary) {
+      this.#scope.keep(findPrimaryAgain(this.#scope, endpoint));
+    }
+    const error = judged.failure?.passOn ?? toError(endpoint, operation, judged, because);
     return { results, failed: { at: at - from, isKnown, error } };
   }
 
   /** The operation that sends several steps. It is as safe to give up as the last of them. */
-  #together(ahead: SentAhead | undefined): Operation {
+  #together(firstCall: Call, ahead: SentAhead | undefined): Operation {
     const { operations } = this;
     const first = operations[0].plan;
     const begins = first.control?.leavesOpen === true;
@@ -190,7 +176,7 @@ export class Steps {
     // The time of several statements must not become the usual time of one of them.
     const pace = begins && operations.length === 2 ? plan.pace : plan.paceOfSteps ??= freshPace();
     return prepareOperation(this.#scope, {
-      ...this.#calls[0] as PinnedCall,
+      ...firstCall,
       idempotent: operations.every(({ safety }) => safety !== "write"),
       batch: {
         statements: operations.map(({ statement }) => statement),
@@ -202,10 +188,10 @@ export class Steps {
     });
   }
 
-  #ended(answers: readonly Answer[]): void {
+  #ended(answers: readonly Answer[]): this {
     const whole = this.#whole;
     this.#answers = answers;
-    if (this.operations.length === 1) return;
+    if (this.operations.length === 1) return this;
     for (const operation of this.operations) {
       operation.now = whole.now;
       operation.serviceMs = whole.serviceMs;
@@ -213,6 +199,7 @@ export class Steps {
       operation.attemptBeganAt = whole.attemptBeganAt;
       operation.attempts = 1;
     }
+    return this;
   }
 
   /**
@@ -241,7 +228,7 @@ export class Steps {
 
 const NO_ANSWERS: readonly Answer[] = [];
 
-function prepareSteps(scope: SessionScope, calls: readonly PinnedCall[]): Steps["operations"] {
+function prepareSteps(scope: SessionScope, calls: readonly Call[]): Steps["operations"] {
   const operations: Operation[] = [];
   try {
     for (const call of calls) operations.push(prepareOperation(scope, call));

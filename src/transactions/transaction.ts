@@ -10,7 +10,6 @@
  */
 
 import { forAnyCaller, forCaller } from "../async/caller-stack.ts";
-import { declaredId } from "../model/endpoint.ts";
 import {
   AbortedError,
   ClosedError,
@@ -19,16 +18,19 @@ import {
   UsageError,
 } from "../errors.ts";
 import type { Result, Row } from "../model/result.ts";
-import type { ExclusiveUse } from "../model/transfer.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
-import type { SessionClient, SessionScope } from "../sessions/state.ts";
+import type { SessionClient } from "../sessions/state.ts";
 import { settingsGuard } from "../sessions/session-context.ts";
 import { endLocks } from "../call/end-locks.ts";
-import { planFor } from "../statement/statement-cache.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
 import { Savepoints } from "./savepoints.ts";
 import { SessionUseInTransaction } from "./session-use.ts";
-import { controlCall, type QueuedStatement, type TransactionCall } from "./queued-statement.ts";
+import {
+  commitStatement,
+  controlStatement,
+  type QueuedStatement,
+  type TransactionCall,
+} from "./queued-statement.ts";
 import { tooLate, type TransactionConnection } from "./transaction-connection.ts";
 
 export type { TransactionCall };
@@ -44,32 +46,18 @@ interface AskedStatement extends QueuedStatement {
 /** The transaction that the caller's function works with. */
 export class OpenTransaction {
   readonly client: SessionClient;
-  exclusiveUse: ExclusiveUse | undefined;
-  readonly #otherSettings: () => UsageError | undefined;
-  readonly #scope: SessionScope;
-  readonly #connection: TransactionConnection;
-  readonly #call: TransactionCall;
+  readonly connection: TransactionConnection;
   #savepoints: Savepoints | undefined;
   readonly #session: SessionUseInTransaction;
-  /** The end of the last turn that was asked for. */
-  #lastStatement: Promise<unknown> = Promise.resolve();
-  /** The statements of that turn, while it has not begun and others may join it. */
+  /** The statements of the last turn, while it has not begun and others may join it. */
   #gathered: AskedStatement[] | undefined;
   #deferred: QueuedStatement[] = [];
 
-  constructor(scope: SessionScope, connection: TransactionConnection, call: TransactionCall) {
-    this.client = scope.client;
-    this.#scope = scope;
-    this.#connection = connection;
-    this.#call = call;
-    this.#otherSettings = settingsGuard(scope.client, call.settings);
-    this.#session = new SessionUseInTransaction(scope.client);
-  }
-
-  /** The endpoint that the transaction runs on. */
-  get endpoint(): string | undefined {
-    const { endpoint } = this.#connection.pinned;
-    return endpoint && declaredId(endpoint.id);
+  constructor(connection: TransactionConnection) {
+    this.client = connection.client;
+    this.connection = connection;
+    connection.otherSettings = settingsGuard(this.client, connection.terms.settings);
+    this.#session = new SessionUseInTransaction(this.client);
   }
 
   /**
@@ -78,12 +66,10 @@ export class OpenTransaction {
    * @param handle the savepoint through whose handle it was asked for
    */
   run<R = Row>(call: InsideCall, handle?: Scope): Promise<Result<R>> {
-    if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
-    const refusal = this.#otherSettings();
+    const refusal = this.connection.refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
     if (this.#savepoints === undefined) return forCaller(this.#gather(call)) as Promise<Result<R>>;
-    const { plans, dialect } = this.client;
-    const { intent, callsUnknown } = planFor(plans, call.text, dialect).classification;
+    const { intent, callsUnknown } = this.connection.planOf(call).classification;
     return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, () => {
       this.#session.note(call.text);
       return this.#runNow(call) as Promise<Result<R>>;
@@ -99,20 +85,20 @@ export class OpenTransaction {
   /** Runs the deferred statements. */
   flush(): Promise<void> {
     const queue = this.#deferred.splice(0);
-    return this.#inTurn(() => this.#connection.runAll(queue));
+    return this.#inTurn(() => this.connection.runAll(queue));
   }
 
   /** Runs `work` under a savepoint; when it throws, only what it did is undone. */
   savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
-    if (this.exclusiveUse) return Promise.reject(new UsageError(this.exclusiveUse.refusal));
+    if (this.connection.exclusiveUse) return Promise.reject(this.connection.refusal());
     this.#savepoints ??= new Savepoints({
       clock: this.client.runtime.clock,
       context: this.client.runtime.asyncLocal?.(),
       inTurn: (task) => forAnyCaller(this.#inTurn(task)),
-      last: () => this.#lastStatement,
+      last: () => this.connection.lastTurn,
       send: (text) => this.#runNow({ text, params: [] }),
-      isOpen: () => this.#connection.state === "open",
-      refuseIfLost: () => this.#connection.refuseIfLost(),
+      isOpen: () => this.connection.state === "open",
+      refuseIfLost: () => this.connection.refuseIfLost(),
     });
     return this.#savepoints.run(handle, work);
   }
@@ -126,17 +112,17 @@ export class OpenTransaction {
 
   /** Runs the deferred statements, and commits. If the connection is lost now, the outcome is unknown. */
   commit(): Promise<void> {
-    if (this.exclusiveUse?.writes === true) {
+    if (this.connection.exclusiveUse?.writes === true) {
       const message =
         "The transaction was rolled back, because its function returned during a COPY. Await copyFrom()";
       return this.rollback().then(() => Promise.reject(new UsageError(message)));
     }
-    this.exclusiveUse?.stop();
+    this.connection.exclusiveUse?.stop();
     return this.#inTurn(() => this.#commitNow());
   }
 
   async #commitNow(): Promise<void> {
-    const connection = this.#connection;
+    const { connection } = this;
     if (connection.opening !== undefined) await connection.opening;
     if (connection.beginFailure !== undefined) throw connection.beginFailure.error;
     const refusal = this.#session.refusal() ??
@@ -147,21 +133,17 @@ export class OpenTransaction {
       throw refusal;
     }
     const queue = this.#deferred.splice(0);
-    if (queue.length === 0 && !connection.isBegun && connection.state === "open") {
+    if (queue.length === 0 && connection.begin !== undefined && connection.state === "open") {
       return connection.release();
     }
     let command: string | undefined;
-    queue.push({
-      call: controlCall("commit"),
-      isCommit: true,
-      onResult: (result) => command = result.command,
-    });
+    queue.push(commitStatement(connection.terms, (result) => command = result.command));
     try {
       await connection.runAll(queue);
     } catch (error) {
       if (queue.length > 1) await this.#rollBackNow();
       // If the signal had fired before COMMIT was sent, the transaction is still open on the connection.
-      else connection.pinned.tainted = true;
+      else connection.isTainted = true;
       throw error;
     } finally {
       if (this.#session.hasLocked) await this.#end();
@@ -178,25 +160,25 @@ export class OpenTransaction {
 
   /** Rolls back. Never rejects: the caller gets the error that led to the rollback. */
   rollback(): Promise<void> {
-    this.exclusiveUse?.stop();
+    this.connection.exclusiveUse?.stop();
     return this.#inTurn(() => this.#rollBackNow().then(() => this.#end()));
   }
 
   /** Ends the transaction while the caller's function still runs: the connection is closed, so nothing is kept. */
   giveUp(how: "late" | "aborted" | "closed"): HoldfastError {
-    const { endpoint } = this.#connection.pinned;
-    this.#connection.destroy();
+    const { endpoint } = this.connection;
+    this.connection.lose();
     const facts: ErrorFacts = {
       attempts: 1,
       ...(endpoint === undefined ? {} : { endpoint: endpoint.id }),
     };
     switch (how) {
       case "late":
-        return tooLate(this.#call.timeoutMs, facts);
+        return tooLate(this.connection.terms.timeoutMs, facts);
       case "aborted":
         return new AbortedError(
           "The caller's signal fired during the transaction; nothing of it is kept",
-          { ...facts, cause: this.#call.signal?.reason },
+          { ...facts, cause: this.connection.terms.signal?.reason },
         );
       case "closed":
         return new ClosedError(
@@ -210,10 +192,7 @@ export class OpenTransaction {
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
     this.#gathered = undefined;
-    const turn = this.#lastStatement.then(task);
-    // The next statement waits for the end of this one, also if this one fails.
-    this.#lastStatement = turn.then(noop, noop);
-    return turn;
+    return this.connection.inTurn(task);
   }
 
   /** Adds a statement to the last turn if that has not begun, so that statements started together are sent together. */
@@ -221,21 +200,21 @@ export class OpenTransaction {
     this.#session.note(call.text);
     if (this.#gathered === undefined) {
       this.#gathered = [];
-      this.#lastStatement = this.#runGathered(this.#gathered);
+      this.connection.lastTurn = this.#runGathered(this.#gathered);
     }
     return new Promise((onResult, reject) => this.#gathered?.push({ call, onResult, reject }));
   }
 
   /** Never rejects. */
   async #runGathered(queue: AskedStatement[]): Promise<void> {
-    const before = this.#lastStatement;
+    const before = this.connection.lastTurn;
     // Once the turn before has ended, each further wait for it takes one microtask.
     for (let count = 0; count <= GATHER_MICROTASKS; count++) await before;
     if (this.#gathered === queue) this.#gathered = undefined;
     // The statements that the server skipped after a failure are sent again: each caller gets the server's own answer.
     while (queue.length > 0) {
       try {
-        await this.#connection.run(queue);
+        await this.connection.run(queue);
       } catch (error) {
         queue.shift()?.reject(error);
       }
@@ -244,31 +223,29 @@ export class OpenTransaction {
 
   #runNow(call: InsideCall): Promise<Result> {
     return new Promise((onResult, reject) => {
-      this.#connection.run([{ call, onResult }]).catch(reject);
+      this.connection.run([{ call, onResult }]).catch(reject);
     });
   }
 
   async #rollBackNow(): Promise<void> {
-    const connection = this.#connection;
+    const { connection } = this;
     if (connection.opening !== undefined) await connection.opening;
-    if (connection.state !== "open" || !connection.isBegun) return;
+    if (connection.state !== "open" || connection.begin !== undefined) return;
     try {
-      await this.#runNow(controlCall("rollback"));
+      await connection.run([controlStatement("rollback")]);
     } catch {
-      connection.pinned.tainted = true;
+      connection.isTainted = true;
     }
   }
 
   /** Ends the session's locks, and releases the connection. */
   async #end(): Promise<void> {
-    const connection = this.#connection;
-    const { endpoint, lease } = connection.pinned;
+    const { connection } = this;
+    const { endpoint, lease } = connection;
     if (this.#session.hasLocked && endpoint !== undefined && lease !== undefined) {
       if (connection.state === "open") connection.state = "over";
-      await endLocks(this.#scope, endpoint, lease.connection);
+      await endLocks(connection.scope, endpoint, lease.connection);
     }
     connection.release();
   }
 }
-
-function noop(): void {}

@@ -103,7 +103,7 @@ export class OwnConnection {
     // alone: it may cause a broken connection to be replaced, and the sequence check below must see the replacement.
     if (isSequenceRead && this.isInTransaction) await reservation.flushBegin();
     this.#noteReplacement();
-    const { processId } = reservation;
+    const processId = reservation.connection?.processId;
     const wasInTransaction = this.isInTransaction;
     // If this client has advanced no sequence on this connection, `currval()` would return an ID that another client
     // generated. `discard sequences` below makes the call fail instead.
@@ -180,10 +180,10 @@ export class OwnConnection {
   /** Resets the connection and releases it, or closes it immediately if `destroys` is set. Never rejects. */
   release(destroys: boolean): Promise<void> {
     const { reservation, state } = this;
-    if (state.isPresent) reservation.noteHiddenState();
+    reservation.needsReset ||= state.isPresent;
     state.sets = state.holds = false;
     this.#count();
-    reservation.setRef(true);
+    reservation.connection?.setRef?.(true);
     return reservation.release(destroys);
   }
 

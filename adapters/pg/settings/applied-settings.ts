@@ -6,10 +6,11 @@
  * @module
  */
 
-import type {
-  NativeOptions,
-  Reservation,
-  ReservedCall,
+import {
+  keepsSession,
+  type NativeOptions,
+  type Reservation,
+  type ReservedCall,
 } from "../../../src/entries/native-session.ts";
 import {
   assignment,
@@ -54,7 +55,7 @@ export class AppliedSettings {
   async keepsSession(): Promise<boolean> {
     const { connection = this } = this.#reservation;
     const { pooled } = this.#client;
-    if (!pooled.has(connection) && await this.#reservation.keepsSession()) return true;
+    if (!pooled.has(connection) && await keepsSession(this.#reservation)) return true;
     pooled.add(connection);
     return false;
   }

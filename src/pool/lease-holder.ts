@@ -1,0 +1,105 @@
+/**
+ * Keeps a pooled connection from one statement to the next, watches it in between, and gives it back so that the next
+ * caller finds nothing of its session. The pool proxy uses this by itself; a client sends its statements through
+ * `transactions/connection-holder.ts`.
+ *
+ * @module
+ */
+
+import { type Bound, succeeds } from "../async/wait.ts";
+import type { CloseReason } from "../model/connection-event.ts";
+import type { Dialect } from "../model/statement.ts";
+import type { Connection } from "../ports/connector.ts";
+import type { Clock, Timer } from "../ports/runtime.ts";
+import { clearSession } from "./clear-session.ts";
+import type { Lease } from "./lease.ts";
+import type { Pool } from "./pool.ts";
+import { sendText } from "../ports/send.ts";
+
+/** Holds at most one connection at a time. */
+export abstract class LeaseHolder {
+  lease: Lease | undefined;
+  /** The session has state that only its end removes: the connection is closed afterwards, not used again. */
+  isTainted = false;
+  /** The session may have state that `reset` can clear. */
+  needsReset = false;
+  /** A SET may be among that. */
+  protected mayHaveSet = false;
+  protected readonly clock: Clock;
+  /** One timer that re-reads `#idleUntil` when it fires: a new timer for each statement would cost more than that. */
+  #idleTimer: Timer | undefined;
+  #idleUntil = Infinity;
+  #onIdleEnd: ((isTimeout?: boolean) => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** The pool of the connection. Only asked while there is one. */
+  protected abstract get pool(): Pool;
+
+  get connection(): Connection | undefined {
+    return this.lease?.connection;
+  }
+
+  /** Calls `onEnd` if the connection is lost before `setBusy`, or is still idle at the time `until`. */
+  protected setIdle(until: number, onEnd: (isTimeout?: boolean) => void): void {
+    if (this.lease === undefined) return;
+    this.#onIdleEnd = onEnd;
+    this.lease.connection.onLost = () => onEnd();
+    this.#idleUntil = until;
+    if (this.#idleTimer === undefined) this.#checkIdle();
+  }
+
+  /** If the connection is lost during a statement, the statement's own error reports it. */
+  protected setBusy(): void {
+    this.#idleUntil = Infinity;
+    if (this.lease !== undefined) this.lease.connection.onLost = undefined;
+  }
+
+  /** Returns the connection to the pool as it is, unless it is tainted. */
+  protected giveBack(): void {
+    const { isTainted } = this;
+    const lease = this.detach();
+    if (lease !== undefined) this.pool.release(lease, !isTainted, this.clock.now());
+  }
+
+  /** Rolls back an open transaction, clears the session, and returns the connection to the pool; or closes it. Never rejects. */
+  protected async reset(dialect: Dialect, bound: Bound, isOpen = false): Promise<void> {
+    const { isTainted, needsReset, mayHaveSet } = this;
+    const lease = this.detach();
+    if (lease === undefined) return;
+    const { pool } = this, { connection } = lease;
+    const rollBack = () => sendText(connection, "rollback");
+    if (connection.usable && isOpen && !(await succeeds(rollBack, bound))) {
+      return pool.destroy(lease, "transaction lost");
+    }
+    const isFit = !isTainted && connection.usable &&
+      (!needsReset || await clearSession(connection, dialect, bound, mayHaveSet));
+    pool.release(lease, isFit, this.clock.now());
+  }
+
+  /** Closes the connection at once: what was not committed on it is undone. */
+  protected destroy(because: CloseReason): void {
+    const lease = this.detach();
+    if (lease !== undefined) this.pool.destroy(lease, because);
+  }
+
+  /** Forgets the connection and its state. `undefined`: a failed attempt has closed it already. */
+  protected detach(): Lease | undefined {
+    const { lease } = this;
+    this.setBusy();
+    this.#idleTimer?.cancel();
+    this.lease = this.#idleTimer = undefined;
+    this.isTainted = this.needsReset = this.mayHaveSet = false;
+    return lease;
+  }
+
+  #checkIdle(): void {
+    this.#idleTimer = undefined;
+    if (this.#idleUntil === Infinity) return;
+    const leftMs = this.#idleUntil - this.clock.now();
+    if (leftMs <= 0) this.#onIdleEnd?.(true);
+    else this.#idleTimer = this.clock.background(leftMs, () => this.#checkIdle());
+  }
+}
