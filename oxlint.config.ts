@@ -429,9 +429,12 @@ const config: OxlintConfig = {
         "**/src/**",
         "!**/src/statement",
         "!**/src/statement/lexer.ts",
+        "!**/src/ports",
+        "!**/src/ports/inspector.ts",
         "**/{connectors,postgres,stores,cloudflare}/**",
       ],
-      message: "What is built on a holdfast uses mod.ts, the lexer, and adapters/wire/.",
+      message:
+        "What is built on a holdfast uses mod.ts, the lexer, the option checker, and adapters/wire/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
     forbidImports(["adapters/{command/doctor/collect/**/*,wire/wait}.ts"], {

@@ -41,7 +41,7 @@ import {
   type TransactionOptions,
 } from "./options/call.ts";
 import { readAddedEndpoint } from "./options/endpoints.ts";
-import { show } from "./options/inspector.ts";
+import { show } from "./ports/inspector.ts";
 import type { ReserveOptions } from "./options/reserve.ts";
 import { readSession } from "./options/session.ts";
 import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { OptionError, type OptionProblem } from "../../src/errors.ts";
 import { secretBytes } from "./signature.ts";
+import { fits, hideTexts, Inspector, type Rules } from "../../src/ports/inspector.ts";
 
 /** The options of `webhook()`. */
 export interface WebhookOptions {
@@ -45,93 +45,39 @@ export interface WebhookSettings {
 const SECRET_BYTES: readonly [number, number] = [24, 64];
 /** The maximum number of signing secrets. Three are enough for a rotation: the old, the new and a spare. */
 const MAX_SECRETS = 3;
-const MAX_SOURCE_LENGTH = 100;
-const MAX_ATTEMPTS = 10;
-const TIMEOUT_MS: readonly [number, number] = [100, 60_000];
-const OPTION_NAMES = ["secret", "source", "attempts", "timeoutMs"];
+
+const RULES: Rules<WebhookOptions> = {
+  secret: {},
+  source: { maxLength: 100, default: undefined },
+  attempts: { unit: "count", range: [1, 10], default: 4 },
+  timeoutMs: { unit: "ms", range: [100, 60_000], default: 15_000 },
+};
 
 /** Validates the URL and the options. Throws one `OptionError` that lists every problem. */
 export function readWebhook(url: string | URL, options: WebhookOptions): WebhookSettings {
-  const problems: OptionProblem[] = [];
-  const addProblem = (path: string, value: string, allowed: string): void => {
-    problems.push({ path: `webhook.${path}`, value, allowed });
-  };
-  const given: Readonly<Record<string, unknown>> = typeof options === "object" && options !== null
-    ? { ...options }
-    : {};
-  for (const key of Object.keys(given)) {
-    if (!OPTION_NAMES.includes(key)) {
-      addProblem(
-        /^\w{1,40}$/.test(key) ? key : "…",
-        "an unknown option",
-        `one of ${OPTION_NAMES.join(", ")}`,
-      );
-    }
-  }
-  const { source, attempts = 4, timeoutMs = 15_000 } = given;
-  const hasSource = typeof source === "string" && source !== "" &&
-    source.length <= MAX_SOURCE_LENGTH;
-  if (source !== undefined && !hasSource) {
-    addProblem("source", describeValue(source), `a text of 1 to ${MAX_SOURCE_LENGTH} characters`);
-  }
-  if (!isWithin(attempts, [1, MAX_ATTEMPTS]) || !Number.isInteger(attempts)) {
-    addProblem("attempts", describeValue(attempts), `a whole number from 1 to ${MAX_ATTEMPTS}`);
-  }
-  if (!isWithin(timeoutMs, TIMEOUT_MS)) {
-    addProblem(
-      "timeoutMs",
-      describeValue(timeoutMs),
-      `milliseconds from ${TIMEOUT_MS.join(" to ")}`,
-    );
-  }
-  const address = readUrl(url);
-  if (address === undefined) {
-    addProblem(
-      "url",
-      describeValue(url),
+  // Strings are never quoted: a URL often contains a token, and the secret may have been passed in the wrong option.
+  const inspector = new Inspector(hideTexts);
+  const given = typeof options === "object" ? { ...options } : {};
+  const { secret, ...settings } = inspector.group<Required<WebhookOptions>>(
+    "webhook",
+    given,
+    RULES,
+  );
+  const address = readUrl(url) ?? "";
+  if (address === "") {
+    inspector.refuse(
+      "webhook.url",
+      url,
       "an https: URL without a user (http: on this machine only)",
     );
   }
-  const secrets = readSecrets(given["secret"]);
-  if (secrets === undefined) {
-    addProblem(
-      "secret",
-      describeValue(given["secret"]),
-      `"whsec_" and 24 to 64 bytes in base64, or a list of 1 to ${MAX_SECRETS}`,
-    );
+  const secrets = readSecrets(secret) ?? [];
+  if (secrets.length === 0) {
+    const allowed = `"whsec_" and 24 to 64 bytes in base64, or a list of 1 to ${MAX_SECRETS}`;
+    inspector.refuse("webhook.secret", secret, allowed);
   }
-  if (problems.length > 0 || address === undefined || secrets === undefined) {
-    throw new OptionError(problems);
-  }
-  return {
-    url: address,
-    secrets,
-    source: hasSource ? source : undefined,
-    attempts: attempts as number, // both numbers were validated above
-    timeoutMs: timeoutMs as number,
-  };
-}
-
-/**
- * Describes an invalid value for an error message. Strings are never quoted: a URL often contains a token, and the
- * secret may have been passed in the wrong option.
- */
-function describeValue(value: unknown): string {
-  switch (typeof value) {
-    case "string":
-      return value === "" ? "an empty text" : "a text (not shown)";
-    case "number":
-    case "boolean":
-    case "undefined":
-      return String(value);
-    case "object":
-      if (value === null) return "null";
-      return Array.isArray(value) ? `a list of ${value.length}` : "an object";
-    case "bigint":
-    case "function":
-    case "symbol":
-      return `a ${typeof value}`;
-  }
+  inspector.finish();
+  return { url: address, secrets, ...settings };
 }
 
 function readUrl(given: unknown): string | undefined {
@@ -157,10 +103,6 @@ function readSecrets(given: unknown): Uint8Array<ArrayBuffer>[] | undefined {
     typeof secret === "string" && secret.startsWith("whsec_") ? secretBytes(secret) ?? [] : []
   );
   const usable = list.length >= 1 && list.length <= MAX_SECRETS && secrets.length === list.length &&
-    secrets.every(({ length }) => isWithin(length, SECRET_BYTES));
+    secrets.every(({ length }) => fits(length, { range: SECRET_BYTES }));
   return usable ? secrets : undefined;
-}
-
-function isWithin(value: unknown, [low, high]: readonly [number, number]): boolean {
-  return typeof value === "number" && value >= low && value <= high;
 }

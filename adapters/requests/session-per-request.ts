@@ -8,7 +8,7 @@ import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import { checkedOptions, type SessionOptions } from "../../src/options/call.ts";
 import { SESSION_KEYS } from "../../src/options/generated/keys.ts";
-import { Inspector } from "../../src/options/inspector.ts";
+import { Inspector } from "../../src/ports/inspector.ts";
 import type { Session } from "../../src/session.ts";
 import { readIn } from "../../src/sessions/lazy-result.ts";
 import {

@@ -87,6 +87,22 @@ function numberOf({ name, doc }: Member): Option["number"] {
   return { default: value, low, high, unit };
 }
 
+/** The source text of an option's `Rule`. Numbers, booleans, words and functions need no reader. */
+function ruleOf({ number, code, type, doc }: Option): string {
+  if (number !== undefined) {
+    return `{ default: ${number.default}, unit: "${number.unit}", range: [${number.low}, ${number.high}] }`;
+  }
+  const value = /^\{(true|false|"\w+")\}/.exec(tagOf(doc, "default") ?? "")?.[1];
+  const usual = value === undefined ? "" : `default: ${value}, `;
+  if (code === "boolean") return `{ ${usual}type: "boolean" }`;
+  if (/^"\w+"(?: \| "\w+")*$/.test(code)) {
+    return `{ ${usual}words: [${code.replaceAll("|", ",")}] }`;
+  }
+  const declared = /^[A-Z]\w+$/.test(code) ? exported(code).node : undefined;
+  const aliased = declared?.type === "TSTypeAliasDeclaration" ? declared.typeAnnotation : type;
+  return aliased?.type === "TSFunctionType" ? '{ type: "function" }' : "{}";
+}
+
 /** `ReservedStatementOptions` becomes `RESERVED_STATEMENT`. */
 function constantOf(type: string): string {
   return type.replace(/(?:Options|Settings|Strategy)$/, "").replaceAll(/\B[A-Z]/g, "_$&")
@@ -106,7 +122,7 @@ export function optionModules(): Record<string, string> {
   const numeric = (options: readonly Option[]) =>
     options.flatMap(({ number, ...option }) => number ? [{ ...option, ...number }] : []);
   const numbers = numeric(groups.flatMap(({ options }) => options));
-  const keys = [...Object.values(GROUPS), ...CALL_OPTIONS].map((type) =>
+  const keys = CALL_OPTIONS.map((type) =>
     `export const ${constantOf(type)}_KEYS: readonly string[] = ${
       JSON.stringify(fieldsOf(type).map(({ name }) => name))
     };`
@@ -117,33 +133,36 @@ export function optionModules(): Record<string, string> {
       ? []
       : [`export const ${constantOf(type)}_NUMBERS = { ${fields.join()} };`];
   });
-  const rows = numbers.map((one) =>
-    `"${one.path}": { default: ${one.default}, unit: "${one.unit}", range: [${one.low}, ${one.high}] }`
+  const rules = groups.map(({ path, options }) =>
+    `"${path}": { ${options.map((one) => `${one.name}: ${ruleOf(one)}`).join()} }`
   );
   const descriptions = numbers.map(({ path, doc }) =>
     `"${path}": ${JSON.stringify(oneLine(doc.text))}`
   );
   return {
-    "src/options/generated/keys.ts": moduleOf("The names of the options in each group.", keys),
+    "src/options/generated/keys.ts": moduleOf(
+      "The names of the options of each kind of call.",
+      keys,
+    ),
     // Below `options/` in the order of folders, because the rules of circuits, retries and alerts use them too.
     "src/model/generated/defaults.ts": moduleOf(
       "The defaults of the numeric options in each group.",
       defaults,
     ),
-    "src/options/generated/numbers.ts": moduleOf(
-      "Default, unit and range of every numeric option.",
+    "src/options/generated/rules.ts": moduleOf(
+      "The options of a client in their groups, with their defaults and allowed values. An empty rule is left to a reader.",
       [
-        'import type { NumberRow } from "../row.ts";',
-        `/** The path of a numeric option. */\nexport type OptionPath = ${
-          numbers.map(({ path }) => `"${path}"`).join(" | ")
-        };`,
-        `export const NUMBERS: Readonly<Record<OptionPath, NumberRow>> = {\n${rows.join()} };`,
+        'import type { Rule } from "../../ports/inspector.ts";',
+        `type Group = ${groups.map(({ path }) => `"${path}"`).join(" | ")};`,
+        `export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {\n${rules.join()} };`,
       ],
     ),
     "src/options/generated/descriptions.ts": moduleOf(
       "The description of each numeric option. A bundle holds them only if the application imports `OPTION_TABLE`.",
       [
-        'import type { OptionPath } from "./numbers.ts";',
+        `/** The path of a numeric option. */\nexport type OptionPath = ${
+          numbers.map(({ path }) => `"${path}"`).join(" | ")
+        };`,
         `export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {\n${descriptions.join()} };`,
       ],
     ),

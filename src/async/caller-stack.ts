@@ -8,28 +8,10 @@
  * @module
  */
 
-import { isLocalError } from "../model/error.ts";
+import { capture, isLocalError } from "../model/error.ts";
 
 /** Marks an error that has a caller's stack. `true`: `addFrames` may still add to it. */
 const THROWN = Symbol("thrown");
-/** Added to `Error.stackTraceLimit`, for the frames of holdfast, a tracer and an ORM (our choice). */
-const OWN_FRAMES = 20;
-
-/** Replaces the stack by the frames of the callers of `above`. */
-export function capture(error: Error, above: (...args: never[]) => unknown = capture): Error {
-  const engine = Error as {
-    readonly stackTraceLimit?: number;
-    captureStackTrace?(error: Error, above: unknown): void;
-  };
-  const limit = engine.stackTraceLimit;
-  if (!limit) return error;
-  // `Error` may be frozen.
-  Reflect.set(Error, "stackTraceLimit", limit + OWN_FRAMES);
-  engine.captureStackTrace?.(error, above);
-  Reflect.set(Error, "stackTraceLimit", limit);
-  return error;
-}
-
 /** Returns a holdfast error with the present stack: a copy, if another caller has it already. Others stay as they are. */
 export function withCallerStack(thrown: unknown): unknown {
   if (!isLocalError(thrown)) return thrown;

@@ -8,7 +8,7 @@ import type { ClientState, EndpointState } from "../client/client-state.ts";
 import { UsageError } from "../errors.ts";
 import { hostInUse, hostsOf } from "../health/hosts.ts";
 import { declaredId } from "../model/endpoint.ts";
-import { show } from "../options/inspector.ts";
+import { show } from "../ports/inspector.ts";
 
 /** The endpoint with this id; of several hosts, the one in use. Throws a `UsageError` that names the known ones. */
 export function endpointOf(client: ClientState, id: string): EndpointState {

@@ -11,7 +11,7 @@ import { publish } from "../sharing/broadcast-command.ts";
 import { changePrimary as failover } from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
-import { show } from "../options/inspector.ts";
+import { show } from "../ports/inspector.ts";
 import type { ClientState } from "../client/client-state.ts";
 
 /**

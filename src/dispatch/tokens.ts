@@ -7,7 +7,7 @@
 import { explained, isQueryError, notPrepared } from "../exactly-once/token-error.ts";
 import { OptionError } from "../errors.ts";
 import type { RawRow, Result, Row } from "../model/result.ts";
-import { Inspector } from "../options/inspector.ts";
+import { Inspector } from "../ports/inspector.ts";
 import {
   type PresentColumn,
   tokenTableQuestion,

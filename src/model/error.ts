@@ -147,3 +147,21 @@ export function isHoldfastError(value: unknown): value is HoldfastError {
 export function isLocalError(value: unknown): value is HoldfastError {
   return typeof value === "object" && value !== null && BRAND in value;
 }
+
+/** Added to `Error.stackTraceLimit`, for the frames of holdfast, a tracer and an ORM (our choice). */
+const OWN_FRAMES = 20;
+
+/** Replaces the stack by the frames of the callers of `above`. */
+export function capture(error: Error, above: (...args: never[]) => unknown = capture): Error {
+  const engine = Error as {
+    readonly stackTraceLimit?: number;
+    captureStackTrace?(error: Error, above: unknown): void;
+  };
+  const limit = engine.stackTraceLimit;
+  if (!limit) return error;
+  // `Error` may be frozen.
+  Reflect.set(Error, "stackTraceLimit", limit + OWN_FRAMES);
+  engine.captureStackTrace?.(error, above);
+  Reflect.set(Error, "stackTraceLimit", limit);
+  return error;
+}

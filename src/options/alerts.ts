@@ -5,11 +5,12 @@
  */
 
 import { ALERT_DEFAULTS, type AlertRule, DEFAULT_ALERTS } from "../observability/rules/alerts.ts";
-import { ALERT_METRIC_NAMES, type AlertMetricName } from "../observability/rules/alert-metrics.ts";
+import { ALERT_METRIC_NAMES } from "../observability/rules/alert-metrics.ts";
 import type { AlertSink } from "../ports/observer.ts";
-import type { Inspector } from "./inspector.ts";
 import type { AlertSettings } from "../observability/state.ts";
-import { ALERT_KEYS, ALERT_RULE_KEYS } from "./generated/keys.ts";
+import type { Inspector, Rule } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
+import { NAME } from "./endpoints.ts";
 
 /** Alert rules and where alerts are delivered. Every alert is also an event (`"alert"`). */
 export interface AlertOptions {
@@ -33,25 +34,23 @@ export interface AlertOptions {
 
 const MAX_RULES = 100;
 const MAX_SINKS = 10;
-const MAX_NAME_LENGTH = 100;
 const MAX_SAYS_LENGTH = 500;
 
 /** Reads the `alerts` option. Problems are added to the inspector. */
 export function readAlerts(inspector: Inspector, value: unknown): AlertSettings {
-  if (value === undefined) {
-    const intervalMs = inspector.number("alerts.intervalMs", undefined) ?? 0;
-    return { rules: DEFAULT_ALERTS.map(completed), deliver: [], intervalMs };
-  }
   if (typeof value === "boolean") {
     if (value) inspector.refuse("alerts", value, "false, or an object");
     return { rules: [], deliver: [], intervalMs: 0 };
   }
-  const given = inspector.record("alerts", value);
-  inspector.onlyKnown("alerts", given, ALERT_KEYS);
+  const { rules, deliver, intervalMs } = inspector.group<AlertSettings>(
+    "alerts",
+    value,
+    RULES.alerts,
+  );
   return {
-    rules: readRules(inspector, given["rules"]),
-    deliver: readSinks(inspector, given["deliver"]),
-    intervalMs: inspector.number("alerts.intervalMs", given["intervalMs"]) ?? 0,
+    rules: rules === undefined ? DEFAULT_ALERTS.map(completed) : readRules(inspector, rules),
+    deliver: deliver === undefined ? [] : readSinks(inspector, deliver),
+    intervalMs,
   };
 }
 
@@ -60,7 +59,7 @@ function completed(rule: AlertRule): AlertRule {
   return { clearAt: rule.threshold, ...ALERT_DEFAULTS, ...rule };
 }
 
-function readRules(inspector: Inspector, value: unknown = DEFAULT_ALERTS): AlertRule[] {
+function readRules(inspector: Inspector, value: unknown): AlertRule[] {
   if (!Array.isArray(value) || value.length > MAX_RULES) {
     inspector.refuse("alerts.rules", value, `a list of at most ${MAX_RULES} rules`);
     return [];
@@ -69,17 +68,14 @@ function readRules(inspector: Inspector, value: unknown = DEFAULT_ALERTS): Alert
     const path = `alerts.rules[${i}]`;
     if (typeof rule === "object" && rule !== null) return readRule(inspector, path, rule);
     // One problem is enough, instead of one for each missing field.
-    inspector.refuse(path, rule, `a rule: { ${ALERT_RULE_KEYS.join(", ")} }`);
-    return NO_RULE;
+    inspector.refuse(path, rule, `a rule: { ${Object.keys(RULES.alertRule).join(", ")} }`);
+    return undefined;
   });
-  const seen = new Set<string>();
-  rules.forEach(({ name }, i) => {
-    if (name !== "" && seen.has(name)) {
-      inspector.refuse(`alerts.rules[${i}].name`, name, "a name that no other rule has");
-    }
-    seen.add(name);
+  rules.forEach((rule, i) => {
+    if (!rule?.name || rules.findIndex((other) => other?.name === rule.name) === i) return;
+    inspector.refuse(`alerts.rules[${i}].name`, rule.name, "a name that no other rule has");
   });
-  return rules;
+  return rules.filter((rule) => rule !== undefined);
 }
 
 /** A rule with the name of a default one replaces it, as in `[...DEFAULT_ALERTS, mine]`. */
@@ -92,64 +88,26 @@ function nameOf(rule: unknown): unknown {
   return typeof rule === "object" && rule !== null && "name" in rule ? rule.name : undefined;
 }
 
-/** Stands for an invalid rule. It never runs, because the options are refused. */
-const NO_RULE: AlertRule = {
-  name: "",
-  says: "",
-  of: "totalEndpoints",
-  when: "below",
-  threshold: 0,
-};
-
 function readRule(inspector: Inspector, path: string, value: unknown): AlertRule {
-  const given = inspector.record(path, value);
-  inspector.onlyKnown(path, given, ALERT_RULE_KEYS);
-  const when = inspector.word(`${path}.when`, given["when"], ["above", "below"] as const);
-  const threshold = readFinite(inspector, `${path}.threshold`, given["threshold"]);
-  const clearAt = given["clearAt"] === undefined
-    ? threshold
-    : readFinite(inspector, `${path}.clearAt`, given["clearAt"]);
+  const finite: Rule = { test: Number.isFinite, allowed: "a finite number" };
+  const rule = inspector.group<AlertRule>(path, value, {
+    ...RULES.alertRule,
+    name: NAME,
+    says: { maxLength: MAX_SAYS_LENGTH, isRequired: true },
+    of: { words: ALERT_METRIC_NAMES, isRequired: true },
+    when: { ...RULES.alertRule["when"], isRequired: true },
+    threshold: { ...finite, isRequired: true },
+    clearAt: finite,
+  });
+  const { when, threshold, clearAt = threshold } = rule;
   if (when === "above" ? clearAt > threshold : clearAt < threshold) {
     const side = when === "above" ? "at most" : "at least";
     inspector.refuse(`${path}.clearAt`, clearAt, `${side} the threshold (${threshold})`);
   }
-  return {
-    name: readName(inspector, `${path}.name`, given["name"]),
-    says: readText(inspector, `${path}.says`, given["says"], MAX_SAYS_LENGTH),
-    of: inspector.word<AlertMetricName>(`${path}.of`, given["of"], ALERT_METRIC_NAMES) ??
-      "totalEndpoints",
-    when: when ?? "above",
-    threshold,
-    clearAt,
-    forMs: inspector.number("alertRule.forMs", given["forMs"], `${path}.forMs`) ?? 0,
-    clearForMs:
-      inspector.number("alertRule.clearForMs", given["clearForMs"], `${path}.clearForMs`) ??
-        0,
-  };
+  return { ...rule, clearAt };
 }
 
-function readName(inspector: Inspector, path: string, value: unknown): string {
-  // Names appear in events and in every delivery. A URL there would reveal its password.
-  if (typeof value !== "string" || !/:\/\/|:.*@/.test(value)) {
-    return readText(inspector, path, value, MAX_NAME_LENGTH);
-  }
-  inspector.refuse(path, value, `a text of 1 to ${MAX_NAME_LENGTH} characters, and no URL`);
-  return "";
-}
-
-function readText(inspector: Inspector, path: string, value: unknown, max: number): string {
-  if (typeof value === "string" && value !== "" && value.length <= max) return value;
-  inspector.refuse(path, value, `a text of 1 to ${max} characters`);
-  return "";
-}
-
-function readFinite(inspector: Inspector, path: string, value: unknown): number {
-  if (typeof value === "number" && Number.isFinite(value)) return value;
-  inspector.refuse(path, value, "a finite number");
-  return NaN;
-}
-
-function readSinks(inspector: Inspector, value: unknown = []): AlertSink[] {
+function readSinks(inspector: Inspector, value: unknown): AlertSink[] {
   const list: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (list.length <= MAX_SINKS && list.every((sink) => typeof sink === "function")) {
     return list as AlertSink[];

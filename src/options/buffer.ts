@@ -5,10 +5,10 @@
  */
 
 import type { BufferingLimits } from "../failover/rules/buffering.ts";
-import type { Inspector } from "./inspector.ts";
 import type { BufferSettings, FailoverSettings } from "../failover/state.ts";
-import { BUFFER_KEYS } from "./generated/keys.ts";
 import { BUFFER_NUMBERS } from "../model/generated/defaults.ts";
+import type { Inspector } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
 
 /**
  * The limits of the wait queue, in which calls wait during a restart or a failover (Vitess: request buffering). Calls
@@ -56,11 +56,7 @@ export function readBuffer(
   given: unknown,
   { circuit, execution, recovery }: Pick<FailoverSettings, "circuit" | "execution" | "recovery">,
 ): BufferSettings {
-  const { maxWrites, ...limits } = inspector.group(
-    "buffer",
-    given,
-    BUFFER_KEYS,
-  ) as unknown as Limits;
+  const { maxWrites, ...limits } = inspector.group<Limits>("buffer", given, RULES.buffer);
   // Both have one default. If both were changed, no call is refused that one of them admits.
   const changed = [maxWrites, circuit.maxWaiting].filter((max) =>
     max > 0 && max !== BUFFER_NUMBERS.maxWrites

@@ -15,7 +15,7 @@ import type { Isolation } from "../model/transaction.ts";
 import type { HedgeStrategy } from "../call/rules/hedge.ts";
 import type { RetryStrategy } from "../call/rules/retry-strategy.ts";
 import { readHedge, refuseHedgeWithoutRetry } from "./hedge.ts";
-import { Inspector } from "./inspector.ts";
+import { Inspector } from "../ports/inspector.ts";
 import { readPreference } from "./read-preference.ts";
 import type { HedgeOptions, ReadPreferenceName, ReadPreferenceOptions } from "./types.ts";
 import type { DriverOptions } from "../ports/connector.ts";

@@ -15,12 +15,20 @@ import {
 import type { Connector, ConnectorProblem } from "../ports/connector.ts";
 import type { ConfiguredEndpoint } from "../client/settings.ts";
 import type { Dialect } from "../model/statement.ts";
-import { at, Inspector } from "./inspector.ts";
-import { ENDPOINT_KEYS } from "./generated/keys.ts";
+import { at, Inspector, type Rule } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
 
 /** More endpoints than this are a mistake and no replication group. */
 const MAX_ENDPOINTS = 100;
-const MAX_ID_LENGTH = 100;
+
+/** Ids and names appear in errors and events. A URL there would reveal its password. */
+export const NAME: Rule = {
+  maxLength: 100,
+  test: (name) => typeof name === "string" && !/:\/\/|:.*@/.test(name),
+  allowed: "a text of 1 to 100 characters, and no URL",
+  isRequired: true,
+  default: "",
+};
 
 /** Reads the list of endpoints. Problems are added to the inspector. */
 export function readEndpoints(inspector: Inspector, value: unknown): ConfiguredEndpoint[] {
@@ -31,38 +39,56 @@ export function readEndpoints(inspector: Inspector, value: unknown): ConfiguredE
   const endpoints = value.map((given: unknown, i) =>
     readEndpoint(inspector, `endpoints[${i}]`, given)
   );
-  refuseDuplicateIds(inspector, endpoints);
-  refuseNoPrimary(inspector, endpoints);
-  refuseMixedDialects(inspector, endpoints);
+  if (endpoints.length > 1) refuseConflicts(inspector, endpoints);
+  // An endpoint without a declared role may turn out to be the primary.
+  if (endpoints.every(({ endpoint }) => endpoint.role === "replica")) {
+    const allowed = "at least one primary, or one without a role whose role holdfast finds out";
+    inspector.add("endpoints", "replicas only", allowed);
+  }
   return endpoints;
 }
 
-/** Reads one endpoint. */
-export function readEndpoint(
-  inspector: Inspector,
-  path: string,
-  value: unknown,
-): ConfiguredEndpoint {
-  const given = inspector.record(path, value);
-  inspector.onlyKnown(path, given, ENDPOINT_KEYS);
-  const role = readRole(inspector, `${path}.role`, given["role"]);
+function refuseConflicts(inspector: Inspector, all: readonly ConfiguredEndpoint[]): void {
+  const endpoints = all.map(({ endpoint }) => endpoint);
+  endpoints.forEach(({ id }, i) => {
+    if (id === "" || endpoints.findIndex((other) => other.id === id) === i) return;
+    inspector.refuse(`endpoints[${i}].id`, id, "an id that no other endpoint has");
+  });
+  const primaries = endpoints.filter((one) => one.role === "primary" && one.access === "readWrite");
+  if (primaries.length > 1) {
+    const value = `${primaries.length} primaries (${primaries.map(({ id }) => id).join(", ")})`;
+    inspector.add("endpoints", value, "at most one primary; leave out a role you are not sure of");
+  }
+  const dialects = new Set(
+    all.map(({ connector }) => connector?.dialect).filter((d) => typeof d === "string"),
+  );
+  if (dialects.size > 1) {
+    const allowed = "endpoints of one database, which all speak the same SQL";
+    inspector.add("endpoints", [...dialects].join(" and "), allowed);
+  }
+}
+
+function readEndpoint(inspector: Inspector, path: string, value: unknown): ConfiguredEndpoint {
+  const given = inspector.group<Endpoint & ConfiguredEndpoint>(path, value, {
+    ...RULES.endpoint,
+    id: NAME,
+  });
+  const { id, role: word, weight, tags, promotable, pooler, connector, maxConnections } = given;
+  const role = typeof word === "string" ? parseRole(word) : undefined;
+  if (word !== undefined && role === undefined) inspector.word(`${path}.role`, word, ROLE_WORDS);
   return {
     endpoint: {
-      id: readId(inspector, `${path}.id`, given["id"]),
+      id,
       role: role?.role,
       access: role?.access ?? "readWrite",
-      weight: inspector.number("endpoint.weight", given["weight"], `${path}.weight`) ?? 1,
-      tags: readTags(inspector, `${path}.tags`, given["tags"]),
-      promotable: readFlag(inspector, `${path}.promotable`, given["promotable"]),
-      ...readPooler(inspector, `${path}.pooler`, given["pooler"]),
-      ...(LISTED in given && { isListed: true }),
+      weight,
+      tags: tags === undefined ? {} : readTags(inspector, `${path}.tags`, tags),
+      promotable,
+      ...(pooler && { pooler }),
+      ...(LISTED in Object(value) && { isListed: true }),
     },
-    connector: readConnector(inspector, `${path}.connector`, given["connector"]),
-    maxConnections: inspector.number(
-      "endpoint.maxConnections",
-      given["maxConnections"],
-      `${path}.maxConnections`,
-    ),
+    connector: readConnector(inspector, `${path}.connector`, connector),
+    maxConnections,
   };
 }
 
@@ -75,42 +101,6 @@ export function readTags(inspector: Inspector, path: string, value: unknown): Ta
     else inspector.refuse(at(path, key), tag, "a text");
   }
   return tags;
-}
-
-function readId(inspector: Inspector, path: string, value: unknown): string {
-  const isName = typeof value === "string" && value !== "" && value.length <= MAX_ID_LENGTH;
-  // Ids appear in errors and events. A URL there would reveal its password.
-  if (isName && !/:\/\/|:.*@/.test(value)) return value;
-  inspector.refuse(path, value, `a text of 1 to ${MAX_ID_LENGTH} characters, and no URL`);
-  return "";
-}
-
-function readRole(
-  inspector: Inspector,
-  path: string,
-  value: unknown,
-): ReturnType<typeof parseRole> {
-  if (value === undefined) return undefined;
-  const role = typeof value === "string" ? parseRole(value) : undefined;
-  if (role === undefined) inspector.refuse(path, value, `one of ${ROLE_WORDS.join(", ")}`);
-  return role;
-}
-
-function readFlag(inspector: Inspector, path: string, value: unknown): boolean {
-  if (value !== undefined && typeof value !== "boolean") {
-    inspector.refuse(path, value, "true or false");
-  }
-  return value !== false;
-}
-
-function readPooler(
-  inspector: Inspector,
-  path: string,
-  value: unknown,
-): Pick<Endpoint, "pooler"> {
-  if (value === undefined) return {};
-  inspector.word(path, value, ["session"]);
-  return { pooler: "session" };
 }
 
 function readConnector(inspector: Inspector, path: string, value: unknown): Connector {
@@ -126,59 +116,10 @@ function readConnector(inspector: Inspector, path: string, value: unknown): Conn
     if (typeof where !== "string" || typeof shown !== "string" || typeof allowed !== "string") {
       inspector.refuse(`${path}.problems`, problem, "a list of { path, value, allowed }");
     } else {
-      inspector.problems.push({
-        path: where === "" ? path : `${path}.${where}`,
-        value: shown,
-        allowed,
-      });
+      inspector.add(where === "" ? path : `${path}.${where}`, shown, allowed);
     }
   }
   return value as Connector;
-}
-
-function refuseDuplicateIds(inspector: Inspector, endpoints: readonly ConfiguredEndpoint[]): void {
-  const seen = new Set<string>();
-  endpoints.forEach(({ endpoint }, i) => {
-    if (endpoint.id === "") return;
-    if (seen.has(endpoint.id)) {
-      inspector.refuse(`endpoints[${i}].id`, endpoint.id, "an id that no other endpoint has");
-    }
-    seen.add(endpoint.id);
-  });
-}
-
-function refuseNoPrimary(inspector: Inspector, endpoints: readonly ConfiguredEndpoint[]): void {
-  // An endpoint without a declared role may turn out to be the primary.
-  if (endpoints.some(({ endpoint }) => endpoint.role !== "replica")) {
-    const primaries = endpoints.filter(({ endpoint: { role, access } }) =>
-      role === "primary" && access === "readWrite"
-    );
-    if (primaries.length > 1) {
-      inspector.problems.push({
-        path: "endpoints",
-        value: `${primaries.length} primaries (${primaries.map((s) => s.endpoint.id).join(", ")})`,
-        allowed: "at most one primary; leave out a role you are not sure of",
-      });
-    }
-    return;
-  }
-  inspector.problems.push({
-    path: "endpoints",
-    value: "replicas only",
-    allowed: "at least one primary, or one without a role whose role holdfast finds out",
-  });
-}
-
-function refuseMixedDialects(inspector: Inspector, endpoints: readonly ConfiguredEndpoint[]): void {
-  const dialects = new Set(
-    endpoints.map(({ connector }) => connector?.dialect).filter((d) => typeof d === "string"),
-  );
-  if (dialects.size <= 1) return;
-  inspector.problems.push({
-    path: "endpoints",
-    value: [...dialects].join(" and "),
-    allowed: "endpoints of one database, which all speak the same SQL",
-  });
 }
 
 /** Reads an endpoint that is added to present ones. Throws one `OptionError` with every problem. */

@@ -6,8 +6,8 @@
 
 import type { HedgeStrategy } from "../call/rules/hedge.ts";
 import type { RetryStrategy } from "../call/rules/retry-strategy.ts";
-import type { Inspector } from "./inspector.ts";
-import { HEDGE_KEYS } from "./generated/keys.ts";
+import type { Inspector } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
 
 /** Reads `hedge`; `undefined`: off. Problems are added to the inspector. */
 export function readHedge(
@@ -17,12 +17,13 @@ export function readHedge(
 ): HedgeStrategy | undefined {
   if (value === undefined || value === false) return undefined;
   const given = inspector.record(path, value);
-  inspector.onlyKnown(path, given, HEDGE_KEYS);
+  const { afterMs, minMs } = inspector.group<{ afterMs?: number; minMs: number }>(
+    path,
+    given,
+    RULES.hedge,
+  );
   const { after } = given;
-  const afterMs = inspector.number("hedge.afterMs", given["afterMs"], `${path}.afterMs`);
-  const minMs = inspector.number("hedge.minMs", given["minMs"], `${path}.minMs`) ?? 0;
   if (after !== undefined) {
-    inspector.word(`${path}.after`, after, ["p95"]);
     if (given["afterMs"] === undefined) return { after: "p95", minMs };
     inspector.refuse(`${path}.after`, after, "one of after and afterMs, not both");
   } else if (given["minMs"] !== undefined) {

@@ -13,7 +13,7 @@ import { subscribe } from "../listening/subscribe.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "../listening/types.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import { checkedOptions } from "./call.ts";
-import { Inspector, show } from "./inspector.ts";
+import { Inspector, show } from "../ports/inspector.ts";
 
 /** Checks the arguments, and subscribes. Throws a `UsageError` or an `OptionError`. */
 export function listenOn(
@@ -48,8 +48,8 @@ function readListen(options: ListenOptions): ListenOptions {
   const given = checkedOptions(options, [...callbacks, "signal", "timeoutMs"]) as ListenOptions;
   const inspector = new Inspector();
   for (const key of callbacks) {
-    if (given[key] !== undefined && typeof given[key] !== "function") {
-      inspector.refuse(`options.${key}`, given[key], "a function");
+    if (given[key] !== undefined) {
+      inspector.check(`options.${key}`, given[key], { type: "function" });
     }
   }
   inspector.finish();

@@ -7,8 +7,8 @@
 import { READ_PREFERENCE_MODES, type ReadPreference } from "../model/read-preference.ts";
 import type { Tags } from "../model/endpoint.ts";
 import { readTags } from "./endpoints.ts";
-import type { Inspector } from "./inspector.ts";
-import { READ_PREFERENCE_KEYS } from "./generated/keys.ts";
+import type { Inspector } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
 
 const MODE_WORDS = [...READ_PREFERENCE_MODES, "replica", "replicaPreferred"] as const;
 
@@ -21,24 +21,23 @@ export function readPreference(
   value: unknown,
   path = "readPreference",
 ): ReadPreference {
-  const given = typeof value === "object" ? inspector.record(path, value) : { mode: value };
-  inspector.onlyKnown(path, given, READ_PREFERENCE_KEYS);
-  const word = given["mode"] === undefined
-    ? "primary"
-    : inspector.word(typeof value === "object" ? `${path}.mode` : path, given["mode"], MODE_WORDS);
+  const isObject = typeof value === "object";
+  const given = inspector.group<ReadPreference>(
+    path,
+    isObject ? value : { mode: value },
+    RULES.readPreference,
+  );
+  const { mode = "primary", tags, latencyWindowMs, maxLagMs } = given;
+  const word = inspector.word(isObject ? `${path}.mode` : path, mode, MODE_WORDS);
   return {
     mode: word === "replica"
       ? "secondary"
       : word === "replicaPreferred"
       ? "secondaryPreferred"
       : word ?? "primary",
-    tags: readTagSets(inspector, `${path}.tags`, given["tags"]),
-    latencyWindowMs: inspector.number(
-      "readPreference.latencyWindowMs",
-      given["latencyWindowMs"],
-      `${path}.latencyWindowMs`,
-    ) ?? 0,
-    maxLagMs: inspector.number("readPreference.maxLagMs", given["maxLagMs"], `${path}.maxLagMs`),
+    tags: readTagSets(inspector, `${path}.tags`, tags),
+    latencyWindowMs,
+    maxLagMs,
   };
 }
 

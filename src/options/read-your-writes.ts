@@ -4,9 +4,10 @@
  * @module
  */
 
-import type { Inspector } from "./inspector.ts";
 import type { ReadYourWritesSettings } from "../sessions/state.ts";
-import { READ_YOUR_WRITES_KEYS } from "./generated/keys.ts";
+import type { Inspector } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
+import type { ReadYourWritesOptions } from "./types.ts";
 
 /** A shorter secret could be guessed (our choice; the signature itself has 32 bytes). */
 const LEAST_SECRET = 16;
@@ -15,13 +16,12 @@ const MAX_SECRETS = 10;
 
 /** Reads the `session` option. Problems are added to the inspector; a secret is never shown. */
 export function readYourWrites(inspector: Inspector, value: unknown): ReadYourWritesSettings {
-  const given = inspector.record("session", value);
-  inspector.onlyKnown("session", given, READ_YOUR_WRITES_KEYS);
-  return {
-    pinAfterWriteMs: inspector.number("session.pinAfterWriteMs", given["pinAfterWriteMs"]) ?? 0,
-    catchUpMs: inspector.number("session.catchUpMs", given["catchUpMs"]) ?? 0,
-    bookmarkSecrets: readSecrets(inspector, given["bookmarkSecret"]),
-  };
+  const { bookmarkSecret, ...numbers } = inspector.group<Required<ReadYourWritesOptions>>(
+    "session",
+    value,
+    RULES.session,
+  );
+  return { ...numbers, bookmarkSecrets: readSecrets(inspector, bookmarkSecret) };
 }
 
 function readSecrets(inspector: Inspector, secret: unknown): readonly string[] {

@@ -5,7 +5,7 @@
  */
 
 import { checkedOptions, type QueryOptions, type StatementOptions } from "./call.ts";
-import { Inspector } from "./inspector.ts";
+import { Inspector } from "../ports/inspector.ts";
 import { MAX_MS } from "./row.ts";
 import { RESERVE_KEYS } from "./generated/keys.ts";
 

@@ -13,36 +13,24 @@ import { CLUSTER_DEFAULTS } from "../model/cluster-rules.ts";
 import { type QueryLogOptions, withQueryLog } from "../observability/query-log.ts";
 import type { ClientTracer } from "../observability/state.ts";
 import type { Tracer } from "../ports/trace.ts";
-import type { Observer } from "../ports/observer.ts";
-import { BUDGET_DEFAULTS, type BudgetOptions } from "../call/rules/retry-budget.ts";
+import { BUDGET_DEFAULTS } from "../call/rules/retry-budget.ts";
 import type { TimeoutStrategy } from "../call/rules/execution.ts";
 import { RetryStrategy } from "../call/rules/retry-strategy.ts";
 import type { readAlerts } from "./alerts.ts";
 import { readBuffer } from "./buffer.ts";
-import { defaultSettings } from "./defaults.ts";
 import { readEndpoints } from "./endpoints.ts";
 import { readHedge, refuseHedgeWithoutRetry } from "./hedge.ts";
-import { at, Inspector, refuseReversed } from "./inspector.ts";
-import { readRecovery } from "./recovery.ts";
 import { readYourWrites } from "./read-your-writes.ts";
 import { readRetry } from "./retry.ts";
 import type { readRequired } from "./session-settings.ts";
 import type { readSharing } from "./sharing.ts";
 import type { readTokens } from "./tokens.ts";
-import type { OutlierSettings } from "../health/state.ts";
 import { readPreference } from "./read-preference.ts";
-import {
-  CIRCUIT_KEYS,
-  CLASSIFY_KEYS,
-  EXECUTION_KEYS,
-  HOLDFAST_KEYS,
-  OUTLIER_KEYS,
-  POOL_KEYS,
-  PROBE_KEYS,
-  QUERY_LOG_KEYS,
-  RETRY_BUDGET_KEYS,
-  TIMEOUT_KEYS,
-} from "./generated/keys.ts";
+import { at, Inspector, objectWith } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
+import { powerOfTwoChoices } from "../routing/balance/strategies.ts";
+import type { OwnFunctions } from "../statement/statement-cache.ts";
+import type { HoldfastOptions } from "./types.ts";
 
 /** The resolved options. */
 export interface Resolved {
@@ -63,63 +51,87 @@ export interface OptionReaders {
 /** Resolves the options. Throws one `OptionError` that lists every problem. */
 export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
   const inspector = new Inspector();
-  const given = inspector.record("options", options);
-  inspector.onlyKnown("", given, HOLDFAST_KEYS);
+  const given = inspector.group<Given>("", inspector.record("options", options), RULES[""]);
   const endpoints = readEndpoints(inspector, given["endpoints"]);
-  const read = <T>(key: string, reader: (inspector: Inspector, value: unknown) => T) =>
-    given[key] === undefined ? undefined : reader(inspector, given[key]);
-  const usual = defaultSettings();
-  const execution = inspector.record("execution", given["execution"]);
-  inspector.onlyKnown("execution", execution, EXECUTION_KEYS);
-  const timeout = inspector.group("execution.timeout", execution["timeout"], TIMEOUT_KEYS);
-  const pool = read("pool", readPool) ?? usual.pool;
-  const session = read("session", readYourWrites) ?? usual.session;
-  const circuit = read("circuit", readCircuit) ?? usual.circuit;
-  const outlier = read("outlier", readOutlier) ?? usual.outlier;
-  const rampMs = inspector.number("rampMs", given["rampMs"]) ?? 0;
-  const { retry } = execution;
-  const strategy = {
-    retry: (retry === undefined ? undefined : readRetry(inspector, retry)) ??
-      RetryStrategy.exponential(),
-    timeout: timeout as unknown as TimeoutStrategy,
+  // A reader runs only for an option that was given: a fresh isolate would wait while it is compiled.
+  const read = <T>(value: unknown, reader: (inspector: Inspector, value: unknown) => T) =>
+    value === undefined ? undefined : reader(inspector, value);
+  const group = <K extends keyof Settings & keyof typeof RULES>(key: K) =>
+    inspector.group<Settings[K]>(key, given[key], RULES[key]);
+  const { retry, timeout } = inspector.group("execution", given["execution"], RULES.execution);
+  const execution = {
+    timeout: inspector.group<TimeoutStrategy>(
+      "execution.timeout",
+      timeout,
+      RULES["execution.timeout"],
+    ),
+    retry: read(retry, readRetry) ?? RetryStrategy.exponential(),
   };
-  const recovery = read("recovery", readRecovery) ?? usual.recovery;
-  const logQueries = read("logQueries", readQueryLog);
-  const tracer = read("tracer", readTracer);
+  const circuit = read(given["circuit"], readCircuit) ?? group("circuit");
+  const outlier = { ...OUTLIER_DEFAULTS, ...group("outlier") };
+  const recovery = group("recovery");
+  const logQueries = read(given["logQueries"], readQueryLog);
+  const tracer = read(given["tracer"], readTracer);
+  const { rampMs, closeTimeoutMs, observer, pool, probe } = given;
   const settings = {
-    readPreference: read("readPreference", readPreference) ?? usual.readPreference,
-    balance: read("balance", readBalance) ?? usual.balance,
-    execution: strategy,
+    readPreference: read(given["readPreference"], readPreference) ??
+      { ...group("readPreference"), mode: "primary", tags: [] },
+    balance: read(given["balance"], readBalance) ?? powerOfTwoChoices,
+    execution,
     circuit,
-    retryBudget: {
-      ...inspector.group("retryBudget", given["retryBudget"], RETRY_BUDGET_KEYS),
-      ttlMs: BUDGET_DEFAULTS.ttlMs,
-    } as BudgetOptions,
-    hedge: read("hedge", readHedge),
-    pool: { ...pool, connectTimeoutMs: timeout["connectionMs"] } as unknown as Settings["pool"],
-    probe: {
-      ...inspector.group("probe", given["probe"], PROBE_KEYS),
-      isIntervalGiven: Reflect.get(Object(given["probe"]) as object, "intervalMs") !== undefined,
-    } as unknown as Settings["probe"],
+    retryBudget: { ...group("retryBudget"), ttlMs: BUDGET_DEFAULTS.ttlMs },
+    hedge: read(given["hedge"], readHedge),
+    pool: {
+      ...group("pool"),
+      isAcquireTimeoutGiven: pool?.acquireTimeoutMs !== undefined,
+      isMaxDefault: pool?.max === undefined,
+      isMaxConnectingDefault: pool?.maxConnecting === undefined,
+      connectTimeoutMs: execution.timeout.connectionMs,
+    },
+    probe: { ...group("probe"), isIntervalGiven: probe?.intervalMs !== undefined },
     recovery,
-    buffer: readBuffer(inspector, given["buffer"], { circuit, execution: strategy, recovery }),
-    tokens: has.exactlyOnce?.readOptions(inspector, given["tokens"]) ?? NO_TOKENS,
+    buffer: readBuffer(inspector, given["buffer"], { circuit, execution, recovery }),
+    tokens: (has.exactlyOnce && read(given["tokens"], has.exactlyOnce.readOptions)) ?? NO_TOKENS,
     outlier,
     rampMs,
     sharing: has.sharing?.readOptions(inspector, given, { circuit, outlier, rampMs }) ?? NO_STORE,
     alerts: has.alerts?.readOptions(inspector, given["alerts"]) ?? NO_ALERTS,
-    ...read("classify", readClassify) ?? usual.classify,
-    session,
-    tenantRefusal: has.sessionSettings?.readRequired(inspector, given["requireTenant"]),
-    closeTimeoutMs: inspector.number("closeTimeoutMs", given["closeTimeoutMs"]) ?? 0,
-    observer: read("observer", readObserver),
+    ...read(given["classify"], readClassify) ?? { writingFunctions: [], readingFunctions: [] },
+    session: read(given["session"], readYourWrites) ?? { ...group("session"), bookmarkSecrets: [] },
+    tenantRefusal: has.sessionSettings &&
+      read(given["requireTenant"], has.sessionSettings.readRequired),
+    closeTimeoutMs,
+    observer,
     logQueries,
     tracer: logQueries ? withQueryLog(tracer, logQueries) : tracer,
   } satisfies Settings;
+  refuseContradictions(inspector, settings);
   refuseWithoutCapability(inspector, given, settings, has);
-  refuseHedgeWithoutRetry(inspector, settings.hedge, settings.execution.retry);
   inspector.finish();
   return { settings, endpoints };
+}
+
+type Given =
+  & Record<string, unknown>
+  & Pick<HoldfastOptions, "pool" | "probe">
+  & Pick<Settings, "rampMs" | "closeTimeoutMs" | "observer">;
+
+/** Refuses what the rule of a single option cannot express. */
+function refuseContradictions(inspector: Inspector, settings: Settings): void {
+  const { pool: { min, max, latencyTolerance }, circuit, outlier, recovery, hedge } = settings;
+  if (min > max) inspector.refuse("pool.min", min, `at most pool.max (${max})`);
+  // With a factor of 1 the usual response time would count as too slow, and the calculation would divide by
+  // zero.
+  if (latencyTolerance > 0 && latencyTolerance <= 1) {
+    inspector.refuse("pool.latencyTolerance", latencyTolerance, "0, or more than 1");
+  }
+  const atLeast = (path: string, limitMs: number, first: string, firstMs: number): void => {
+    if (limitMs < firstMs) inspector.refuse(path, limitMs, `at least ${first} (${firstMs})`);
+  };
+  atLeast("circuit.maxCooldownMs", circuit.maxCooldownMs, "cooldownMs", circuit.cooldownMs);
+  atLeast("outlier.maxEjectionMs", outlier.maxEjectionMs, "baseEjectionMs", outlier.baseEjectionMs);
+  atLeast("recovery.maxBackoffMs", recovery.maxBackoffMs, "backoffMs", recovery.backoffMs);
+  if (hedge !== undefined) refuseHedgeWithoutRetry(inspector, hedge, settings.execution.retry);
 }
 
 const NO_TOKENS: Settings["tokens"] = { table: "holdfast_token", exactlyOnce: false };
@@ -138,22 +150,16 @@ function refuseWithoutCapability(
   { recovery, hedge }: Pick<Settings, "recovery" | "hedge">,
   has: OptionReaders,
 ): void {
-  const isGiven = (option: string): boolean => given[option] !== undefined;
-  const asked: Readonly<Record<keyof OptionReaders, readonly [string, boolean]>> = {
-    alerts: ["alerts", isGiven("alerts") && given["alerts"] !== false],
-    sharing: ["store", isGiven("store")],
-    exactlyOnce: ["tokens", isGiven("tokens")],
-    sessionSettings: ["requireTenant", isGiven("requireTenant")],
-    failover: [
-      "recovery",
-      recovery.failover === "automatic" || recovery.failback === "automatic",
-    ],
-    hedgedReads: ["hedge", hedge !== undefined],
-  };
-  for (const [name, [option, isAsked]] of Object.entries(asked)) {
-    if (!isAsked || has[name as keyof OptionReaders] !== undefined) continue;
+  const needs = (name: keyof OptionReaders, option: string, isOn = true): void => {
+    if (!isOn || given[option] === undefined || has[name] !== undefined) return;
     inspector.refuse(option, given[option], `off, or createHoldfast(options, { ${name} })`);
-  }
+  };
+  needs("alerts", "alerts", given["alerts"] !== false);
+  needs("sharing", "store");
+  needs("exactlyOnce", "tokens");
+  needs("sessionSettings", "requireTenant");
+  needs("failover", "recovery", [recovery.failover, recovery.failback].includes("automatic"));
+  needs("hedgedReads", "hedge", hedge !== undefined);
 }
 
 function readBalance(inspector: Inspector, value: unknown): Strategy {
@@ -162,85 +168,14 @@ function readBalance(inspector: Inspector, value: unknown): Strategy {
     const given = inspector.record("balance", value);
     inspector.onlyKnown("balance", given, ["strategy", "weights"]);
     inspector.word("balance.strategy", given["strategy"], ["weightedRoundRobin"]);
-    return strategyFor("weightedRoundRobin", readWeights(inspector, given["weights"]));
+    const weights = inspector.record("balance.weights", given["weights"]);
+    const rule = RULES.endpoint["weight"] ?? {};
+    const valid = Object.entries(weights).map(([id, weight = rule.default]) =>
+      [id, inspector.check(at("balance.weights", id), weight, rule) ? Number(weight) : 0] as const
+    );
+    return strategyFor("weightedRoundRobin", Object.fromEntries(valid));
   }
   return strategyFor(inspector.word("balance", value, STRATEGY_NAMES) ?? "p2c");
-}
-
-function readWeights(inspector: Inspector, value: unknown): Record<string, number> {
-  const weights: Record<string, number> = {};
-  for (const [id, weight] of Object.entries(inspector.record("balance.weights", value))) {
-    weights[id] = inspector.number("endpoint.weight", weight, at("balance.weights", id)) ?? 0;
-  }
-  return weights;
-}
-
-function readCircuit(inspector: Inspector, value: unknown): CircuitOptions {
-  const circuit = inspector.group("circuit", value, CIRCUIT_KEYS);
-  refuseReversed(inspector, "circuit", circuit, ["cooldownMs", "maxCooldownMs"]);
-  // A caller who changes when the circuit opens, and for how long, expects that it refuses calls.
-  const usual = inspector.group("circuit", undefined, CIRCUIT_KEYS);
-  const isChanged = CIRCUIT_KEYS.some((key) => circuit[key] !== usual[key]);
-  const refuses = isChanged && (value as { maxWaiting?: unknown }).maxWaiting === undefined;
-  return { ...circuit, ...(refuses ? { maxWaiting: 0 } : {}) } as unknown as CircuitOptions;
-}
-
-function readOutlier(inspector: Inspector, value: unknown): OutlierSettings {
-  const outlier = inspector.group("outlier", value, OUTLIER_KEYS);
-  refuseReversed(inspector, "outlier", outlier, ["baseEjectionMs", "maxEjectionMs"]);
-  return { ...OUTLIER_DEFAULTS, ...outlier } as OutlierSettings;
-}
-
-function readPool(inspector: Inspector, value: unknown): Readonly<Record<string, unknown>> {
-  const given = inspector.record("pool", value);
-  const pool = inspector.group("pool", given, POOL_KEYS);
-  const { allowExitOnIdle = false, pipelineWrites = false } = given;
-  const flags = { allowExitOnIdle, pipelineWrites };
-  for (const [name, flag] of Object.entries(flags)) {
-    if (typeof flag !== "boolean") inspector.refuse(`pool.${name}`, flag, "true or false");
-  }
-  const { min = 0, max = 0, latencyTolerance = 0 } = pool;
-  if (min > max) inspector.refuse("pool.min", min, `at most pool.max (${max})`);
-  // With a factor of 1 the usual response time would count as too slow, and the calculation would divide by
-  // zero.
-  if (latencyTolerance > 0 && latencyTolerance <= 1) {
-    inspector.refuse("pool.latencyTolerance", latencyTolerance, "0, or more than 1");
-  }
-  const isAcquireTimeoutGiven = given["acquireTimeoutMs"] !== undefined;
-  const isMaxDefault = given["max"] === undefined;
-  const isMaxConnectingDefault = given["maxConnecting"] === undefined;
-  return { ...pool, ...flags, isAcquireTimeoutGiven, isMaxDefault, isMaxConnectingDefault };
-}
-
-function readClassify(
-  inspector: Inspector,
-  value: unknown,
-): Pick<Settings, "writingFunctions" | "readingFunctions"> {
-  const given = inspector.record("classify", value);
-  inspector.onlyKnown("classify", given, CLASSIFY_KEYS);
-  return {
-    writingFunctions: readFunctions(inspector, "writingFunctions", given),
-    readingFunctions: readFunctions(inspector, "readingFunctions", given),
-  };
-}
-
-function readFunctions(
-  inspector: Inspector,
-  key: string,
-  given: Readonly<Record<string, unknown>>,
-): readonly string[] {
-  const names = given[key] ?? [];
-  if (Array.isArray(names) && names.every((name) => typeof name === "string" && name !== "")) {
-    return names as string[];
-  }
-  inspector.refuse(`classify.${key}`, names, "a list of function names");
-  return [];
-}
-
-function readObserver(inspector: Inspector, value: unknown): Observer | undefined {
-  if (typeof value === "function") return value as Observer;
-  inspector.refuse("observer", value, "a function");
-  return undefined;
 }
 
 function readQueryLog(inspector: Inspector, value: unknown): QueryLogOptions | undefined {
@@ -250,18 +185,32 @@ function readQueryLog(inspector: Inspector, value: unknown): QueryLogOptions | u
     inspector.refuse("logQueries", value, "true, false, a function or { slowMs, values, write }");
     return undefined;
   }
-  const numbers = inspector.group("logQueries", given, QUERY_LOG_KEYS);
-  const { values = false, write }: QueryLogOptions = given;
-  if (typeof values !== "boolean") inspector.refuse("logQueries.values", values, "true or false");
-  if (write !== undefined && typeof write !== "function") {
-    inspector.refuse("logQueries.write", write, "a function");
-  }
-  return { ...numbers, values, ...write && { write } };
+  return inspector.group<QueryLogOptions>("logQueries", given, RULES.logQueries);
 }
 
-function readTracer(inspector: Inspector, value: unknown): ClientTracer | undefined {
-  const begins = typeof value === "object" && value !== null && "begin" in value;
-  if (begins) return (call, parent) => (value as Tracer).begin(call, parent);
-  inspector.refuse("tracer", value, "an object with a function `begin`");
-  return undefined;
+function readCircuit(inspector: Inspector, value: unknown): CircuitOptions {
+  const circuit = inspector.group<CircuitOptions>("circuit", value, RULES.circuit);
+  // A caller who changes when the circuit opens, and for how long, expects that it refuses calls.
+  const isChanged = Object.entries(circuit).some(([key, one]) =>
+    one !== RULES.circuit[key]?.default
+  );
+  const refuses = isChanged && (value as { maxWaiting?: unknown }).maxWaiting === undefined;
+  return refuses ? { ...circuit, maxWaiting: 0 } : circuit;
+}
+
+function readClassify(inspector: Inspector, value: unknown): OwnFunctions {
+  const given = inspector.group("classify", value, RULES.classify);
+  const read = (key: string): readonly string[] => {
+    const names = given[key] ?? [];
+    const isList = Array.isArray(names) &&
+      names.every((one) => typeof one === "string" && one !== "");
+    if (!isList) inspector.refuse(`classify.${key}`, names, "a list of function names");
+    return names as string[];
+  };
+  return { writingFunctions: read("writingFunctions"), readingFunctions: read("readingFunctions") };
+}
+
+function readTracer(inspector: Inspector, value: unknown): ClientTracer {
+  inspector.check("tracer", value, objectWith("begin", "an object with a function `begin`"));
+  return (call, parent) => (value as Tracer).begin(call, parent);
 }

@@ -6,66 +6,38 @@
 
 import { MAX_DELAY_MS } from "../call/rules/retry-delay.ts";
 import type { RetryStrategy } from "../call/rules/retry-strategy.ts";
-import type { Inspector } from "./inspector.ts";
+import { fits, type Inspector, type Rule, type Rules } from "../ports/inspector.ts";
 
 /** More attempts than this are a loop and no retry. */
 const MAX_ATTEMPTS = 100;
 
-/** The fields of each type of strategy; `?` marks an optional one. */
-const FIELDS: Readonly<Record<RetryStrategy["type"], readonly string[]>> = {
-  fixed: ["intervalMs"],
-  linear: ["initialDelayMs", "incrementMs", "maxDelayMs?"],
-  exponential: ["initialDelayMs", "maxDelayMs", "multiplier?", "jitter?"],
-  custom: ["delaysMs"],
-};
-
-/** Reads the strategy; `undefined`: it is invalid. */
+/** Reads the strategy; `undefined`: its type is invalid. */
 export function readRetry(inspector: Inspector, value: unknown): RetryStrategy | undefined {
+  const limit: Rule = { unit: "ms", range: [0, MAX_DELAY_MS] };
+  const delay: Rule = { ...limit, isRequired: true };
+  const delaysMs: Rule = {
+    test: (all) =>
+      typeof all === "function" ||
+      Array.isArray(all) && all.length > 0 && all.every((one) => fits(one, delay)),
+    allowed: "a list of milliseconds, or a function of the failed attempt",
+    isRequired: true,
+  };
+  const fields: Readonly<Record<string, Rules>> = {
+    fixed: { intervalMs: delay },
+    linear: { initialDelayMs: delay, incrementMs: delay, maxDelayMs: limit },
+    exponential: {
+      initialDelayMs: delay,
+      maxDelayMs: delay,
+      multiplier: { range: [1, 100] },
+      jitter: { words: ["none", "full", "decorrelated"] },
+    },
+    custom: { delaysMs },
+  } satisfies Record<RetryStrategy["type"], Rules>;
   const path = "execution.retry";
   const given = inspector.record(path, value);
-  const types = Object.keys(FIELDS) as RetryStrategy["type"][];
-  const type = inspector.word(`${path}.type`, given["type"], types);
+  const type = inspector.word(`${path}.type`, given["type"], Object.keys(fields));
   if (type === undefined) return undefined;
-  const names = FIELDS[type].map((field) => field.replace("?", ""));
-  inspector.onlyKnown(path, given, ["type", "maxAttempts", ...names]);
-  const { maxAttempts } = given;
-  if (!isWithin(maxAttempts, 1, MAX_ATTEMPTS) || !Number.isInteger(maxAttempts)) {
-    inspector.refuse(
-      `${path}.maxAttempts`,
-      maxAttempts,
-      `a whole number from 1 to ${MAX_ATTEMPTS}`,
-    );
-  }
-  for (const field of FIELDS[type]) {
-    const name = field.replace("?", "");
-    if (field.endsWith("?") && given[name] === undefined) continue;
-    checkField(inspector, `${path}.${name}`, name, given[name]);
-  }
-  return given as unknown as RetryStrategy;
-}
-
-function checkField(inspector: Inspector, path: string, name: string, value: unknown): void {
-  switch (name) {
-    case "jitter":
-      inspector.word(path, value, ["none", "full", "decorrelated"]);
-      return;
-    case "multiplier":
-      if (!isWithin(value, 1, 100)) inspector.refuse(path, value, "a number from 1 to 100");
-      return;
-    case "delaysMs":
-      if (typeof value === "function") return;
-      if (Array.isArray(value) && value.length > 0 && value.every(isDelay)) return;
-      inspector.refuse(path, value, "a list of milliseconds, or a function of the failed attempt");
-      return;
-    default:
-      if (!isDelay(value)) inspector.refuse(path, value, `milliseconds from 0 to ${MAX_DELAY_MS}`);
-  }
-}
-
-function isDelay(value: unknown): boolean {
-  return isWithin(value, 0, MAX_DELAY_MS);
-}
-
-function isWithin(value: unknown, low: number, high: number): boolean {
-  return typeof value === "number" && value >= low && value <= high;
+  const maxAttempts: Rule = { unit: "count", range: [1, MAX_ATTEMPTS], isRequired: true };
+  inspector.group(path, given, { type: {}, maxAttempts, ...fields[type] });
+  return value as RetryStrategy;
 }

@@ -16,7 +16,7 @@ import { tenantRefusal } from "../sessions/require-tenant.ts";
 import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
-import { Inspector } from "./inspector.ts";
+import { Inspector } from "../ports/inspector.ts";
 
 /** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
 const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;
@@ -37,7 +37,7 @@ export function readSettings(
     const allowed = whatIsAllowed(name, text);
     if (allowed === undefined) values.set(name, text ?? "");
     else if (value === undefined || value === null) inspector.refuse(path, value, allowed);
-    else inspector.problems.push({ path, value: `a value of type ${typeof value}`, allowed });
+    else inspector.add(path, `a value of type ${typeof value}`, allowed);
   };
   // A promise or a `Map` has no keys of its own, and would pass for no settings.
   const isObject = Object.prototype.toString.call(settings) === "[object Object]";
@@ -64,7 +64,6 @@ export function readRequired(
   inspector: Inspector,
   value: unknown,
 ): BookmarkSettings["tenantRefusal"] {
-  if (value === undefined) return undefined;
   const given = [value].flat();
   if (given.length > 0 && given.every((name) => typeof name === "string" && name !== "")) {
     const names = (given as string[]).map(folded);

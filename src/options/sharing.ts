@@ -7,9 +7,9 @@
 import type { Settings } from "../client/settings.ts";
 import { CLUSTER_DEFAULTS, type ClusterRules } from "../model/cluster-rules.ts";
 import type { Store } from "../ports/store.ts";
-import type { Inspector } from "./inspector.ts";
 import type { StoreSettings } from "../sharing/state.ts";
-import { SHARING_KEYS } from "./generated/keys.ts";
+import type { Inspector } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
 
 /** How processes share their health state through the `store`. */
 export interface SharingOptions {
@@ -61,8 +61,12 @@ export function readSharing(
   given: Readonly<Record<string, unknown>>,
   { circuit, outlier, rampMs }: Pick<Settings, "circuit" | "outlier" | "rampMs">,
 ): StoreSettings {
-  const numbers = inspector.group("sharing", given["sharing"], SHARING_KEYS);
-  const { timeoutMs = 0, coldWaitMs = 0, quietSyncMs = 0, busySyncMs = 0 } = numbers;
+  const { timeoutMs, coldWaitMs, ...numbers } = inspector.group<Required<SharingOptions>>(
+    "sharing",
+    given["sharing"],
+    RULES.sharing,
+  );
+  const { quietSyncMs, busySyncMs } = numbers;
   if (busySyncMs > quietSyncMs) {
     inspector.refuse("sharing.busySyncMs", busySyncMs, `at most quietSyncMs (${quietSyncMs})`);
   }
@@ -70,10 +74,7 @@ export function readSharing(
     ...CLUSTER_DEFAULTS,
     // Reports that arrive less often have to count for longer.
     evidenceMs: Math.max(CLUSTER_DEFAULTS.evidenceMs, 3 * quietSyncMs),
-    quietSyncMs,
-    busySyncMs,
-    syncsPerSecond: numbers["syncsPerSecond"] ?? CLUSTER_DEFAULTS.syncsPerSecond,
-    quorumRatio: numbers["quorumRatio"] ?? CLUSTER_DEFAULTS.quorumRatio,
+    ...numbers,
     cooldownMs: circuit.cooldownMs,
     maxCooldownMs: circuit.maxCooldownMs,
     maxEjectedRatio: outlier.maxEjectedRatio,

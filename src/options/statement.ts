@@ -9,7 +9,7 @@ import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Dialect } from "../model/statement.ts";
 import { isSqlFragment, render, type SqlFragment } from "../statement/tag/fragment.ts";
-import { Inspector } from "./inspector.ts";
+import { Inspector } from "../ports/inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */
 export type Sql = string | SqlFragment;

@@ -4,12 +4,13 @@
  * @module
  */
 
-import { DESCRIPTIONS } from "./generated/descriptions.ts";
-import { NUMBERS, type OptionPath } from "./generated/numbers.ts";
+import { DESCRIPTIONS, type OptionPath } from "./generated/descriptions.ts";
+import { RULES } from "./generated/rules.ts";
 import type { OptionRow } from "./row.ts";
+import { at } from "../ports/inspector.ts";
 
-export type { OptionPath } from "./generated/numbers.ts";
-export { allowedBy, type OptionRow } from "./row.ts";
+export type { OptionPath } from "./generated/descriptions.ts";
+export type { OptionRow } from "./row.ts";
 
 /** The paths of the numeric options of `buffer`. */
 export type BufferOptionPath = Extract<OptionPath, `buffer.${string}`>;
@@ -30,7 +31,11 @@ export type CallOptionPath = Exclude<
 export const OPTION_TABLE: Readonly<Record<OptionPath, OptionRow>> = /* @__PURE__ */ described();
 
 function described(): Record<OptionPath, OptionRow> {
-  const paths = Object.keys(NUMBERS) as OptionPath[];
-  const rows = paths.map((path) => [path, { ...NUMBERS[path], says: DESCRIPTIONS[path] }]);
+  const rows = Object.entries(RULES).flatMap(([group, rules]) =>
+    Object.entries(rules).filter(([, rule]) => rule.range).map(([key, rule]) => {
+      const path = at(group, key) as OptionPath;
+      return [path, { ...rule, says: DESCRIPTIONS[path] }];
+    })
+  );
   return Object.fromEntries(rows) as Record<OptionPath, OptionRow>;
 }

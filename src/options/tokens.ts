@@ -8,24 +8,19 @@ import type { ClientState } from "../client/client-state.ts";
 import { TABLE_NAME, TOKEN_TABLE } from "../exactly-once/rules/table.ts";
 import { DRAWN, type Token } from "../model/token.ts";
 import type { QueryOptions, SessionDefaults } from "./call.ts";
-import type { Inspector } from "./inspector.ts";
 import type { TokenSettings } from "../exactly-once/state.ts";
-import { TOKEN_KEYS } from "./generated/keys.ts";
+import type { Inspector, Rule } from "../ports/inspector.ts";
+import { RULES } from "./generated/rules.ts";
 
 /** Reads the `tokens` option. */
 export function readTokens(inspector: Inspector, value: unknown): TokenSettings {
-  const given = inspector.record("tokens", value);
-  inspector.onlyKnown("tokens", given, TOKEN_KEYS);
-  const { table = TOKEN_TABLE, exactlyOnce = false } = given;
-  const isName = typeof table === "string" && TABLE_NAME.test(table);
   // The name becomes part of SQL texts.
-  if (!isName) {
-    inspector.refuse("tokens.table", table, "a name, or schema.name: letters, digits, _");
-  }
-  if (typeof exactlyOnce !== "boolean") {
-    inspector.refuse("tokens.exactlyOnce", exactlyOnce, "true or false");
-  }
-  return { table: isName ? table : TOKEN_TABLE, exactlyOnce: exactlyOnce === true };
+  const table: Rule = {
+    test: (name) => typeof name === "string" && TABLE_NAME.test(name),
+    allowed: "a name, or schema.name: letters, digits, _",
+    default: TOKEN_TABLE,
+  };
+  return inspector.group("tokens", value, { ...RULES.tokens, table });
 }
 
 /** The token of a call: by its own options, else its session's, else the client's. */

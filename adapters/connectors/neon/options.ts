@@ -5,13 +5,14 @@
  */
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
+import { readRawOptions } from "../../postgres/config/raw-options.ts";
 import { isLoopback } from "../../wire/loopback.ts";
 import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
 import { type PgTypes, typesInUtc } from "../../postgres/types/pg-values.ts";
 import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
 import { readUrl, type UrlParts } from "./url.ts";
+import type { Rules } from "../../../src/ports/inspector.ts";
 
 /**
  * A password, or a function that returns one. The function is called for every statement or transaction, and must
@@ -110,10 +111,10 @@ export interface NeonTarget {
   readonly types: PgTypes | undefined;
 }
 
-const OPTION_TYPES: OptionTypes<NeonOptions> = {
+const OPTION_TYPES: Rules<NeonOptions> = {
   url: "string",
-  password: ["string", "function"],
-  authToken: ["string", "function"],
+  password: "string function",
+  authToken: "string function",
   sqlUrl: "string",
   webSocketUrl: "string",
   scalesToZero: "boolean",

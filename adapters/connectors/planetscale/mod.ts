@@ -26,7 +26,7 @@ import type {
   ImmediateConnect,
 } from "../../../src/ports/connector.ts";
 import { PlanetscaleConnection } from "./connection.ts";
-import { clientFailure, transportFailure } from "./failure.ts";
+import { transportFailure } from "./failure.ts";
 import {
   type PlanetscaleClient,
   type PlanetscaleOptions,
@@ -35,6 +35,7 @@ import {
 } from "./options.ts";
 import { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { SessionCache } from "./sessions.ts";
+import { refuseToConnect } from "../../postgres/config/raw-options.ts";
 
 export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
@@ -117,18 +118,11 @@ function connectorTo(
     hasFixedRole: true,
     // The new connector starts without cached sessions or health check state.
     renew: () => connectorTo(target, problems),
-    connect: problems.length > 0 ? refuse(problems) : createConnect(target),
+    connect: problems.length > 0 ? refuseToConnect("planetscale", problems) : createConnect(target),
   };
 }
 
 type Connect = (options: ConnectOptions) => Promise<Connection>;
-
-function refuse(problems: readonly ConnectorProblem[]): Connect {
-  const paths = problems.map(({ path }) => path === "" ? "neither a URL nor an object" : path)
-    .join(", ");
-  const message = `The planetscale connector's options are not usable: ${paths}`;
-  return () => Promise.reject(clientFailure(message, "OPTION", "broken"));
-}
 
 /** Creates the `connect` function, which sends no request. The first statement detects an unreachable server. */
 function createConnect(target: PlanetscaleTarget): Connect & ImmediateConnect {

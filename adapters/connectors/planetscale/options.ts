@@ -8,6 +8,8 @@ import { hasMethod } from "../../../src/model/parameter-rule.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import type { Format } from "../http-shared/interpolate.ts";
 import type { PlanetscaleCast } from "./values.ts";
+import { kindOf, type Rules } from "../../../src/ports/inspector.ts";
+import { readRawOptions } from "../../postgres/config/raw-options.ts";
 
 /** The subset of `fetch` that the connector uses. */
 export type PlanetscaleFetch = (
@@ -80,7 +82,7 @@ export interface PlanetscaleTarget {
   readonly format: Format | undefined;
 }
 
-const OPTION_TYPES: Readonly<Record<keyof PlanetscaleOptions, string>> = {
+const OPTION_TYPES: Rules<PlanetscaleOptions> = {
   url: "string",
   host: "string",
   username: "string",
@@ -98,12 +100,8 @@ export function readOptions(
   given: string | PlanetscaleOptions | PlanetscaleClient,
 ): { readonly target: PlanetscaleTarget; readonly problems: readonly ConnectorProblem[] } {
   const problems: ConnectorProblem[] = [];
-  const input: unknown = given;
-  let options: PlanetscaleOptions = {};
-  if (typeof given === "string") options = { url: given };
-  else if (isClient(given)) options = keepUsable(optionsOfClient(given.config), problems);
-  else if (typeof input === "object" && input !== null) options = keepUsable(given, problems);
-  else problems.push({ path: "", value: kindOf(input), allowed: "a URL or an object of options" });
+  const input = isClient(given) ? optionsOfClient(given.config) : given;
+  const options = readRawOptions<PlanetscaleOptions>(input, OPTION_TYPES, problems);
   const url = options.url === undefined ? {} : readUrl(options.url, problems);
   const { username = url.username ?? "", password = url.password ?? "" } = options;
   // A client works without credentials where a proxy or its `fetch` adds them.
@@ -223,34 +221,9 @@ function originOf(host: string): string | undefined {
   }
 }
 
-/** Removes options with an unknown name or a wrong type, and adds them to `problems`. */
-function keepUsable(given: PlanetscaleOptions, problems: ConnectorProblem[]): PlanetscaleOptions {
-  const entries = Object.entries(given).filter(([name, value]: [string, unknown]) => {
-    if (value === undefined) return false;
-    const allowed = Object.hasOwn(OPTION_TYPES, name)
-      ? OPTION_TYPES[name as keyof PlanetscaleOptions]
-      : undefined;
-    if (allowed === undefined) {
-      const names = `one of ${Object.keys(OPTION_TYPES).join(", ")}`;
-      problems.push({ path: name, value: "an unknown option", allowed: names });
-      return false;
-    }
-    if (typeof value === allowed) return true;
-    problems.push({ path: name, value: kindOf(value), allowed: `a ${allowed}` });
-    return false;
-  });
-  // Every entry was checked against the names and types above.
-  return Object.fromEntries(entries) as PlanetscaleOptions;
-}
-
 /** Encodes the text as UTF-8 first (RFC 7617), because `btoa` accepts only Latin-1 characters. */
 function base64(text: string): string {
   return btoa(
     Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""),
   );
-}
-
-function kindOf(value: unknown): string {
-  if (value === null || value === undefined) return String(value);
-  return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }

@@ -6,9 +6,10 @@
 
 import type { Dialect } from "../../../src/model/statement.ts";
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
-import { type OptionTypes, readRawOptions } from "../../postgres/config/raw-options.ts";
+import { readRawOptions } from "../../postgres/config/raw-options.ts";
 import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
 import { isLoopback } from "../../wire/loopback.ts";
+import type { Rules } from "../../../src/ports/inspector.ts";
 
 /** A function that sends an HTTP request: the global `fetch`, or a replacement such as a service binding's. */
 export type RemoteFetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -50,7 +51,7 @@ export interface RemoteTarget {
   untypedUntil?: number;
 }
 
-const OPTION_TYPES: OptionTypes<RemoteOptions> = {
+const OPTION_TYPES: Rules<RemoteOptions> = {
   url: "string",
   token: "string",
   dialect: "string",

@@ -12,7 +12,7 @@ import type { ServerFields } from "../protocol/error-fields.ts";
 import { timestampProblems } from "../types/timestamp-zone.ts";
 import { readTransform, type Transform, type TransformOption } from "../types/transform.ts";
 import type { CustomType } from "../types/type-map.ts";
-import { type OptionTypes, readRawOptions, UNSET } from "./raw-options.ts";
+import { readRawOptions, UNSET } from "./raw-options.ts";
 import {
   bindingProblems,
   type HyperdriveBinding,
@@ -26,6 +26,7 @@ import { type Address, addressesOf, isKnownToScaleToZero } from "./addresses.ts"
 import { defaultsFor } from "./environment.ts";
 import { isTlsMode, planTls, type Refuse, TLS_MODES, type TlsMode } from "./tls.ts";
 import { readUrl, type SessionType, type UrlParts } from "./url.ts";
+import type { Rules } from "../../../src/ports/inspector.ts";
 
 /**
  * A password, or a function that returns it. The function is called for each connection, within the connect timeout.
@@ -195,7 +196,7 @@ export interface LoginQuery {
   answered(answer: Answer | Failure, elapsedMs: number): void;
 }
 
-const KINDS: OptionTypes<PostgresOptions> = {
+const KINDS: Rules<PostgresOptions> = {
   url: "string",
   connectionString: "string",
   directUrl: "string",
@@ -205,21 +206,22 @@ const KINDS: OptionTypes<PostgresOptions> = {
   host: "string",
   port: "number",
   database: "string",
-  user: ["string", "function"],
-  password: ["string", "function"],
+  user: "string function",
+  password: "string function",
   credentials: "function",
   // A boolean, which other clients accept, passes here so that `checkValues` can list the valid modes.
-  tls: ["string", "object", "boolean"],
+  tls: "string object boolean",
   tlsNegotiation: "string",
   prepare: "boolean",
   scalesToZero: "boolean",
   followAt: "string",
-  statementTimeoutMs: "number",
+  // PostgreSQL stores `statement_timeout` as a signed 32-bit integer.
+  statementTimeoutMs: { unit: "count", range: [0, 2_147_483_647] },
   applicationName: "string",
-  keepAliveMs: "number",
+  keepAliveMs: { unit: "count", range: [0, 86_400_000] },
   types: "object",
   timestamp: "string",
-  transform: ["string", "object"],
+  transform: "string object",
   connection: "object",
   onNotice: "function",
 };
@@ -249,8 +251,11 @@ export function readOptions(
     (conninfo) => isBound ? [] : defaultsFor(conninfo, options),
   );
   const target = targetOf(options, url, problems);
-  checkValues(options, (path, value, allowed) => problems.push({ path, value, allowed }));
-  problems.push(...timestampProblems(options.timestamp));
+  // A URL alone has been checked by now.
+  if (typeof given !== "string") {
+    checkValues(options, (path, value, allowed) => problems.push({ path, value, allowed }));
+    problems.push(...timestampProblems(options.timestamp));
+  }
   if (target.hyperdrive !== undefined) warnOfCache(options);
   const isMissing = problems.some(({ path }) => path === "hyperdrive");
   problems.push(...bindingProblems(options, isMissing || target.hyperdrive !== undefined));
@@ -291,13 +296,6 @@ function checkValues(options: PostgresOptions, refuse: Refuse): void {
   if (host === "") refuse("host", "none", "a name, an IP or a socket's folder");
   if (options.url !== undefined && options.connectionString !== undefined) {
     refuse("connectionString", "given beside url", "one of the two");
-  }
-  // PostgreSQL stores `statement_timeout` as a signed 32-bit integer.
-  const limits = [["keepAliveMs", 86_400_000], ["statementTimeoutMs", 2_147_483_647]] as const;
-  for (const [path, max] of limits) {
-    const value = options[path] ?? 0;
-    const isInside = Number.isInteger(value) && value >= 0 && value <= max;
-    if (!isInside) refuse(path, String(value), `a whole number from 0 to ${max}`);
   }
   if (tls !== undefined && typeof tls !== "object" && !isTlsMode(tls)) {
     const value = typeof tls === "string" ? "an unknown value" : JSON.stringify(tls);

@@ -6,9 +6,7 @@
 
 import type { Connection, ConnectOptions, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { clientFailure } from "../protocol/failure.ts";
-
-/** The allowed `typeof` results for each option. */
-export type OptionTypes<T> = Readonly<Record<keyof T, string | readonly string[]>>;
+import { Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
 
 /** How an error message describes an address that is `undefined`. */
 export const UNSET = "undefined (is its environment variable set?)";
@@ -16,7 +14,7 @@ export const UNSET = "undefined (is its environment variable set?)";
 /** Reads a URL or an options object. Never throws: unknown and mistyped options are dropped and added to `problems`. */
 export function readRawOptions<T extends { readonly url?: string }>(
   given: unknown,
-  kinds: OptionTypes<T>,
+  rules: Rules<T>,
   problems: ConnectorProblem[],
 ): Partial<T> {
   // The cast is safe, because every connector's options have a string `url`.
@@ -30,28 +28,11 @@ export function readRawOptions<T extends { readonly url?: string }>(
     problems.push({ path: "", value, allowed: "a URL or an object of options" });
     return {};
   }
-  const byName: Readonly<Record<string, string | readonly string[]>> = kinds;
-  const entries = Object.entries(given).filter(([name, value]: [string, unknown]) => {
-    if (value === undefined) return false;
-    const allowed = Object.hasOwn(byName, name) ? byName[name] : undefined;
-    if (allowed === undefined) {
-      const names = `one of ${Object.keys(kinds).join(", ")}`;
-      problems.push({ path: name, value: "an unknown option", allowed: names });
-      return false;
-    }
-    const types = typeof allowed === "string" ? [allowed] : allowed;
-    if (value !== null && types.includes(typeof value)) return true;
-    problems.push({ path: name, value: kindOf(value), allowed: `a ${types.join(" or a ")}` });
-    return false;
-  });
-  // Every entry was checked against the names and types above.
-  return Object.fromEntries(entries) as Partial<T>;
-}
-
-/** Describes a value by its type only, because the value may be secret. */
-function kindOf(value: unknown): string {
-  if (value === null || value === undefined) return String(value);
-  return typeof value === "object" ? "an object" : `a ${typeof value}`;
+  const inspector = new Inspector(kindOf);
+  const defined = Object.entries(given).filter(([, value]) => value !== undefined);
+  const options = inspector.group<Partial<T>>("", Object.fromEntries(defined), rules);
+  problems.push(...inspector.problems);
+  return options;
 }
 
 /** Creates the `connect` of a connector with invalid options. Every call rejects with a list of those options. */

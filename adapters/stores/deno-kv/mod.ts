@@ -28,14 +28,13 @@
  * @module
  */
 
-import { OptionError, type OptionProblem } from "../../../src/errors.ts";
 import type { LeasingStore } from "../../../src/ports/store.ts";
 import { cellStore } from "../cell/cell-store.ts";
-import { unknownOptions } from "../cell/unknown-options.ts";
 import type { DenoKvKey } from "./kv.ts";
 import { KvCell } from "./kv-cell.ts";
 import { KvLeases } from "./leases.ts";
 import { type DenoKvSource, KvHandle, openDefault } from "./kv-handle.ts";
+import { Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
 
 export type {
   ClaimAnswer,
@@ -99,8 +98,7 @@ export interface DenoKvStoreOptions {
  */
 export function denoKvStore(options: DenoKvStoreOptions = {}): LeasingStore {
   const { kv = openDefault, prefix = ["holdfast"] } = options;
-  const problems = [...shapeProblems(options), ...problemsOf(kv, prefix)];
-  if (problems.length > 0) throw new OptionError(problems);
+  checkOptions(options);
   const database = new KvHandle(kv);
   const leases = new KvLeases(database, prefix);
   return {
@@ -110,29 +108,22 @@ export function denoKvStore(options: DenoKvStoreOptions = {}): LeasingStore {
   };
 }
 
-/**
- * Reports unknown options, or a `Deno.Kv` passed in place of `{ kv }`. Either would silently select the default
- * database.
- */
-function shapeProblems(options: object): readonly OptionProblem[] {
-  if (!("atomic" in options)) return unknownOptions(options, ["kv", "prefix"]);
-  return [{ path: "options", value: "a Deno.Kv", allowed: "an object: { kv }" }];
-}
-
-function problemsOf(kv: unknown, prefix: unknown): readonly OptionProblem[] {
-  const problems: OptionProblem[] = [];
-  if (typeof kv !== "function" && (typeof kv !== "object" || kv === null)) {
-    const allowed = "a Deno.Kv, a promise of one, or a function that opens one";
-    problems.push({ path: "kv", value: `a value of type ${typeof kv}`, allowed });
-  }
-  if (!isPrefix(prefix)) {
-    const allowed = `1 to ${MAX_PARTS} texts of 1 to ${MAX_PART_LENGTH} characters each`;
-    const value = Array.isArray(prefix)
-      ? `${prefix.length} parts`
-      : `a value of type ${typeof prefix}`;
-    problems.push({ path: "prefix", value, allowed });
-  }
-  return problems;
+function checkOptions(options: DenoKvStoreOptions): void {
+  const inspector = new Inspector(kindOf);
+  const rules: Rules<DenoKvStoreOptions> = {
+    kv: {
+      type: "object function",
+      allowed: "a Deno.Kv, a promise of one, or a function that opens one",
+    },
+    prefix: {
+      test: isPrefix,
+      allowed: `1 to ${MAX_PARTS} texts of 1 to ${MAX_PART_LENGTH} characters each`,
+    },
+  };
+  // A `Deno.Kv` in place of `{ kv }` would silently select the default database, and so would an unknown option.
+  if ("atomic" in options) inspector.add("options", "a Deno.Kv", "an object: { kv }");
+  else inspector.group("", options, rules);
+  inspector.finish();
 }
 
 function isPrefix(prefix: unknown): boolean {

@@ -5,16 +5,15 @@
  */
 
 import { readSnapshot } from "../../../src/sharing/rules/codec.ts";
-import { OptionError, type OptionProblem } from "../../../src/errors.ts";
 import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import type { ClaimAnswer, StoreTerms, StrongStore } from "../../../src/ports/store.ts";
-import { unknownOptions } from "../cell/unknown-options.ts";
 import { throwIfAborted, unlessAborted } from "../cell/abortable.ts";
 import { readClaimAnswer } from "./claim-answer.ts";
 import { storeErrorOf } from "./failure.ts";
 import type { CoordinatorNamespace, CoordinatorStub, LocationHint } from "./namespace.ts";
 import { invalidReplyError, readReply } from "./reply.ts";
 import { pause } from "../../wire/wait.ts";
+import { Inspector, kindOf, objectWith } from "../../../src/ports/inspector.ts";
 
 /** Storage for a copy of the shared state, which a new isolate uses if the coordinator is slow or unreachable. */
 export interface SnapshotCopy {
@@ -76,7 +75,7 @@ export function durableObject(
   options: DurableObjectOptions = {},
 ): DurableObjectStore {
   const { name = "holdfast", locationHint, bootstrap } = options;
-  checkOptions(namespace, name, options);
+  checkOptions(namespace, options);
   const copy = bootstrap?.copy;
   let isCold = copy !== undefined;
 
@@ -154,20 +153,14 @@ function raceWithCopy(rpc: Promise<Snapshot>, copy: SnapshotCopy): Promise<Snaps
   });
 }
 
-function checkOptions(namespace: unknown, name: unknown, options: object): void {
-  const problems: OptionProblem[] = [
-    ...unknownOptions(options, ["name", "locationHint", "bootstrap"]),
-  ];
-  if (typeof namespace !== "object" || namespace === null || !("getByName" in namespace)) {
-    const allowed = "a Durable Object's binding, such as env.HOLDFAST: see wrangler.toml";
-    problems.push({ path: "namespace", value: `a value of type ${typeof namespace}`, allowed });
-  }
-  if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH) {
-    const value = typeof name === "string"
-      ? `${name.length} characters`
-      : `a value of type ${typeof name}`;
-    const allowed = `a text of 1 to ${MAX_NAME_LENGTH} characters`;
-    problems.push({ path: "name", value, allowed });
-  }
-  if (problems.length > 0) throw new OptionError(problems);
+function checkOptions(namespace: unknown, options: object): void {
+  const inspector = new Inspector(kindOf);
+  const binding = "a Durable Object's binding, such as env.HOLDFAST: see wrangler.toml";
+  inspector.check("namespace", namespace, objectWith("getByName", binding));
+  inspector.group("", options, {
+    name: { maxLength: MAX_NAME_LENGTH },
+    locationHint: {},
+    bootstrap: {},
+  });
+  inspector.finish();
 }

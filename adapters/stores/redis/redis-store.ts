@@ -4,10 +4,8 @@
  * @module
  */
 
-import { OptionError, type OptionProblem } from "../../../src/errors.ts";
 import type { LeaseAnswer, LeasingStore } from "../../../src/ports/store.ts";
 import type { Cell, CellValue, Swap } from "../cell/cell.ts";
-import { unknownOptions } from "../cell/unknown-options.ts";
 import { cellStore } from "../cell/cell-store.ts";
 import { newerFormatError } from "../cell/stored-state.ts";
 import { readHolder, readLease } from "../cell/lease-request.ts";
@@ -15,6 +13,7 @@ import type { EvalScript } from "./clients.ts";
 import { invalidReplyError, storeErrorOf } from "./failure.ts";
 import { readHash } from "./read-hash.ts";
 import { SCRIPT } from "./script.ts";
+import { Inspector, kindOf } from "../../../src/ports/inspector.ts";
 
 /** The options of `redisStore()`. */
 export interface RedisStoreOptions {
@@ -42,8 +41,7 @@ const MAX_KEY_LENGTH = 100;
  */
 export function redisStore(options: RedisStoreOptions): LeasingStore {
   const { client, key } = options;
-  const problems = [...unknownOptions(options, ["client", "key"]), ...problemsOf(client, key)];
-  if (problems.length > 0) throw new OptionError(problems);
+  checkOptions(options);
   // A hash tag puts all keys in one cluster slot. If `key` already contains a hash tag, that tag is used.
   const prefix = /\{[^}]+\}/.test(key) ? key : `{${key}}`;
 
@@ -116,20 +114,15 @@ function parseReply(raw: unknown): ScriptReply {
   return { done: done === "1", first: Number(first), second: Number(second), text };
 }
 
-function problemsOf(client: unknown, key: unknown): readonly OptionProblem[] {
-  const problems: OptionProblem[] = [];
-  if (typeof client !== "function") {
-    const allowed =
-      "viaUpstash(…), viaIoredis(…), viaNodeRedis(…), viaBun(…), or a function of your own";
-    problems.push({ path: "client", value: `a value of type ${typeof client}`, allowed });
-  }
-  if (typeof key !== "string" || key === "" || key.length > MAX_KEY_LENGTH) {
-    const value = typeof key === "string"
-      ? `${key.length} characters`
-      : `a value of type ${typeof key}`;
-    const allowed =
-      `a text of 1 to ${MAX_KEY_LENGTH} characters: one for each database whose endpoints are shared`;
-    problems.push({ path: "key", value, allowed });
-  }
-  return problems;
+function checkOptions(options: RedisStoreOptions): void {
+  const inspector = new Inspector(kindOf);
+  const clients =
+    "viaUpstash(…), viaIoredis(…), viaNodeRedis(…), viaBun(…), or a function of your own";
+  const keys =
+    `a text of 1 to ${MAX_KEY_LENGTH} characters: one for each database whose endpoints are shared`;
+  inspector.group("", options, {
+    client: { type: "function", allowed: clients, isRequired: true },
+    key: { maxLength: MAX_KEY_LENGTH, allowed: keys, isRequired: true },
+  });
+  inspector.finish();
 }

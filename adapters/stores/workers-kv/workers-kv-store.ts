@@ -9,7 +9,7 @@ import { encodeCluster, readReport } from "../../../src/sharing/rules/codec.ts";
 import { stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
-import { OptionError, type OptionProblem, StoreError } from "../../../src/errors.ts";
+import { StoreError } from "../../../src/errors.ts";
 import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import { CLUSTER_DEFAULTS, type ClusterRules } from "../../../src/model/cluster-rules.ts";
 import type { Store, StoreTerms } from "../../../src/ports/store.ts";
@@ -19,6 +19,7 @@ import { mergeReport, withTrials } from "./merge-report.ts";
 import { readCopy, writeCopy } from "./copy.ts";
 import type { KvNamespace } from "./namespace.ts";
 import { isWorthRecording } from "../../../src/sharing/rules/recording.ts";
+import { Inspector, kindOf, objectWith } from "../../../src/ports/inspector.ts";
 
 /** The options of `workersKv()`. */
 export interface WorkersKvOptions {
@@ -172,20 +173,11 @@ function storeErrorOf(thrown: unknown, done: string): StoreError {
 }
 
 function checkOptions(namespace: unknown, key: unknown, cacheTtl: unknown): void {
-  const problems: OptionProblem[] = [];
-  if (typeof namespace !== "object" || namespace === null || !("get" in namespace)) {
-    const allowed = "a KV namespace's binding, such as env.HOLDFAST_KV: see wrangler.toml";
-    problems.push({ path: "namespace", value: `a value of type ${typeof namespace}`, allowed });
-  }
-  if (typeof key !== "string" || key === "" || key.length > MAX_KEY_LENGTH) {
-    const value = typeof key === "string"
-      ? `${key.length} characters`
-      : `a value of type ${typeof key}`;
-    problems.push({ path: "key", value, allowed: `a text of 1 to ${MAX_KEY_LENGTH} characters` });
-  }
-  if (typeof cacheTtl !== "number" || !(cacheTtl >= MIN_CACHE_S && cacheTtl <= MAX_CACHE_S)) {
-    const allowed = `a number of seconds from ${MIN_CACHE_S} to ${MAX_CACHE_S}`;
-    problems.push({ path: "cacheTtl", value: String(cacheTtl), allowed });
-  }
-  if (problems.length > 0) throw new OptionError(problems);
+  const inspector = new Inspector(kindOf);
+  const binding = "a KV namespace's binding, such as env.HOLDFAST_KV: see wrangler.toml";
+  inspector.check("namespace", namespace, objectWith("get", binding));
+  inspector.check("key", key, { maxLength: MAX_KEY_LENGTH });
+  const allowed = `a number of seconds from ${MIN_CACHE_S} to ${MAX_CACHE_S}`;
+  inspector.check("cacheTtl", cacheTtl, { range: [MIN_CACHE_S, MAX_CACHE_S], allowed });
+  inspector.finish();
 }

@@ -62,7 +62,15 @@ describe("webhook() options", () => {
       timeoutMs: 5,
       retries: "hunter2",
       "https://hunter2": 1,
-    })).toEqual(["retries", "…", "source", "attempts", "timeoutMs", "url", "secret"]);
+    })).toEqual([
+      "retries",
+      "(a key that is not shown)",
+      "source",
+      "attempts",
+      "timeoutMs",
+      "url",
+      "secret",
+    ]);
     expect(refused(URL, undefined)).toEqual(["secret"]);
   });
 

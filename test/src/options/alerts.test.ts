@@ -87,9 +87,10 @@ describe("HoldfastOptions.alerts", () => {
     });
     expect(problems).toEqual([
       "alerts.every: an unknown option",
+      "alerts.intervalMs: 0",
+      'alerts.rules[0].of: "queue"',
       'alerts.rules[0].when: "over"',
       'alerts.rules[0].threshold: "50"',
-      'alerts.rules[0].of: "queue"',
       "alerts.rules[0].forMs: -1",
       "alerts.rules[1].clearAt: 51",
       "alerts.rules[2].clearAt: 49",
@@ -99,7 +100,6 @@ describe("HoldfastOptions.alerts", () => {
       "alerts.rules[4]: 7",
       'alerts.rules[1].name: "queue"',
       "alerts.deliver: a text (not shown)",
-      "alerts.intervalMs: 0",
     ]);
   });
 

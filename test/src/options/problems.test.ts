@@ -31,19 +31,19 @@ describe("invalid options", () => {
     })).toEqual(
       [
         "sessions: an unknown option",
-        'endpoints[0].role: "king"',
         "endpoints[0].id: an empty text",
         "endpoints[0].weight: -1",
+        'endpoints[0].role: "king"',
         "endpoints[1].tags.region: 5",
         "endpoints[1].connector: a text (not shown)",
         'execution.timeout.queryMs: "5"',
-        "pool.maximum: an unknown option",
-        "pool.max: 0",
-        "circuit.maxCooldownMs: 1000",
         "execution.retry.maxAttempts: 0",
         "execution.retry.initialDelayMs: undefined",
         "execution.retry.maxDelayMs: undefined",
         'readPreference: "somewhere"',
+        "pool.maximum: an unknown option",
+        "pool.max: 0",
+        "circuit.maxCooldownMs: 1000",
       ],
     );
   });

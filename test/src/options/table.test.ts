@@ -4,12 +4,7 @@ import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 import { OptionError } from "../../../src/errors.ts";
 import { CLUSTER_DEFAULTS } from "../../../src/model/cluster-rules.ts";
 import { resolveOptions } from "../../../src/options/resolve.ts";
-import {
-  allowedBy,
-  OPTION_TABLE,
-  type OptionPath,
-  type OptionRow,
-} from "../../../src/options/table.ts";
+import { OPTION_TABLE, type OptionPath, type OptionRow } from "../../../src/options/table.ts";
 import { type AlertRule, DEFAULT_ALERTS } from "../../../src/observability/rules/alerts.ts";
 import type { AlertOptions } from "../../../src/options/alerts.ts";
 import type {
@@ -20,6 +15,7 @@ import type {
   ReadPreferenceOptions,
 } from "../../../src/options/types.ts";
 import type { CircuitSettings, ProbeOptions } from "../../../src/options/health-types.ts";
+import { allowedBy } from "../../../src/ports/inspector.ts";
 
 /** Every row; the keys are the table's own. */
 const ROWS = Object.entries(OPTION_TABLE) as [OptionPath, OptionRow][];
@@ -169,9 +165,9 @@ describe("resolveOptions()", () => {
         code: "OPTION",
         problems: [
           expect.objectContaining({ path: "surprise" }),
-          expect.objectContaining({ path: "pool.max" }),
-          expect.objectContaining({ path: "balance" }),
           expect.objectContaining({ path: "closeTimeoutMs" }),
+          expect.objectContaining({ path: "balance" }),
+          expect.objectContaining({ path: "pool.max" }),
         ],
       }),
     );

@@ -85,7 +85,7 @@ describe("neon()", () => {
         s3cret: undefined,
         other: true,
       },
-      ["scalesToZero", "fetch", "other", "sqlUrl", "webSocketUrl"],
+      ["other", "scalesToZero", "fetch", "sqlUrl", "webSocketUrl"],
     ],
     ["an unencrypted URL for a remote host", { url: URL, webSocketUrl: "ws://proxy.example/" }, [
       "webSocketUrl",

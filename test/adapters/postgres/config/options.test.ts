@@ -97,14 +97,14 @@ describe("readOptions()", () => {
     ["wrong types", { port: "5432", tls: 1, onNotice: {}, types: null, scalesToZero: 1 }, [
       "port",
       "tls",
-      "onNotice",
-      "types",
       "scalesToZero",
+      "types",
+      "onNotice",
     ]],
     ["wrong numbers", { port: 0, keepAliveMs: -1, statementTimeoutMs: 1.5 }, [
-      "port",
-      "keepAliveMs",
       "statementTimeoutMs",
+      "keepAliveMs",
+      "port",
     ]],
     ["invalid TLS modes", { tls: "maybe", tlsNegotiation: "later" }, ["tls", "tlsNegotiation"]],
     ["null", null, [""]],

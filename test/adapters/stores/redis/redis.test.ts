@@ -251,7 +251,7 @@ describe("redisStore()", () => {
   test("requires a key, because applications may share one Redis", () => {
     // @ts-expect-error the key is missing
     const make = (): unknown => redisStore({ client: () => Promise.resolve("") });
-    expect(make).toThrow(/key: got a value of type undefined.*one for each database/);
+    expect(make).toThrow(/key: got undefined.*one for each database/);
   });
 
   test("a client passed to the wrong via…() function is a type error", () => {
