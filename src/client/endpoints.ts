@@ -214,7 +214,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     ejectedUntil: 0,
     ramp: undefined,
     recoveryTimer: undefined,
-    lastRecoveryStep: undefined,
     promotionAttempts: noPromotionAttempts,
     askedToPromote: [],
     positionHistory: NO_HISTORY,

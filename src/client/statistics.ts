@@ -100,7 +100,7 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
       : endpoint.health.state,
     ejected: now < endpoint.ejectedUntil,
     share: shareOf(endpoint, now),
-    recovery: endpoint.lastRecoveryStep?.rung,
+    recovery: endpoint.ladder.last?.rung,
     inFlight: load.inFlight,
     answered: endpoint.answered,
     failed: endpoint.failed,

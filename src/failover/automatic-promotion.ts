@@ -8,13 +8,11 @@
  */
 
 import { isLoginError } from "../health/unavailable-reason.ts";
-import { isIsolating } from "../health/rules/recovery-ladder.ts";
 import {
+  endAttempt,
   MAX_TRIES,
-  mayAttemptPromotion,
   noPromotionAttempts,
   type PromotionAttempts,
-  stepPromotionAttempts,
 } from "./rules/promotion-attempts.ts";
 import { type Choice, chooseCandidate } from "./candidates.ts";
 import { probe } from "../health/probe.ts";
@@ -38,7 +36,7 @@ export function watchRecoveries(client: FailoverClient): void {
     if (failed !== "connectivity" && failed !== "query") return;
     const endpoint = endpoints.get(id);
     // There may have been no replica to promote before. `rules/promotion-attempts.ts` limits the tries.
-    if (endpoint !== undefined && isIsolating(endpoint.ladder)) failOverFrom(client, endpoint);
+    if (endpoint?.ladder.last?.rung === "isolate") failOverFrom(client, endpoint);
   });
   // A new primary ends the outage, whichever replica was asked to promote.
   bus.on("role", ({ to }) => {
@@ -59,11 +57,9 @@ function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void 
   // Servers that can be repointed have a safer and faster failover (`detect-primary-failure.ts`).
   if (isReplicated(client, endpoint)) return;
   const now = client.runtime.clock.now();
-  if (
-    !mayAttemptPromotion(endpoint.promotionAttempts, now) || client.runningFailover !== undefined
-  ) return;
+  if (now < endpoint.promotionAttempts.dueAt || client.runningFailover !== undefined) return;
   if (whyNot(client, endpoint) !== undefined) return lookAtRivals(client, endpoint);
-  const own = stepPromotionAttempts(endpoint.promotionAttempts, { type: "begun" }, now);
+  const own = { ...endpoint.promotionAttempts, dueAt: Infinity };
   endpoint.promotionAttempts = own;
   void attempt(client, endpoint, own).then((end) => {
     // The endpoint was alive since, or there is another primary: the result of this try no longer counts.
@@ -71,8 +67,8 @@ function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void 
     const { to, because } = end ?? {};
     const type = to === undefined ? "postponed" : "failed";
     const { clock, random } = client.runtime;
-    endpoint.promotionAttempts = stepPromotionAttempts(own, { type }, clock.now(), random());
-    if (to !== undefined && endpoint.promotionAttempts.phase === "over") {
+    endpoint.promotionAttempts = endAttempt(own, type, clock.now(), random());
+    if (to !== undefined && endpoint.promotionAttempts.failed === MAX_TRIES) {
       emitFailover(client, endpoint.id, to.id, {
         phase: "failed",
         promoted: false,

@@ -221,15 +221,20 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   endpoint.roleCheck.storedTimeline = undefined;
   if (isApplied) {
     endRoundIfHeard(scope, endpoint, probes);
-    askRivals(scope, endpoint, (id) => {
-      const other = client.endpoints.get(id);
-      return other === undefined ? undefined : probe(scope, other);
-    });
+    probeRivals(scope, endpoint);
     updateRejoinStatus(client, endpoint, report);
     const comparing = probeForComparison(scope, endpoint, (other) => probe(scope, other));
     if (comparing !== undefined) await comparing;
   }
   return found;
+}
+
+/** Probes the endpoints whose answers decide about this one's claim to be the primary. */
+export function probeRivals(scope: HealthScope, endpoint: HealthEndpoint): void {
+  askRivals(scope, endpoint, (id) => {
+    const other = scope.client.endpoints.get(id);
+    return other && probe(scope, other);
+  });
 }
 
 /** Applies the report unless it is out of date or repeats a claim. Returns whether it did. */
@@ -304,7 +309,7 @@ function reportSlowPrimary(scope: HealthScope, endpoint: HealthEndpoint): Timer 
  * Whether the endpoint's role was confirmed after the question was asked: a failover does not wait
  * for a probe.
  */
-function wasConfirmedSince({ member }: HealthEndpoint, askedAt: number): boolean {
+export function wasConfirmedSince({ member }: HealthEndpoint, askedAt: number): boolean {
   return member.confirmedAt !== undefined && member.confirmedAt > askedAt;
 }
 

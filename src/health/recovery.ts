@@ -8,7 +8,7 @@
  * @module
  */
 
-import { due, dueInMs, type LadderStep, noLadder, stepLadder } from "./rules/recovery-ladder.ts";
+import { beginLadder, climb, type LadderStep, noLadder } from "./rules/recovery-ladder.ts";
 import type { RecoveryStep } from "../model/event.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
@@ -20,12 +20,7 @@ export function watchRecovery(client: HealthClient): void {
     if (endpoint === undefined) return;
     if (to === "alive") endRecovery(client, endpoint, because);
     if (to !== "down") return;
-    endpoint.ladder = stepLadder(
-      endpoint.ladder,
-      { type: "down" },
-      now(client),
-      client.settings.recovery,
-    );
+    endpoint.ladder = beginLadder(endpoint.ladder, client.runtime.clock.now());
     takeDueStep(client, endpoint);
   });
   client.bus.on("probe", ({ endpoint: id, failed }) => {
@@ -40,30 +35,21 @@ export function watchRecovery(client: HealthClient): void {
 
 /** Takes the step that is due, if there is one, and sets the timer for the next. */
 function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined): void {
-  if (
-    endpoint === undefined || client.closed || endpoint.member.draining ||
-    endpoint.ladder.phase === "none"
-  ) {
-    return;
-  }
-  const next = due(endpoint.ladder, now(client));
-  if (next !== undefined) {
-    const event = { type: "taken", random: client.runtime.random() } as const;
-    endpoint.ladder = stepLadder(endpoint.ladder, event, now(client), client.settings.recovery);
-    endpoint.lastRecoveryStep = next;
+  if (endpoint === undefined || client.closed || endpoint.member.draining) return;
+  const { clock, random, background } = client.runtime;
+  if (clock.now() >= endpoint.ladder.dueAt) {
+    const next = climb(endpoint.ladder, clock.now(), random(), client.settings.recovery);
+    endpoint.ladder = next;
     // A connection that comes back from its caller has answered, and stays: logins may be all that fails.
     const { pool } = endpoint;
     const present = [...pool.leases].filter(({ generation }) => generation === pool.generation);
-    carryOut(client, endpoint, next);
+    carryOut(client, endpoint, next.last);
     for (const lease of present) lease.generation = pool.generation;
   }
   endpoint.recoveryTimer?.cancel();
-  const delayMs = dueInMs(endpoint.ladder, now(client));
-  if (delayMs === Infinity || !client.runtime.background) return;
-  endpoint.recoveryTimer = client.runtime.clock.background(
-    delayMs,
-    () => takeDueStep(client, endpoint),
-  );
+  const delayMs = Math.max(0, endpoint.ladder.dueAt - clock.now());
+  if (delayMs === Infinity || !background) return;
+  endpoint.recoveryTimer = clock.background(delayMs, () => takeDueStep(client, endpoint));
 }
 
 function carryOut(
@@ -115,20 +101,15 @@ const REASONS: Readonly<Record<RecoveryStep, string>> = {
 
 function endRecovery(client: HealthClient, endpoint: HealthEndpoint, because: string): void {
   endpoint.recoveryTimer?.cancel();
+  const { last } = endpoint.ladder;
   endpoint.ladder = noLadder;
-  const { lastRecoveryStep } = endpoint;
-  endpoint.lastRecoveryStep = undefined;
-  if (lastRecoveryStep === undefined) return;
+  if (last === undefined) return;
   client.bus.emit({
     type: "recovery",
     endpoint: endpoint.id,
-    rung: lastRecoveryStep.rung,
+    rung: last.rung,
     phase: "recovered",
-    attempt: lastRecoveryStep.attempt,
+    attempt: last.attempt,
     because,
   });
-}
-
-function now(client: HealthClient): number {
-  return client.runtime.clock.now();
 }

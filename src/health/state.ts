@@ -31,7 +31,7 @@ import type { Circuit, CircuitOptions } from "./rules/circuit-breaker.ts";
 import type { Limit, LimitOptions } from "./rules/concurrency-limit.ts";
 import type { Health, HealthOptions } from "./rules/health-state.ts";
 import type { OutlierOptions, Outliers } from "./rules/outlier-detection.ts";
-import type { Ladder, LadderOptions, LadderStep } from "./rules/recovery-ladder.ts";
+import type { Ladder, LadderOptions } from "./rules/recovery-ladder.ts";
 import type { Ramp } from "./rules/slow-start.ts";
 import type { ProbeHistory } from "./rules/probe-schedule.ts";
 
@@ -252,8 +252,6 @@ export interface HealthEndpoint extends TopologyEndpoint {
   ramp: Ramp | undefined;
   /** The timer of the recovery's next step, if there is one. */
   recoveryTimer: Timer | undefined;
-  /** The recovery's last step; `undefined`: none since it was last alive. */
-  lastRecoveryStep: LadderStep | undefined;
   /** When a call last wanted it. */
   wantedAt: number;
   /** The last role that a connection reported unasked. */

@@ -11,78 +11,38 @@
 
 import { backoffMs } from "../../time/backoff.ts";
 
-/** The tries of one outage; `phase` says whether another one may begin. */
+/** The tries of one outage. */
 export interface PromotionAttempts {
-  readonly phase: "waiting" | "trying" | "over";
   /** Tries that failed. */
   readonly failed: number;
   /** How often there was no replica to promote. */
   readonly postponed: number;
-  /** When the next try may begin. */
+  /** When the next try may begin; `Infinity`: one is under way, or they are over. */
   readonly dueAt: number;
 }
 
-/** What changes the state. */
-export type PromotionAttemptsEvent =
-  | { readonly type: "begun" }
-  /** A replica was asked to promote in vain, or the replicas left the choice in doubt. */
-  | { readonly type: "failed" }
-  /** There was no replica to ask. */
-  | { readonly type: "postponed" };
-
 /** Before the first try. */
-export const noPromotionAttempts: PromotionAttempts = {
-  phase: "waiting",
-  failed: 0,
-  postponed: 0,
-  dueAt: 0,
-};
+export const noPromotionAttempts: PromotionAttempts = { failed: 0, postponed: 0, dueAt: 0 };
 
 /** A passing fault may fail one try; a fault that fails three is not passing. */
 export const MAX_TRIES = 3;
-/** After the first failed try; each further one doubles it. A replica that replays what it has needs seconds. */
-const PAUSE_MS = 5_000;
-/** Between two checks for a living replica; doubles, up to the longest pause of the recovery ladder. */
-const POSTPONED_MS = 1_000;
-const MAX_POSTPONED_MS = 30_000;
+/** After a failed try. A replica that replays what it has needs seconds. */
+const FAILED_PAUSES = { firstMs: 5_000, maxMs: Infinity, jitterRatio: 0.1 };
+/** Between two checks for a living replica, up to the longest pause of the recovery ladder. */
+const POSTPONED_PAUSES = { firstMs: 1_000, maxMs: 30_000 };
 
-/** Whether a try may begin. */
-export function mayAttemptPromotion({ phase, dueAt }: PromotionAttempts, now: number): boolean {
-  return phase === "waiting" && now >= dueAt;
-}
-
-/** The next state. Only a try under way can end. The same reference means that nothing changed. */
-export function stepPromotionAttempts(
+/** `failed`: a replica was asked to promote in vain, or the choice is in doubt. `postponed`: there was none to ask. */
+export function endAttempt(
   before: PromotionAttempts,
-  event: PromotionAttemptsEvent,
+  how: "failed" | "postponed",
   now: number,
-  random = 1,
+  random: number,
 ): PromotionAttempts {
-  if (event.type === "begun") {
-    return mayAttemptPromotion(before, now) ? { ...before, phase: "trying" } : before;
-  }
-  if (before.phase !== "trying") return before;
-  switch (event.type) {
-    case "failed": {
-      const failed = before.failed + 1;
-      const phase = failed < MAX_TRIES ? "waiting" : "over";
-      const pauseMs = backoffMs(failed, random, {
-        firstMs: PAUSE_MS,
-        maxMs: Infinity,
-        jitterRatio: 0.1,
-      });
-      return { ...before, phase, failed, dueAt: now + pauseMs };
-    }
-    case "postponed": {
-      // Past 2^5 the cap holds anyway, and the count need not grow.
-      const postponed = Math.min(before.postponed + 1, 6);
-      const pauseMs = backoffMs(postponed, random, {
-        firstMs: POSTPONED_MS,
-        maxMs: MAX_POSTPONED_MS,
-      });
-      return { ...before, phase: "waiting", postponed, dueAt: now + pauseMs };
-    }
-    default:
-      return event satisfies never;
-  }
+  const after = { ...before, [how]: before[how] + 1 };
+  const pauseMs = backoffMs(
+    after[how],
+    random,
+    how === "failed" ? FAILED_PAUSES : POSTPONED_PAUSES,
+  );
+  return { ...after, dueAt: after.failed < MAX_TRIES ? now + pauseMs : Infinity };
 }

@@ -167,6 +167,6 @@ function noPrimaryError(client: FailoverClient, { operation, until }: WaitingCal
   );
 }
 
-function factsOf(operation: FailoverOperation): ErrorFacts {
+export function factsOf(operation: FailoverOperation): ErrorFacts {
   return { attempts: operation.attempts, executed: operation.mayHaveRun ? "unknown" : "no" };
 }

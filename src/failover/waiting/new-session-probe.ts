@@ -8,8 +8,8 @@
 import type { RoleReport } from "../../model/role-report.ts";
 import type { Connection } from "../../ports/connector.ts";
 import { connectPatienceMs } from "../../health/connect-time.ts";
-import { probe } from "../../health/probe.ts";
-import { applyRoleReport, askRivals } from "../../topology/split-brain.ts";
+import { probe, probeRivals, wasConfirmedSince } from "../../health/probe.ts";
+import { applyRoleReport } from "../../topology/split-brain.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { isRemoved } from "../../health/is-monitored.ts";
 import { type Bound, withTimeout } from "../../async/wait.ts";
@@ -21,6 +21,7 @@ import {
   MIN_INTERVAL_MS,
 } from "../../health/rules/probe-schedule.ts";
 import { type BorrowedConnection, borrowNew } from "../../health/borrowed-connection.ts";
+import { NO_NEWS } from "../../health/probe-connection.ts";
 
 /** After so long without a refusal the next one has another cause (our choice). */
 const FORGOTTEN_MS = 60_000;
@@ -111,15 +112,16 @@ function needsNewSession(
   return true;
 }
 
+/** A failure is no news: the probe that follows finds out whether the endpoint is alive. */
 async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Promise<ProbeResult> {
   const { client } = scope;
-  if (scope.over || isRemoved(client, endpoint)) return NO_RESULT;
-  if (client.suspension?.stopsProbes === true) return NO_RESULT;
+  if (scope.over || isRemoved(client, endpoint)) return NO_NEWS;
+  if (client.suspension?.stopsProbes === true) return NO_NEWS;
   const { clock } = client.runtime;
   if (scope.connectionBudget !== undefined) {
     // A request has few connections: the probe that follows opens a new one.
     scope.poolOf(endpoint).clear("retired");
-    return NO_RESULT;
+    return NO_NEWS;
   }
   const refusals = client.waitQueue.refusals.get(endpoint);
   const askedAt = clock.now();
@@ -137,24 +139,18 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
     if (refusals !== undefined) refusals.takesWrites = await takesWrites(connection, report, bound);
     if (scope.over || isRemoved(client, endpoint)) throw late();
     // A failover may have confirmed the role since, and this answer is older.
-    if ((endpoint.member.confirmedAt ?? -Infinity) <= askedAt) {
+    if (!wasConfirmedSince(endpoint, askedAt)) {
       applyRoleReport(client, endpoint, report);
-      askRivals(scope, endpoint, (id) => {
-        const other = client.endpoints.get(id);
-        return other === undefined ? undefined : probe(scope, other);
-      });
+      probeRivals(scope, endpoint);
     }
     if (refusals?.takesWrites === true) replaceReaders(client, endpoint, refusals);
     opened.giveBack(askedAt);
     return { alive: true, report, failed: undefined };
   } catch {
     opened?.destroy();
-    return NO_RESULT;
+    return NO_NEWS;
   }
 }
-
-/** No result: the probe that follows finds out whether the endpoint is alive. */
-const NO_RESULT: ProbeResult = { alive: true, report: undefined, failed: undefined };
 
 /** Replaces read-only sessions where new sessions take writes. */
 function replaceReaders(

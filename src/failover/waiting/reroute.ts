@@ -10,7 +10,7 @@ import { remainingMs } from "../../call/operation.ts";
 import { closedUnderway } from "../../call/prepare-operation.ts";
 import { probe } from "../../health/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { awaitEndpoint } from "./await-endpoint.ts";
+import { awaitEndpoint, factsOf } from "./await-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";
 import { searchPrimary } from "./find-primary.ts";
 import { isRefusing } from "./primary-availability.ts";
@@ -67,10 +67,7 @@ async function waitFor(
   const remaining = remainingMs(operation, client.runtime.clock.now());
   const how = await wait(operation.scope, operation.signal, remaining, work);
   operation.now = client.runtime.clock.now();
-  const facts = {
-    attempts: operation.attempts,
-    executed: operation.mayHaveRun ? "unknown" : "no",
-  } as const;
+  const facts = factsOf(operation);
   switch (how) {
     case "done":
       return;

@@ -22,7 +22,6 @@
  */
 
 import type { HealthState } from "../../model/event.ts";
-import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 
 /** What is known of an endpoint. The counts stop at `fall` and `rise`. */
 export interface Health {
@@ -40,9 +39,6 @@ export interface HealthOptions {
   /** Answers in a row that bring it back, from 1. @default {2}, as HAProxy's `rise` */
   readonly rise: number;
 }
-
-/** The defaults, with sources in {@link HealthOptions}. */
-export const SUSPICION_DEFAULTS: HealthOptions = PROBE_NUMBERS;
 
 /** Which kind of attempt the result came from. */
 export type HealthSource = "probe" | "query";

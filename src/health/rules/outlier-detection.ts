@@ -21,6 +21,7 @@
  */
 
 import { OUTLIER_NUMBERS } from "../../model/generated/defaults.ts";
+import { nthDraw } from "../../time/backoff.ts";
 
 /** When an endpoint is an outlier, and how long it stays away. */
 export interface OutlierOptions {
@@ -68,8 +69,6 @@ export const OUTLIER_DEFAULTS: OutlierOptions = {
  * endpoint at once (our choice).
  */
 const JITTER_RATIO = 0.2;
-/** The golden ratio's fractional part: turns one draw into several evenly spread ones. */
-const GOLDEN = 0.618_033_988_749_895;
 
 /** The record of one endpoint. */
 export interface OutlierRecord {
@@ -169,7 +168,7 @@ export function sweep(
       standings.set(id, { ejections, suspectAt: now, wellSince: now });
     } else if (room > 0) {
       room -= 1;
-      const draw = (sighting.random + ejected.length * GOLDEN) % 1;
+      const draw = nthDraw(sighting.random, ejected.length);
       const forMs = ejectionMs(ejections + 1, draw, options);
       standings.set(id, { ejections: ejections + 1, ejectedUntil: now + forMs, wellSince: now });
       ejected.push({ id, because, forMs });

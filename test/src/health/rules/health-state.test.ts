@@ -7,13 +7,13 @@ import {
   type HealthOptions,
   reason,
   stepHealth,
-  SUSPICION_DEFAULTS,
 } from "../../../../src/health/rules/health-state.ts";
+import { PROBE_NUMBERS } from "../../../../src/model/generated/defaults.ts";
 
 /** `p` and `q`: a probe or a query failed; `P` and `Q`: it was answered. */
 function live(
   story: string,
-  options: HealthOptions = SUSPICION_DEFAULTS,
+  options: HealthOptions = PROBE_NUMBERS,
   from: Health = freshHealth,
 ): Health {
   return story.split("").reduce(
@@ -87,9 +87,9 @@ describe("stepHealth()", () => {
   test("restores an endpoint at once on a recovered event", () => {
     const recovered: HealthEvent = { type: "recovered" };
     for (const story of ["p", "ppp", "pppP"]) {
-      expect(stepHealth(live(story), recovered, SUSPICION_DEFAULTS)).toBe(freshHealth);
+      expect(stepHealth(live(story), recovered, PROBE_NUMBERS)).toBe(freshHealth);
     }
-    expect(stepHealth(freshHealth, recovered, SUSPICION_DEFAULTS)).toBe(freshHealth);
+    expect(stepHealth(freshHealth, recovered, PROBE_NUMBERS)).toBe(freshHealth);
   });
 });
 

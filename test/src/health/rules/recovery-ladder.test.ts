@@ -7,22 +7,19 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import {
-  due,
-  dueInMs,
-  isIsolating,
+  beginLadder,
+  climb,
   type Ladder,
-  LADDER_DEFAULTS,
-  type LadderEvent,
   type LadderOptions,
   noLadder,
-  stepLadder,
 } from "../../../../src/health/rules/recovery-ladder.ts";
+import { RECOVERY_NUMBERS } from "../../../../src/model/generated/defaults.ts";
 
 const TRANSCRIPT = fileURLToPath(new URL("recovery-ladder.txt", import.meta.url));
-const STEP = /^at (?<at>\d+) +(?<what>\w+)(?: (?<random>[\d.]+))? +→/;
+const STEP = /^at (?<at>\d+) +(?<what>look|down|taken|recovered)(?: (?<random>[\d.]+))? +→/;
 
 class Player {
-  #options: LadderOptions = LADDER_DEFAULTS;
+  #options: LadderOptions = RECOVERY_NUMBERS;
   #ladder: Ladder = noLadder;
 
   /** The line with what it leads to. */
@@ -31,7 +28,7 @@ class Player {
       const given = [...line.matchAll(/(\w+)=([\d.]+)/g)].map((
         [, key, value],
       ) => [key, Number(value)]);
-      this.#options = { ...LADDER_DEFAULTS, ...Object.fromEntries(given) };
+      this.#options = { ...RECOVERY_NUMBERS, ...Object.fromEntries(given) };
       this.#ladder = noLadder;
       return line;
     }
@@ -42,36 +39,23 @@ class Player {
     }
     const now = Number(found["at"]);
     const what = found["what"] ?? "";
-    if (what !== "look") {
-      const event = happening(what, Number(found["random"] ?? 0));
-      this.#ladder = stepLadder(this.#ladder, event, now, this.#options);
+    if (what === "down") this.#ladder = beginLadder(this.#ladder, now);
+    if (what === "recovered") this.#ladder = noLadder;
+    if (what === "taken" && now >= this.#ladder.dueAt) {
+      this.#ladder = climb(this.#ladder, now, Number(found["random"] ?? 0), this.#options);
     }
-    return `${line.slice(0, line.indexOf("→"))}→ ${describe(this.#ladder, now)}`;
+    return `${line.slice(0, line.indexOf("→"))}→ ${describe(this.#ladder, now, this.#options)}`;
   }
 }
 
-function happening(what: string, random: number): LadderEvent {
-  switch (what) {
-    case "down":
-    case "recovered":
-      return { type: what };
-    case "taken":
-      return { type: what, random };
-    default:
-      throw new Error(`Not understood: ${what}`);
-  }
+function describe(ladder: Ladder, now: number, options: LadderOptions): string {
+  if (ladder.last?.rung === "isolate") return `isolating, nothing is due`;
+  if (ladder.dueAt === Infinity) return "nothing is due";
+  const { rung, attempt } = climb(ladder, now, 0, options).last;
+  return `${rung} ${attempt} ${now < ladder.dueAt ? `in ${ladder.dueAt - now} ms` : "is due"}`;
 }
 
-function describe(ladder: Ladder, now: number): string {
-  if (isIsolating(ladder)) return `isolating, nothing is due`;
-  if (ladder.phase !== "climbing") return "nothing is due";
-  const todo = due(ladder, now);
-  return todo === undefined
-    ? `${ladder.rung} ${ladder.attempt} in ${dueInMs(ladder, now)} ms`
-    : `${todo.rung} ${todo.attempt} is due`;
-}
-
-test("stepLadder() matches the transcript in recovery-ladder.txt", async () => {
+test("the ladder matches the transcript in recovery-ladder.txt", async () => {
   const player = new Player();
   const lines = readFileSync(TRANSCRIPT, "utf8").split("\n");
   const played = lines.map((line) => player.play(line)).join("\n");
