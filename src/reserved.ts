@@ -11,7 +11,7 @@ import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
 import { Notifications } from "./dispatch/notifications.ts";
 import { checkedOptions, driverOptions, NO_OPTIONS } from "./options/call.ts";
-import { show } from "./options/inspector.ts";
+import { show } from "./ports/inspector.ts";
 import type { ReservedStatementOptions } from "./options/reserve.ts";
 import { RESERVED_STATEMENT_KEYS } from "./options/generated/keys.ts";
 import type { Notice, Notification, TransactionState } from "./ports/connector.ts";

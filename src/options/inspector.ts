@@ -1,7 +1,0 @@
-/**
- * Validation of options.
- *
- * @module
- */
-
-export { Inspector, show } from "../ports/inspector.ts";
