@@ -6,7 +6,6 @@
 
 import type { Secrets } from "../outcomes/redact.ts";
 import type { Answer } from "../model/result.ts";
-import type { Safety } from "../model/statement.ts";
 import type { RunText } from "../model/transfer.ts";
 import type { Connection, RunOptions, Step } from "../ports/connector.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -95,31 +94,55 @@ const OPENED: Promise<Answer<never>> = Promise.resolve({
   command: "",
 });
 
+type Draft = { -readonly [Key in keyof RunOptions]: RunOptions[Key] };
+
+/** The caller's options for the driver, with those that follow from the text and the attempt. */
 function runOptionsFor(operation: Operation, connection?: Connection): RunOptions {
-  const { native } = operation;
+  const { plan, safety, options, transfer, native } = operation;
+  const { statements, queryType } = operation.statement.classification;
+  const protocol = transfer === undefined ? native?.protocol : undefined;
+  // Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
+  // drivers on their own, and what commits halfway, as a procedure may, would then run twice.
+  const mayPrepare = statements === 1 && queryType !== "procedure";
+  const how: Draft = {
+    // Only a simple query may hold several statements.
+    prepare: mayPrepare || protocol === "unnamed",
+    safety,
+    mayBeOld: mayPrepare && mayComeFromCache(operation),
+  };
+  if (options !== undefined) Object.assign(how, options);
+  if (protocol !== undefined) how.protocol = protocol;
+  else if (mayPrepare && plan.isOneOff === true) how.isOneOff = true;
+  if (protocol !== undefined || transfer !== undefined) how.mayStay = false;
+  if (transfer !== undefined) {
+    how.transfer = transfer;
+    // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
+    how.prepare = transfer.kind !== "copy";
+  }
   const settings = connection && native?.settingsOn
     ? native.settingsOn(connection)
     : operation.settings;
-  let how = optionsOfFirstCopy(operation);
-  if (settings !== undefined) how = withSettings(how, operation, settings);
-  return operation.isSecondCopy ? { ...how, readOnly: true } : how;
+  if (settings !== undefined) addSettings(how, operation, settings);
+  if (operation.isSecondCopy) how.readOnly = true;
+  return how;
 }
 
-function withSettings(
-  how: RunOptions,
+function addSettings(
+  how: Draft,
   { plan, statement }: Operation,
-  settings: RunOptions["settings"],
-): RunOptions {
+  settings: Draft["settings"],
+): void {
   const { control, classification: { statements, queryType, intent } } = plan;
   // The query that sets them takes a snapshot, after which the isolation level cannot be chosen.
   const setsMode = statements === 1 && control?.needsOther === "SET TRANSACTION";
-  if (setsMode || statements === 0 || control?.movesBoundary === true) return how;
-  const mayCommit = queryType === "procedure" || intent === "unknown";
+  if (setsMode || statements === 0 || control?.movesBoundary === true) return;
+  how.settings = settings;
+  how.mayCommit = queryType === "procedure" || intent === "unknown";
+  how.mayBeOld = false;
   // A simple query could not share their round trip. One with a placeholder stays simple, to fail with the same code.
   const isSimple = how.protocol === "simple" || (!how.prepare && statement.params.length === 0);
   const mayBind = statements === 1 && !how.transfer && plan.placeholders.style !== "dollar";
-  const protocol = isSimple && mayBind ? "unnamed" : how.protocol;
-  return { ...how, settings, mayCommit, protocol, mayBeOld: false };
+  if (isSimple && mayBind) how.protocol = "unnamed";
 }
 
 /** The values that no error of the call may show. Those of the application's own settings may be a user's claims. */
@@ -129,36 +152,6 @@ export function secretsOf({ statement: { params }, plan, batch, settings }: Oper
     text: batch?.statements.map(({ text }) => text).join() ?? plan.text,
     params: own === undefined ? params : [...params, ...own.map(([, value]) => value)],
   };
-}
-
-function optionsOfFirstCopy(operation: Operation): RunOptions {
-  const how = optionsByText(operation);
-  const { transfer, options } = operation;
-  // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
-  if (transfer !== undefined) {
-    return { ...how, ...options, transfer, prepare: transfer.kind !== "copy", mayStay: false };
-  }
-  const protocol = operation.native?.protocol;
-  if (protocol !== undefined) {
-    // Only a simple query may hold several statements.
-    const prepare = how.prepare || protocol === "unnamed";
-    const { safety = "write", mayBeOld = false } = how;
-    return { prepare, safety, mayBeOld, raw: true, mayStay: false, protocol };
-  }
-  return options === undefined ? how : Object.assign({}, how, options);
-}
-
-/**
- * Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
- * drivers on their own, and what commits halfway, as a procedure may, would then run twice.
- */
-function optionsByText(operation: Operation): RunOptions {
-  const { statements, queryType } = operation.statement.classification;
-  if (statements !== 1 || queryType === "procedure") return SCRIPT[operation.safety];
-  const { plan: { isOneOff = false }, safety } = operation;
-  const mayBeOld = mayComeFromCache(operation);
-  if (isOneOff) return { prepare: true, safety, mayBeOld, isOneOff };
-  return mayBeOld ? PREPARE_OLD : PREPARE[safety];
 }
 
 /**
@@ -171,19 +164,6 @@ function mayComeFromCache(
   const { mode, maxLagMs } = preference;
   return work === "read" && !mayWrite && mode !== "primary" && maxLagMs === undefined &&
     bookmark === undefined && pinnedConnection === undefined;
-}
-
-const PREPARE = bySafety({ prepare: true });
-const PREPARE_OLD: RunOptions = { ...PREPARE.read, mayBeOld: true };
-const SCRIPT = bySafety({ prepare: false });
-
-/** Built once, not for each attempt. */
-function bySafety(options: RunOptions): Readonly<Record<Safety, RunOptions>> {
-  return {
-    read: { ...options, safety: "read" },
-    idempotent: { ...options, safety: "idempotent" },
-    write: { ...options, safety: "write" },
-  };
 }
 
 /** Sends the statement as part of a pipeline. `false`: it needs the connection for itself, and nothing was sent. */

@@ -20,6 +20,7 @@ import type { SessionClient } from "../sessions/state.ts";
 import { isReplacedPrimary } from "../transactions/pinned-statement.ts";
 import { needsDirectUrl, noPrimary, notOnPrimary, unsupported } from "./listen-errors.ts";
 import type { ListeningScope } from "./state.ts";
+import { sendText } from "../ports/send.ts";
 
 /** The time between two heartbeats where `probe.intervalMs` is 0: that option's default. */
 const HEARTBEAT_MS = 10_000;
@@ -156,7 +157,7 @@ export class ListeningConnection {
     const statements = channels.map((name) =>
       `${this.channels.has(name) ? "unlisten" : "listen"} "${name.replaceAll('"', '""')}"`
     );
-    await this.#answer(this.#connection.run(statements.join("; "), [], { prepare: false }));
+    await this.#answer(sendText(this.#connection, statements.join("; ")));
     for (const name of channels) if (!this.channels.delete(name)) this.channels.add(name);
   }
 
