@@ -4,7 +4,7 @@
  * @module
  */
 
-import { checkedOptions, type QueryOptions, type StatementOptions } from "./call.ts";
+import { checkedOptions, type QueryOptions } from "./call.ts";
 import { Inspector } from "../ports/inspector.ts";
 import { MAX_MS } from "./row.ts";
 import { RESERVE_KEYS } from "./generated/keys.ts";
@@ -35,7 +35,7 @@ export interface ReserveOptions extends Pick<QueryOptions, "readPreference"> {
  */
 export type ReservedStatementOptions = Pick<
   QueryOptions,
-  Exclude<keyof StatementOptions, "prepare"> | "timeoutMs" | "signal"
+  "raw" | "rowMode" | "timeoutMs" | "signal"
 >;
 
 const LIMITS = ["idleTimeoutMs", "maxDurationMs"] as const;

@@ -73,4 +73,4 @@ export const RESERVE_KEYS: readonly string[] = [
   "readPreference",
 ];
 
-export const RESERVED_STATEMENT_KEYS: readonly string[] = ["timeoutMs", "signal", "prepare"];
+export const RESERVED_STATEMENT_KEYS: readonly string[] = ["timeoutMs", "signal", "raw", "rowMode"];
