@@ -5,31 +5,32 @@
  * @module
  */
 
-import { isCold, type Permits, queued } from "../pool/rules/permits.ts";
+import { isCold, queued } from "../pool/rules/permits.ts";
 import { POOL_CLOSED, QUEUE_FULL, QUEUE_TOO_SLOW, usageOf } from "../pool/pool-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
-import { isAlive } from "../health/probe.ts";
-import { reportSilence } from "../health/record-attempt.ts";
 import { LocalFailure, unsent } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { CallClient, CallScope, Operation } from "./state.ts";
+import type { Operation } from "./state.ts";
 import { remainingMs } from "./operation.ts";
-import type { AttemptError } from "./attempt-callbacks.ts";
+import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import type { Lease } from "../pool/lease.ts";
 import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
 import { sendText } from "../ports/send.ts";
+import { reportAfterProbe } from "./attribute-failure.ts";
 
 /**
  * No connection came within `pool.acquireTimeoutMs`: all are in use (`exhausted`), or the endpoint has not accepted a
  * single one yet (`unavailable`).
  */
-export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): LocalFailure {
+export function acquireTimeout(
+  { endpoint, pool, operation: { scope } }: RunningAttempt,
+): LocalFailure {
   const { acquireTimeoutMs, isAcquireTimeoutGiven } = scope.client.settings.pool;
-  const { permits, counts: { refusal } } = scope.poolOf(endpoint);
+  const { permits, counts: { refusal } } = pool;
   const usage = usageOf(permits);
   if (!isCold(permits)) {
     const why = refusal === undefined ? "" : `, and no new one can be opened: ${redact(refusal)}`;
@@ -39,7 +40,7 @@ export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): Loca
     return Object.assign(unsent("exhausted", message, refusal), { isMove: !isAcquireTimeoutGiven });
   }
   // Connecting may only be slow: the circuit breaker counts it if a probe gets no answer either.
-  reportSilence(scope, endpoint, isAlive(scope, endpoint));
+  reportAfterProbe(scope, endpoint);
   const message = `Endpoint "${endpoint.id}"${
     atAddress(endpoint)
   } had given no connection after ${acquireTimeoutMs} ms (${usage})`;
@@ -53,8 +54,7 @@ export function acquireTimeout(scope: CallScope, endpoint: HealthEndpoint): Loca
  * @param served how many callers got a connection from the queue in the last such time
  */
 export function keepsWaiting(
-  endpoint: HealthEndpoint,
-  operation: Operation,
+  { endpoint, operation, pool }: RunningAttempt,
   served: number,
   now: number,
 ): boolean {
@@ -62,7 +62,7 @@ export function keepsWaiting(
   const { client } = scope;
   const { pool: { isAcquireTimeoutGiven, acquireTimeoutMs }, execution } = client.settings;
   if (isAcquireTimeoutGiven) return false;
-  const { permits, counts: { refusal } } = scope.poolOf(endpoint);
+  const { permits, counts: { refusal } } = pool;
   if (served * remainingMs(operation, now) > queued(permits) * acquireTimeoutMs) return true;
   if (served === 0 && (isCold(permits) || refusal !== undefined)) return false;
   return attempts - reroutes - waits >= execution.retry.maxAttempts ||
@@ -71,8 +71,7 @@ export function keepsWaiting(
 
 /** The pool gives no connection: its queue is full, it is closed, or a connect has failed. */
 export function refusedByPool(
-  endpoint: HealthEndpoint,
-  operation: Operation,
+  { endpoint, operation, pool }: RunningAttempt,
   failure: Failure,
 ): AttemptError {
   const { scope } = operation;
@@ -83,7 +82,7 @@ export function refusedByPool(
     return unsent("exhausted", `${failure.message} on endpoint "${endpoint.id}"`);
   }
   if (failure.code !== QUEUE_FULL) return failure;
-  const usage = usageOf(scope.poolOf(endpoint).permits);
+  const usage = usageOf(pool.permits);
   return unsent(
     "exhausted",
     `The queue for a connection to endpoint "${endpoint.id}" is full (${usage})`,
@@ -99,16 +98,15 @@ export function aborted(isSent: boolean): LocalFailure {
   );
 }
 
-/** The deadline has passed. `waited`: the pool's permits, if the call still waited for a connection. */
-export function deadlinePassed(
-  { timeoutMs }: Operation,
-  waited: Permits | undefined,
-): LocalFailure {
-  const executed = waited === undefined ? "unknown" : "no";
-  const message = waited === undefined
-    ? `No answer within ${Math.round(timeoutMs)} ms`
-    : usageOf(waited);
-  return new LocalFailure({ kind: "timeout", scope: "client", executed }, message);
+/** The deadline has passed. */
+export function deadlinePassed(attempt: RunningAttempt, now: number): LocalFailure {
+  const { endpoint, operation, pool, lease, timer } = attempt;
+  operation.serviceMs = lease === undefined ? 0 : timer.ranMs(now);
+  if (lease === undefined) return unsent("timeout", usageOf(pool.permits));
+  // A short deadline says nothing about the endpoint: the circuit counts it only if a probe fails as well.
+  reportAfterProbe(operation.scope, endpoint);
+  const message = `No answer within ${Math.round(operation.timeoutMs)} ms`;
+  return new LocalFailure({ kind: "timeout", scope: "client", executed: "unknown" }, message);
 }
 
 /**
@@ -127,12 +125,10 @@ export function endpointSilent(operation: Operation, isSent: boolean): LocalFail
  * of the deadline. Then the connection goes back to the pool or is closed. `undefined`: the call may run.
  */
 export function whyNotUsable(
-  client: CallClient,
-  endpoint: HealthEndpoint,
-  operation: Operation,
+  { endpoint, operation, pool }: RunningAttempt,
   lease: Lease,
 ): LocalFailure | undefined {
-  const pool = operation.scope.poolOf(endpoint);
+  const { client } = operation.scope;
   const kind = whyNoLonger(client, endpoint, operation, lease.connection.toldRole);
   if (kind === undefined) {
     if (!pool.takeBackIfLate(lease, operation)) return undefined;
@@ -152,34 +148,6 @@ export function noLongerServes(
   kind: "unavailable" | "readOnly",
 ): LocalFailure {
   return unsent(kind, `Endpoint "${endpoint.id}" can no longer serve this call`);
-}
-
-/** The same checks for a call that is about to join a pipeline. If it may not, it stays in the queue. */
-export function mayJoin(
-  client: CallClient,
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  { connection }: Lease,
-): boolean {
-  return whyNoLonger(client, endpoint, operation, connection.toldRole) === undefined &&
-    !operation.scope.poolOf(endpoint).waiters.isLate(operation, client.runtime.clock.now());
-}
-
-/** A write lost its connection behind another statement, whose failure has counted for the endpoint already. */
-export function pipelineBroke(failure: Failure): LocalFailure {
-  return new LocalFailure(
-    { kind: "disconnected", scope: "client", executed: "unknown" },
-    failure.message,
-    failure,
-  );
-}
-
-/** A read was sent with the login of a connection that did not come to serve the call. */
-export function loginBroke(): LocalFailure {
-  return new LocalFailure(
-    { kind: "disconnected", scope: "client", executed: "unknown" },
-    "The connection was given up after its login",
-  );
 }
 
 /**

@@ -12,6 +12,7 @@ import { redact } from "../outcomes/redact.ts";
 import { recordFailedRequest } from "../pool/reached.ts";
 import { isAlive } from "../health/probe.ts";
 import {
+  type FailureContext,
   reportBrokenConnection,
   reportEndpointFailure,
   reportFailure,
@@ -19,13 +20,13 @@ import {
 import { saidBy } from "../outcomes/error-details.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { LocalFailure } from "./local-failure.ts";
-import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
+import type { CallClient, CallScope, ClassifiedFailure, Operation } from "./state.ts";
 import { recordError } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { secretsOf } from "./operation.ts";
 import { abandoned, ended, failed } from "../health/rules/load.ts";
 import { Failure } from "../model/failure.ts";
-import type { Load } from "../model/topology.ts";
+import type { RunningAttempt } from "./running-attempt.ts";
 
 /** Reports a failed attempt to the circuit breaker: at once, or after a probe if only the connection broke. */
 export function attributeFailure(
@@ -40,17 +41,24 @@ export function attributeFailure(
   const isLine = outcome.kind === "disconnected" && outcome.scope === "endpoint" &&
     failure !== undefined && outcome.relayed === undefined;
   if (!isLine) return reportFailure(client, endpoint, operation, outcome);
-  const { circuitRound } = operation;
   endpoint.failed++;
   endpoint.lastFailure = outcome.kind;
-  const blamed = isAlive(operation.scope, endpoint).then((alive) => {
-    if (alive) reportBrokenConnection(client, endpoint, circuitRound);
-    else {reportEndpointFailure(client, endpoint, outcome.kind, {
-        round: circuitRound,
-        by: "query",
-      });}
+  const context = { round: operation.circuitRound, by: "query" } as const;
+  reportAfterProbe(operation.scope, endpoint, context, reportBrokenConnection);
+}
+
+/** Counts a failure of the endpoint if it answers no probe either. */
+export function reportAfterProbe(
+  scope: CallScope,
+  endpoint: HealthEndpoint,
+  context: FailureContext = { round: endpoint.circuit.round, by: "query" },
+  reportAlive?: typeof reportBrokenConnection,
+): void {
+  const reported = isAlive(scope, endpoint).then((alive) => {
+    if (alive) reportAlive?.(scope.client, endpoint, context.round);
+    else reportEndpointFailure(scope.client, endpoint, "disconnected", context);
   });
-  operation.scope.keep(blamed);
+  scope.keep(reported);
 }
 
 /**
@@ -78,29 +86,19 @@ function noteFailure(
   }
 }
 
-/** How far the attempt had come, and how long it took. */
-export interface AttemptProgress {
-  readonly sent: boolean;
-  readonly elapsedMs: number;
-  readonly now: number;
-}
-
 /**
  * Corrects the load that balancing compares. A refused statement counts as an answer; a broken connection counts as a very
  * slow one, or an endpoint that fails fast would look like the fastest.
  */
-export function recordLoadFailure(
-  load: Load,
-  reason: Error,
-  { sent, elapsedMs, now }: AttemptProgress,
-): void {
+export function recordLoadFailure(attempt: RunningAttempt, reason: Error, elapsedMs: number): void {
+  const { endpoint: { member: { load } }, operation: { now }, lease } = attempt;
   if (reason instanceof Failure) {
     // Our own side did not send it: this says nothing about the endpoint.
     const isOurs = reason.origin === "client" || reason.judged?.scope === "client";
     if (isOurs && reason.phase === "connecting") abandoned(load);
     else if (reason.connection === "usable") ended(load, elapsedMs, now);
     else failed(load, elapsedMs, now);
-  } else if (!sent || !(reason instanceof LocalFailure)) abandoned(load);
+  } else if (lease === undefined || !(reason instanceof LocalFailure)) abandoned(load);
   else if (reason.outcome.kind === "aborted") abandoned(load);
   else failed(load, elapsedMs, now);
 }

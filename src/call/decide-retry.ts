@@ -8,7 +8,7 @@
 import { CREDENTIALS_FAILED } from "../model/failure.ts";
 import { spareAttempts } from "../health/hosts.ts";
 import { balance, withdraw } from "./rules/retry-budget.ts";
-import { decide, type Decision } from "./rules/retry.ts";
+import { decide } from "./rules/retry.ts";
 import { delayBefore } from "./rules/retry-delay.ts";
 import { elsewhere } from "../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
@@ -18,14 +18,18 @@ import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { lastingCause } from "../outcomes/lasting.ts";
 import { saidBy } from "../outcomes/error-details.ts";
+import { AbortedError } from "../errors.ts";
+import { closedUnderway } from "./prepare-operation.ts";
+import { wait } from "../async/wait.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
 const MAX_REROUTES = 3;
 
-export type NextStep =
-  | Decision
-  /** The call waits for `until`, such as a new primary. */
-  | { readonly action: "await"; readonly until: Promise<void> };
+/** What the next attempt waits for. If that is `false`, `fail` throws the call's error. */
+export interface Retry {
+  readonly until: Promise<boolean> | Promise<void> | false;
+  readonly fail?: () => never;
+}
 
 /** A call that can go elsewhere does not wait for the next login at a full server: this throws the last refusal. */
 export function passFullServer(endpoint: HealthEndpoint, operation: Operation): void {
@@ -37,17 +41,22 @@ export function passFullServer(endpoint: HealthEndpoint, operation: Operation): 
   }
 }
 
-/** What follows a failed attempt. */
+/** What follows a failed attempt. Throws the call's error if no other attempt does. */
 export function decideRetry(
-  client: CallClient,
   endpoint: HealthEndpoint,
   operation: Operation,
   failed: ClassifiedFailure,
-): NextStep {
+): Retry {
+  const { client } = operation.scope;
   const { random } = client.runtime;
   const { retry } = client.settings.execution;
   const { outcome } = failed;
   const { now } = operation;
+  const giveUp = (because: string): never => {
+    const first = outcome.kind === "readOnly" ? operation.firstCopy : undefined;
+    if (first !== undefined) throw toError(first.endpoint, operation, first.failed, because);
+    throw failed.failure?.passOn ?? toError(endpoint, operation, failed, because);
+  };
   if (outcome.kind === "readOnly" && failed.failure !== undefined) treatAsWrite(client, operation);
   // A BEGIN that may have run ended with its connection: it can be repeated.
   if (outcome.executed !== "no" && operation.pinnedConnection === undefined) {
@@ -58,7 +67,7 @@ export function decideRetry(
   if (!operation.tried.includes(endpoint.id)) operation.tried = [...operation.tried, endpoint.id];
   // The refusal shows that this "read" writes. An earlier attempt may have written already: no repetition.
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
-    return { action: "fail", because: "an earlier attempt may have run" };
+    return giveUp("an earlier attempt may have run");
   }
   const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
   const decision = decide({
@@ -88,14 +97,17 @@ export function decideRetry(
     });
   if (until !== undefined) {
     operation.waits++;
-    return { action: "await", until };
+    return { until };
   }
-  if (isLast) return decision;
+  if (isLast) return giveUp(because);
   if (decision.action === "reroute") {
     if (++operation.reroutes > MAX_REROUTES) {
-      return { action: "fail", because: "every endpoint that was asked is read-only" };
+      return giveUp("every endpoint that was asked is read-only");
     }
-    return decision;
+    const fail = (): never => {
+      throw toError(endpoint, operation, failed, "it is the primary");
+    };
+    return { until: client.hooks.reroute?.(client, operation, endpoint) ?? false, fail };
   }
   withdraw(client.budget, now);
   operation.delayMs = decision.delayMs;
@@ -106,5 +118,20 @@ export function decideRetry(
     attempt: operation.attempts,
     delayMs: decision.delayMs,
   });
-  return decision;
+  return { until: pause(client, operation, decision.delayMs) };
+}
+
+/** Waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */
+async function pause(client: CallClient, operation: Operation, delayMs: number): Promise<void> {
+  const how = delayMs > 0 ? await wait(operation.scope, operation.signal, delayMs) : "late";
+  // Also after a delay of 0: a call that retries at once would otherwise never see that its deadline has passed.
+  operation.now = client.runtime.clock.now();
+  if (how === "closed") throw closedUnderway(operation);
+  if (operation.signal?.aborted === true) {
+    throw new AbortedError("The caller's signal fired between two attempts", {
+      attempts: operation.attempts,
+      executed: operation.mayHaveRun ? "unknown" : "no",
+      cause: operation.signal.reason,
+    });
+  }
 }

@@ -1,5 +1,5 @@
 /**
- * Which statements may be sent with a login (`pool/early-reads.ts`). The server's role is not known by then and the
+ * An attempt whose statement may be sent with a login (`pool/early-reads.ts`). The server's role is not known by then and the
  * connect may still fail, so the answer may be dropped: the statement must have no effect at all, or belong to a
  * transaction, which is only committed after the connection has passed all checks.
  *
@@ -13,17 +13,60 @@ import type { Connection } from "../ports/connector.ts";
 import { whyNoLonger } from "../routing/select-endpoint.ts";
 import { runOn } from "./operation.ts";
 import type { Operation } from "./state.ts";
+import type { AttemptError } from "./running-attempt.ts";
+import type { Lease } from "../pool/lease.ts";
+import { PipelinedAttempt } from "./pipelined-attempt.ts";
 
 /** A read that was sent with the login of `connection`. */
-export interface SentEarly<R> {
+interface SentEarly<R> {
   readonly connection: Connection;
   readonly answer: Promise<Answer<R>>;
   /** Of a transaction, which may begin on the connection: no other caller can use that until this is called. */
   readonly take?: () => void;
 }
 
+export class EarlyAttempt<R> extends PipelinedAttempt<R> {
+  #early: SentEarly<R> | undefined = undefined;
+
+  sendEarly(connection: Connection): Promise<unknown> | undefined {
+    // Only once: a read that breaks its connection would be sent again and again.
+    if (this.#early !== undefined) return undefined;
+    this.#early = sendEarlyRead<R>(this.endpoint, connection, this.operation);
+    if (this.#early !== undefined) this.timer.begins();
+    return this.#early?.answer;
+  }
+
+  override granted(lease: Lease): void {
+    if (this.#early?.connection !== lease.connection) {
+      if (this.#early?.take !== undefined) this.#early.connection.destroy();
+      this.#drop();
+    }
+    super.granted(lease, this.#early !== undefined);
+  }
+
+  protected override send(lease: Lease): Promise<Answer<R>> | undefined {
+    this.#early?.take?.();
+    return this.#early?.answer ?? super.send(lease);
+  }
+
+  protected override fail(reason: AttemptError): void {
+    // A server that refuses a login runs nothing of what came with it.
+    const isRefused = "origin" in reason && reason.origin === "server";
+    if (!this.isSettled && this.lease === undefined && !isRefused) this.#drop();
+    super.fail(reason);
+  }
+
+  #drop(): void {
+    // A transaction has kept nothing.
+    if (this.#early !== undefined && this.#early.take === undefined) {
+      this.recordLost("The connection was given up after its login");
+    }
+    this.#early = undefined;
+  }
+}
+
 /** Sends the call's statement on a connection that is still logging in; `undefined`: it has to wait. */
-export function sendEarlyRead<R>(
+function sendEarlyRead<R>(
   endpoint: HealthEndpoint,
   connection: Connection,
   operation: Operation,

@@ -7,16 +7,11 @@
 
 import { note, noted, quantiles } from "../observability/rules/latency.ts";
 import { recordServiceTime } from "../health/adaptive-concurrency.ts";
-import { isAlive } from "../health/probe.ts";
-import {
-  reportEndpointFailure,
-  reportOvertaken,
-  reportProbeSuccess,
-  reportSilence,
-} from "../health/record-attempt.ts";
+import { reportOvertaken, reportProbeSuccess } from "../health/record-attempt.ts";
 import { hedgeDelayMs } from "./rules/hedge.ts";
 import type { CallClient, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { reportAfterProbe } from "./attribute-failure.ts";
 
 /** With fewer answers, the slowest one is not even a 90th percentile. */
 const MIN_ANSWERS = 10;
@@ -60,16 +55,9 @@ export function reportOvertakenFirst(
   const isSilent = endpoint.answeredWhenOvertaken === endpoint.answered;
   endpoint.answeredWhenOvertaken = endpoint.answered;
   if (endpoint.circuit.phase !== "closed" && endpoint.circuit.round === circuitRound) {
-    const told = isAlive(operation.scope, endpoint).then((alive) => {
-      if (alive) reportProbeSuccess(client, endpoint, circuitRound);
-      else {reportEndpointFailure(client, endpoint, "disconnected", {
-          round: circuitRound,
-          by: "probe",
-        });}
-    });
-    operation.scope.keep(told);
-    return;
+    const context = { round: circuitRound, by: "probe" } as const;
+    return reportAfterProbe(operation.scope, endpoint, context, reportProbeSuccess);
   }
   reportOvertaken(client, endpoint, circuitRound);
-  if (isSilent) reportSilence(operation.scope, endpoint, isAlive(operation.scope, endpoint));
+  if (isSilent) reportAfterProbe(operation.scope, endpoint);
 }

@@ -11,8 +11,8 @@ import type { Answer } from "../model/result.ts";
 import { balance, withdraw } from "./rules/retry-budget.ts";
 import { decideHedge, endsHedge } from "./rules/hedge.ts";
 import { LOOK_MS } from "./rules/silence.ts";
-import { Attempt } from "./attempt.ts";
-import type { AttemptCallbacks, AttemptError } from "./attempt-callbacks.ts";
+import type { Attempt } from "./attempt.ts";
+import type { AttemptError } from "./running-attempt.ts";
 import { endpointSilent, noLongerServes } from "./attempt-failures.ts";
 import { attributeFailure } from "./attribute-failure.ts";
 import { elsewhere, hasPeer, selectHedgeEndpoint } from "../routing/select-endpoint.ts";
@@ -27,6 +27,8 @@ import { type Silence, SilenceWatch } from "./silence.ts";
 import type { CallClient, Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { MAX_CRASHES, suspectedCrashes } from "./retry/crashes.ts";
+import { createAttempt } from "./begin-attempt.ts";
+import type { OverdueListener } from "./attempt-timer.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
@@ -36,17 +38,16 @@ export function mayHedge({ endpoints }: CallClient, operation: Operation): boole
 
 /** As `attempt`. Afterwards `operation.endpoint` is the endpoint of the attempt that decided. */
 export function attemptHedged<R>(
-  client: CallClient,
   endpoint: HealthEndpoint,
   operation: Operation,
 ): Promise<Answer<R>> {
   return new Promise((resolve, reject) => {
-    new HedgedRead<R>(endpoint, operation, resolve, reject).start(client);
+    new HedgedRead<R>(endpoint, operation, resolve, reject).start();
   });
 }
 
 /** Nearly every read ends before `overdue`, and allocates nothing but this and its attempt. */
-class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
+class HedgedRead<R> implements OverdueListener {
   /** The call's state, which is also that of the first attempt. Each later attempt has a copy. */
   readonly #operation: Operation;
   readonly #resolve: (answer: Answer<R>) => void;
@@ -70,15 +71,15 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
     this.#operation = operation;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#first = new Attempt(operation.scope.client, endpoint, operation, this);
+    this.#first = createAttempt(endpoint, operation);
   }
 
-  start(client: CallClient): void {
-    const { endpoint, operation } = this.#first;
+  start(): void {
+    const { endpoint, operation, timer, operation: { scope: { client } } } = this.#first;
     this.#wasSuspect = isSuspect(client, endpoint);
     this.#delayMs = operation.hedge && client.hooks.hedging?.delayMs(endpoint, operation);
-    this.#first.overdueAt = operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS);
-    this.#first.start();
+    timer.notify(this, operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS));
+    this.#first.start(this.#resolve, this.#reject);
   }
 
   /** An attempt takes long: starts another one if that is due, and returns when to look again. */
@@ -127,22 +128,24 @@ class HedgedRead<R> implements AttemptCallbacks<R, Attempt<R>> {
     view.attempts = ++this.#operation.attempts;
     view.isSecondCopy ||= view.pinnedConnection === undefined;
     view.isPositionChecked = false;
-    const hedge = new Attempt<R>(client, endpoint, view, this);
+    const hedge = createAttempt<R>(endpoint, view);
     this.#running?.set(hedge, new SilenceWatch(hedge, isSuspect(client, endpoint)));
     (this.#hedges ??= new Map()).set(hedge, afterMs);
+    // The first attempt no longer decides alone.
+    this.#first.resolve = (answer) => this.#answered(answer, this.#first);
+    this.#first.reject = (reason) => this.#failed(reason, this.#first);
     this.#emit(hedge, afterMs);
-    hedge.overdueAt = view.now + LOOK_MS;
-    hedge.start();
+    hedge.timer.notify(this, view.now + LOOK_MS);
+    hedge.start((answer) => this.#answered(answer, hedge), (reason) => this.#failed(reason, hedge));
     return true;
   }
 
-  resolve(answer: Answer<R>, current: Attempt<R>): void {
-    if (this.#hedges !== undefined) this.#finish(current, true);
+  #answered(answer: Answer<R>, current: Attempt<R>): void {
+    this.#finish(current, true);
     this.#resolve(answer);
   }
 
-  reject(reason: AttemptError, current: Attempt<R>): void {
-    if (this.#hedges === undefined) return this.#reject(reason);
+  #failed(reason: AttemptError, current: Attempt<R>): void {
     this.#running?.delete(current);
     const isClosed = reason instanceof ClosedError;
     if (!isClosed && this.#running?.size !== 0 && this.#goesOnWithout(current, reason)) return;

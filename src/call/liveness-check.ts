@@ -15,31 +15,31 @@ import { answeredAt } from "../topology/split-brain.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Lease } from "../pool/lease.ts";
 import { endpointSilent } from "./attempt-failures.ts";
-import {
-  answeredRecently,
-  livenessCheckDelayMs,
-  nextLivenessCheckMs,
-  sharedCheckMs,
-} from "./liveness-check-delay.ts";
-import type { LocalFailure } from "./local-failure.ts";
-import { findLost } from "./lost-connection.ts";
+import { findLost, MAX_CHECK_PAUSE_MS, sharedCheckMs } from "./lost-connection.ts";
 import { REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
-import type { Operation } from "./state.ts";
+import type { CallClient, Operation } from "./state.ts";
+import type { RunningAttempt } from "./running-attempt.ts";
+import { ENOUGH } from "../time/pace.ts";
 
-/** The attempt that is checked. */
-export interface CheckedAttempt {
-  /** `undefined`: it waits for a connection. */
-  readonly lease: Lease | undefined;
-  readonly isSettled: boolean;
-  giveUp(failure: LocalFailure): void;
-  failed(lease: Lease, thrown: unknown): void;
+/** A statement is checked when it takes this many times as long as its text usually does … */
+const FACTOR = 20;
+/** … but not before this: pauses of a garbage collector or a checkpoint take as long. */
+const LEAST_MS = 100;
+
+/**
+ * The time until the first check of this statement. With one fixed delay, a frozen server would hold up every reader for
+ * that long; a text that always took a millisecond is checked after 100.
+ */
+export function livenessCheckDelayMs(client: CallClient, { plan: { pace } }: Operation): number {
+  const { doubtAfterMs: most } = client.settings.probe;
+  if (pace.samples < ENOUGH) return most;
+  // A whole number: V8 allocates memory for each other one that is stored in an object.
+  return Math.min(most, Math.max(LEAST_MS, Math.ceil(FACTOR * pace.usual)));
 }
 
 /** Made at an attempt's first check, which most never reach. */
 export class LivenessCheck {
-  readonly #endpoint: HealthEndpoint;
-  readonly #operation: Operation;
-  readonly #attempt: CheckedAttempt;
+  readonly #attempt: RunningAttempt;
   /** It doubles while the endpoint is alive: a long statement causes few checks. */
   #pauseMs: number;
   #isCheckingConnection = false;
@@ -52,13 +52,8 @@ export class LivenessCheck {
   /** Since when the endpoint answers again. */
   #backAt = Infinity;
 
-  constructor(
-    endpoint: HealthEndpoint,
-    operation: Operation,
-    attempt: CheckedAttempt,
-  ) {
-    this.#endpoint = endpoint;
-    this.#operation = operation;
+  constructor(attempt: RunningAttempt) {
+    const { endpoint, operation } = attempt;
     this.#attempt = attempt;
     this.#server = endpoint.member.said?.report.server;
     this.#pauseMs = livenessCheckDelayMs(operation.scope.client, operation);
@@ -76,32 +71,32 @@ export class LivenessCheck {
 
   /** An endpoint that answered other calls just now is alive: then only this connection can be lost. */
   #check(now: number): void {
-    const { scope } = this.#operation;
-    const { lease } = this.#attempt;
-    const probeAgeMs = now - this.#endpoint.shared.probedAt;
-    const isBusy = answeredRecently(scope.client, this.#endpoint, this.#operation, now) ||
-      probeAgeMs < sharedCheckMs(this.#endpoint, this.#operation, now);
+    const { endpoint, operation, operation: { scope }, lease } = this.#attempt;
+    const probeAgeMs = now - endpoint.shared.probedAt;
+    // Without this, every slow statement of a busy server would cause probes.
+    const isBusy = now - endpoint.answeredAt < livenessCheckDelayMs(scope.client, operation) ||
+      probeAgeMs < sharedCheckMs(endpoint, operation, now);
     const isProbed = probeAgeMs < scope.client.settings.probe.doubtAfterMs;
     if (lease !== undefined || !(isBusy || isProbed)) {
-      const asked = isBusy ? Promise.resolve(true) : isAlive(scope, this.#endpoint);
+      const asked = isBusy ? Promise.resolve(true) : isAlive(scope, endpoint);
       scope.keep(asked.then((alive) => alive ? this.#checkConnection() : this.#onSilence()));
     }
-    this.#pauseMs = nextLivenessCheckMs(this.#pauseMs, lease);
+    const maxMs = lease?.connection.backend === undefined ? Infinity : MAX_CHECK_PAUSE_MS;
+    this.#pauseMs = Math.min(2 * this.#pauseMs, Math.max(maxMs, this.#pauseMs));
     this.#checkAt = now + this.#pauseMs;
   }
 
   #onSilence(): void {
-    const now = this.#silentAt = this.#operation.scope.runtime.clock.now();
+    const now = this.#silentAt = this.#attempt.operation.scope.runtime.clock.now();
     this.#silentSince ??= now;
     this.#backAt = Infinity;
     if (!this.#attempt.isSettled) this.#followSilence(now, now - this.#silentSince);
   }
 
   #followSilence(now: number, silentMs: number): void {
-    const endpoint = this.#endpoint;
-    const { scope, scope: { client } } = this.#operation;
+    const { endpoint, operation, lease } = this.#attempt;
+    const { scope, scope: { client } } = operation;
     const { timeoutMs } = client.settings.probe;
-    const { lease } = this.#attempt;
     if (answeredAt(endpoint) > this.#silentAt) {
       if (this.#backAt === Infinity) this.#backAt = this.#checkAt = now;
       // A statement that is sent later has nothing to do with this silence.
@@ -111,7 +106,7 @@ export class LivenessCheck {
     }
     const leaves = lease === undefined
       ? !isBriefStall(client, endpoint, now)
-      : this.#isReplaced(lease) || canGoOnElsewhere(endpoint, this.#operation, now);
+      : this.#isReplaced(lease) || canGoOnElsewhere(endpoint, operation, now);
     if (leaves && this.#leave()) return;
     // No other call and no timer may be there to find the endpoint's return, or its successor.
     const pauseMs = pauseByAge(silentMs, REPLACEMENT_CHECK_MS, timeoutMs);
@@ -123,17 +118,17 @@ export class LivenessCheck {
   }
 
   #isReplaced({ connection, boundAt }: Lease): boolean {
-    const { replacement } = this.#endpoint;
+    const { replacement } = this.#attempt.endpoint;
     return replacement !== undefined &&
       inDoubtFrom(replacement, connection.backend?.server, boundAt) < Infinity;
   }
 
   /** The endpoint answers again, and the statement does not. */
   #isLeftBehind(lease: Lease): boolean {
-    const operation = this.#operation;
+    const operation = this.#attempt.operation;
     const { client } = operation.scope;
     const { backend } = lease.connection;
-    const { role, said } = this.#endpoint.member;
+    const { role, said } = this.#attempt.endpoint.member;
     const [own, present] = [backend?.server ?? this.#server, said?.report.server];
     const isNamed = own !== undefined && present !== undefined;
     if (this.#isReplaced(lease)) return true;
@@ -146,7 +141,7 @@ export class LivenessCheck {
 
   #leave(): boolean {
     const isSent = this.#attempt.lease !== undefined;
-    const failure = endpointSilent(this.#operation, isSent);
+    const failure = endpointSilent(this.#attempt.operation, isSent);
     if (failure !== undefined) this.#attempt.giveUp(failure);
     return failure !== undefined;
   }
@@ -156,7 +151,7 @@ export class LivenessCheck {
     const { lease } = attempt;
     if (lease === undefined || attempt.isSettled || this.#isCheckingConnection) return;
     this.#isCheckingConnection = true;
-    const failure = await findLost(this.#endpoint, this.#operation, lease, () => attempt.isSettled);
+    const failure = await findLost(attempt, lease);
     this.#isCheckingConnection = false;
     if (failure !== undefined && attempt.lease === lease) attempt.failed(lease, failure);
   }

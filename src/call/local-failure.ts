@@ -8,7 +8,7 @@
 
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { Failure } from "../model/failure.ts";
-import type { Outcome, OutcomeKind } from "../model/outcome.ts";
+import type { Executed, Outcome, OutcomeKind } from "../model/outcome.ts";
 import { isAllOrNothing, isBlockWhole, isConcurrentDdl } from "../statement/partial-commits.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ClassifiedFailure, Operation } from "./state.ts";
@@ -32,6 +32,11 @@ export class LocalFailure extends Error {
 /** The statement was not sent, and the endpoint is not the cause. */
 export function unsent(kind: OutcomeKind, message: string, told?: Failure): LocalFailure {
   return new LocalFailure({ kind, scope: "client", executed: "no" }, message, told);
+}
+
+/** The call lost its connection in a way that does not count against the endpoint. */
+export function disconnected(executed: Executed, message: string, told?: Failure): LocalFailure {
+  return new LocalFailure({ kind: "disconnected", scope: "client", executed }, message, told);
 }
 
 /** Classifies what an attempt threw. Anything else than these two types is a bug of ours, and is thrown on. */

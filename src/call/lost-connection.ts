@@ -12,10 +12,10 @@ import { askOverAny } from "../health/ask-over-any-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { wait } from "../async/wait.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { sharedCheckMs } from "./liveness-check-delay.ts";
 import { LOOK_MS } from "./rules/silence.ts";
 import type { CallScope, IdleQuestion, Operation } from "./state.ts";
 import type { Backend } from "../ports/connector.ts";
+import type { RunningAttempt } from "./running-attempt.ts";
 
 /**
  * The server has to report the connection as idle twice, this far apart, with nothing received in between. Even a good
@@ -36,14 +36,27 @@ const OPENED_SPAN_MS = 10_000;
 /** An endpoint without any answer for this long is not busy but unreachable: the limit above does not apply. */
 const QUIET_MS = 1_000;
 
+/** The longest time between two checks where a lost connection can be recognised (our choice). */
+export const MAX_CHECK_PAUSE_MS = 5_000;
+
+/**
+ * For how long the result of one check holds for all statements of a pool: a third of the time in which none began or was
+ * answered, as behind a lock. With all connections in use each check costs a login.
+ */
+export function sharedCheckMs(endpoint: HealthEndpoint, { scope }: Operation, now: number): number {
+  const { leases, permits } = scope.poolOf(endpoint);
+  if (permits.inUse < permits.allowed) return 0;
+  let movedAt = endpoint.answeredAt;
+  for (const { heldAt } of leases) movedAt = Math.max(movedAt, heldAt);
+  return Math.min((now - movedAt) / 3, 0.8 * MAX_CHECK_PAUSE_MS);
+}
+
 /** Resolves to a failure if the connection is lost; `undefined`: the server works on it, or it cannot be found out. */
 export async function findLost(
-  endpoint: HealthEndpoint,
-  operation: Operation,
+  attempt: RunningAttempt,
   lease: Lease,
-  isOver: () => boolean,
 ): Promise<Failure | undefined> {
-  const { scope, transfer } = operation;
+  const { endpoint, operation, operation: { scope, transfer } } = attempt;
   const { backend } = lease.connection;
   if (backend === undefined) return undefined;
   // Behind a slow network the server of a COPY FROM waits for its client, as that of a lost connection does.
@@ -61,11 +74,11 @@ export async function findLost(
     ? WRITE_APART_MS
     : APART_MS;
   await wait(scope, operation.signal, apartMs + sizeOf(operation) / SLOWEST);
-  if (isOver() || backend.received !== received) return undefined;
+  if (attempt.isSettled || backend.received !== received) return undefined;
   if (!(await isIdle(scope, endpoint, backend))) return undefined;
   // The statement's answer may have arrived together with the server's: it is read first.
   await wait(scope, undefined, 1);
-  if (isOver() || backend.received !== received) return undefined;
+  if (attempt.isSettled || backend.received !== received) return undefined;
   closeIdleSince(scope, endpoint, doubtedAt);
   return noResponse(
     `The connection to endpoint "${endpoint.id}" was dropped silently: the endpoint answers, but is not running the statement`,

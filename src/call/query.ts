@@ -15,7 +15,7 @@ import {
   presumeFor,
   withdrawPresumption,
 } from "./check-role.ts";
-import { attempt } from "./attempt.ts";
+import { attempt } from "./begin-attempt.ts";
 import { attemptHedged, mayHedge } from "./hedge.ts";
 import { awaitMeasurements } from "./await-measurements.ts";
 import { toResult } from "./to-result.ts";
@@ -23,14 +23,13 @@ import { type Call, closedUnderway, prepareOperation } from "./prepare-operation
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
 import { awaitConfirmation } from "./confirm-primary.ts";
-import { decideRetry, passFullServer } from "./decide-retry.ts";
-import { pause } from "./retry-pause.ts";
+import { decideRetry, passFullServer, type Retry } from "./decide-retry.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
 import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";
 import { classifyAttempt } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { CallClient, CallScope, ClassifiedFailure, Operation } from "./state.ts";
+import type { CallClient, CallScope, Operation } from "./state.ts";
 import { refuseAfterCrashes } from "./retry/crashes.ts";
 
 /**
@@ -119,12 +118,6 @@ function succeed<R>(answer: Answer<R>, chosen: HealthEndpoint, operation: Operat
   return result;
 }
 
-/** What the next attempt waits for. If that is `false`, `fail` throws the call's error. */
-interface Retry {
-  readonly until: Promise<boolean> | Promise<void> | false;
-  readonly fail?: () => never;
-}
-
 /** Not async: calls that are woken together have to go on after the same number of microtasks, to keep their order. */
 function retryOrThrow(
   thrown: unknown,
@@ -143,33 +136,13 @@ function retryOrThrow(
     operation,
     () => toError(endpoint, operation, failed, "it could crash another server"),
   );
-  if (checked === undefined) return nextStep(endpoint, operation, failed);
+  if (checked === undefined) return decideRetry(endpoint, operation, failed); // decide
   const until = checked.then(async () => {
     operation.now = client.runtime.clock.now();
-    const retry = nextStep(endpoint, operation, failed);
+    const retry = decideRetry(endpoint, operation, failed);
     if (await retry.until === false) retry.fail?.();
   });
   return { until };
-}
-
-function nextStep(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  failed: ClassifiedFailure,
-): Retry {
-  const { client } = operation.scope;
-  const next = decideRetry(client, endpoint, operation, failed); // decide
-  if (next.action === "fail") {
-    const first = failed.outcome.kind === "readOnly" ? operation.firstCopy : undefined;
-    if (first !== undefined) throw toError(first.endpoint, operation, first.failed, next.because);
-    throw failed.failure?.passOn ?? toError(endpoint, operation, failed, next.because);
-  }
-  if (next.action === "await") return { until: next.until };
-  if (next.action !== "reroute") return { until: pause(client, operation, next.delayMs) };
-  const fail = (): never => {
-    throw toError(endpoint, operation, failed, "it is the primary");
-  };
-  return { until: client.hooks.reroute?.(client, operation, endpoint) ?? false, fail };
 }
 
 /** No endpoint can take the call: waits for what may change that, such as a new primary, or throws. */
@@ -202,7 +175,5 @@ function attemptOnce<R>(
   if (isHedged ? hasHttp(client) : endpoint.connector.transport === "http") {
     operation.context ??= callerContext();
   }
-  return isHedged
-    ? attemptHedged<R>(client, endpoint, operation)
-    : attempt<R>(client, endpoint, operation);
+  return isHedged ? attemptHedged<R>(endpoint, operation) : attempt<R>(endpoint, operation);
 }

@@ -5,11 +5,10 @@
  * @module
  */
 
-import type { HealthEndpoint } from "../health/state.ts";
 import type { Lease } from "../pool/lease.ts";
 import { inDoubtFrom } from "../pool/rules/replacement.ts";
-import { LocalFailure } from "./local-failure.ts";
-import type { Operation } from "./state.ts";
+import { disconnected, type LocalFailure } from "./local-failure.ts";
+import type { RunningAttempt } from "./running-attempt.ts";
 
 /**
  * How often a statement without an answer looks whether its server was replaced (our choice). It is not notified: in
@@ -23,8 +22,7 @@ export const REPLACEMENT_CHECK_MS = 250;
  * @param now `Infinity` for a statement that is not sent yet
  */
 export function isOnReplaced(
-  { replacement }: HealthEndpoint,
-  { pinnedConnection, safety }: Operation,
+  { endpoint: { replacement }, operation: { pinnedConnection, safety } }: RunningAttempt,
   { connection, boundAt }: Lease,
   now: number,
 ): boolean {
@@ -38,21 +36,13 @@ export function isOnReplaced(
 }
 
 /** Whether an answer has to be dropped. A read that accepts a replica's lag may keep it. */
-export function isAnswerInDoubt(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  lease: Lease,
-  now: number,
-): boolean {
-  if (!isOnReplaced(endpoint, operation, lease, now)) return false;
-  const { work, safety, preference, bookmark, pinnedConnection } = operation;
+export function isAnswerInDoubt(attempt: RunningAttempt, lease: Lease, now: number): boolean {
+  if (!isOnReplaced(attempt, lease, now)) return false;
+  const { work, safety, preference, bookmark, pinnedConnection } = attempt.operation;
   return work === "write" || safety === "write" || preference.mode === "primary" ||
     bookmark !== undefined || pinnedConnection !== undefined;
 }
 
 export function primaryReplaced(executed: "no" | "unknown"): LocalFailure {
-  return new LocalFailure(
-    { kind: "disconnected", scope: "client", executed },
-    "The primary was replaced while the call ran",
-  );
+  return disconnected(executed, "The primary was replaced while the call ran");
 }

@@ -7,30 +7,19 @@
  */
 
 import { isAlive } from "../health/probe.ts";
-import type { HealthEndpoint } from "../health/state.ts";
 import { isSuspect } from "../health/suspicion.ts";
-import type { Lease } from "../pool/lease.ts";
 import { isCold } from "../pool/rules/permits.ts";
 import { hasOpenedSince } from "../routing/select-endpoint.ts";
 import { seemsLost } from "./lost-connection.ts";
 import { askAfterMs, LOOK_MS, patienceMs } from "./rules/silence.ts";
-import type { Operation } from "./state.ts";
-
-/** The attempt that is watched. */
-export interface WatchedAttempt {
-  readonly endpoint: HealthEndpoint;
-  readonly operation: Operation;
-  readonly lease: Lease | undefined;
-  readonly isSettled: boolean;
-  ranMs(now: number): number;
-}
+import type { RunningAttempt } from "./running-attempt.ts";
 
 /** Why a read leaves its endpoint. `reported`: by what others found, so this read has no evidence of its own. */
 export type Silence = "observed" | "reported";
 
 /** Made at the first look at an attempt, which most never reach. */
 export class SilenceWatch {
-  readonly #attempt: WatchedAttempt;
+  readonly #attempt: RunningAttempt;
   readonly #wasSuspect: boolean;
   /** As it was before: each read that is overtaken makes the endpoint look slower. */
   readonly #latencyMs: number;
@@ -40,7 +29,7 @@ export class SilenceWatch {
   #found: Silence | undefined;
   #foundAfter = 0;
 
-  constructor(attempt: WatchedAttempt, wasSuspect: boolean) {
+  constructor(attempt: RunningAttempt, wasSuspect: boolean) {
     this.#attempt = attempt;
     this.#wasSuspect = wasSuspect;
     this.#latencyMs = attempt.endpoint.member.load.latencyMs;
@@ -62,7 +51,7 @@ export class SilenceWatch {
     this.#found = leftMs >= 1 ? undefined : this.silence ?? (isReported ? "reported" : "observed");
     this.#foundAfter = this.#heardAt();
     // Thousands of calls may wait in a queue: the longer they do, the rarer they look.
-    const pauseMs = Math.max(LOOK_MS, this.#attempt.ranMs(now) / 4);
+    const pauseMs = Math.max(LOOK_MS, this.#attempt.timer.ranMs(now) / 4);
     return leftMs >= 1 ? Math.min(leftMs, pauseMs) : pauseMs;
   }
 
@@ -73,7 +62,7 @@ export class SilenceWatch {
     // The request's other pools have all its connections.
     if (pool.size === 0) return Infinity;
     const heardAt = this.#heardAt();
-    const quietMs = Math.min(this.#attempt.ranMs(now), this.#awakeMs(heardAt, now));
+    const quietMs = Math.min(this.#attempt.timer.ranMs(now), this.#awakeMs(heardAt, now));
     const isConnecting = this.#check === "unasked" && isCold(pool.permits);
     const limitMs = patienceMs({
       on: isConnecting ? "connect" : "check",

@@ -25,7 +25,7 @@ import {
 import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
-import type { HealthClient, HealthEndpoint, HealthOperation, HealthScope } from "./state.ts";
+import type { HealthClient, HealthEndpoint, HealthOperation } from "./state.ts";
 
 /** Records an answer. In the usual case this writes a few numbers and allocates nothing. */
 export function reportSuccess(
@@ -93,7 +93,7 @@ export function reportFailure(
       return recordAnswer(client, endpoint, operation);
     case "client":
       // A caller's short deadline is no failure of the endpoint: the circuit only moves if the
-      // endpoint does not answer a probe either (`reportSilence`). The time the statement has taken
+      // endpoint does not answer a probe either (`reportAfterProbe`). The time the statement has taken
       // counts all the same.
       if (outcome.kind === "timeout") {
         recordTimeout(client, endpoint, operation);
@@ -189,23 +189,6 @@ export function reportAnswered(client: HealthClient, endpoint: HealthEndpoint): 
   if (isWanted && isBackAtOnce(client, endpoint)) {
     reportRecovered(client, endpoint, ANSWERS);
   } else moveCircuit(client, endpoint, { type: "answered" }, ANSWERS);
-}
-
-/**
- * Records a statement that ran out of time: as a failure of the endpoint if `alive` says that it
- * does not answer.
- */
-export function reportSilence(
-  scope: HealthScope,
-  endpoint: HealthEndpoint,
-  alive: Promise<boolean>,
-): void {
-  const { client } = scope;
-  const { round } = endpoint.circuit;
-  const blamed = alive.then((answers) => {
-    if (!answers) reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
-  });
-  scope.keep(blamed);
 }
 
 /** Counts a call or a transaction that failed for good, and emits the event. */

@@ -7,8 +7,7 @@
 
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
-import { noResponse } from "./pool-failure.ts";
-import { type Bound, withTimeout } from "../async/wait.ts";
+import { type Bound, succeeds } from "../async/wait.ts";
 import { sendText } from "../ports/send.ts";
 
 /**
@@ -33,13 +32,5 @@ export async function clearSession(
   mayHaveSet = false,
 ): Promise<boolean> {
   const text = mayHaveSet && connection.clearsByDiscard ? "discard all" : CLEARS[dialect];
-  if (text === undefined) return false;
-  try {
-    await withTimeout(sendText(connection, text), bound, () => {
-      return noResponse("The connection was not cleared in time");
-    });
-    return true;
-  } catch {
-    return false;
-  }
+  return text !== undefined && await succeeds(() => sendText(connection, text), bound);
 }

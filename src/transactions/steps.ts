@@ -5,7 +5,7 @@
  * @module
  */
 
-import { attempt } from "../call/attempt.ts";
+import { attempt } from "../call/begin-attempt.ts";
 import { awaitConfirmation } from "../call/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
@@ -107,10 +107,9 @@ export class Steps {
     const whole = this.#whole;
     whole.attempts = 1;
     whole.circuitRound = this.#endpoint.circuit.round;
-    const { client } = this.#scope;
     const answered = awaitConfirmation(this.#endpoint, whole)
-      ?.then(() => attempt<Row>(client, this.#endpoint, whole), (thrown) => this.#giveUp(thrown));
-    return (answered ?? attempt<Row>(client, this.#endpoint, whole)).then(
+      ?.then(() => attempt<Row>(this.#endpoint, whole), (thrown) => this.#giveUp(thrown));
+    return (answered ?? attempt<Row>(this.#endpoint, whole)).then(
       (answer) => this.#ended(whole.batch?.request?.outcome?.answers ?? [answer]),
       (thrown: unknown) => {
         const outcome = whole.batch?.request?.outcome;

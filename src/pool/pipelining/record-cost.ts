@@ -33,12 +33,14 @@ export function recordCost(
   operation: TimedOperation,
   pool: Pool,
   pipeline: Pipeline | undefined,
-  awakeAt: number,
+  sentAt: number,
 ): void {
+  if (!pool.pipelines.isOn) return;
   const { plan: { cost, pace }, serviceMs, now } = operation;
+  const awakeAt = sentAt + serviceMs;
   const { pipelines, pipelines: { delays } } = pool;
   if (isNew(cost)) pipelines.newTexts++;
-  pipelines.answeredUpTo = Math.max(pipelines.answeredUpTo, awakeAt - serviceMs);
+  pipelines.answeredUpTo = Math.max(pipelines.answeredUpTo, sentAt);
   if (pipeline?.isCoalesced === true && pipeline.answeredAt === undefined) {
     const othersMs = pipeline.costMs - expectedMs(cost);
     operation.serviceMs = pipeline.firstAnswerMs = Math.max(
@@ -52,7 +54,7 @@ export function recordCost(
   } else if (pipeline?.answeredAt === undefined) {
     delays.recordRoundTrip(serviceMs);
     const ms = Math.max(0, serviceMs - delays.roundTripMs - delays.unreadMs(now));
-    const isOwn = isOwnTime(pool, awakeAt - serviceMs, serviceMs);
+    const isOwn = isOwnTime(pool, sentAt, serviceMs);
     if (mayBeQuick(cost)) delays.recordJitter(serviceMs - delays.roundTripMs - cost.ms);
     recordLoneRun(cost, ms, isOwn);
     if (pool.permits.waiting > 0) pipelines.watch();

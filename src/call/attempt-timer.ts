@@ -1,0 +1,170 @@
+/**
+ * The time of one attempt, and what ends it without an answer. One timer serves the deadline, the acquire timeout, the
+ * hedge and the liveness check: it is set to the next of them.
+ *
+ * @module
+ */
+
+import { abandoned, began } from "../health/rules/load.ts";
+import type { Timer } from "../ports/runtime.ts";
+import { aborted, acquireTimeout, deadlinePassed, keepsWaiting } from "./attempt-failures.ts";
+import { LivenessCheck, livenessCheckDelayMs } from "./liveness-check.ts";
+import { isOnReplaced, primaryReplaced, REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
+import type { Lease } from "../pool/lease.ts";
+import type { WatchedWork } from "../async/request-watchdog.ts";
+import type { Entry } from "../async/deadline-timers.ts";
+import type { CallClient } from "./state.ts";
+import type { RunningAttempt } from "./running-attempt.ts";
+
+/** Is called when an attempt is still running at `dueAt`. Returns when to call it again. */
+export interface OverdueListener {
+  overdue(now: number, dueAt: number, attempt: RunningAttempt): number;
+}
+
+export class AttemptTimer implements Entry, WatchedWork {
+  dueAt = 0;
+  place = -1;
+  turn = 0;
+  previous: Entry | undefined = undefined;
+  next: Entry | undefined = undefined;
+  timer: Timer | undefined = undefined;
+  readonly #client: CallClient;
+  readonly #attempt: RunningAttempt;
+  /**
+   * When the statement could begin: the wait for a connection is not part of the endpoint's latency. Measured in
+   * `deadlineTimers.awake` time, so that a busy event loop of our own is not part of it either.
+   */
+  runAt: number;
+  /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
+  #acquireBy: number | undefined = undefined;
+  /** How many callers the queue had served when that wait began. */
+  #servedBefore = 0;
+  #isAbandoned = false;
+  #checkAt: number;
+  #liveness: LivenessCheck | undefined = undefined;
+  #overdueAt: number | undefined = undefined;
+  #listener: OverdueListener | undefined = undefined;
+
+  constructor(attempt: RunningAttempt) {
+    const { operation } = attempt;
+    const client = this.#client = operation.scope.client;
+    this.#attempt = attempt;
+    this.runAt = client.deadlineTimers.awake(operation.now) - (operation.batch?.aheadMs ?? 0);
+    this.#checkAt = operation.now + livenessCheckDelayMs(client, operation);
+  }
+
+  get lease(): Lease | undefined {
+    return this.#attempt.lease;
+  }
+
+  get until(): number {
+    return this.#attempt.operation.deadlineAt;
+  }
+
+  get hasWaited(): boolean {
+    return this.#acquireBy !== undefined;
+  }
+
+  /** To be called before the attempt starts. */
+  notify(listener: OverdueListener, dueAt: number): void {
+    this.#listener = listener;
+    this.#overdueAt = dueAt;
+  }
+
+  start(): void {
+    const { pool, operation: { signal, now } } = this.#attempt;
+    this.#client.requestWatchdog?.add(this, now);
+    // A signal that has fired already sends no event.
+    if (signal?.aborted === true) this.abort();
+    else if (signal !== undefined) pool.abortListeners.add(signal, this);
+  }
+
+  stop(): void {
+    const { endpoint, pool, operation: { signal } } = this.#attempt;
+    this.#client.deadlineTimers.remove(this);
+    this.#client.requestWatchdog?.remove(this);
+    if (this.#isAbandoned) began(endpoint.member.load);
+    if (signal !== undefined) pool.abortListeners.delete(signal, this);
+  }
+
+  abort(): void {
+    this.#attempt.giveUp(aborted(this.lease !== undefined));
+  }
+
+  /** Its request was cut off (Workers): a call that never ends must not count as load for ever. */
+  onAbandoned(): void {
+    this.#isAbandoned = true;
+    abandoned(this.#attempt.endpoint.member.load);
+  }
+
+  begins(): void {
+    this.runAt = this.#client.deadlineTimers.awake(this.#client.runtime.clock.now());
+  }
+
+  ranMs(now: number): number {
+    if (this.#attempt.operation.transfer !== undefined) this.#followProgress(now);
+    return this.#client.deadlineTimers.awake(now) - this.runAt;
+  }
+
+  waitsFrom(awakeAt: number): void {
+    this.#acquireBy = awakeAt + this.#client.settings.pool.acquireTimeoutMs;
+    this.#servedBefore = this.#attempt.pool.counts.waited;
+  }
+
+  set(now: number): void {
+    let dueAt = Math.min(this.#attempt.operation.deadlineAt, this.#checkAt);
+    if (this.#overdueAt !== undefined) dueAt = Math.min(dueAt, this.#overdueAt);
+    if (this.lease === undefined) {
+      dueAt = Math.min(dueAt, this.#acquireDeadline(now));
+    } else if (this.#liveness !== undefined) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
+    this.#client.deadlineTimers.set(this, dueAt, now);
+  }
+
+  /**
+   * When the wait for a connection ends. The timer and the check use this same expression: two that round differently
+   * would wake the attempt again and again without ending it.
+   */
+  #acquireDeadline(now: number): number {
+    if (this.lease !== undefined || this.#acquireBy === undefined) return Infinity;
+    return now + this.#acquireBy - this.#client.deadlineTimers.awake(now);
+  }
+
+  wake(): void {
+    const attempt = this.#attempt;
+    if (attempt.isSettled) return;
+    const { operation, pool, lease } = attempt;
+    const now = pool.clock.now();
+    this.#followProgress(now);
+    if (now >= operation.deadlineAt) return attempt.giveUp(deadlinePassed(attempt, now));
+    const isLate = this.#liveness !== undefined || now >= this.#checkAt;
+    if (isLate && lease && isOnReplaced(attempt, lease, now)) {
+      return attempt.giveUp(primaryReplaced("unknown"));
+    }
+    if (this.#acquireDeadline(now) <= now) {
+      const served = pool.counts.waited - this.#servedBefore;
+      if (!keepsWaiting(attempt, served, now)) return attempt.giveUp(acquireTimeout(attempt));
+      this.waitsFrom(this.#client.deadlineTimers.awake(now));
+    }
+    if (this.#overdueAt !== undefined && now >= this.#overdueAt) {
+      this.#overdueAt = this.#listener?.overdue(now, this.#overdueAt, attempt);
+    }
+    if (!attempt.isSettled && now >= this.#checkAt) {
+      this.#liveness ??= new LivenessCheck(attempt);
+      this.#checkAt = now + this.#liveness.run(now);
+    }
+    if (!attempt.isSettled) this.set(now);
+  }
+
+  /** The time in which a stream or a COPY waits for the application is not the endpoint's. */
+  #followProgress(now: number): void {
+    const { transfer, startedAt, timeoutMs } = this.#attempt.operation;
+    const progress = transfer !== undefined && "progress" in transfer
+      ? transfer.progress
+      : undefined;
+    if (progress === undefined) return;
+    const since = Math.max(startedAt, progress.waitsSince ?? now);
+    this.#attempt.operation.deadlineAt = since + timeoutMs;
+    this.runAt = this.#client.deadlineTimers.awake(now) - (now - since);
+    this.#checkAt = Math.max(this.#checkAt, since + this.#client.settings.probe.doubtAfterMs);
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * An attempt (`attempt.ts`) as its timer and its checks see it.
+ *
+ * @module
+ */
+
+import type { ClosedError } from "../errors.ts";
+import type { Failure } from "../model/failure.ts";
+import type { LocalFailure } from "./local-failure.ts";
+import type { Lease } from "../pool/lease.ts";
+import type { Pool } from "../pool/pool.ts";
+import type { Operation } from "./state.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+
+/** Why an attempt failed: a `Failure` is the connector's, and still to be classified. A `ClosedError` ends the call. */
+export type AttemptError = Failure | LocalFailure | ClosedError;
+
+export interface RunningAttempt {
+  readonly endpoint: HealthEndpoint;
+  readonly operation: Operation;
+  readonly pool: Pool;
+  /** `undefined`: it waits for a connection. */
+  readonly lease: Lease | undefined;
+  readonly isSettled: boolean;
+  readonly timer: { ranMs(now: number): number };
+  giveUp(failure: LocalFailure): void;
+  failed(lease: Lease, thrown: unknown): void;
+}
