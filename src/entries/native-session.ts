@@ -20,7 +20,7 @@ import type { Lease } from "../pool/lease.ts";
 import { reserveTerms } from "../dispatch/reserving.ts";
 import type { Session } from "../session.ts";
 import type { SessionInternals } from "../dispatch/current-session.ts";
-import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { declarePlan, type Plan, planFor } from "../statement/statement-cache.ts";
 import { Reservation, reserve } from "../transactions/reservation.ts";
 
 export type { RequestScope, Reservation };
@@ -197,8 +197,12 @@ export class NativeSession {
     // The planner's estimate for a recursive query is so high that the server would spend seconds on compiling it. Over
     // HTTP a script would need a session.
     const takesScript = connectors.every(({ transport }) => transport === "socket");
+    const prefix = takesScript ? "set local jit = off; " : "";
+    const text = prefix + query;
+    // The first statement of a process would wait while a thousand tokens are analysed.
+    declarePlan(this.client.plans, text, `${prefix}select 1`);
     const asked = this.#parts.run<R>(() => ({
-      text: takesScript ? `set local jit = off; ${query}` : query,
+      text,
       params: [],
       intent: "read",
       idempotent: true,

@@ -53,6 +53,8 @@ export function applyRoleReport(
   endpoint: TopologyEndpoint,
   report: RoleReport,
 ): void {
+  const isAlone = client.endpoints.size === 1 && endpoint.withheldClaim === undefined;
+  if (isAlone) return applyNow(client, endpoint, report);
   if (!mustWithhold(client, endpoint, report)) applyNow(client, endpoint, report);
   applyWithheldReports(client);
 }
@@ -103,6 +105,7 @@ export function askRivals(
   probe: (id: string) => Promise<{ readonly alive: boolean }> | undefined,
 ): void {
   const { client } = scope;
+  if (client.endpoints.size === 1) return;
   const awaited = undecidedPrimary(client, endpoint);
   if (awaited !== undefined) scope.keep(probe(awaited.id) ?? Promise.resolve());
   for (const id of mayHaveMoved(client.topology, endpoint.member)) {

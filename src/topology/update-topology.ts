@@ -19,8 +19,10 @@ export function updateTopology(
 ): void {
   const before = client.topology;
   client.topology = stepTopology(before, event, at, client.settings.recovery);
-  if (client.topology === before) return;
-  const history = historyChange(before, client.topology, at);
+  // The first member changes nobody's role.
+  if (client.topology === before || before.members.length === 0) return;
+  const mayHaveLost = before.lastPrimary !== undefined || before.members.length > 1;
+  const history = mayHaveLost ? historyChange(before, client.topology, at) : undefined;
   if (history !== undefined) {
     client.topology = { ...client.topology, historyChange: { at, because: history.because } };
   }

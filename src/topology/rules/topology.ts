@@ -112,6 +112,8 @@ export function stepTopology(
   now: number,
   policy: PrimaryPolicy = PLATFORM_DECIDES,
 ): Topology {
+  const lone = event.type === "reported" ? withLonePrimary(topology, event, now) : undefined;
+  if (lone !== undefined) return withLastPrimary(lone, now);
   const applied = applyEvent(topology, event, now);
   if (applied === topology) return topology;
   const noted = withLastPrimary(applied, now);
@@ -119,6 +121,25 @@ export function stepTopology(
   const followed = followSolePrimary(noted, policy, now);
   if (followed !== noted) return withLastPrimary(decideClaims(followed, now), now);
   return policy.onHistoryChange === "follow" ? withReplicasOnly(noted) : noted;
+}
+
+/**
+ * The first report of a client's only endpoint, if it is that of a primary. Without a rival and without a past, all rules
+ * lead to this result, and the first call would wait while they are compiled.
+ */
+function withLonePrimary(
+  topology: Topology,
+  { id, report }: Extract<TopologyEvent, { type: "reported" }>,
+  now: number,
+): Topology | undefined {
+  const { members, members: [only], lastPrimary, generations } = topology;
+  const { role, generation, system } = report;
+  if (members.length > 1 || only?.endpoint.id !== id) return undefined;
+  const hasPast = (only.said ?? lastPrimary ?? generations ?? topology.system) !== undefined;
+  if (hasPast || only.draining || only.endpoint.access !== "readWrite") return undefined;
+  if (role !== "primary" || generation === undefined || system === undefined) return undefined;
+  const primary: Member = { ...withReport(only, report, now), role, system, appointed: undefined };
+  return { ...topology, system, generations: true, epoch: generation, members: [primary] };
 }
 
 function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topology {
@@ -159,22 +180,14 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
 function applyReport(topology: Topology, id: string, said: RoleReport, now: number): Topology {
   const before = findMember(topology, id);
   if (before === undefined) return topology;
-  const member: Member = { ...before, trend: nextTrend(before, said, now) };
+  const reported = withReport(before, said, now);
+  const member: Member = { ...before, trend: reported.trend };
   const isOther = isForeign(topology, member);
   if (said.role === "replica" && !isOther) {
     return updateMember(topology, id, () => applyReplicaReport(topology, member, said, now));
   }
-  const heard: Member = {
-    ...member,
-    role: member.role === "foreign" && !isOther ? "unknown" : member.role,
-    generation: said.generation ?? member.generation,
-    timeline: newestOf(member, said),
-    rightSince: undefined,
-    confirmedAt: now,
-    said: { report: said, at: now },
-    claim: said.role === "primary" ? claimOf(before, said, now) : undefined,
-    absence: undefined,
-  };
+  const role = member.role === "foreign" && !isOther ? "unknown" : member.role;
+  const heard: Member = { ...reported, role };
   if (isOther) return updateMember(topology, id, () => ({ ...heard, appointed: undefined }));
   if (isFurtherAddress(topology, member, said)) {
     return updateMember(topology, id, () => asFurtherAddress(topology, heard, said));
@@ -184,6 +197,21 @@ function applyReport(topology: Topology, id: string, said: RoleReport, now: numb
     return updateMember(topology, id, () => ({ ...heard, role: "replica" }));
   }
   return applyClaim(topology, member, { ...heard, appointed: undefined }, now);
+}
+
+/** The member with what it has reported, before its role is decided. */
+function withReport(member: Member, report: RoleReport, now: number): Member {
+  return {
+    ...member,
+    trend: nextTrend(member, report, now),
+    generation: report.generation ?? member.generation,
+    timeline: newestOf(member, report),
+    rightSince: undefined,
+    confirmedAt: now,
+    said: { report, at: now },
+    claim: report.role === "primary" ? claimOf(member, report, now) : undefined,
+    absence: undefined,
+  };
 }
 
 function applyReplicaReport(

@@ -252,3 +252,40 @@ test("after any history, a sole repeated claim wins if all other endpoints repor
     }),
   );
 });
+
+test("a lone endpoint gets the role that it would get beside one without a say", () => {
+  const id = fc.constant("a");
+  const report = fc.record({
+    role: anyRole,
+    generation: fc.integer({ min: 1, max: 3 }),
+    system: fc.constantFrom("1", "2"),
+    server: fc.constantFrom("x", "y"),
+    followers: fc.nat(2),
+    transactions: fc.nat(200),
+    forkedAt: fc.nat(200),
+    refusesWrites: fc.boolean(),
+    isReadOnly: fc.boolean(),
+  }, { requiredKeys: ["role"] });
+  const earlier: fc.Arbitrary<TopologyEvent> = fc.oneof(
+    fc.record({ type: fc.constantFrom("told", "hinted"), id, role: anyRole }),
+    fc.record({ type: fc.constantFrom("refused", "missed", "draining"), id }),
+    fc.record({ type: fc.constant("assigned"), from: id, to: id }),
+  );
+  const facts = fc.record({
+    role: fc.constantFrom("unknown", "primary", "replica"),
+    access: anyAccess,
+  });
+  fc.assert(
+    fc.property(facts, fc.array(earlier, { maxLength: 2 }), report, (given, events, said) => {
+      const all: TopologyEvent[] = [...events, { type: "reported", id: "a", report: said }];
+      const after = (...members: Topology["members"]) =>
+        all.reduce<Topology>((before, event, now) => stepTopology(before, event, now), {
+          epoch: 0,
+          members,
+        });
+      const beside = after(member("a", given), member("b", { access: "readOnly", draining: true }));
+      expect(after(member("a", given))).toEqual({ ...beside, members: beside.members.slice(0, 1) });
+    }),
+    { numRuns: 2_000 },
+  );
+});
