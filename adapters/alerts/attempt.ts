@@ -8,6 +8,7 @@
 import { cacheBustedUrl, uncached } from "../wire/uncached.ts";
 import { pause } from "../wire/wait.ts";
 import type { Timer } from "../../src/ports/runtime.ts";
+import { readRetryAfter } from "../wire/retry-after.ts";
 
 /** The network, clock and randomness that a webhook uses. Tests replace them. */
 export interface WebhookRuntime {
@@ -86,13 +87,6 @@ function classifyResponse(response: Response, now: number): DeliveryOutcome {
   const retryable = status === 408 || status === 429 || status >= 500;
   const retryAfterMs = readRetryAfter(response.headers.get("retry-after"), now);
   return { ok: false, reason, retryable, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) };
-}
-
-/** Converts a `Retry-After` header, in seconds or as a date (RFC 9110, 10.2.3), to a delay in milliseconds. */
-function readRetryAfter(value: string | null, now: number): number | undefined {
-  if (value === null) return undefined;
-  const ms = /^\d{1,9}$/.test(value) ? Number(value) * 1_000 : Date.parse(value) - now;
-  return Number.isFinite(ms) ? Math.max(0, ms) : undefined;
 }
 
 /**

@@ -56,6 +56,7 @@ export class HoldfastConnection implements DatabaseConnection {
     this.#types = types;
   }
 
+  /** Runs a statement on the reserved connection if one exists or is needed, and otherwise with normal routing. */
   async executeQuery<R>(
     { sql, parameters }: CompiledQuery,
     options?: { readonly signal?: AbortSignal | undefined },
@@ -65,41 +66,29 @@ export class HoldfastConnection implements DatabaseConnection {
     this.#running = options?.signal === undefined ? undefined : new AbortController();
     try {
       const session = this.#session();
-      if (session.dialect === "mysql") {
-        const values = parameters.map((value) => value ?? null);
-        return mysqlResult<R>(await this.#send(session, sql, values, PARSED));
+      const isMysql = session.dialect === "mysql";
+      const params = isMysql ? parameters.map((value) => value ?? null) : parametersOf(parameters);
+      let how = isMysql ? PARSED : this.#types === undefined ? PG_VALUES : UNPARSED;
+      if (this.#running !== undefined) how = { signal: this.#running.signal, ...how };
+      let result: ConvertibleResult<never> | undefined;
+      if (this.#reserved === undefined && !this.#needsSession(session, sql)) {
+        try {
+          result = await session.query(sql, params, how);
+        } catch (error) {
+          // `session.query` rejects statements such as BEGIN without sending them. Run those on a reserved connection.
+          if (!(error instanceof UsageError) || error.executed !== "no") throw error;
+        }
       }
-      const decoding = this.#types === undefined ? PG_VALUES : UNPARSED;
-      const result = await this.#send<RawRow>(session, sql, parametersOf(parameters), decoding);
-      return pgResult<R>(result, columnParsers(result.fields, this.#types));
+      if (result === undefined) {
+        if (ADVISORY_LOCK_CALL.test(sql)) how = { ...how, timeoutMs: MAX_TIMEOUT_MS };
+        result = await (await this.#reserve()).query<never>(sql, params, how);
+      }
+      return isMysql
+        ? mysqlResult<R>(result)
+        : pgResult<R>(result, columnParsers(result.fields, this.#types));
     } finally {
       this.#running = undefined;
     }
-  }
-
-  /** Runs a statement on the reserved connection if one exists or is needed, and otherwise with normal routing. */
-  async #send<R>(
-    session: Session,
-    text: string,
-    params: readonly unknown[],
-    decoding: QueryOptions,
-  ): Promise<ConvertibleResult<R>> {
-    const signal = this.#running?.signal;
-    const options = signal === undefined ? decoding : { signal, ...decoding };
-    if (this.#reserved === undefined && !this.#needsSession(session, text)) {
-      try {
-        return await session.query<R>(text, params, options);
-      } catch (error) {
-        // `session.query` rejects statements such as BEGIN without sending them. Run those on a reserved connection.
-        if (!(error instanceof UsageError) || error.executed !== "no") throw error;
-      }
-    }
-    const reserved = await this.#reserve();
-    return await reserved.query<R>(
-      text,
-      params,
-      ADVISORY_LOCK_CALL.test(text) ? { ...options, timeoutMs: MAX_TIMEOUT_MS } : options,
-    );
   }
 
   /** Whether later statements may need the same connection as this statement, for example because it takes a lock. */

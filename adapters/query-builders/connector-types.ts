@@ -16,7 +16,8 @@ import { PARSERS } from "./pg-rows.ts";
  * that answers.
  */
 export function connectorTypes(session: Session): PgTypes | undefined {
-  for (const { connector: { types } } of session.internals.client.endpoints.values()) {
+  // This runs for each statement, and `session.internals` is slow to create.
+  for (const { connector: { types } } of session.transferHost.owner.client.endpoints.values()) {
     if (types === undefined) continue;
     // The casts are safe: `neon()` takes the form of `pg`, and the other connectors that of postgres.js.
     if ("getTypeParser" in types) return types as PgTypes;

@@ -20,6 +20,7 @@ import {
 import { hexOf, parameterText } from "../postgres/types/value-text.ts";
 import { packColumn } from "../../src/model/packed-column.ts";
 import { bytesOfHex, isHexText } from "../wire/hex.ts";
+import { parseJson } from "../wire/exact-json.ts";
 
 /** The format of a request with `typed`. */
 export const TYPED_FORMAT: ValueFormat = {
@@ -60,9 +61,5 @@ function inputText(value: unknown, type: number): string {
 
 /** Whether a value is a string that holds a JSON document. */
 function isJsonText(value: unknown): boolean {
-  try {
-    return typeof value === "string" && JSON.parse(value) !== undefined;
-  } catch {
-    return false;
-  }
+  return typeof value === "string" && parseJson(value) !== undefined;
 }

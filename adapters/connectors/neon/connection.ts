@@ -32,11 +32,6 @@ import {
   type HealthCheckState,
 } from "../../postgres/admin/health-checks.ts";
 import { LocalSettings, settingsQuery } from "../../postgres/admin/local-settings.ts";
-import {
-  alreadyEndedFailure,
-  clientFailure,
-  connectionFailure,
-} from "../../postgres/protocol/failure.ts";
 import { encode, encodeInUtc } from "../../postgres/types/pg-values.ts";
 import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
 import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
@@ -49,8 +44,8 @@ import type { NeonTarget } from "./options.ts";
 import { type EncodedStatement, runHttpBatch, runHttpQuery } from "./http-query.ts";
 import { blameCaller, healthCheckSecrets, resolveSecrets, type Secrets } from "./secrets.ts";
 import { noSession, statementsOfScript } from "./token-script.ts";
-import { noResponse } from "../http-shared/no-response.ts";
 import { rowReader, withValues } from "./values.ts";
+import { RequestSlot, type RunningRequest } from "../http-shared/request-slot.ts";
 
 /** The dependencies of a {@link NeonConnection}. */
 export interface NeonConnectionParts extends HolderParts {
@@ -59,15 +54,7 @@ export interface NeonConnectionParts extends HolderParts {
   readonly memory: HealthCheckState;
 }
 
-/** The statement or batch in flight. */
-interface RunningStatement {
-  /** `connecting` while the credentials or the WebSocket are awaited: the statement has not been sent yet. */
-  phase: "connecting" | "sent";
-  readonly abort: AbortController;
-  readonly reject: (failure: Failure) => void;
-}
-
-type Send<T> = (running: RunningStatement, secrets: Secrets) => Promise<T>;
+type Send<R, T> = (request: R, running: RunningRequest, secrets: Secrets) => Promise<T>;
 
 interface NeonRunOptions extends RunOptions {
   /** Whether this is an internal query, such as a health check, and not a statement of the application. */
@@ -119,12 +106,9 @@ export class NeonConnection implements Connection {
   #checks: HealthChecks | undefined;
   #settings: LocalSettings | undefined;
   #holder: SessionHolder | undefined;
-  #running: RunningStatement | undefined;
+  readonly #slot = new RequestSlot();
   #secrets: Secrets | undefined;
   #isHealthCheck = false;
-  #isClosed = false;
-  /** The failure that ended the connection, reported to later calls. `undefined` after a normal close. */
-  endedBy: Failure | undefined;
 
   constructor(parts: NeonConnectionParts) {
     this.#parts = parts;
@@ -148,7 +132,11 @@ export class NeonConnection implements Connection {
   }
 
   get usable(): boolean {
-    return !this.#isClosed;
+    return this.#slot.usable;
+  }
+
+  get endedBy(): Failure | undefined {
+    return this.#slot.endedBy;
   }
 
   get inTransaction(): boolean {
@@ -194,7 +182,7 @@ export class NeonConnection implements Connection {
   }
 
   detachSession(): IdleSession | undefined {
-    return this.#running === undefined ? this.#holder?.detach() : undefined;
+    return this.#slot.running === undefined ? this.#holder?.detach() : undefined;
   }
 
   runBatch(
@@ -223,23 +211,19 @@ export class NeonConnection implements Connection {
   }
 
   destroy(): void {
-    if (this.#isClosed) return;
+    if (!this.usable) return;
     this.onLost = undefined;
-    const phase = this.#running?.phase ?? "connecting";
-    const abort = this.#running?.abort;
-    this.#end(connectionFailure("CONNECTION_DESTROYED", phase));
+    const phase = this.#slot.running?.phase;
     // Neon cancels the statement of an aborted HTTP request.
-    abort?.abort();
+    this.#slot.destroy();
     this.#holder?.destroy(phase === "sent");
   }
 
   async close(): Promise<void> {
     this.onLost = undefined;
-    if (this.#running !== undefined) return this.destroy();
-    if (this.#isClosed) return;
-    // Unlike `destroy()`, this path creates no `Failure`. It runs after every client call, and capturing a stack trace
-    // is expensive.
-    this.#isClosed = true;
+    if (this.#slot.running !== undefined) return this.destroy();
+    if (!this.usable) return;
+    this.#slot.close();
     if (this.#holder !== undefined) await this.#holder.session?.close();
   }
 
@@ -300,19 +284,18 @@ export class NeonConnection implements Connection {
     const { target } = this.#parts;
     const { settings, limit } = options;
     const setting = settings === undefined ? [] : [settingsQuery(settings)];
+    const encodeOne = ({ text, params }: BoundText) =>
+      this.#encode(text, params, { prepare: true, limit });
     const send = (ahead: readonly BoundText[]): Promise<readonly Answer[]> =>
-      this.#start(() => {
-        const encoded = [...ahead, ...setting, ...statements].map(({ text, params }) =>
-          this.#encode(text, params, { prepare: true, limit })
-        );
-        return async ({ abort }, secrets) => {
-          const batch = { statements: encoded, terms };
+      this.#start(
+        () => ({ statements: [...ahead, ...setting, ...statements].map(encodeOne), terms }),
+        async (batch, { abort }, secrets) => {
           const answers = await runHttpBatch(target, secrets, batch, abort.signal);
           const results = answers.slice(ahead.length + setting.length)
             .map((one, at) => withValues(one, target.types, { ...options, limit: limit?.at(at) }));
           return [...answers.slice(0, ahead.length), ...results];
-        };
-      });
+        },
+      );
     if (check === undefined) return send([]);
     return runCheckedBatch(check, { terms, send, queryPosition: (reach) => this.place(reach) });
   }
@@ -335,91 +318,69 @@ export class NeonConnection implements Connection {
     params: readonly unknown[],
     options: NeonRunOptions,
   ): Promise<Answer> {
-    return this.#start(() => {
-      const statement = this.#encode(text, params, options);
-      return async (running, secrets) => {
+    return this.#start(
+      () => this.#encode(text, params, options),
+      async (statement, running, secrets) => {
         const answers = await this.#send(statement, running, secrets);
         const empty = { rows: [], fields: [], rowsAffected: 0 };
         return options.isScript === true
           ? { ...empty, rows: answers.map(statement.decode) as unknown as Row[] }
           : statement.decode(answers.at(-1) ?? empty);
-      };
-    });
+      },
+    );
   }
 
-  /** Validates a statement and encodes its parameters. Throws a `Failure` if the statement cannot be sent. */
+  /** Validates a statement and encodes its parameters. Throws if the statement cannot be sent. */
   #encode(text: string, params: readonly unknown[], runOptions: NeonRunOptions): NeonStatement {
     const { isInternal = false, readOnly = false, limit, transfer } = runOptions;
     // Internal queries do not use the application's type parsers.
     const types = isInternal ? undefined : this.#parts.target.types;
-    if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
-    if (this.#running !== undefined) {
-      const message = "A connection runs one statement at a time";
-      throw clientFailure(message, "BUSY", "connecting", "usable");
-    }
     const problem = textProblem(text) ?? parameterProblem(params);
     if (problem !== undefined) throw problem;
-    try {
-      return {
-        ...untypedStatement(
-          text,
-          params,
-          this.#parts.target.timestamp === "utc" ? encodeInUtc : encode,
-        ),
-        isInternal,
-        needsSession: needsSession(text, params, runOptions),
-        readOnly,
-        transfer,
-        limit,
-        readRows: limit && ((fields) => rowReader(fields, types, runOptions)),
-        decode: (answer) => withValues(answer, types, runOptions),
-      };
-    } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      throw clientFailure(message, undefined, "sent", "usable");
-    }
+    return {
+      ...untypedStatement(
+        text,
+        params,
+        this.#parts.target.timestamp === "utc" ? encodeInUtc : encode,
+      ),
+      isInternal,
+      needsSession: needsSession(text, params, runOptions),
+      readOnly,
+      transfer,
+      limit,
+      readRows: limit && ((fields) => rowReader(fields, types, runOptions)),
+      decode: (answer) => withValues(answer, types, runOptions),
+    };
   }
 
-  /** Starts a request and tracks it until it settles. `prepare` returns the send function, or throws a `Failure`. */
-  #start<T>(prepare: () => Send<T>): Promise<T> {
-    return new Promise((resolve, reject: (failure: Failure) => void) => {
-      let send: Send<T>;
-      try {
-        send = prepare();
-      } catch (error) {
-        return reject(error as Failure);
-      }
-      const running: RunningStatement = { phase: "sent", abort: new AbortController(), reject };
-      this.#running = running;
-      const sent = this.#secrets ? send(running, this.#secrets) : this.#withSecrets(send, running);
-      sent.then((answer) => {
-        if (this.#running !== running) return;
-        this.#running = undefined;
-        resolve(answer);
-      }, (error: unknown) => {
-        if (this.#running !== running) return;
-        const thrown = error instanceof Failure ? error : noResponse(error);
+  #start<R, T>(prepare: () => R, send: Send<R, T>): Promise<T> {
+    return this.#slot.start(
+      prepare,
+      (request, running) =>
+        this.#secrets
+          ? send(request, running, this.#secrets)
+          : this.#withSecrets(send, request, running),
+      (thrown) => {
         const failure = blameCaller(thrown, this.#parts.target, this.#secrets, this.#isHealthCheck);
-        if (failure.connection === "broken") return this.#fail(failure);
-        this.#running = undefined;
-        reject(failure);
-      });
-    });
+        if (failure.connection === "broken") this.#fail(failure);
+        return failure;
+      },
+    );
   }
 
-  async #withSecrets<T>(send: Send<T>, running: RunningStatement): Promise<T> {
+  async #withSecrets<R, T>(send: Send<R, T>, request: R, running: RunningRequest): Promise<T> {
     const { target, options } = this.#parts;
     const resolve = this.#isHealthCheck ? healthCheckSecrets : resolveSecrets;
     running.phase = "connecting";
     this.#secrets = await resolve(target, { ...options, signal: running.abort.signal });
-    if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
+    this.#slot.assertUsable();
     running.phase = "sent";
-    return await send(running, this.#secrets);
+    return await send(request, running, this.#secrets);
   }
 
   async #send(
     statement: NeonStatement,
-    running: RunningStatement,
+    running: RunningRequest,
     secrets: Secrets,
   ): Promise<readonly Answer[]> {
     const { target } = this.#parts;
@@ -442,7 +403,7 @@ export class NeonConnection implements Connection {
       running.phase = "connecting";
       const first = readOnly || params.length > 0 ? undefined : text;
       const answers = await holder.prepare(first, secrets.password ?? "", running.abort.signal);
-      if (this.#isClosed) throw alreadyEndedFailure(this.endedBy);
+      this.#slot.assertUsable();
       if (answers !== undefined) return answers;
       running.phase = "sent";
     }
@@ -459,18 +420,10 @@ export class NeonConnection implements Connection {
 
   /** Marks the connection as broken. Rejects the running statement, or calls `onLost` if the connection was idle. */
   #fail(failure: Failure): void {
-    if (this.#isClosed) return;
-    const wasIdle = this.#running === undefined;
-    this.#end(failure);
+    if (!this.usable) return;
+    const wasIdle = this.#slot.running === undefined;
+    this.#slot.end(failure);
     this.#holder?.destroy(false);
     if (wasIdle) this.onLost?.();
-  }
-
-  #end(failure: Failure): void {
-    const running = this.#running;
-    this.#isClosed = true;
-    this.endedBy = failure;
-    this.#running = undefined;
-    running?.reject(failure);
   }
 }

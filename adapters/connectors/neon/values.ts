@@ -4,13 +4,12 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Field, RawRow, Row } from "../../../src/model/result.ts";
 import { keptRows } from "../http-shared/limited-response.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { parseLazily, rowBytes } from "../../postgres/types/rows/unread-text.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { unreadable } from "../../postgres/protocol/failure.ts";
 import { PG_PARSERS, type PgTypes } from "../../postgres/types/pg-values.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
 
@@ -60,9 +59,7 @@ export function rowReader(
         ? decode(texts, false)
         : filter(rowBytes(texts), (isLazy) => decode(texts, isLazy && types === undefined));
     } catch (error) {
-      if (error instanceof Failure) throw error;
-      const message = error instanceof Error ? error.message : String(error);
-      throw clientFailure(message, undefined, "answering", "broken");
+      throw unreadable(error, "broken");
     }
   };
 }

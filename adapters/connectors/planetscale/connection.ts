@@ -17,7 +17,7 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
-import { HttpRequest } from "./http-request.ts";
+import { execute } from "./http-request.ts";
 import {
   broken,
   clientFailure,
@@ -28,11 +28,13 @@ import {
 import { interpolate } from "../http-shared/interpolate.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import type { PlanetscaleHealthChecks } from "./health-checks.ts";
-import { answerOf, type PlanetscaleReply, type SessionState, stateOf } from "./reply.ts";
+import { answerOf, type SessionState, stateOf } from "./reply.ts";
 import { leavesNoSessionState, type SessionCache } from "./sessions.ts";
 import { rollBack } from "./roll-back.ts";
 import { textProblem } from "./text.ts";
 import { stepOf, type TransactionStep } from "./transaction-step.ts";
+import { RequestSlot } from "../http-shared/request-slot.ts";
+import { busy } from "../../postgres/protocol/failure.ts";
 
 /** The dependencies of a connection. */
 export interface PlanetscaleConnectionParts {
@@ -66,7 +68,7 @@ export class PlanetscaleConnection implements Connection {
   readonly #parts: PlanetscaleConnectionParts;
   #state: "open" | "closed" | "dead" = "open";
   #fatalFailure: Failure | undefined;
-  #request: HttpRequest | undefined;
+  readonly #slot = new RequestSlot();
   #isBusy = false;
   #session: unknown = null;
   /** The session's state right after the setup statements (`use @replica`). `undefined` if no setup has run. */
@@ -102,9 +104,7 @@ export class PlanetscaleConnection implements Connection {
 
   async #run(text: string, params: readonly unknown[], options: StatementOptions): Promise<Answer> {
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
-    if (this.#isBusy) {
-      throw clientFailure("A connection runs one statement at a time", "BUSY", "usable");
-    }
+    if (this.#isBusy) throw busy();
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
     const query = interpolate(text, params, this.#parts.target.format);
@@ -152,9 +152,8 @@ export class PlanetscaleConnection implements Connection {
 
   destroy(): void {
     if (this.#state === "dead") return;
-    const request = this.#request;
-    const failure = transportFailure("CONNECTION_DESTROYED", request?.phase ?? "connecting");
-    this.#markBroken(failure, request);
+    const phase = this.#slot.running?.phase ?? "connecting";
+    this.#markBroken(transportFailure("CONNECTION_DESTROYED", phase));
   }
 
   close(): Promise<void> {
@@ -272,20 +271,9 @@ export class PlanetscaleConnection implements Connection {
   ): Promise<Answer> {
     // The connection may have been destroyed between the setup and the statement.
     if (this.#state !== "open") throw failureAfterClose(this.#fatalFailure);
-    const request = new HttpRequest(this.#parts.target, options.isBackground === true);
-    this.#request = request;
-    try {
-      return this.#handleReply(await request.send(query, this.#session, options.limit), options);
-    } finally {
-      this.#request = undefined;
-    }
-  }
-
-  #handleReply(
-    { session, error, result }: PlanetscaleReply,
-    options: StatementOptions,
-  ): Answer {
-    const { isBackground, hasValues = false } = options;
+    const { limit, isBackground = false, hasValues = false } = options;
+    const request = { query, session: this.#session, limit, isBackground };
+    const { session, error, result } = await execute(this.#parts.target, this.#slot, request);
     if (session !== null) this.#session = session;
     if (error !== undefined) {
       throw databaseFailure(error, { phase: "answering", connection: "usable", hasValues });
@@ -306,7 +294,7 @@ export class PlanetscaleConnection implements Connection {
     }
   }
 
-  #markBroken(failure: Failure, running?: HttpRequest): void {
+  #markBroken(failure: Failure): void {
     if (this.#state === "dead") return;
     // A COMMIT that never arrived leaves its locks. But a ROLLBACK must not interrupt one that goes from shard to shard.
     if (this.#transaction === "ending" && stateOf(this.#session).shards <= 1) {
@@ -315,7 +303,7 @@ export class PlanetscaleConnection implements Connection {
     const leftOpen = this.#state === "open" && this.#transaction === "open";
     this.#state = "dead";
     this.#fatalFailure = failure;
-    running?.abort(failure);
+    this.#slot.destroy(failure);
     if (leftOpen) this.#rollBackInBackground();
   }
 

@@ -17,6 +17,7 @@ import {
   unreadDocument,
 } from "./values.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
+import { parseJson } from "../../wire/exact-json.ts";
 
 /** An error in the API's format. */
 export interface ApiError {
@@ -82,12 +83,8 @@ export function readError(body: Readonly<Record<string, unknown>>): ApiError | u
 
 /** Parses JSON. Returns `undefined` unless the text is a JSON object. */
 export function parse(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson(text);
+  return isObject(value) ? value : undefined;
 }
 
 /** Converts the API's result to rows and fields. Throws if the result is malformed. */

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { HttpRequest } from "./http-request.ts";
-import { transportFailure } from "./failure.ts";
+import { execute } from "./http-request.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import { pause } from "../../wire/wait.ts";
+import { RequestSlot } from "../http-shared/request-slot.ts";
 
 /** The timeout for all attempts together. */
 const TIMEOUT_MS = 1_000;
@@ -19,17 +19,13 @@ const PAUSES_MS: readonly number[] = [20, 60, 180, 500];
 
 /** Sends ROLLBACK, with retries. Never rejects: if all attempts fail, the server's timeout ends the transaction. */
 export async function rollBack(target: PlanetscaleTarget, session: unknown): Promise<void> {
-  let request: HttpRequest | undefined;
-  let isTimedOut = false;
-  const timer = setTimeout(() => {
-    isTimedOut = true;
-    request?.abort(transportFailure("CONNECTION_DESTROYED", "sent"));
-  }, TIMEOUT_MS);
+  const slot = new RequestSlot();
+  const request = { query: "rollback", session, isBackground: true };
+  const timer = setTimeout(() => slot.destroy(), TIMEOUT_MS);
   try {
     for (const pauseMs of [...PAUSES_MS, undefined]) {
-      request = new HttpRequest(target, true);
-      const { error } = await request.send("rollback", session);
-      if (error === undefined || pauseMs === undefined || isTimedOut) return;
+      const { error } = await execute(target, slot, request);
+      if (error === undefined || pauseMs === undefined) return;
       await pause(pauseMs);
     }
   } catch {

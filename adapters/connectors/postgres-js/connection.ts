@@ -34,6 +34,7 @@ import { type BackendProcess, SERVER } from "../../postgres/admin/server-process
 import { hasUnknownOutcome, uncacheable } from "../../postgres/config/hyperdrive.ts";
 import {
   alreadyEndedFailure,
+  busy,
   clientFailure,
   connectionFailure,
   copyRefused,
@@ -222,10 +223,7 @@ export class PostgresJsConnection implements Connection {
     const check = this.positionCheck;
     this.positionCheck = undefined;
     if (!this.usable) throw alreadyEndedFailure(this.endedBy);
-    if (this.#isBusy) {
-      const message = "A connection runs one statement at a time";
-      throw clientFailure(message, "BUSY", "connecting", "usable");
-    }
+    if (this.#isBusy) throw busy();
     const problem = textProblem(text);
     if (problem !== undefined) throw problem;
     if (options.settings !== undefined && this.#isCached) {

@@ -7,7 +7,7 @@
 import type { Answer, Field } from "../../../src/model/result.ts";
 import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
-import { clientFailure } from "../../postgres/protocol/failure.ts";
+import { unreadable } from "../../postgres/protocol/failure.ts";
 import { parsersOf, textsOf } from "../../postgres/types/text-values.ts";
 import { invalidResponse } from "../http-shared/no-response.ts";
 import type { RemoteTarget } from "./options.ts";
@@ -65,8 +65,7 @@ export function answerFrom(
     const hasId = typeof lastInsertId === "string" || typeof lastInsertId === "number";
     return { rows, fields, rowsAffected, ...(hasId ? { lastInsertId } : {}) };
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw clientFailure(message, undefined, "answering", "usable");
+    throw unreadable(error, "usable");
   }
 }
 

@@ -14,24 +14,15 @@ import {
 import type { Connection, RunOptions } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
 import type { QueryBody, StatementBody, TransactionBody } from "../../wire/statement.ts";
-import {
-  alreadyEndedFailure,
-  clientFailure,
-  connectionFailure,
-} from "../../postgres/protocol/failure.ts";
+import { clientFailure } from "../../postgres/protocol/failure.ts";
 import { textProblem } from "../../postgres/protocol/unsendable.ts";
-import { invalidResponse, noResponse } from "../http-shared/no-response.ts";
+import { invalidResponse } from "../http-shared/no-response.ts";
 import { answerFrom } from "./answer.ts";
 import { type RemoteRequest, sendRequest } from "./http-request.ts";
 import type { RemoteTarget } from "./options.ts";
 import { statementBody } from "./parameters.ts";
 import type { RemoteRole } from "./remote-role.ts";
-
-/** The request in flight. */
-interface RunningRequest {
-  readonly abort: AbortController;
-  readonly reject: (failure: Failure) => void;
-}
+import { RequestSlot } from "../http-shared/request-slot.ts";
 
 /**
  * Matches a statement that begins a transaction, which is refused because a transaction cannot span requests. The
@@ -49,8 +40,7 @@ export class RemoteConnection implements Connection {
   readonly toldRole = undefined;
   readonly #target: RemoteTarget;
   readonly #remoteRole: RemoteRole;
-  #running: RunningRequest | undefined;
-  #endedBy: Failure | undefined;
+  readonly #slot = new RequestSlot();
 
   constructor(target: RemoteTarget, remoteRole: RemoteRole) {
     this.#target = target;
@@ -58,7 +48,7 @@ export class RemoteConnection implements Connection {
   }
 
   get usable(): boolean {
-    return this.#endedBy === undefined;
+    return this.#slot.usable;
   }
 
   run<R = Row>(
@@ -123,16 +113,11 @@ export class RemoteConnection implements Connection {
 
   /** Aborts the request in flight, which makes the HTTP API cancel its statement. */
   destroy(): void {
-    const abort = this.#running?.abort;
-    this.#end(
-      connectionFailure("CONNECTION_DESTROYED", abort === undefined ? "connecting" : "sent"),
-    );
-    abort?.abort();
+    this.#slot.destroy();
   }
 
   close(): Promise<void> {
-    if (this.#running !== undefined) this.destroy();
-    else this.#end(connectionFailure("CONNECTION_ENDED", "connecting"));
+    this.#slot.close();
     return Promise.resolve();
   }
 
@@ -168,40 +153,10 @@ export class RemoteConnection implements Connection {
 
   /** Sends the request that `prepare` builds, and decodes the response with `read`. Rejects if either one throws. */
   #start<T>(prepare: () => RemoteRequest, read: (json: unknown) => T): Promise<T> {
-    return new Promise((resolve, reject: (failure: Failure) => void) => {
-      if (this.#endedBy !== undefined) return reject(alreadyEndedFailure(this.#endedBy));
-      if (this.#running !== undefined) {
-        const message = "A connection runs one statement at a time";
-        return reject(clientFailure(message, "BUSY", "connecting", "usable"));
-      }
-      let request: RemoteRequest;
-      try {
-        request = prepare();
-      } catch (error) {
-        return reject(encodeFailure(error));
-      }
-      const running: RunningRequest = { abort: new AbortController(), reject };
-      this.#running = running;
-      sendRequest(this.#target, request, running.abort.signal).then(read).then((answer) => {
-        if (this.#running !== running) return;
-        this.#running = undefined;
-        resolve(answer);
-      }, (error: unknown) => {
-        if (this.#running !== running) return;
-        const failure = error instanceof Failure ? error : noResponse(error);
-        if (failure.connection === "broken") return this.#end(failure);
-        this.#running = undefined;
-        reject(failure);
-      });
-    });
-  }
-
-  #end(failure: Failure): void {
-    if (this.#endedBy !== undefined) return;
-    const running = this.#running;
-    this.#endedBy = failure;
-    this.#running = undefined;
-    running?.reject(failure);
+    return this.#slot.start(
+      prepare,
+      (request, { abort }) => sendRequest(this.#target, request, abort.signal).then(read),
+    );
   }
 }
 
@@ -211,12 +166,6 @@ export class RemoteConnection implements Connection {
  */
 function preferenceFor(mayBeOld: boolean): "primary" | "secondaryPreferred" {
   return mayBeOld ? "secondaryPreferred" : "primary";
-}
-
-function encodeFailure(error: unknown): Failure {
-  if (error instanceof Failure) return error;
-  const message = error instanceof Error ? error.message : String(error);
-  return clientFailure(message, undefined, "sent", "usable");
 }
 
 function noTransactions(): Failure {

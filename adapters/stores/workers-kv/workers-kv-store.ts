@@ -13,7 +13,12 @@ import { StoreError } from "../../../src/errors.ts";
 import type { Report, Snapshot } from "../../../src/model/shared-state.ts";
 import { CLUSTER_DEFAULTS, type ClusterRules } from "../../../src/model/cluster-rules.ts";
 import type { Store, StoreTerms } from "../../../src/ports/store.ts";
-import { readStoredState, type StoredState, timeAfter } from "../cell/stored-state.ts";
+import {
+  lastReportTime,
+  readStoredState,
+  type StoredState,
+  timeAfter,
+} from "../cell/stored-state.ts";
 import { throwIfAborted, unlessAborted } from "../cell/abortable.ts";
 import { mergeReport, withTrials } from "./merge-report.ts";
 import { readCopy, writeCopy } from "./copy.ts";
@@ -147,10 +152,6 @@ function newer(stored: StoredState, local: LocalChange | undefined): StoredState
         local.at >= lastReportTime(stored.cluster))
     ? { cluster: local.cluster, now: timeAfter(local.at, stored.now) }
     : stored;
-}
-
-function lastReportTime({ fleet: { reporters: [last] } }: Cluster): number {
-  return last?.at ?? -Infinity;
 }
 
 /** Lengthens the sync intervals, since reads within `cacheTtl` mostly return the same cached value. */
