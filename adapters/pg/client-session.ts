@@ -16,7 +16,7 @@ import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { BoundStatement, RunResult } from "./messages.ts";
 import type { NativeSession, Reservation } from "../../src/entries/native-session.ts";
-import { ConnectionHolder, type HoldingClient } from "./reserved/connection-holder.ts";
+import { type HoldingClient, Pinning } from "./reserved/pinning.ts";
 import type { OwnConnection } from "./reserved/own-connection.ts";
 import {
   CarriedSettings,
@@ -56,7 +56,7 @@ export class ClientSession implements HoldingClient {
   /** The holdfast session that issued the latest statement. */
   #caller: NativeSession;
   readonly #carried = new CarriedSettings();
-  readonly #holder: ConnectionHolder;
+  readonly #pinning: Pinning;
   /**
    * Describes the statement that is running on an unreserved connection: whether the client keeps that connection
    * afterwards, whether it does so permanently, and the backend's process ID.
@@ -75,13 +75,13 @@ export class ClientSession implements HoldingClient {
     this.#group = group;
     this.#listener = listener;
     this.#caller = group.session;
-    this.#holder = new ConnectionHolder(group, this, listener, this.#carried);
+    this.#pinning = new Pinning(group, this, listener, this.#carried);
     this.#cancel = new ClientCancel(group.session.signal);
     this.#options = new StatementOptions(group, this, this.#signal);
   }
 
   get #own(): OwnConnection | undefined {
-    return this.#holder.own;
+    return this.#pinning.own;
   }
 
   get #signal(): AbortSignal {
@@ -106,12 +106,12 @@ export class ClientSession implements HoldingClient {
 
   /** Implements `client.connect()`. Rejects if the database is unreachable. */
   connect(): Promise<void> {
-    return this.#holder.connect();
+    return this.#pinning.connect();
   }
 
   /** Called at checkout. Returns `undefined` if there is nothing to wait for. Never rejects. */
   ensureConnection(): Promise<void> | undefined {
-    return this.#loss === undefined ? this.#holder.ensureConnection() : undefined;
+    return this.#loss === undefined ? this.#pinning.ensureConnection() : undefined;
   }
 
   /**
@@ -126,13 +126,13 @@ export class ClientSession implements HoldingClient {
       return this.#unreserved.processId;
     }
     const idle = this.#own === undefined ? this.#group.session.reserveIdle(this) : undefined;
-    const own = idle === undefined ? this.#own : this.#holder.take(idle);
+    const own = idle === undefined ? this.#own : this.#pinning.take(idle);
     this.#lastProcessId = own?.reservation.connection?.processId;
     if (this.#lastProcessId !== undefined) {
-      this.#holder.isSpare = false;
+      this.#pinning.isSpare = false;
       own?.keepPermanently();
     }
-    if (!this.#isRunning) this.#holder.markIdle();
+    if (!this.#isRunning) this.#pinning.markIdle();
     return this.#lastProcessId;
   }
 
@@ -146,18 +146,18 @@ export class ClientSession implements HoldingClient {
     const refusal = this.#tenantRefusal(plan) ?? checkPrisma(this.#group, this.#caller, bound.text);
     if (refusal !== undefined) return Promise.reject(toPgError(refusal, [], false));
     const limiting = this.#limitingSession(plan);
-    if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#holder.release();
-    if (catalog.needsOf(plan).readsSequence) this.#holder.isSpare = false;
+    if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#pinning.release();
+    if (catalog.needsOf(plan).readsSequence) this.#pinning.isSpare = false;
     // Release a spare that was kept for `currval()` or `lastval()`, since this statement calls neither. Otherwise a
     // busy client would keep the connection forever.
-    if (this.#holder.isSpare && this.#own?.state.hasSequences && !this.#own.applied.isOnSession) {
-      this.#holder.release();
+    if (this.#pinning.isSpare && this.#own?.state.hasSequences && !this.#own.applied.isOnSession) {
+      this.#pinning.release();
     }
     // A pinned client must not wait for the catalog query, which may itself be waiting for the client's connection.
-    const updated = this.#own === undefined || this.#holder.isSpare
+    const updated = this.#own === undefined || this.#pinning.isSpare
       ? catalog.update(plan)
       : undefined;
-    if (updated !== undefined && this.#group.usesAllConnections) this.#holder.release();
+    if (updated !== undefined && this.#group.usesAllConnections) this.#pinning.release();
     this.#isRunning = true;
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
     if (limiting !== session) this.#cancel.follow(limiting.signal);
@@ -184,10 +184,10 @@ export class ClientSession implements HoldingClient {
 
   /** Called when the client is checked out of the pool. */
   acquire(): void {
-    this.#holder.isReleased = false;
-    this.#holder.isPooled = true;
+    this.#pinning.isReleased = false;
+    this.#pinning.isPooled = true;
     if (this.#own !== undefined) this.#own.wasReleased = true;
-    if (!this.#isRunning) this.#holder.markIdle();
+    if (!this.#isRunning) this.#pinning.markIdle();
   }
 
   /**
@@ -195,7 +195,7 @@ export class ClientSession implements HoldingClient {
    * pool.
    */
   release(isBusy: boolean): ReleaseAction {
-    this.#holder.isReleased = true;
+    this.#pinning.isReleased = true;
     return isBusy && this.#loss?.isCancel !== true ? "keep" : this.idle();
   }
 
@@ -205,12 +205,12 @@ export class ClientSession implements HoldingClient {
    * one transaction.
    */
   idle(): ReleaseAction {
-    if (!this.#holder.isReleased) {
-      this.#holder.markIdle();
+    if (!this.#pinning.isReleased) {
+      this.#pinning.markIdle();
       return "keep";
     }
     if (this.#loss !== undefined) return this.#loss.isCancel ? "remove" : "lost";
-    return this.#holder.afterRelease();
+    return this.#pinning.afterRelease();
   }
 
   /** Sets whether the client's own connection, if any, keeps the process alive. */
@@ -220,7 +220,7 @@ export class ClientSession implements HoldingClient {
 
   /** Ends the client. Resolves when its own connection has been reset or closed. */
   end(): Promise<void> | undefined {
-    const own = this.#holder.detach();
+    const own = this.#pinning.detach();
     // Release before aborting. An abort drops the connection, whose locks then remain until the server notices.
     if (own !== undefined && !this.#isRunning) return own.release(false).then(() => this.end());
     this.#cancel.destroy();
@@ -241,7 +241,7 @@ export class ClientSession implements HoldingClient {
   }
 
   keep(reservation: Reservation): void {
-    const own = this.#holder.take(reservation);
+    const own = this.#pinning.take(reservation);
     own.state.hasSequences = this.#unreserved?.keeps === true;
     if (this.#unreserved?.permanently === true) own.keepPermanently();
   }
@@ -303,13 +303,13 @@ export class ClientSession implements HoldingClient {
   #route(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
     const group = this.#group;
     const caller = this.#caller;
-    const holder = this.#holder;
+    const pinning = this.#pinning;
     if (needs.cancels) group.repeatCancel(bound.text, bound.values);
-    if (!needs.isPlainRead || this.#loss !== undefined || !holder.mayReadElsewhere(caller)) {
-      const needsOwn = this.#needsOwn(needs) || holder.wantsSettings(plan, needs, caller);
-      if (holder.isSpare && !needsOwn) holder.release();
-      if (this.#own !== undefined) group.idleHolders.delete(holder);
-      holder.isSpare = false;
+    if (!needs.isPlainRead || this.#loss !== undefined || !pinning.mayReadElsewhere(caller)) {
+      const needsOwn = this.#needsOwn(needs) || pinning.wantsSettings(plan, needs, caller);
+      if (pinning.isSpare && !needsOwn) pinning.release();
+      if (this.#own !== undefined) group.idleHolders.delete(pinning);
+      pinning.isSpare = false;
       if (this.#own !== undefined || this.#loss !== undefined || needsOwn) {
         return this.#runOnOwn(plan, bound, needs);
       }
@@ -350,7 +350,7 @@ export class ClientSession implements HoldingClient {
       const callers = own.settingsFor(plan, this.#caller.settings);
       const { applied, isInTransaction, isNeeded } = own;
       const forSession = isNeeded || needs.connection || hasEffects(needs.effects) ||
-        this.#holder.wantsSettings(plan, needs, this.#caller);
+        this.#pinning.wantsSettings(plan, needs, this.#caller);
       if (!isInTransaction && !applied.isCurrent(forSession)) {
         await applied.update(forSession, {
           ...options,
@@ -362,7 +362,7 @@ export class ClientSession implements HoldingClient {
       const send: Send = (sent, settings) => {
         const of = sent.text === plan.text ? plan : this.#group.session.planOf(sent.text);
         const how = sent === bound ? options : this.#options.of(sent, of, limiting);
-        return connection.run(of, sent, needs, { ...how, settings, isEvaluation });
+        return connection.run(of, sent, needs, { how, settings, isEvaluation });
       };
       const outcome = await (isEvaluation && !applied.isOnSession
         ? send(bound, bound.evaluation.settings)
@@ -379,12 +379,12 @@ export class ClientSession implements HoldingClient {
       const isLost = isUnusable || (own?.reservation.isLost ?? !isRefusal(error));
       if (isLost && this.#loss === undefined && !own?.applied.local?.hasClosed) {
         if (this.#isPrerequisite(plan) || own?.isNeeded) this.#loseWith(plan, error as Error);
-        else this.#holder.release();
+        else this.#pinning.release();
       }
       throw error;
     } finally {
       // Behind a transaction pooler, no state ends with the connection.
-      if (own?.applied.local?.hasClosed) this.#holder.release();
+      if (own?.applied.local?.hasClosed) this.#pinning.release();
     }
   }
 
@@ -396,7 +396,7 @@ export class ClientSession implements HoldingClient {
 
   #loseWith({ control }: Plan, error: Error): void {
     const wasOpen = this.#own?.isInTransaction === true;
-    if (this.#holder.isSpare) this.#holder.release();
+    if (this.#pinning.isSpare) this.#pinning.release();
     this.#lose(error, wasOpen || control?.movesBoundary === true);
     if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
@@ -417,7 +417,7 @@ export class ClientSession implements HoldingClient {
       ...(limitMs === undefined ? {} : { timeoutMs: limitMs }),
       ...(intent === "read" && session.hasOnlyReplicas ? { readPreference: "nearest" } : {}),
     }, this);
-    if (this.#own === undefined && !this.#signal.aborted) return this.#holder.take(reservation);
+    if (this.#own === undefined && !this.#signal.aborted) return this.#pinning.take(reservation);
     void reservation.release(false);
     this.#signal.throwIfAborted();
     // The application read `processID` during the wait, which reserved another connection.
@@ -456,7 +456,7 @@ export class ClientSession implements HoldingClient {
       void own.reservation.release(true);
       return this.#lose(new Error("The caller aborted"), own.isInTransaction);
     }
-    this.#holder.release();
+    this.#pinning.release();
     this.#cancel = new ClientCancel(this.#group.session.signal);
     this.#options = new StatementOptions(this.#group, this, this.#signal);
   }

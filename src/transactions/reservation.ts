@@ -84,8 +84,6 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   readonly listeners: Set<(notification: Notification) => void> = new Set();
   /** Called with each notice of the server. */
   readonly noticeListeners: Set<(notice: Notice) => void> = new Set();
-  /** How often another connection has taken the place of its own. */
-  replacements = 0;
   /** Why its connection was lost while nothing ran on it, as the connector reported it. */
   idleFailure: Failure | undefined;
   /** The statements that a connection has to run before it replaces the present one. */
@@ -378,7 +376,6 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** `isLate`: a pooler has lent it a replica without the session's writes. So it has no session of its own to lose. */
   async replaceConnection(left: () => number, isLate = false): Promise<void> {
     const { scope, endpoint, lease } = this;
-    this.replacements++;
     this.isTainted = !isLate;
     this.giveBack();
     if (endpoint !== undefined && lease !== undefined && !isLate) {

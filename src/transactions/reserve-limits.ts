@@ -43,9 +43,11 @@ export class ReserveLimits {
     cancels.add(cut);
     this.#cleanups.push(() => cancels.delete(cut));
     if (signal !== undefined) {
-      const abort = (): void => this.#end(abortedWith(endpoint, signal.reason));
-      signal.addEventListener("abort", abort);
-      this.#cleanups.push(() => signal.removeEventListener("abort", abort));
+      // Its statements share this listener, so that none of them adds one to the signal.
+      const { abortListeners } = this.#scope.poolOf(endpoint);
+      const listener = { abort: () => this.#end(abortedWith(endpoint, signal.reason)) };
+      abortListeners.add(signal, listener);
+      this.#cleanups.push(() => abortListeners.delete(signal, listener));
     }
     if (maxDurationMs !== Infinity) {
       const late = (): void => this.#end(lastedTooLong(endpoint, maxDurationMs));

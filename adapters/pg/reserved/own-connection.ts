@@ -18,6 +18,10 @@ import type { SessionNeeds } from "../state/needs.ts";
 import { AppliedSettings } from "../settings/applied-settings.ts";
 import type { CarriedSettings } from "../settings/carried-settings.ts";
 
+interface Sending extends Pick<NativeOptions, "settings" | "isEvaluation"> {
+  readonly how: NativeOptions;
+}
+
 const COMMITS = /\b(?:commit|end)\b/i;
 
 /** Runs a client's statements on its reserved connection, and tracks the session state that they leave. */
@@ -38,7 +42,8 @@ export class OwnConnection {
   #settings: SessionSettings | undefined;
   readonly #group: ClientGroup;
   #isCountedAsStateful = false;
-  #replacements = 0;
+  /** The connection that the reservation had when it was last asked. */
+  #connection: object | undefined;
   /**
    * Whether a statement may have changed the schema. If so, the cached system catalog data is invalidated when the
    * transaction ends.
@@ -50,6 +55,7 @@ export class OwnConnection {
     this.applied = new AppliedSettings(reservation, carried);
     this.#group = group;
     this.reservation = reservation;
+    this.#connection = reservation.connection;
   }
 
   /**
@@ -93,7 +99,7 @@ export class OwnConnection {
     plan: Plan,
     { values: params, transfer }: BoundStatement,
     needs: SessionNeeds,
-    { native, timeoutMs, signal, settings, isEvaluation }: NativeOptions,
+    { how: { native, timeoutMs, signal }, settings, isEvaluation }: Sending,
   ): Promise<Result<RawRow> | readonly RawStatementResult[]> {
     const { reservation, state } = this;
     const { text, classification: { intent, statements } } = plan;
@@ -110,6 +116,7 @@ export class OwnConnection {
     const isForeign = isSequenceRead && !state.hasSequences;
     const mayMove = !this.isNeeded && !isSequenceRead;
     const mayDefer = plan.control?.leavesOpen === true;
+    const isScript = statements > 1 && native.protocol === "simple";
     const call = {
       text,
       params,
@@ -119,6 +126,8 @@ export class OwnConnection {
       settings,
       mayMove,
       mayDefer,
+      isScript,
+      transfer: isScript ? undefined : transfer,
       intent: isEvaluation ? "read" as const : undefined,
     };
     state.note(needs, intent === "transaction");
@@ -129,10 +138,9 @@ export class OwnConnection {
     if (processId !== undefined) running.set(processId, call);
     try {
       if (isForeign) await this.#discardSequences(native);
-      const isScript = statements > 1 && native.protocol === "simple";
       return isScript
-        ? (await reservation.run<Answer<RawRow>>({ ...call, isScript })).rows
-        : await reservation.run<RawRow>(transfer === undefined ? call : { ...call, transfer });
+        ? (await reservation.run<Answer<RawRow>>(call)).rows
+        : await reservation.run<RawRow>(call);
     } finally {
       // Send a deferred BEGIN if no statement follows in this turn of the event loop. A longer delay would shift
       // `now()`, which returns the time at which the server received the BEGIN.
@@ -192,8 +200,9 @@ export class OwnConnection {
    * statement that may advance a sequence was retried on the new connection, along with its BEGIN.
    */
   #noteReplacement(hasSequences = false): void {
-    if (this.#replacements === this.reservation.replacements) return;
-    this.#replacements = this.reservation.replacements;
+    const { connection = this.#connection } = this.reservation;
+    if (connection === this.#connection) return;
+    this.#connection = connection;
     this.state.hasSequences = hasSequences;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Holds the reserved connection of a `pg` client between its statements: takes a spare one, and gives back one that the
- * client no longer needs.
+ * Decides for how long a `pg` client stays pinned: takes a spare connection, and gives back one that the client no longer
+ * needs. The connection itself is held by a `Reservation`.
  *
  * @module
  */
@@ -37,7 +37,7 @@ export interface HoldingClient extends StatementListener {
 }
 
 /** The own connection of one client, if it has one. */
-export class ConnectionHolder implements IdleHolder {
+export class Pinning implements IdleHolder {
   own: OwnConnection | undefined;
   /**
    * Whether `own` is a spare: held only for its carried settings, or in case the application next reads `processID` or
