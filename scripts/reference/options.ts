@@ -32,6 +32,21 @@ const GROUPS: Readonly<Record<string, string>> = {
   alertRule: "AlertRule",
 };
 
+/** The groups whose defaults the folders below `options/` read. */
+const READ_BELOW: readonly string[] = [
+  "",
+  "readPreference",
+  "execution.timeout",
+  "recovery",
+  "buffer",
+  "probe",
+  "circuit",
+  "outlier",
+  "retryBudget",
+  "sharing",
+  "alertRule",
+];
+
 /** The options of single calls. */
 const CALL_OPTIONS: readonly string[] = [
   "QueryOptions",
@@ -127,12 +142,12 @@ export function optionModules(): Record<string, string> {
       JSON.stringify(fieldsOf(type).map(({ name }) => name))
     };`
   );
-  const defaults = groups.flatMap(({ type, options }) => {
-    const fields = numeric(options).map((one) => `${one.name}: ${one.default}`);
-    return fields.length === 0
-      ? []
-      : [`export const ${constantOf(type)}_NUMBERS = { ${fields.join()} };`];
-  });
+  const defaults = groups.filter(({ path }) => READ_BELOW.includes(path)).map(
+    ({ type, options }) => {
+      const fields = numeric(options).map((one) => `${one.name}: ${one.default}`);
+      return `export const ${constantOf(type)}_NUMBERS = { ${fields.join()} };`;
+    },
+  );
   const rules = groups.map(({ path, options }) =>
     `"${path}": { ${options.map((one) => `${one.name}: ${ruleOf(one)}`).join()} }`
   );
@@ -146,7 +161,7 @@ export function optionModules(): Record<string, string> {
     ),
     // Below `options/` in the order of folders, because the rules of circuits, retries and alerts use them too.
     "src/model/generated/defaults.ts": moduleOf(
-      "The defaults of the numeric options in each group.",
+      "The defaults of the numeric options that rules read.",
       defaults,
     ),
     "src/options/generated/rules.ts": moduleOf(

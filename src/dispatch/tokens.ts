@@ -5,7 +5,6 @@
  */
 
 import { explained, isQueryError, notPrepared } from "../exactly-once/token-error.ts";
-import { OptionError } from "../errors.ts";
 import type { RawRow, Result, Row } from "../model/result.ts";
 import { Inspector } from "../ports/inspector.ts";
 import {
@@ -142,5 +141,5 @@ function refuseLimits(olderThanMs: number, limit: number): void {
   if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 1)) {
     inspector.refuse("options.limit", limit, "a whole number from 1");
   }
-  if (inspector.problems.length > 0) throw new OptionError(inspector.problems);
+  inspector.finish();
 }

@@ -22,7 +22,7 @@ export function readPreference(
   path = "readPreference",
 ): ReadPreference {
   const isObject = typeof value === "object";
-  const given = inspector.group<ReadPreference>(
+  const given = inspector.group<Omit<ReadPreference, "mode"> & { mode?: unknown }>(
     path,
     isObject ? value : { mode: value },
     RULES.readPreference,
