@@ -89,7 +89,7 @@ Compares holdfast with its alternatives:
               a pool object, Neon's HTTP
   worker      a Worker (workerd) with holdfast, postgres.js and pg: round trips of five kinds of request, time
               of a fresh isolate to its first row and of a later request, bundle size. Also named cold
-  workloads   seventeen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
+  workloads   eighteen kinds of reads, writes and transactions on Node, Deno and Bun, beside postgres.js, pg,
               Drizzle's driver and Bun.sql: rate, CPU time, peak memory; some also at a distance, through PgBouncer,
               with fsync, under overload, in workerd, and through Kysely and Drizzle
   failover    time from the primary's SIGKILL or SIGSTOP to the next acknowledged write, and the pause of

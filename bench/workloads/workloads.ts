@@ -77,6 +77,7 @@ const comments = (count: number): Operation =>
   range<Article>("articles", "comments", count, (row, id) => row.comments[9]?.author === id + 9);
 const oneArticle = comments(1);
 let lastVariant = 2_000;
+const lookUpOnce: Operation = (db) => lookUp(db, numberedText(++lastVariant), true);
 
 /**
  * The workloads in running order. Those with many distinct SQL texts are last, because they fill the statement caches.
@@ -162,7 +163,16 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   "texts that never repeat": {
     callers: 32,
-    run: (db) => lookUp(db, numberedText(++lastVariant), true),
+    run: lookUpOnce,
+  },
+  "transaction of new texts": {
+    callers: 32,
+    warmUps: 3,
+    run: (db) =>
+      db.transaction(async (tx) => {
+        await lookUpOnce(tx);
+        await lookUpOnce(tx);
+      }),
   },
   // The long warm-up lets every connection prepare every statement.
   "2,000 texts": {
