@@ -8,7 +8,7 @@
 import { abandoned, began } from "../health/rules/load.ts";
 import type { Timer } from "../ports/runtime.ts";
 import { aborted, acquireTimeout, deadlinePassed, keepsWaiting } from "./attempt-failures.ts";
-import { LivenessCheck, livenessCheckDelayMs } from "./liveness-check.ts";
+import { LivenessCheck, livenessCheckDelayMs } from "./unanswered/liveness-check.ts";
 import { isOnReplaced, primaryReplaced, REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { WatchedWork } from "../async/request-watchdog.ts";

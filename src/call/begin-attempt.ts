@@ -9,7 +9,7 @@ import { laneOf } from "../pool/pipelining/choose-lane.ts";
 import type { Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Attempt } from "./attempt.ts";
-import { EarlyAttempt } from "./early-read.ts";
+import { EarlyAttempt } from "./early-attempt.ts";
 import { PipelinedAttempt } from "./pipelined-attempt.ts";
 
 /** Runs the call's statement on the endpoint. Rejects with an `AttemptError`. */

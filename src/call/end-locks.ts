@@ -1,14 +1,27 @@
 /**
- * The advisory locks that a call or a transaction took for its session end before its caller goes on.
+ * The advisory locks that a call or a transaction took for its session end before its caller goes on. The server
+ * would release them only some time after the close, and the caller's next call could still find them held.
  *
  * @module
  */
 
 import { knownLending } from "../health/detect-pooler.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { namesLock, releaseLocks } from "../pool/release-locks.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { CallScope, Operation } from "./state.ts";
+import { succeeds } from "../async/wait.ts";
+import type { Dialect } from "../model/statement.ts";
+import { RAW, sendText } from "../ports/send.ts";
+
+const UNLOCK: Readonly<Record<Dialect, string>> = {
+  postgres: "select pg_catalog.pg_advisory_unlock_all()",
+  mysql: "select release_all_locks()",
+};
+
+/** Whether a text that leaves session state names a function that takes such a lock. */
+export function namesLock(text: string): boolean {
+  return /advisory_lock|get_lock/i.test(text);
+}
 
 /** Whether the call may take such a lock on a connection that it has for itself alone. */
 export function mayLock({ statement, pinnedConnection }: Operation): boolean {
@@ -30,7 +43,10 @@ export async function endingLocks<T>(
   }
 }
 
-/** Never rejects. Does nothing where the next statement may reach another session, as behind a pooler. */
+/**
+ * Does nothing where the next statement may reach another session, as behind a pooler. Never rejects: if it fails, the
+ * locks end with the connection.
+ */
 export async function endLocks(
   { client, cancels }: CallScope,
   endpoint: HealthEndpoint,
@@ -38,5 +54,9 @@ export async function endLocks(
 ): Promise<void> {
   if (knownLending(endpoint, connection) !== "kept") return;
   const bound = { clock: client.runtime.clock, limitMs: client.settings.probe.timeoutMs, cancels };
-  await releaseLocks(connection, client.dialect, bound);
+  const run = async (text: string): Promise<boolean> =>
+    connection.usable && await succeeds(() => sendText(connection, text, RAW), bound);
+  // A script that failed after its BEGIN has left a transaction in which nothing else runs.
+  if (connection.transactionState === "failed" && !(await run("rollback"))) return;
+  await run(UNLOCK[client.dialect]);
 }

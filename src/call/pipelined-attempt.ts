@@ -21,7 +21,7 @@ import { recordCost } from "../pool/pipelining/record-cost.ts";
 import { sendPipelined } from "./operation.ts";
 import { asFailure } from "../pool/pool-failure.ts";
 import { runStatement } from "./run-statement.ts";
-import { recordLostCopy, rememberWrite } from "./second-copy.ts";
+import { recordLostCopy, rememberWrite } from "./retry/second-copy.ts";
 import { noteBreak } from "./retry/crashes.ts";
 import { Attempt } from "./attempt.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";

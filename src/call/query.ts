@@ -16,14 +16,14 @@ import {
   withdrawPresumption,
 } from "./check-role.ts";
 import { attempt } from "./begin-attempt.ts";
-import { attemptHedged, mayHedge } from "./hedge.ts";
+import { attemptHedged, mayHedge } from "./unanswered/hedge.ts";
 import { awaitMeasurements } from "./await-measurements.ts";
 import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
 import { awaitConfirmation } from "./confirm-primary.ts";
-import { decideRetry, passFullServer, type Retry } from "./decide-retry.ts";
+import { decideRetry, passFullServer, type Retry } from "./retry/decide-retry.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
 import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";

@@ -6,7 +6,7 @@
  */
 
 import { Bookmarks } from "../dispatch/bookmarks.ts";
-import { hedgeDelayFor, reportOvertakenFirst } from "../call/hedge-delay.ts";
+import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
 import { allDelivered, checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
 import type {
   Alerts,

@@ -6,7 +6,7 @@
  */
 
 import { drawReporter, isLeasing } from "../sharing/shared-state.ts";
-import { withTimeout } from "../async/wait.ts";
+import { succeeds, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 
 const NAME = "failover";
@@ -49,7 +49,7 @@ export class FailoverLease {
     const { store, reporter: holder } = sharedState;
     try {
       const asked = store.lease({ name: NAME, holder, ttlMs: TTL_MS });
-      const answer = await withTimeout(asked, { clock, limitMs: LIMIT_MS, cancels }, late);
+      const answer = await withTimeout(asked, { clock, limitMs: LIMIT_MS, cancels });
       this.held = answer.held ? "mine" : "theirs";
       if (answer.held) this.token = answer.token;
       const againInMs = answer.held ? answer.forMs * RENEW_RATIO : LIMIT_MS;
@@ -66,18 +66,11 @@ export class FailoverLease {
     if (this.held !== "mine" || sharedState === undefined || !isLeasing(sharedState.store)) return;
     this.held = "nobody";
     const { store, reporter: holder } = sharedState;
-    try {
-      await withTimeout(
-        store.unlease({ name: NAME, holder }),
-        { clock, limitMs: LIMIT_MS, cancels },
-        late,
-      );
-    } catch {
-      // The lease expires by itself.
-    }
+    // If this fails, the lease expires by itself.
+    await succeeds(() => store.unlease({ name: NAME, holder }), {
+      clock,
+      limitMs: LIMIT_MS,
+      cancels,
+    });
   }
-}
-
-function late(): Error {
-  return new Error("late");
 }

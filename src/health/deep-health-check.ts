@@ -10,11 +10,9 @@
 
 import { settleLag } from "./replication-lag.ts";
 import type { Check } from "../model/event.ts";
-import type { Failure } from "../model/failure.ts";
 import type { Connection, Inspection, Vitals } from "../ports/connector.ts";
 import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-state.ts";
-import { noResponse } from "../pool/pool-failure.ts";
 import { isMonitored } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
@@ -62,7 +60,7 @@ async function checkTransaction(
 ): Promise<Check | undefined> {
   if (connection.rehearse === undefined) return undefined;
   try {
-    const { writable } = await withTimeout(connection.rehearse(known), bound, late);
+    const { writable } = await withTimeout(connection.rehearse(known), bound);
     endpoint.canTransact = writable || known.role !== "primary";
   } catch {
     endpoint.canTransact = false;
@@ -80,7 +78,7 @@ async function readVitals(
 ): Promise<Check | undefined> {
   if (connection.measure === undefined) return undefined;
   try {
-    endpoint.vitals = await withTimeout(connection.measure(known), bound, late);
+    endpoint.vitals = await withTimeout(connection.measure(known), bound);
     return undefined;
   } catch {
     endpoint.vitals = UNKNOWN;
@@ -90,7 +88,3 @@ async function readVitals(
 }
 
 const UNKNOWN: Vitals = {};
-
-function late(): Failure {
-  return noResponse("No answer to a check");
-}

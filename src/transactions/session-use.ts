@@ -5,7 +5,7 @@
  */
 
 import { UsageError } from "../errors.ts";
-import { namesLock } from "../pool/release-locks.ts";
+import { namesLock } from "../call/end-locks.ts";
 import type { SessionClient } from "../sessions/state.ts";
 import { planFor } from "../statement/statement-cache.ts";
 

@@ -10,9 +10,8 @@ import type { Connection } from "../../ports/connector.ts";
 import { connectPatienceMs } from "../../health/connect-time.ts";
 import { probe, probeRivals, wasConfirmedSince } from "../../health/probe.ts";
 import { applyRoleReport } from "../../topology/split-brain.ts";
-import { noResponse } from "../../pool/pool-failure.ts";
 import { isRemoved } from "../../health/is-monitored.ts";
-import { type Bound, withTimeout } from "../../async/wait.ts";
+import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import type { FailoverClient, FailoverScope, WriteRefusals } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
 import {
@@ -126,18 +125,14 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
   const refusals = client.waitQueue.refusals.get(endpoint);
   const askedAt = clock.now();
   // Short, as callers wait: an endpoint without a free connection may still answer on open ones.
-  const bound = {
-    clock,
-    limitMs: connectPatienceMs(client, endpoint, FAST_INTERVAL_MS),
-    cancels: scope.cancels,
-  };
+  const bound = boundOf(scope, connectPatienceMs(client, endpoint, FAST_INTERVAL_MS));
   let opened: BorrowedConnection | undefined;
   try {
     opened = await borrowNew(scope, endpoint, bound);
     const { connection } = opened;
-    const report = await withTimeout(connection.inspect(), bound, late);
+    const report = await withTimeout(connection.inspect(), bound);
     if (refusals !== undefined) refusals.takesWrites = await takesWrites(connection, report, bound);
-    if (scope.over || isRemoved(client, endpoint)) throw late();
+    if (scope.over || isRemoved(client, endpoint)) throw new Error("closed");
     // A failover may have confirmed the role since, and this answer is older.
     if (!wasConfirmedSince(endpoint, askedAt)) {
       applyRoleReport(client, endpoint, report);
@@ -177,9 +172,5 @@ async function takesWrites(
 ): Promise<boolean> {
   if (role !== "primary" || refusesWrites === true || connection.onlyReads === true) return false;
   if (!mayOnlyRead(connection) || connection.rehearse === undefined) return true;
-  return (await withTimeout(connection.rehearse(), bound, late)).writable;
-}
-
-function late(): ReturnType<typeof noResponse> {
-  return noResponse("The endpoint did not answer a query on a new session");
+  return (await withTimeout(connection.rehearse(), bound)).writable;
 }

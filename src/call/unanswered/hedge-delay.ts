@@ -5,13 +5,13 @@
  * @module
  */
 
-import { note, noted, quantiles } from "../observability/rules/latency.ts";
-import { recordServiceTime } from "../health/adaptive-concurrency.ts";
-import { reportOvertaken, reportProbeSuccess } from "../health/record-attempt.ts";
-import { hedgeDelayMs } from "./rules/hedge.ts";
-import type { CallClient, Operation } from "./state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { reportAfterProbe } from "./attribute-failure.ts";
+import { note, noted, quantiles } from "../../observability/rules/latency.ts";
+import { recordServiceTime } from "../../health/adaptive-concurrency.ts";
+import { reportOvertaken, reportProbeSuccess } from "../../health/record-attempt.ts";
+import { hedgeDelayMs } from "../rules/hedge.ts";
+import type { CallClient, Operation } from "../state.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { reportAfterProbe } from "../attribute-failure.ts";
 
 /** With fewer answers, the slowest one is not even a 90th percentile. */
 const MIN_ANSWERS = 10;

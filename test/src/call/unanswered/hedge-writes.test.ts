@@ -1,8 +1,8 @@
 /** A hedged `select` that writes through a view. */
 
 import { describe, expect, test } from "vitest";
-import { whyNoCluster } from "../../support/cluster/mod.ts";
-import { ground, valueOf } from "../../adapters/pg/ground.ts";
+import { whyNoCluster } from "../../../support/cluster/mod.ts";
+import { ground, valueOf } from "../../../adapters/pg/ground.ts";
 
 describe.skipIf(whyNoCluster() !== undefined)("a hedged read that writes", () => {
   const at = ground(`create table visit (id serial);

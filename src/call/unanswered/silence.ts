@@ -6,13 +6,13 @@
  * @module
  */
 
-import { isAlive } from "../health/probe.ts";
-import { isSuspect } from "../health/suspicion.ts";
-import { isCold } from "../pool/rules/permits.ts";
-import { hasOpenedSince } from "../routing/select-endpoint.ts";
+import { isAlive } from "../../health/probe.ts";
+import { isSuspect } from "../../health/suspicion.ts";
+import { isCold } from "../../pool/rules/permits.ts";
+import { hasOpenedSince } from "../../routing/select-endpoint.ts";
 import { seemsLost } from "./lost-connection.ts";
-import { askAfterMs, LOOK_MS, patienceMs } from "./rules/silence.ts";
-import type { RunningAttempt } from "./running-attempt.ts";
+import { askAfterMs, LOOK_MS, patienceMs } from "../rules/silence.ts";
+import type { RunningAttempt } from "../running-attempt.ts";
 
 /** Why a read leaves its endpoint. `reported`: by what others found, so this read has no evidence of its own. */
 export type Silence = "observed" | "reported";
@@ -56,9 +56,8 @@ export class SilenceWatch {
   }
 
   #leftMs(now: number, hasPeer: boolean, isReported: boolean): number {
-    const { endpoint, operation: { scope, plan } } = this.#attempt;
+    const { endpoint, pool, operation: { scope, plan } } = this.#attempt;
     const { connector, pool: { counts: { connectMs } } } = endpoint;
-    const pool = scope.poolOf(endpoint);
     // The request's other pools have all its connections.
     if (pool.size === 0) return Infinity;
     const heardAt = this.#heardAt();

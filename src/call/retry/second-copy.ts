@@ -6,10 +6,10 @@
  * @module
  */
 
-import type { HealthEndpoint } from "../health/state.ts";
-import { learnWrite } from "../statement/statement-cache.ts";
-import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
-import { isOnlyReplica } from "../model/topology.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { learnWrite } from "../../statement/statement-cache.ts";
+import type { CallClient, ClassifiedFailure, Operation } from "../state.ts";
+import { isOnlyReplica } from "../../model/topology.ts";
 
 /** Records an attempt that may have run the statement. On a replica it cannot have written. */
 export function recordLostCopy(

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { Holdfast } from "../../../src/holdfast.ts";
-import type { ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
-import { RequestPlatform } from "../../support/request-platform.ts";
-import { expectIdle, firstOf, READ, sent } from "../../support/stage/hedge.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
+import type { ScriptedConnector } from "../../../../adapters/connectors/scripted/mod.ts";
+import { RequestPlatform } from "../../../support/request-platform.ts";
+import { expectIdle, firstOf, READ, sent } from "../../../support/stage/hedge.ts";
 import {
   next,
   server,
@@ -10,9 +10,9 @@ import {
   stage,
   type StageOptions,
   told,
-} from "../../support/stage/mod.ts";
-import { placed } from "../../support/stage/positions.ts";
-import { all, requests, requestStage } from "../../support/stage/request.ts";
+} from "../../../support/stage/mod.ts";
+import { placed } from "../../../support/stage/positions.ts";
+import { all, requests, requestStage } from "../../../support/stage/request.ts";
 
 const OPTIONS = { readPreference: "secondaryPreferred", balance: firstOf } as const;
 const fresh = (options: StageOptions = {}): Stage => stage({ ...OPTIONS, ...options });

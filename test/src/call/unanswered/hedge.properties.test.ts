@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { rows } from "../../../adapters/connectors/scripted/mod.ts";
-import { isHoldfastError } from "../../../src/errors.ts";
-import type { HedgeOptions } from "../../../src/options/types.ts";
-import { failure, next, sqlError, stage } from "../../support/stage/mod.ts";
+import { rows } from "../../../../adapters/connectors/scripted/mod.ts";
+import { isHoldfastError } from "../../../../src/errors.ts";
+import type { HedgeOptions } from "../../../../src/options/types.ts";
+import { failure, next, sqlError, stage } from "../../../support/stage/mod.ts";
 
 /** What happens between two calls, to one of the endpoints. */
 const FAULTS = [

@@ -6,29 +6,29 @@
  * @module
  */
 
-import { ClosedError } from "../errors.ts";
-import type { Answer } from "../model/result.ts";
-import { balance, withdraw } from "./rules/retry-budget.ts";
-import { decideHedge, endsHedge } from "./rules/hedge.ts";
-import { LOOK_MS } from "./rules/silence.ts";
-import type { Attempt } from "./attempt.ts";
-import type { AttemptError } from "./running-attempt.ts";
-import { endpointSilent, noLongerServes } from "./attempt-failures.ts";
-import { attributeFailure } from "./attribute-failure.ts";
-import { elsewhere, hasPeer, selectHedgeEndpoint } from "../routing/select-endpoint.ts";
-import { closedUnderway } from "./prepare-operation.ts";
-import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
-import { reportEndpointFailure, reportOvertaken } from "../health/record-attempt.ts";
-import { isSuspect } from "../health/suspicion.ts";
-import { tellAttempt } from "../observability/trace.ts";
-import { classifyAttempt } from "./local-failure.ts";
-import { recordLostCopy, rememberWrite } from "./second-copy.ts";
+import { ClosedError } from "../../errors.ts";
+import type { Answer } from "../../model/result.ts";
+import { balance, withdraw } from "../rules/retry-budget.ts";
+import { decideHedge, endsHedge } from "../rules/hedge.ts";
+import { LOOK_MS } from "../rules/silence.ts";
+import type { Attempt } from "../attempt.ts";
+import type { AttemptError } from "../running-attempt.ts";
+import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
+import { attributeFailure } from "../attribute-failure.ts";
+import { elsewhere, hasPeer, selectHedgeEndpoint } from "../../routing/select-endpoint.ts";
+import { closedUnderway } from "../prepare-operation.ts";
+import { FAILED_QUERY, updateHealth } from "../../health/health-state.ts";
+import { reportEndpointFailure, reportOvertaken } from "../../health/record-attempt.ts";
+import { isSuspect } from "../../health/suspicion.ts";
+import { tellAttempt } from "../../observability/trace.ts";
+import { classifyAttempt } from "../local-failure.ts";
+import { recordLostCopy, rememberWrite } from "../retry/second-copy.ts";
 import { type Silence, SilenceWatch } from "./silence.ts";
-import type { CallClient, Operation } from "./state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { MAX_CRASHES, suspectedCrashes } from "./retry/crashes.ts";
-import { createAttempt } from "./begin-attempt.ts";
-import type { OverdueListener } from "./attempt-timer.ts";
+import type { CallClient, Operation } from "../state.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { MAX_CRASHES, suspectedCrashes } from "../retry/crashes.ts";
+import { createAttempt } from "../begin-attempt.ts";
+import type { OverdueListener } from "../attempt-timer.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {

@@ -5,21 +5,21 @@
  * @module
  */
 
-import { isAlive, probe } from "../health/probe.ts";
-import { pauseByAge } from "../health/rules/probe-schedule.ts";
-import { isBriefStall } from "../health/stall.ts";
-import { isSuspect } from "../health/suspicion.ts";
-import { inDoubtFrom } from "../pool/rules/replacement.ts";
-import { elsewhere } from "../routing/select-endpoint.ts";
-import { answeredAt } from "../topology/split-brain.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import type { Lease } from "../pool/lease.ts";
-import { endpointSilent } from "./attempt-failures.ts";
+import { isAlive, probe } from "../../health/probe.ts";
+import { pauseByAge } from "../../health/rules/probe-schedule.ts";
+import { isBriefStall } from "../../health/stall.ts";
+import { isSuspect } from "../../health/suspicion.ts";
+import { inDoubtFrom } from "../../pool/rules/replacement.ts";
+import { elsewhere } from "../../routing/select-endpoint.ts";
+import { answeredAt } from "../../topology/split-brain.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import type { Lease } from "../../pool/lease.ts";
+import { endpointSilent } from "../attempt-failures.ts";
 import { findLost, MAX_CHECK_PAUSE_MS, sharedCheckMs } from "./lost-connection.ts";
-import { REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
-import type { CallClient, Operation } from "./state.ts";
-import type { RunningAttempt } from "./running-attempt.ts";
-import { ENOUGH } from "../time/pace.ts";
+import { REPLACEMENT_CHECK_MS } from "../replaced-primary.ts";
+import type { CallClient, Operation } from "../state.ts";
+import type { RunningAttempt } from "../running-attempt.ts";
+import { ENOUGH } from "../../time/pace.ts";
 
 /** A statement is checked when it takes this many times as long as its text usually does … */
 const FACTOR = 20;

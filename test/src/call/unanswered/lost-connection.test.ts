@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import type {
   ScriptedConnection,
   ScriptedConnector,
-} from "../../../adapters/connectors/scripted/mod.ts";
-import { caught, soloStage, type Stage, stage, told } from "../../support/stage/mod.ts";
-import type { Backend } from "../../../src/ports/connector.ts";
+} from "../../../../adapters/connectors/scripted/mod.ts";
+import { caught, soloStage, type Stage, stage, told } from "../../../support/stage/mod.ts";
+import type { Backend } from "../../../../src/ports/connector.ts";
 
 /** The server's side of a scripted connection: idle while `idle` has it. */
 class Process implements Backend {

@@ -5,22 +5,22 @@
  * @module
  */
 
-import { CREDENTIALS_FAILED } from "../model/failure.ts";
-import { spareAttempts } from "../health/hosts.ts";
-import { balance, withdraw } from "./rules/retry-budget.ts";
-import { decide } from "./rules/retry.ts";
-import { delayBefore } from "./rules/retry-delay.ts";
-import { elsewhere } from "../routing/select-endpoint.ts";
+import { CREDENTIALS_FAILED } from "../../model/failure.ts";
+import { spareAttempts } from "../../health/hosts.ts";
+import { balance, withdraw } from "../rules/retry-budget.ts";
+import { decide } from "../rules/retry.ts";
+import { delayBefore } from "../rules/retry-delay.ts";
+import { elsewhere } from "../../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
-import { toError } from "./to-error.ts";
-import { remainingMs } from "./operation.ts";
-import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { lastingCause } from "../outcomes/lasting.ts";
-import { saidBy } from "../outcomes/error-details.ts";
-import { AbortedError } from "../errors.ts";
-import { closedUnderway } from "./prepare-operation.ts";
-import { wait } from "../async/wait.ts";
+import { toError } from "../to-error.ts";
+import { remainingMs } from "../operation.ts";
+import type { CallClient, ClassifiedFailure, Operation } from "../state.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { lastingCause } from "../../outcomes/lasting.ts";
+import { saidBy } from "../../outcomes/error-details.ts";
+import { AbortedError } from "../../errors.ts";
+import { closedUnderway } from "../prepare-operation.ts";
+import { wait } from "../../async/wait.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
 const MAX_REROUTES = 3;

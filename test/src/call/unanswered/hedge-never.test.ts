@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { RetryStrategy } from "../../../src/call/rules/retry-strategy.ts";
-import { hedged, READ, sent } from "../../support/stage/hedge.ts";
-import { failure, next, type Stage, type StageOptions, told } from "../../support/stage/mod.ts";
+import { RetryStrategy } from "../../../../src/call/rules/retry-strategy.ts";
+import { hedged, READ, sent } from "../../../support/stage/hedge.ts";
+import { failure, next, type Stage, type StageOptions, told } from "../../../support/stage/mod.ts";
 
 describe("calls that are not hedged", () => {
   /** Whatever `b` or the primary get, takes 100 ms. */

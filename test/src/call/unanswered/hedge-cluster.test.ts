@@ -3,18 +3,23 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { postgresJs } from "../../../adapters/connectors/postgres-js/mod.ts";
-import { Pool } from "../../../adapters/pg/mod.ts";
-import { firstOf } from "../../support/stage/hedge.ts";
-import { postgres } from "../../../adapters/postgres/mod.ts";
-import { type Connector, createHoldfast, type Holdfast, type HoldfastEvent } from "../../../mod.ts";
+import { postgresJs } from "../../../../adapters/connectors/postgres-js/mod.ts";
+import { Pool } from "../../../../adapters/pg/mod.ts";
+import { firstOf } from "../../../support/stage/hedge.ts";
+import { postgres } from "../../../../adapters/postgres/mod.ts";
+import {
+  type Connector,
+  createHoldfast,
+  type Holdfast,
+  type HoldfastEvent,
+} from "../../../../mod.ts";
 import {
   type Cluster,
   type ClusterNode,
   startCluster,
   until,
   whyNoCluster,
-} from "../../support/cluster/mod.ts";
+} from "../../../support/cluster/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);

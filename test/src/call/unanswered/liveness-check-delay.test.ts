@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { rows } from "../../../adapters/connectors/scripted/mod.ts";
-import { caught, next, type Stage, stage, told } from "../../support/stage/mod.ts";
+import { rows } from "../../../../adapters/connectors/scripted/mod.ts";
+import { caught, next, type Stage, stage, told } from "../../../support/stage/mod.ts";
 
 const SECONDARY = { readPreference: "secondary" } as const;
 

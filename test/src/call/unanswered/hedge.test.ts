@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { ScriptedConnection } from "../../../adapters/connectors/scripted/connection.ts";
+import { ScriptedConnection } from "../../../../adapters/connectors/scripted/connection.ts";
 import {
   caught,
   errorOf,
@@ -9,8 +9,8 @@ import {
   stage,
   type StageOptions,
   told,
-} from "../../support/stage/mod.ts";
-import { expectIdle, firstOf, hedged, READ, sent } from "../../support/stage/hedge.ts";
+} from "../../../support/stage/mod.ts";
+import { expectIdle, firstOf, hedged, READ, sent } from "../../../support/stage/hedge.ts";
 
 describe("a hedged read", () => {
   test("query() sends no hedge if the first endpoint responds in time", async () => {

@@ -1,12 +1,12 @@
 /** A server that stalls, or whose logins are slow, in virtual time and with default options. */
 
 import { describe, expect, test } from "vitest";
-import { silentFailure } from "../../../adapters/connectors/scripted/condition.ts";
-import type { ScriptedConnector } from "../../../adapters/connectors/scripted/mod.ts";
-import type { Holdfast } from "../../../src/holdfast.ts";
-import { RequestPlatform } from "../../support/request-platform.ts";
-import { all, requests, requestStage } from "../../support/stage/request.ts";
-import { soloStage, stage, told } from "../../support/stage/mod.ts";
+import { silentFailure } from "../../../../adapters/connectors/scripted/condition.ts";
+import type { ScriptedConnector } from "../../../../adapters/connectors/scripted/mod.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
+import { RequestPlatform } from "../../../support/request-platform.ts";
+import { all, requests, requestStage } from "../../../support/stage/request.ts";
+import { soloStage, stage, told } from "../../../support/stage/mod.ts";
 
 const DEFAULTS = { probe: {} };
 const INSERT = "insert into t values (1)";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { rows } from "../../../adapters/connectors/scripted/mod.ts";
-import { expectIdle, hedged, READ } from "../../support/stage/hedge.ts";
-import { failure, next, type Stage, told } from "../../support/stage/mod.ts";
+import { rows } from "../../../../adapters/connectors/scripted/mod.ts";
+import { expectIdle, hedged, READ } from "../../../support/stage/hedge.ts";
+import { failure, next, type Stage, told } from "../../../support/stage/mod.ts";
 
 describe("a hedge after the observed p95", () => {
   test("query() hedges after the p95 latency, once ten samples exist", async () => {

@@ -6,16 +6,16 @@
  * @module
  */
 
-import type { Failure } from "../model/failure.ts";
-import type { Lease } from "../pool/lease.ts";
-import { askOverAny } from "../health/ask-over-any-connection.ts";
-import { noResponse } from "../pool/pool-failure.ts";
-import { wait } from "../async/wait.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { LOOK_MS } from "./rules/silence.ts";
-import type { CallScope, IdleQuestion, Operation } from "./state.ts";
-import type { Backend } from "../ports/connector.ts";
-import type { RunningAttempt } from "./running-attempt.ts";
+import type { Failure } from "../../model/failure.ts";
+import type { Lease } from "../../pool/lease.ts";
+import { askOverAny } from "../../health/ask-over-any-connection.ts";
+import { noResponse } from "../../pool/pool-failure.ts";
+import { wait } from "../../async/wait.ts";
+import type { HealthEndpoint } from "../../health/state.ts";
+import { LOOK_MS } from "../rules/silence.ts";
+import type { CallScope, IdleQuestion, Operation } from "../state.ts";
+import type { Backend } from "../../ports/connector.ts";
+import type { RunningAttempt } from "../running-attempt.ts";
 
 /**
  * The server has to report the connection as idle twice, this far apart, with nothing received in between. Even a good
