@@ -10,9 +10,6 @@ import type { CopyHandler, Pipeline } from "../postgres/connection/pipeline.ts";
 import { malformed, MESSAGE } from "../postgres/protocol/backend.ts";
 import type { ServerFields } from "../postgres/protocol/error-fields.ts";
 
-/** A message of up to this many bytes is moved by a loop, which is faster than `copyWithin` for short data. */
-const SHORT_ROW = 24;
-
 /**
  * Receives the data of one COPY. The server sends a CopyData message per row; the rows of one socket read are merged
  * into one chunk in place, overwriting the message headers.
@@ -40,10 +37,8 @@ export class CopyOut implements CopyHandler {
       [this.#bytes, this.#from, this.#to] = [bytes, at + 5, end];
       return void Promise.resolve().then(() => this.#flush());
     }
-    let to = this.#to;
+    bytes.copyWithin(this.#to, at + 5, end);
     this.#to += end - at - 5;
-    if (end - at > SHORT_ROW) bytes.copyWithin(to, at + 5, end);
-    else for (let from = at + 5; from < end; from++) bytes[to++] = bytes[from] ?? 0;
   }
 
   refused(fields: ServerFields): ServerFields {

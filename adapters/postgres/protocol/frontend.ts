@@ -22,17 +22,7 @@ const SHORT_TEXT = 40;
 const PROTOCOL_3_0 = 0x30000;
 const SSL_REQUEST_CODE = 80_877_103;
 const [TEXT_FORMAT, BINARY_FORMAT] = [0, 1];
-const INT4 = 23;
 const NONE: readonly number[] = [];
-const ALL_TEXT: BindFormats = { types: undefined, results: undefined };
-
-/** Selects the binary format for parameters and result columns. Byte parameters are always binary. */
-export interface BindFormats {
-  /** The types of the parameters, if they are certain: a number for an int4 is then sent in the binary format. */
-  readonly types: readonly number[] | undefined;
-  /** The format of each column of the result. */
-  readonly results: readonly number[] | undefined;
-}
 
 /**
  * Encodes messages into one buffer. Bytes that `take` has returned are not overwritten until `clear` is called, because
@@ -107,15 +97,15 @@ export class MessageWriter {
     return this.#ofString("D", kind + name);
   }
 
-  /** Bind of a statement to a portal. */
+  /** Bind of a statement to a portal. Only bytes are sent in the binary format. `results`: the columns' formats. */
   bind(
     name: string,
     values: readonly BindValue[],
     portal = "",
-    { types, results = NONE }: BindFormats = ALL_TEXT,
+    results: readonly number[] = NONE,
   ): this {
     let size = 8 + portal.length + name.length + 16 * values.length + 2 * results.length;
-    let formats = types === undefined ? 0 : values.length;
+    let formats = 0;
     for (let i = 0; i < values.length; i++) {
       const value = values[i];
       if (typeof value === "string") {
@@ -132,10 +122,9 @@ export class MessageWriter {
     at = putInt16(bytes, at + 2 * formats, values.length);
     for (let i = 0; i < values.length; i++) {
       const value = values[i] ?? null;
-      const isInt4 = typeof value === "number" && types?.[i] === INT4;
-      const isBinary = isInt4 || (typeof value === "object" && value !== null);
+      const isBinary = typeof value === "object" && value !== null;
       if (formats > 0) putInt16(bytes, codesAt + 2 * i, isBinary ? BINARY_FORMAT : TEXT_FORMAT);
-      at = isInt4 ? putInt32(bytes, putInt32(bytes, at, 4), value) : putValue(bytes, at, value);
+      at = putValue(bytes, at, value);
     }
     at = putInt16(bytes, at, results.length);
     for (let i = 0; i < results.length; i++) at = putInt16(bytes, at, results[i] ?? TEXT_FORMAT);

@@ -6,6 +6,7 @@
 
 import type { Buffer } from "node:buffer";
 import type { Field, MayDecode, Row, RowMode, ValueFormat } from "../../../src/model/result.ts";
+import { TextCache } from "../../../src/model/text-cache.ts";
 import {
   countIn,
   type FieldDescription,
@@ -20,19 +21,18 @@ import { readJsonb } from "./rows/documents.ts";
 import {
   compileRowBuilder,
   compileRowReader,
-  type InlineType,
   type RowBuilder,
   type RowReader,
 } from "./rows/compile.ts";
 import { lazyReader } from "./rows/lazy-values.ts";
 import { rawValueReader } from "./rows/raw-values.ts";
 import { FLOATS_PER_ARRAY } from "./rows/float-digits.ts";
-import { beginRow, latin1, readAscii, readString } from "./rows/strings.ts";
-import { parsingReader, readBool, textReader, type ValueReader } from "./rows/text-format.ts";
+import { beginRow, latin1, readString } from "./rows/strings.ts";
+import { parsingReader, textReader, type ValueReader } from "./rows/text-format.ts";
 import { setColumn } from "./set-column.ts";
 import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
-import { DATE_TYPES, ELEMENT_TYPES, FLOAT8, INT8, isUserDefinedType, JSONB } from "./type-oids.ts";
+import { DATE_TYPES, ELEMENT_TYPES, FLOAT8, isUserDefinedType, JSONB } from "./type-oids.ts";
 import type { UserDefinedTypes } from "./user-defined-types.ts";
 
 /** The codecs and the transform of a connection. */
@@ -77,15 +77,6 @@ export interface RowForm {
   readonly rowMode?: RowMode | undefined;
   readonly format?: ValueFormat | undefined;
 }
-
-/**
- * Faster text readers for int8, numeric and jsonb. They rely on the exact output of PostgreSQL itself, which a server
- * that only implements its protocol may not match.
- */
-const NARROW_READERS: ReadonlyMap<number, ValueReader> = new Map([[INT8, readAscii], [
-  1700,
-  readAscii,
-], [JSONB, readJsonb]]);
 
 /** Decodes the rows for one list of columns. */
 export class RowDecoder {
@@ -155,12 +146,12 @@ export class RowDecoder {
   #chooseFormats(withFloats: boolean): ResultFormats {
     const { types } = this.#decoding;
     const binary = this.#columns.map(({ type }) => binaryReader(type, types, withFloats));
-    const narrow = this.#columns.map(({ type }) =>
-      types.isBuiltIn(type) ? NARROW_READERS.get(type) : undefined
-    );
+    // `readJsonb` relies on the exact output of PostgreSQL, which a server that only has its protocol may not match.
+    const isJsonb = (i: number): boolean =>
+      this.#columns[i]?.type === JSONB && types.isBuiltIn(JSONB);
     return new ResultFormats(
       binary.some(Boolean) ? binary.map((read) => read === undefined ? 0 : 1) : NONE,
-      this.#allText.readers.map((read, i) => binary[i] ?? narrow[i] ?? read),
+      this.#allText.readers.map((read, i) => binary[i] ?? (isJsonb(i) ? readJsonb : read)),
     );
   }
 
@@ -207,8 +198,8 @@ export class RowDecoder {
       ...this.#columns.map(({ type }) => type),
     ];
     if (value === undefined && row === undefined) {
-      const inline = this.#columns.map(({ type }, i) => inlineType(type, formats, i));
-      formats.read = compileRowReader(this.#names, inline, variant);
+      const floats = this.#columns.map(({ type }, i) => type === FLOAT8 && formats.codes[i] === 1);
+      formats.read = compileRowReader(this.#names, floats, variant);
     }
     if (formats.read === undefined) formats.build = compileRowBuilder(this.#names);
   }
@@ -253,16 +244,6 @@ export class RowDecoder {
     const readers = formats?.readers ?? (this.#rawReaders ??= this.#columns.map(() => readString));
     return readValues(bytes, at, end, readers);
   }
-}
-
-function inlineType(
-  type: number,
-  { codes, readers }: ResultFormats,
-  i: number,
-): InlineType | undefined {
-  if (readers[i] === readInt4) return "int4";
-  if (readers[i] === readBool) return "bool";
-  return type === FLOAT8 && codes[i] === 1 ? "float8" : undefined;
 }
 
 /**
@@ -322,11 +303,8 @@ function fieldOf(described: FieldDescription, { settings }: TypeMap): Field {
   return Object.defineProperty(field, "isoText", { value });
 }
 
-/**
- * The cache of decoders is cleared when its RowDescription messages exceed this total size. The size allows about a
- * hundred messages with twenty columns each (our choice).
- */
-const MAX_CACHED_BYTES = 65_536;
+/** The weight of about a hundred RowDescription messages with fifteen columns each (our choice). */
+const MAX_DECODERS_WEIGHT = 65_536;
 
 /**
  * Caches a connection's decoders by RowDescription message. The server repeats that message for every execution of an
@@ -336,8 +314,7 @@ export class RowDecoders {
   /** For a statement that returns no rows. */
   readonly none: RowDecoder;
   readonly #decoding: Decoding;
-  readonly #byMessage = new Map<string, RowDecoder>();
-  #bytes = 0;
+  readonly #byMessage = new TextCache<RowDecoder>(MAX_DECODERS_WEIGHT);
 
   constructor(decoding: Decoding) {
     this.#decoding = decoding;
@@ -352,10 +329,6 @@ export class RowDecoders {
     const decoder = new RowDecoder(readRowDescription(bytes, at, end), this.#decoding);
     // Not cached, because the OID of a user-defined type may later belong to another type.
     if (decoder.fields.some(({ type }) => isUserDefinedType(type))) return decoder;
-    if ((this.#bytes += message.length) > MAX_CACHED_BYTES) {
-      this.#byMessage.clear();
-      this.#bytes = message.length;
-    }
     this.#byMessage.set(message, decoder);
     return decoder;
   }

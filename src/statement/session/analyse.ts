@@ -6,7 +6,6 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
-import { TextCache } from "../../model/text-cache.ts";
 import type { Reading } from "../classify.ts";
 import { scan, scanEscaped } from "../lists.ts";
 import { wordAt } from "../span.ts";
@@ -60,13 +59,6 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
     calls: reading.calls[i] ?? [],
     changes: readChanges(span, text),
   }));
-  const only = effects.length === 1 ? effects[0]?.changes : undefined;
-  if (complete && !text.includes("\\'")) {
-    known.set(
-      text,
-      only ?? effects.flatMap(({ changes }) => changes),
-    );
-  }
   const left = leavesState ? findLeft(reading, uses, effects) : undefined;
   return {
     session,
@@ -76,16 +68,11 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
   };
 }
 
-/** About 50 short texts. An entry only has to last until its text is sent. */
-const MAX_RECENT_WEIGHT = 16_384;
-/** The changes of recent texts. They depend on the text alone, so all clients share them. */
-const known = /* @__PURE__ */ new TextCache<readonly SessionChange[]>(MAX_RECENT_WEIGHT);
 const NONE: readonly SessionChange[] = [];
 
-/** The changes of a PostgreSQL text, for a connector. It is read only if the core has not just analysed it. */
+/** The changes of a PostgreSQL text, for a connector. Most texts need not be read for that. */
 export function changesOf(text: string): readonly SessionChange[] {
-  const analysed = mayChange(text) ? known.get(text) : NONE;
-  if (analysed !== undefined) return analysed;
+  if (!mayChange(text)) return NONE;
   const scanned = scan(text, "postgres");
   const changes = splitStatements(scanned.tokens, "postgres").flatMap((span) =>
     readChanges(span, text)

@@ -1,4 +1,7 @@
-/** The lexer reads a new text once on its way through holdfast/pg, the core and the driver. */
+/**
+ * The lexer reads a new text once on its way through holdfast/pg and the core. The driver reads it again only if it may
+ * change a setting or the schema.
+ */
 
 import { expect, test, vi } from "vitest";
 import { tokenize, wordsIn } from "../../../src/statement/lexer.ts";
@@ -18,20 +21,20 @@ const readingsOf = (text: string) =>
   ).length;
 
 test.each([
-  "select one() from t",
-  "update t\nset a = 1",
-  "set search_path = public",
-  "select set_config('app.tenant', 'a', false)",
-  "select pg_advisory_lock(1)",
-  "create temp table mine (a int)",
-  "begin; set local work_mem = '5MB'; insert into t values (one()); commit",
-  "do $$ begin set work_mem = '5MB'; end $$",
-  `insert into t values ${"(1), ".repeat(30_000)}(2)`,
-].map((text) => [text.slice(0, 50), text]))("%j is read once", async (_, text) => {
+  { readings: 1, text: "select one() from t" },
+  { readings: 1, text: "update t\nset a = 1" },
+  { readings: 1, text: "select pg_advisory_lock(1)" },
+  { readings: 1, text: `insert into t values ${"(1), ".repeat(30_000)}(2)` },
+  { readings: 1, text: "set search_path = public" },
+  { readings: 1, text: "select set_config('app.tenant', 'a', false)" },
+  { readings: 2, text: "create temp table mine (a int)" },
+  { readings: 2, text: "begin; set local work_mem = '5MB'; insert into t values (one()); commit" },
+  { readings: 2, text: "do $$ begin set work_mem = '5MB'; end $$" },
+])("the readings of $text are $readings", async ({ readings, text }) => {
   const pool = here.pool();
   await pool.query(text);
   await pool.end();
-  expect(readingsOf(text)).toBe(1);
+  expect(readingsOf(text)).toBe(readings);
 });
 
 test.each([

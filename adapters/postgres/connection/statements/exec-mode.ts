@@ -186,7 +186,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   ) {
     return asKnown(step, own, context, risk);
   }
-  return own.plan ??= new Plan("prepared", "remembered", own.description.facts, own);
+  return new Plan("prepared", "remembered", own.description.facts, own);
 }
 
 function keepsStatements({ status, descriptions }: PlanningContext): boolean {

@@ -23,8 +23,6 @@ export class Statement implements RowSource {
   description: Description;
   decoder: RowDecoder | undefined = undefined;
   fixedFor: string | undefined = undefined;
-  /** The plan that all runs in the mode `prepared` share. */
-  plan: Plan | undefined = undefined;
   /** The number of recent cache hits. */
   uses = 0;
 

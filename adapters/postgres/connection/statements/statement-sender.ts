@@ -211,11 +211,7 @@ export class StatementSender implements PlanningContext {
       writes.parse("", SHOW_FLOAT_DIGITS, []).bind("", []).execute(0);
       step.commandsAhead++;
     }
-    const areCertain = mode === "prepared" && this.status.allowsBinary;
-    writes.bind(name, values, "", {
-      types: areCertain ? statement?.description.types : undefined,
-      results,
-    });
+    writes.bind(name, values, "", results);
     // Describe the columns again: a pooler may have re-prepared the statement, after a schema change.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");
     writes.execute(Math.min(limit?.maxFetchRows ?? 0, MAX_ROW_LIMIT));

@@ -16,7 +16,6 @@ import { float8Reader } from "./float-digits.ts";
 import { readString, readUuid } from "./strings.ts";
 import type { ValueReader } from "./text-format.ts";
 
-const isBun = "Bun" in globalThis;
 /** The days from 1970-01-01 to 2000-01-01, the epoch of PostgreSQL's binary dates and timestamps. */
 const EPOCH_DAYS = 10_957;
 /**
@@ -63,9 +62,7 @@ export function readInt4(bytes: Buffer, from: number, to: number): number {
 
 function readBytes(bytes: Buffer, from: number, to: number): Buffer {
   const copy = Buffer.allocUnsafe(to - from);
-  // `copy` is a fifth faster on Bun, and `set` on the other runtimes.
-  if (isBun) bytes.copy(copy, 0, from, to);
-  else copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
+  copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
   return copy;
 }
 

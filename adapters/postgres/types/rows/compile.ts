@@ -7,6 +7,7 @@
 
 import type { Buffer } from "node:buffer";
 import type { Row } from "../../../../src/model/result.ts";
+import { TextCache } from "../../../../src/model/text-cache.ts";
 import { malformed } from "../../protocol/backend.ts";
 import type { ValueReader } from "./text-format.ts";
 
@@ -20,31 +21,11 @@ export type RowReader = (
   readers: readonly ValueReader[],
 ) => Row;
 
-/**
- * Types whose decoding is written directly into the generated code, because the JavaScript engine inlines only a few
- * calls per row. Each entry has the size in bytes, and an expression that reads the value that ends at offset `at`.
- */
-const INLINE = {
-  bool: [1, "bytes[at - 1] === 116"], // the text `t`
-  int4: [4, "view.getInt32(at - 4)"],
-  float8: [8, "view.getFloat64(at - 8)"],
-} as const;
-export type InlineType = keyof typeof INLINE;
-
 /** No reader is compiled for more columns than this (our choice): the engine would take too long to optimize it. */
 const MAX_READER_COLUMNS = 128;
-/**
- * Whether generated code builds rows with object literals (on Bun) instead of a constructor. Literals are slower in V8:
- * after a large result, V8 allocates them in the old generation (pretenuring), at up to 50 % more CPU time. V8 also
- * turns a literal with 128 properties into a hash table.
- */
-const usesLiterals = "Bun" in globalThis;
-/** The maximum total length of cached source code. A full cache is cleared. */
-const MAX_SOURCE_LENGTH = 1_048_576;
 
 /** Compiled functions by source code. All connections share them, so the engine optimizes each only once. */
-const compiled = new Map<string, unknown>();
-let sourceLength = 0;
+const compiled = /* @__PURE__ */ new TextCache<unknown>();
 /**
  * Becomes false once `new Function` throws, as in workerd and in Node with `--disallow-code-generation-from-strings`.
  */
@@ -63,39 +44,37 @@ export function compileRowBuilder(names: readonly string[]): RowBuilder | undefi
  */
 export function compileRowReader(
   names: readonly string[],
-  inline: readonly (InlineType | undefined)[],
+  binaryFloats: readonly boolean[],
   variant: readonly number[],
 ): RowReader | undefined {
   const keys = names.length <= MAX_READER_COLUMNS ? literalsOf(names) : undefined;
   if (keys === undefined) return undefined;
-  const columns = inline.map(columnSource).join("");
+  const columns = binaryFloats.map(columnSource).join("");
   const body = `/* ${variant.join()} */ const view = viewOf(bytes); let n; ${columns}`;
   const source = rowFunction("bytes, at, end, readers", body, keys, (i) => `v${i}`);
   return compile(source) as RowReader | undefined;
 }
 
-function columnSource(type: InlineType | undefined, i: number): string {
-  const [size, value] = type === undefined ? [] : INLINE[type];
-  const inline = size === undefined
-    ? ""
-    : `if (n === ${size}) at += ${size}, v${i} = ${value}; else`;
+/** A binary float8 is read in place, which saves a call and a copy of its bytes. */
+function columnSource(isBinaryFloat: boolean, i: number): string {
+  const inline = isBinaryFloat ? `if (n === 8) v${i} = view.getFloat64(at), at += 8; else` : "";
   return `let v${i} = null;
     if ((at += 4) > end || (n = view.getInt32(at - 4)) > end - at) throw malformed();
     ${inline} if (n >= 0) v${i} = readers[${i}](bytes, at, at += n);
     else if (n < -1) throw malformed();`;
 }
 
-/** Generates source code that returns a function. That function runs `body` and then creates the row object. */
+/**
+ * Generates source code that returns a function. That function runs `body` and then creates the row with a constructor.
+ * After a large result, V8 would allocate an object literal in the old generation (pretenuring), at up to 50 % more CPU
+ * time. V8 also turns a literal with 128 properties into a hash table.
+ */
 function rowFunction(
   parameters: string,
   body: string,
   keys: readonly string[],
   valueAt: (i: number) => string,
 ): string {
-  if (usesLiterals) {
-    const members = keys.map((key, i) => `${key}: ${valueAt(i)}`);
-    return `return (${parameters}) => {${body} return {${members.join()}}; };`;
-  }
   const stores = keys.map((key, i) => `this[${key}] = ${valueAt(i)};`);
   // The constructor is named `Object`, so that debuggers and error messages show rows as plain objects.
   return `const Row = function Object(${parameters}) {${body} ${stores.join("")}};
@@ -110,21 +89,18 @@ function literalsOf(names: readonly string[]): string[] | undefined {
 }
 
 function compile(source: string): unknown {
-  if (compiled.has(source)) return compiled.get(source);
-  if ((sourceLength += source.length) > MAX_SOURCE_LENGTH) {
-    compiled.clear();
-    sourceLength = source.length;
-  }
+  let made = compiled.get(source);
+  if (made !== undefined) return made;
   try {
     // oxlint-disable-next-line typescript/no-implied-eval -- only fixed code, numbers and string literals
     const factory = new Function("malformed", "viewOf", `"use strict"; ${source}`) as (
       ...helpers: unknown[]
     ) => unknown;
-    compiled.set(source, factory(malformed, viewOf));
+    compiled.set(source, made = factory(malformed, viewOf));
   } catch {
     mayCompile = false;
   }
-  return compiled.get(source);
+  return made;
 }
 
 /**

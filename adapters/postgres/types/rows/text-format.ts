@@ -59,7 +59,7 @@ export function parsingReader(parse: ((text: string) => unknown) | undefined): V
   return parse === undefined ? readString : (bytes, from, to) => parse(readString(bytes, from, to));
 }
 
-export function readBool(bytes: Buffer, from: number, to: number): boolean {
+function readBool(bytes: Buffer, from: number, to: number): boolean {
   return to === from + 1 && bytes[from] === 116; // t
 }
 
