@@ -15,7 +15,7 @@ import type { Isolate } from "../../src/call/state.ts";
 import type { Connection, RunOptions, Step, StepsOutcome } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { RESET, resetBehindPooler } from "./text.ts";
-import { endRequest, type RunRequest, send, statementRequest } from "../../src/ports/send.ts";
+import { endRequest, type RunRequest, send, statementRequest } from "../../src/pool/send.ts";
 
 export type { Isolate };
 

@@ -7,7 +7,7 @@
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import type { Connection } from "../../src/ports/connector.ts";
-import { RAW, sendText } from "../../src/ports/send.ts";
+import { RAW, sendText } from "../../src/pool/send.ts";
 import { hexOf } from "../wire/hex.ts";
 
 /**

@@ -19,7 +19,7 @@ import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
 import type { Lease } from "../pool/lease.ts";
 import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
-import { sendText } from "../ports/send.ts";
+import { sendText } from "../pool/send.ts";
 import { reportAfterProbe } from "./attribute-failure.ts";
 
 /**

@@ -11,7 +11,7 @@ import type { Connection } from "../ports/connector.ts";
 import type { CallScope, Operation } from "./state.ts";
 import { succeeds } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
-import { RAW, sendText } from "../ports/send.ts";
+import { RAW, sendText } from "../pool/send.ts";
 
 const UNLOCK: Readonly<Record<Dialect, string>> = {
   postgres: "select pg_catalog.pg_advisory_unlock_all()",

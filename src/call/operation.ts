@@ -12,7 +12,7 @@ import type { Lease } from "../pool/lease.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./state.ts";
 import type { Pipeline } from "../pool/pipelining/pipeline.ts";
-import { type RunRequest, send, sendText, statementRequest } from "../ports/send.ts";
+import { type RunRequest, send, sendText, statementRequest } from "../pool/send.ts";
 
 /** The time left until the deadline; never negative. */
 export function remainingMs(operation: Operation, now: number): number {
@@ -104,12 +104,9 @@ function runOptionsFor(operation: Operation, connection?: Connection): RunOption
   // Several statements and procedures are not prepared: a stale prepared statement is prepared and run again, by some
   // drivers on their own, and what commits halfway, as a procedure may, would then run twice.
   const mayPrepare = statements === 1 && queryType !== "procedure";
-  const how: Draft = {
-    // Only a simple query may hold several statements.
-    prepare: mayPrepare || protocol === "unnamed",
-    safety,
-    mayBeOld: mayPrepare && mayComeFromCache(operation),
-  };
+  // Only a simple query may hold several statements.
+  const how: Draft = { prepare: mayPrepare || protocol === "unnamed", safety };
+  if (mayPrepare && mayComeFromCache(operation)) how.mayBeOld = true;
   if (options !== undefined) Object.assign(how, options);
   if (protocol !== undefined) how.protocol = protocol;
   else if (mayPrepare && plan.isOneOff === true) how.isOneOff = true;

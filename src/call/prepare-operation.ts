@@ -29,7 +29,7 @@ import type {
 import { refuseSessionState } from "./refuse-session-state.ts";
 import type { Break } from "./retry/crashes.ts";
 import type { DriverOptions } from "../ports/connector.ts";
-import { RAW } from "../ports/send.ts";
+import { RAW } from "../pool/send.ts";
 
 /** A call with its options, after these were checked. */
 export interface Call {

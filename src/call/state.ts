@@ -32,7 +32,7 @@ import type { Plan } from "../statement/statement-cache.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import type { Break } from "./retry/crashes.ts";
-import type { RunRequest } from "../ports/send.ts";
+import type { RunRequest } from "../pool/send.ts";
 
 /** The settings for calls, and those of the folders below. */
 export interface CallSettings extends RoutingSettings {

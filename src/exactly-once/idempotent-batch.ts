@@ -20,7 +20,7 @@ import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import { termsV1 } from "./rules/terms-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { explained } from "./token-error.ts";
-import { RAW } from "../ports/send.ts";
+import { RAW } from "../pool/send.ts";
 
 /** A statement whose whole result is a number of rows, which the server can count. */
 interface Countable {

@@ -26,7 +26,7 @@ import type { OpenTransaction, TransactionCall } from "../transactions/transacti
 import type { QueuedStatement } from "../transactions/queued-statement.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
-import { RAW } from "../ports/send.ts";
+import { RAW } from "../pool/send.ts";
 
 /** What is stored with the key, and how to read it back. */
 export interface Keeping<T> {

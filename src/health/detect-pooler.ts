@@ -23,7 +23,7 @@ import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, wait, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
-import { RAW, sendText } from "../ports/send.ts";
+import { RAW, sendText } from "../pool/send.ts";
 
 /** `unknown`: neither could be proven. */
 export type Lending = "lent" | "kept" | "unknown";

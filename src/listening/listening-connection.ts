@@ -20,7 +20,7 @@ import type { SessionClient } from "../sessions/state.ts";
 import { isReplacedPrimary } from "../transactions/pinned-statement.ts";
 import { needsDirectUrl, noPrimary, notOnPrimary, unsupported } from "./listen-errors.ts";
 import type { ListeningScope } from "./state.ts";
-import { sendText } from "../ports/send.ts";
+import { sendText } from "../pool/send.ts";
 
 /** The time between two heartbeats where `probe.intervalMs` is 0: that option's default. */
 const HEARTBEAT_MS = 10_000;

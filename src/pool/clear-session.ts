@@ -8,7 +8,7 @@
 import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import { type Bound, succeeds } from "../async/wait.ts";
-import { sendText } from "../ports/send.ts";
+import { sendText } from "./send.ts";
 
 /**
  * What DISCARD ALL does (PostgreSQL 18's discard.c), without plans and prepared statements, because

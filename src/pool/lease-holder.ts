@@ -14,7 +14,7 @@ import type { Clock, Timer } from "../ports/runtime.ts";
 import { clearSession } from "./clear-session.ts";
 import type { Lease } from "./lease.ts";
 import type { Pool } from "./pool.ts";
-import { sendText } from "../ports/send.ts";
+import { sendText } from "./send.ts";
 
 /** Holds at most one connection at a time. */
 export abstract class LeaseHolder {

@@ -24,7 +24,7 @@ import {
 import { cancelAll, type CancelSet, withTimeout } from "../async/wait.ts";
 import type { Pool } from "./pool.ts";
 import type { Classification, Dialect } from "../model/statement.ts";
-import { type RunRequest, send, statementRequest } from "../ports/send.ts";
+import { type RunRequest, send, statementRequest } from "./send.ts";
 import { LeaseHolder } from "./lease-holder.ts";
 
 /** The parts of a pool proxy that its clients use. */

@@ -174,7 +174,7 @@ export interface PipelineReceiver<A = Answer> {
   readonly reject: (failure: Failure) => void;
 }
 
-/** @internal One statement of a request (`send.ts`). */
+/** @internal One statement of a request (`pool/send.ts`). */
 export interface Step extends BoundText {
   readonly options: RunOptions;
 }

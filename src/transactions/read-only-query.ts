@@ -20,7 +20,7 @@ import { checkStatement, planOfBatch, withIndex } from "./batch.ts";
 import { runsSteps } from "./steps.ts";
 import type { TransactionCall } from "./queued-statement.ts";
 import { tooLate } from "./transaction-connection.ts";
-import { type RunRequest, send } from "../ports/send.ts";
+import { type RunRequest, send } from "../pool/send.ts";
 import type { DriverOptions } from "../ports/connector.ts";
 
 /** Resolves to `undefined`, with nothing sent, if a connector cannot do this. */

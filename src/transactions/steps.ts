@@ -21,7 +21,7 @@ import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { freshPace } from "../time/pace.ts";
 import { findPrimaryAgain } from "./pinned-statement.ts";
-import { type RunRequest, send } from "../ports/send.ts";
+import { type RunRequest, send } from "../pool/send.ts";
 import { attributeFailure } from "../call/attribute-failure.ts";
 import { toError } from "../call/to-error.ts";
 

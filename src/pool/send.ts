@@ -5,7 +5,6 @@
  * @module
  */
 
-import { Failure } from "../model/failure.ts";
 import type { Answer, Row } from "../model/result.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import type {
@@ -15,7 +14,8 @@ import type {
   RunOptions,
   Step,
   StepsOutcome,
-} from "./connector.ts";
+} from "../ports/connector.ts";
+import { clientFailure } from "./pool-failure.ts";
 
 /** Steps that are sent together. */
 export interface RunRequest {
@@ -99,5 +99,5 @@ async function sendSeveral(connection: Connection, request: RunRequest): Promise
   const message = kind === "batch"
     ? "This endpoint cannot run a batch in one message"
     : "This endpoint runs one statement at a time";
-  throw new Failure({ origin: "client", phase: "connecting", code, message, connection: "usable" });
+  throw clientFailure(code, message);
 }
