@@ -427,9 +427,8 @@ const config: OxlintConfig = {
     forbidImports(["adapters/{http,telemetry,command,wire}/**/*.ts"], {
       group: [
         "**/src/**",
-        "!**/src/statement",
+        "!**/src/{statement,ports}",
         "!**/src/statement/lexer.ts",
-        "!**/src/ports",
         "!**/src/ports/inspector.ts",
         "**/{connectors,postgres,stores,cloudflare}/**",
       ],

@@ -75,8 +75,11 @@ export class Inspector {
   /** Whether the value fits the rule. Adds a problem if not. */
   check(path: string, value: unknown, rule: Rule): boolean {
     if (fits(value, rule)) return true;
-    const isOutOfRange = rule.range !== undefined && typeof value === "number";
-    this.add(path, isOutOfRange ? String(value) : this.#describe(value), allowedBy(rule));
+    let shown = this.#describe(value);
+    // The type alone would not say what is wrong.
+    if (shown === "a number" && rule.range) shown = String(value);
+    if (shown === "a string" && rule.maxLength) shown = `${String(value).length} characters`;
+    this.add(path, shown, allowedBy(rule));
     return false;
   }
 
