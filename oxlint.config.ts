@@ -460,8 +460,6 @@ const config: OxlintConfig = {
         "**/postgres/*.ts",
         "**/postgres/*/**",
         "!**/postgres/types/**",
-        "!**/connectors/remote",
-        "!**/connectors/remote/mysql-values.ts",
         "**/stores/**",
         "**/cloudflare/**",
       ],
