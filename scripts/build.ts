@@ -11,7 +11,7 @@ import { ROOT, run } from "./step.ts";
 
 /** Builds into a folder. Resolves to the compiler's or the bundler's errors, or to an empty string on success. */
 export async function buildInto(folder: string): Promise<string> {
-  const result = await run("tsc", ["-p", "tsconfig.build.json", "--outDir", folder]);
+  const result = await run("tsc", ["-p", "tsconfig.build.json", "--sourceMap", "--outDir", folder]);
   if (result.code !== 0) return `${result.stdout}${result.stderr}`.trim();
   writeCommonJsTypes(folder);
   return await bundleInto(folder).then(() => "", String);

@@ -6,7 +6,6 @@
  */
 
 import type { EventEmitter } from "node:events";
-import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import {
   emitColumns,
@@ -19,6 +18,7 @@ import type { Answer } from "../../src/model/result.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { SqlCursor } from "../../src/streaming/sql-cursor.ts";
 import type { ClientSession } from "./client-session.ts";
+import { nextTick } from "./waiting/next-tick.ts";
 
 /** The statement of a cursor. */
 export interface CursorStatement {

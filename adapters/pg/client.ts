@@ -4,7 +4,6 @@
  * @module
  */
 
-import { nextTick } from "node:process";
 import pg from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
@@ -17,6 +16,7 @@ import { warnOfIgnored } from "./config/ignored-options.ts";
 import { sharedSource, type Source } from "./config/owned-client.ts";
 import { copyConfig, isHoldfast, type Resolved, type Server } from "./config/resolve.ts";
 import type { ClientConfig } from "./config/types.ts";
+import { nextTick } from "./waiting/next-tick.ts";
 
 /** The options of `new Client(db, options)`. The address and credentials are configured on the holdfast client instead. */
 export interface ClientOptions

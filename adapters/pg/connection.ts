@@ -6,7 +6,6 @@
  */
 
 import { EventEmitter } from "node:events";
-import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
@@ -28,6 +27,7 @@ import {
 import { parametersOf, wellFormed } from "./parameters.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
+import { nextTick } from "./waiting/next-tick.ts";
 
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;

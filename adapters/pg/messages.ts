@@ -5,11 +5,11 @@
  */
 
 import type { EventEmitter } from "node:events";
-import { nextTick } from "node:process";
 import type { FieldDef } from "pg";
 import type { Field, RawRow, Result } from "../../src/model/result.ts";
 import type { SessionSettings } from "../../src/model/session-settings.ts";
 import type { Transfer } from "../../src/model/transfer.ts";
+import { nextTick } from "./waiting/next-tick.ts";
 
 /** A statement with its parameter values and the protocol that `pg` chose for it. */
 export interface BoundStatement {

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { nextTick } from "node:process";
 import { setImmediate } from "node:timers";
 import pg, { type PoolClient } from "pg";
 import { UsageError } from "../../src/errors.ts";
@@ -22,6 +21,7 @@ import { copyConfig, isHoldfast } from "./config/resolve.ts";
 import type { PoolConfig } from "./config/types.ts";
 import { Checkouts } from "./waiting/checkouts.ts";
 import { followSuspension } from "./suspension.ts";
+import { nextTick } from "./waiting/next-tick.ts";
 
 /** The options of `new Pool(db, options)`. The address and credentials are configured on the holdfast client instead. */
 export interface PoolOptions extends

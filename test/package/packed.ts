@@ -84,6 +84,11 @@ async function pack(): Promise<Packed> {
   }
 }
 
+/** The folder of the published ES modules. */
+export async function publishedModules(): Promise<string> {
+  return join(dirname((await pack()).file), "dist", "bundled");
+}
+
 interface Packed {
   readonly file: string;
   readonly files: readonly string[];

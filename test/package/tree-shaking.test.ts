@@ -72,7 +72,8 @@ test.each(APPLICATIONS)(
 
 describe("a bundle", () => {
   test("of holdfast/core and postgres() omits the capabilities that connect() includes", async () => {
-    const capabilities = /function (?:runTransaction|writeOnce|watchFailover|startSharing)\b/g;
+    const capabilities =
+      /(?:function|var) (?:runTransaction|writeOnce|watchFailover|startSharing)\b/g;
     expect((await bundle({ "./postgres": "connect" })).text.match(capabilities)).toHaveLength(4);
     expect((await bundle(CORE_AND_POSTGRES)).text.match(capabilities)).toBeNull();
   });
@@ -81,7 +82,8 @@ describe("a bundle", () => {
     "of holdfast/%s has no TCP driver, and transactions only with connect()",
     async (name) => {
       const parts = async (imports: Imports) =>
-        (await bundle(imports)).text.match(/(?<=function )(?:runTransaction|postgres)\b/g)?.sort();
+        (await bundle(imports)).text.match(/(?<=function |var )(?:runTransaction|postgres)\b/g)
+          ?.sort();
       expect(await parts({ "./postgres": "connect" })).toEqual(["postgres", "runTransaction"]);
       expect(await parts({ [`./${name}`]: "connect" })).toEqual(["runTransaction"]);
       expect(await parts({ "./core": "createHoldfast", [`./${name}`]: name })).toBeUndefined();

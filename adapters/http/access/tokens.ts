@@ -4,6 +4,7 @@
  * @module
  */
 
+import { builtinModule } from "../../runtimes/async-local.ts";
 import type { TokenEntry } from "./scope.ts";
 import { sha256Of } from "../../wire/hex.ts";
 
@@ -13,25 +14,14 @@ const HASH = /^sha256:[0-9a-f]{64}$/;
 /** A longer token is rejected without being hashed. */
 const MAX_CHARACTERS = 1_000;
 
-interface NodeGlobals {
-  readonly process?: {
-    getBuiltinModule?(
-      id: string,
-    ): { hash?: (algorithm: string, text: string) => string } | undefined;
-  };
-}
-
 /**
  * Node's synchronous `crypto.hash`, if available. On Node, Web Crypto hands each digest to the thread pool, which costs
  * far more than the hashing itself.
  */
-const hashSync = findHashSync();
-
-function findHashSync(): ((algorithm: string, text: string) => string) | undefined {
+function hashSync(text: string): string | undefined {
   try {
-    const hash = (globalThis as NodeGlobals).process?.getBuiltinModule?.("node:crypto")?.hash;
-    hash?.("sha256", "");
-    return hash;
+    return builtinModule<{ hash(algorithm: string, text: string): string }>("node:crypto")
+      ?.hash?.("sha256", text);
   } catch {
     // Edge runtimes have stubs of Node's API that throw.
     return undefined;
@@ -50,7 +40,7 @@ export function newToken(): string {
 
 /** Hashes a token for `options.tokens`. The result is `"sha256:"` and 64 hexadecimal digits. */
 export async function hashToken(token: string): Promise<string> {
-  return `sha256:${hashSync?.("sha256", token) ?? await sha256Of(token)}`;
+  return `sha256:${hashSync(token) ?? await sha256Of(token)}`;
 }
 
 /** Whether the value has the format that `hashToken` returns. */

@@ -8,10 +8,9 @@
  * @module
  */
 
-import { userInfo } from "node:os";
-import process from "node:process";
 import type { Account } from "../protocol/authentication.ts";
 import { clientFailure } from "../protocol/failure.ts";
+import { nodeModule } from "../protocol/node-modules.ts";
 import type { Conninfo } from "./conninfo.ts";
 import { isLoopback, modeOf, readFile } from "./tls.ts";
 
@@ -81,7 +80,7 @@ export function accountOf(login: Login, given: string | undefined): Account {
 
 function systemUser(): string {
   try {
-    if (isGranted({ name: "sys", kind: "userInfo" })) return userInfo().username;
+    if (isGranted({ name: "sys", kind: "userInfo" })) return nodeModule("os").userInfo().username;
   } catch {
     // A container's user may have no entry in /etc/passwd.
   }
@@ -89,7 +88,9 @@ function systemUser(): string {
 }
 
 function read(variable: string): string | undefined {
-  return isGranted({ name: "env", variable }) ? process.env[variable] : undefined;
+  // An import of `node:process` runs its getters, which open stdin, stdout and stderr (15 ms on Node).
+  const { process } = globalThis as Partial<typeof globalThis>;
+  return isGranted({ name: "env", variable }) ? process?.env[variable] : undefined;
 }
 
 function isGranted(permission: object): boolean {

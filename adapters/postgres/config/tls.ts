@@ -6,7 +6,6 @@
  */
 
 import type { ConnectionOptions } from "node:tls";
-import { isIP } from "node:net";
 import type { Conninfo } from "./conninfo.ts";
 
 /**
@@ -45,10 +44,13 @@ export type TlsPlan =
     readonly own: ConnectionOptions;
   };
 
+/** Four numbers up to 255, without leading zeros. Node resolves anything else as a name. */
+const IPV4 = /^(?:(?:^|\b\.)(?:25[0-5]|(?:2[0-4]|1\d|[1-9])?\d)){4}$/;
+
 /** Whether a host is this machine: `localhost`, 127.0.0.0/8, `::1`, a Unix socket's folder. */
 export function isLoopback(host: string): boolean {
   return host.startsWith("/") || host === "localhost" || host.endsWith(".localhost") ||
-    host === "::1" || (isIP(host) === 4 && host.startsWith("127."));
+    host === "::1" || (host.startsWith("127.") && IPV4.test(host));
 }
 
 export function isTlsMode(value: unknown): value is TlsMode {
@@ -70,7 +72,8 @@ export function planTls(
   if (wanted === "disable" || host.startsWith("/")) return { on: false };
   // `host` is used only to verify the certificate. An IP address cannot be a `servername` (RFC 6066), and with neither
   // option Node would verify the certificate against "localhost".
-  const identity: ConnectionOptions = isIP(host) === 0 ? { host, servername: host } : { host };
+  const isIp = host.includes(":") || IPV4.test(host);
+  const identity: ConnectionOptions = isIp ? { host } : { host, servername: host };
   if (typeof wanted === "object") {
     return { on: true, orClear: false, direct, options: { ...identity, ...wanted }, own: wanted };
   }

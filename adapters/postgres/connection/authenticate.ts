@@ -5,13 +5,17 @@
  */
 
 import { Buffer } from "node:buffer";
-import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Target } from "../config/options.ts";
 import { isLoopback, type TlsPlan } from "../config/tls.ts";
 import { type Account, Authentication } from "../protocol/authentication.ts";
+import { nodeModule } from "../protocol/node-modules.ts";
+import { WEB_CRYPTO } from "../protocol/scram.ts";
 import { isWorkerd } from "./workerd.ts";
+
+/** WebCrypto saves a first login 3 ms on workerd and 8 ms on Deno. On Node it is slower, and waits for the thread pool. */
+const prefersWebCrypto = isWorkerd || "Deno" in globalThis;
 
 /**
  * Creates the authentication state of a login. `isServerKnown` is true if the server is verified by TLS or is local, so
@@ -29,6 +33,7 @@ export function beginAuthentication(
     authentication: new Authentication(
       account,
       bindsChannel === true ? { binding, isVerified } : { binding },
+      prefersWebCrypto ? WEB_CRYPTO : undefined,
     ),
     // With channel binding, the server counts as verified only after the SCRAM exchange.
     isServerKnown: binding === undefined && (tls.on ? isVerified : isLoopback(host)),
@@ -38,7 +43,7 @@ export function beginAuthentication(
 /** Whether TLS has verified the certificate and its name. */
 function isCertificateVerified(tls: TlsPlan, socket: Socket): boolean {
   // With `prefer`, a loopback server may have declined TLS.
-  if (!tls.on || !("encrypted" in socket)) return false;
+  if (!tls.on || !(socket as Partial<TLSSocket>).encrypted) return false;
   // workerd always verifies the certificate and the host name.
   if (isWorkerd) return true;
   const { rejectUnauthorized, checkServerIdentity } = tls.options;
@@ -67,7 +72,9 @@ function certificateHash(socket: Socket): Buffer | undefined {
     const signed = contentAt(der, contentAt(der, 0).start);
     const oid = contentAt(der, contentAt(der, signed.end).start);
     const hash = HASHES[der.toString("hex", oid.start, oid.end)];
-    return hash === undefined ? undefined : createHash(hash).update(der).digest();
+    return hash === undefined
+      ? undefined
+      : nodeModule("crypto").createHash(hash).update(der).digest();
   } catch {
     return undefined;
   }

@@ -5,23 +5,24 @@
  */
 
 import { Buffer } from "node:buffer";
-import { connect, type Socket } from "node:net";
-import { connect as connectTls, type TLSSocket } from "node:tls";
+import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { builtinModule } from "../../runtimes/async-local.ts";
 import { connectionFailure, socketFailure } from "../protocol/failure.ts";
 import { MessageWriter } from "../protocol/frontend.ts";
+import { importNodeModules, needsImports, nodeModule } from "../protocol/node-modules.ts";
 import type { ConnectDeadline } from "./connect-deadline.ts";
 import type { Address } from "../config/addresses.ts";
 import type { TlsPlan } from "../config/tls.ts";
+import { type NativeSockets, WORKER_READ_BYTES, WorkerSocket } from "./worker-socket.ts";
 import { isWorkerd } from "./workerd.ts";
 
 const isBun = "Bun" in globalThis;
 const YES = 83; // S
 const NO = 78; // N
 const ALPN = "postgresql";
-/** The read buffer's size (our choice). It is smaller on workerd, where each read allocates a new buffer. */
-const READ_BUFFER_BYTES = isWorkerd ? 65_536 : 262_144;
-/** workerd's initial read buffer: enough for the login responses and a few rows (our choice). */
-const SMALL_READ_BUFFER_BYTES = 4_096;
+/** The size of the shared read buffer (our choice). */
+const READ_BUFFER_BYTES = 262_144;
 
 /**
  * Opens a socket. On error, closes it and rejects with a `Failure` in phase `connecting`. If a `data` event has a
@@ -29,24 +30,45 @@ const SMALL_READ_BUFFER_BYTES = 4_096;
  * overwritten or freed.
  */
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
-  const socket = address.dial?.() ?? dial(address);
+  if (needsImports()) await importNodeModules();
+  const socket = address.dial?.() ?? dialInWorker(address) ?? dial(address);
+  let isConnected = false;
   deadline.onProgress();
   // A socket without a listener for `error` ends the process.
   socket.on("error", () => {});
   try {
     await next(socket, "connect", deadline);
-    deadline.isReached = true;
+    deadline.isReached = isConnected = true;
     return address.tls.on ? await secure(socket, address.tls, deadline) : socket;
   } catch (error) {
     socket.destroy();
-    throw error;
+    const isUnexplained = !isConnected && socketFailure(error, "connecting").code === undefined;
+    if (!(isUnexplained && socket instanceof WorkerSocket)) throw error;
+    failedAddresses.add(address);
+    return await openSocket(address, deadline);
   }
 }
 
+/**
+ * Only `node:net` learns from workerd why a connect failed, and failover needs `ECONNREFUSED`. So an address uses
+ * `node:net` from its first failed connect on, which is made again.
+ */
+const failedAddresses = new WeakSet<Address>();
+
+/** Leaves the user's TLS options and Unix sockets to Node's modules, which know what workerd supports. */
+function dialInWorker(address: Address): Socket | undefined {
+  const { host, port, tls } = address;
+  if (!isWorkerd || failedAddresses.has(address) || host.startsWith("/")) return undefined;
+  if (tls.on && Object.keys(tls.own).length > 0) return undefined;
+  // An import would have to be marked as external in every bundler.
+  const connect = builtinModule<NativeSockets>("cloudflare:sockets")?.connect;
+  return connect && new WorkerSocket(connect, host, port) as unknown as Socket;
+}
+
 function dial({ host, port, keepAliveMs, tls }: Address): Socket {
-  let bufferSize = SMALL_READ_BUFFER_BYTES;
+  let bufferSize = WORKER_READ_BYTES.first;
   const onRead = (size: number, bytes: Uint8Array): boolean => {
-    if (size === bufferSize) bufferSize = READ_BUFFER_BYTES;
+    if (size === bufferSize) bufferSize = WORKER_READ_BYTES.later;
     const chunk = bytes === shared ? shared : Buffer.from(bytes.buffer, bytes.byteOffset, size);
     socket.emit("data", chunk, size);
     return true;
@@ -62,7 +84,7 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
     keepAlive: keepAliveMs > 0,
     keepAliveInitialDelay: keepAliveMs,
   };
-  const socket: Socket = connect({ ...destination, ...reading });
+  const socket: Socket = nodeModule("net").connect({ ...destination, ...reading });
   return socket;
 }
 
@@ -157,7 +179,12 @@ function wrap(
   tls: TlsPlan & { readonly on: true },
   protocols?: string[],
 ): TLSSocket {
-  const secured = connectTls({
+  const own: unknown = socket;
+  if (own instanceof WorkerSocket) {
+    own.startTls();
+    return socket as TLSSocket;
+  }
+  const secured = nodeModule("tls").connect({
     ...(isWorkerd ? tls.own : tls.options),
     socket,
     ...(protocols === undefined ? {} : { ALPNProtocols: protocols }),

@@ -136,14 +136,21 @@ function logIn(
       isOpen = isTrusted && isTested && sendEarly?.() === true;
       writes.flush();
     };
-    pipeline.authenticate = (body) => {
-      authentication.reply(body, writes);
+    const sendReply = (): void => {
+      if (pipeline.state === "ended") return;
       const isExpected = sendEarly !== undefined ||
         (pipelining !== undefined && authentication.isLikePostgres && !status.isPooled);
       // SCRAM has not verified the server yet. The identity query holds no secret, but the caller's statements may, so
       // they follow only if the server is verified by TLS or is local.
       if (isExpected && authentication.step === "replied") sendIdentityQuery(isServerKnown);
       writes.flush();
+    };
+    pipeline.authenticate = (body) => {
+      const hashing = authentication.reply(body, writes);
+      if (hashing === undefined) sendReply();
+      else {hashing.then(sendReply).catch(() =>
+          pipeline.end(connectionFailure("PROTOCOL", "connecting"))
+        );}
       return authentication.step === "accepted";
     };
     const ready = (): void => {

@@ -6,13 +6,20 @@
  */
 
 import { Buffer } from "node:buffer";
-import { createHash } from "node:crypto";
 import { connectionFailure } from "./failure.ts";
 import type { MessageWriter } from "./frontend.ts";
-import { Scram } from "./scram.ts";
+import { nodeModule } from "./node-modules.ts";
+import { Scram, type ScramCrypto } from "./scram.ts";
 
 const [OK, CLEAR_TEXT, MD5, SASL, SASL_CONTINUE, SASL_FINAL] = [0, 3, 5, 10, 11, 12];
 const UNSUPPORTED: Readonly<Record<number, string>> = { 2: "Kerberos", 7: "GSSAPI", 9: "SSPI" };
+
+const NODE_CRYPTO: ScramCrypto = {
+  digest: (data) => nodeModule("crypto").createHash("sha256").update(data).digest(),
+  hmac: (key, text) => nodeModule("crypto").createHmac("sha256", key).update(text).digest(),
+  pbkdf2: (password, salt, iterations) =>
+    nodeModule("crypto").pbkdf2Sync(password, salt, iterations, 32, "sha256"),
+};
 
 /** The user, password and database of a login, with defaults applied. */
 export interface Account {
@@ -32,16 +39,18 @@ export interface Channel {
 /** The authentication of one connection. */
 export class Authentication {
   /** `replied`: the client has sent its last message. `verified`: the server's SCRAM signature is valid. */
-  step: "begun" | "replied" | "verified" | "accepted" = "begun";
+  step: "begun" | "hashing" | "replied" | "verified" | "accepted" = "begun";
   readonly #account: Account;
   readonly #channel: Channel | undefined;
+  readonly #crypto: ScramCrypto;
   #scram: Scram | undefined;
 
   /**
    * With `channel_binding=require`, cleartext and MD5 passwords are refused, and a login that
    * cannot use channel binding needs a verified certificate.
    */
-  constructor(account: Account, channel: Channel | undefined) {
+  constructor(account: Account, channel: Channel | undefined, crypto: ScramCrypto = NODE_CRYPTO) {
+    this.#crypto = crypto;
     this.#account = account;
     this.#channel = channel;
   }
@@ -59,8 +68,11 @@ export class Authentication {
     out.startup(Object.fromEntries(pairs.map(([name, value]) => [name, String(value)])));
   }
 
-  /** Writes the reply to the body of an Authentication message, if it needs one. Throws a `Failure`. */
-  reply(body: Buffer, out: MessageWriter): void {
+  /**
+   * Writes the reply to the body of an Authentication message, if it needs one. Throws a `Failure`. With WebCrypto,
+   * SCRAM's proof is written later, and a promise is returned.
+   */
+  reply(body: Buffer, out: MessageWriter): Promise<void> | void {
     if (body.length < 4 || this.step === "accepted") {
       throw connectionFailure("PROTOCOL", "connecting");
     }
@@ -100,16 +112,27 @@ export class Authentication {
     if (binding === undefined && this.#channel?.isVerified === false) throw unbound();
     const mechanism = binding === undefined ? "SCRAM-SHA-256" : "SCRAM-SHA-256-PLUS";
     if (!offered.includes(mechanism)) throw unsupported("another SASL mechanism");
-    this.#scram = new Scram(binding);
+    this.#scram = new Scram(this.#crypto, binding);
     out.saslInitialResponse(mechanism, this.#scram.clientFirst());
   }
 
-  #continueScram(scram: Scram, type: number, text: string, out: MessageWriter): void {
+  #continueScram(
+    scram: Scram,
+    type: number,
+    text: string,
+    out: MessageWriter,
+  ): Promise<void> | void {
     if (type === SASL_CONTINUE && this.step === "begun") {
-      out.saslResponse(scram.clientFinal(text, this.#account.password));
-      this.step = "replied";
-    } else if (type === SASL_FINAL && this.step === "replied") {
-      scram.verify(text);
+      this.step = "hashing";
+      const write = (proof: string): void => {
+        out.saslResponse(proof);
+        this.step = "replied";
+      };
+      const proof = scram.clientFinal(text, this.#account.password);
+      return typeof proof === "string" ? write(proof) : proof.then(write);
+    }
+    if (type === SASL_FINAL && this.step === "replied" && text.startsWith("v=")) {
+      if (!scram.isProof(text)) throw connectionFailure("SASL_SIGNATURE_MISMATCH", "connecting");
       this.step = "verified";
     } else if (type === OK && this.step === "verified") this.step = "accepted";
     else {throw connectionFailure(
@@ -137,5 +160,5 @@ function unbound(): Error {
 }
 
 function md5(data: string | Buffer): string {
-  return createHash("md5").update(data).digest("hex");
+  return nodeModule("crypto").createHash("md5").update(data).digest("hex");
 }

@@ -4,19 +4,17 @@
  * @module
  */
 
-import { Buffer } from "node:buffer";
-import { createHash, createHmac, pbkdf2Sync, randomBytes } from "node:crypto";
 import { connectionFailure } from "./failure.ts";
 import { saslprep } from "./saslprep.ts";
 
 /**
- * The login fails if the server requests more PBKDF2 iterations than this, because hashing blocks the event loop.
- * PostgreSQL's default is 4096; a million take about a second.
+ * The login fails if the server requests more PBKDF2 iterations than this, because hashing cannot be cancelled and may
+ * block the event loop. PostgreSQL's default is 4096; a million take about a second.
  */
 const MAX_ITERATIONS = 1_000_000;
 /** The maximum number of passwords with cached keys. The oldest is evicted. */
 const MAX_CACHED = 64;
-const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})$/;
+const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})(?:,|$)/;
 
 /**
  * Matches the server's part of the nonce as PostgreSQL and PgBouncer create it: 18 random bytes in Base64
@@ -24,50 +22,90 @@ const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})$/;
  */
 const POSTGRES_NONCE = /^[A-Za-z0-9+/]{24}$/;
 
+type Bytes = Uint8Array<ArrayBuffer>;
+type Hash = Bytes | Promise<ArrayBuffer>;
+/** A computation that yields each hash, and is resumed with its bytes. */
+type Hashing<T> = Generator<Hash, T, Bytes>;
+
+/** The functions that SCRAM needs, all with SHA-256. */
+export interface ScramCrypto {
+  digest(data: Bytes): Hash;
+  hmac(key: Bytes, text: string): Hash;
+  pbkdf2(password: string, salt: Bytes, iterations: number): Hash;
+}
+
+const utf8 = (text: string): Bytes => new Uint8Array(new TextEncoder().encode(text));
+
+export const WEB_CRYPTO: ScramCrypto = {
+  digest: (data) => crypto.subtle.digest("SHA-256", data),
+  async hmac(secret, text) {
+    const algorithm = { name: "HMAC", hash: "SHA-256" };
+    const key = await crypto.subtle.importKey("raw", secret, algorithm, false, ["sign"]);
+    return await crypto.subtle.sign("HMAC", key, utf8(text));
+  },
+  async pbkdf2(password, salt, iterations) {
+    const name = "PBKDF2";
+    const key = await crypto.subtle.importKey("raw", utf8(password), name, false, ["deriveBits"]);
+    return await crypto.subtle.deriveBits({ name, hash: "SHA-256", salt, iterations }, key, 256);
+  },
+};
+
+/** The keys that RFC 5802 derives from a salted password. */
+type Keys = Readonly<Record<"clientKey" | "storedKey" | "serverKey", Bytes>>;
+
+const cache = new Map<string, Keys>();
+
 /** One SCRAM exchange. Its methods throw a `Failure` for an invalid server message. */
 export class Scram {
   /** Whether the server's nonce has PostgreSQL's format. */
   isLikePostgres = false;
-  readonly #nonce = randomBytes(18).toString("base64");
+  readonly #crypto: ScramCrypto;
+  readonly #nonce = base64(crypto.getRandomValues(new Uint8Array(18)));
   readonly #header: string;
-  readonly #binding: Buffer;
+  readonly #binding: string;
   #expected: string | undefined;
 
   /** `binding`: the hash of the server's certificate, for channel binding. */
-  constructor(binding: Buffer | undefined) {
+  constructor(crypto: ScramCrypto, binding?: Uint8Array) {
+    this.#crypto = crypto;
     this.#header = binding === undefined ? "n,," : "p=tls-server-end-point,,";
-    this.#binding = binding ?? Buffer.alloc(0);
+    this.#binding = String.fromCharCode(...binding ?? []);
   }
 
   clientFirst(): string {
     return this.#header + this.#bare;
   }
 
-  clientFinal(serverFirst: string, password: string): string {
-    const [, nonce = "", salt = "", iterations] = SERVER_FIRST.exec(serverFirst) ?? [];
-    if (!nonce.startsWith(this.#nonce) || Number(iterations) > MAX_ITERATIONS) {
-      throw connectionFailure("PROTOCOL", "connecting");
-    }
-    this.isLikePostgres = POSTGRES_NONCE.test(nonce.slice(this.#nonce.length));
-    const { clientKey, storedKey, serverKey } = keysOf(
-      saslprep(password),
-      salt,
-      Number(iterations),
-    );
-    const channel = Buffer.concat([Buffer.from(this.#header), this.#binding]);
-    const withoutProof = `c=${channel.toString("base64")},r=${nonce}`;
-    const transcript = `${this.#bare},${serverFirst},${withoutProof}`;
-    this.#expected = `v=${hmac(serverKey, transcript).toString("base64")}`;
-    const signature = hmac(storedKey, transcript);
-    const proof = Buffer.from(clientKey.map((byte, i) => byte ^ (signature[i] ?? 0)));
-    return `${withoutProof},p=${proof.toString("base64")}`;
+  /** Returns a promise only if the hash functions do. */
+  clientFinal(serverFirst: string, password: string): string | Promise<string> {
+    const hashing = this.#prove(serverFirst, password);
+    const proceed = (step: IteratorResult<Hash, string>): string | Promise<string> => {
+      if (step.done) return step.value;
+      if (!("then" in step.value)) return proceed(hashing.next(step.value));
+      return step.value.then((hash) => proceed(hashing.next(new Uint8Array(hash))));
+    };
+    return proceed(hashing.next());
   }
 
-  /** Checks that the server knows the password too. */
-  verify(serverFinal: string): void {
-    if (!serverFinal.startsWith("v=")) throw connectionFailure("PROTOCOL", "connecting");
-    if (serverFinal.split("\0")[0] === this.#expected) return;
-    throw connectionFailure("SASL_SIGNATURE_MISMATCH", "connecting");
+  *#prove(serverFirst: string, password: string): Hashing<string> {
+    const [, nonce = "", salt = "", iterations] = SERVER_FIRST.exec(serverFirst) ?? [];
+    const added = nonce.slice(this.#nonce.length);
+    if (!nonce.startsWith(this.#nonce) || added === "" || Number(iterations) > MAX_ITERATIONS) {
+      throw connectionFailure("PROTOCOL", "connecting");
+    }
+    this.isLikePostgres = POSTGRES_NONCE.test(added);
+    const keys = yield* this.#keysOf(saslprep(password), salt, Number(iterations));
+    const withoutProof = `c=${btoa(this.#header + this.#binding)},r=${nonce}`;
+    const transcript = `${this.#bare},${serverFirst},${withoutProof}`;
+    const signature = yield this.#crypto.hmac(keys.storedKey, transcript);
+    this.#expected = `v=${base64(yield this.#crypto.hmac(keys.serverKey, transcript))}`;
+    const proof = keys.clientKey.map((byte, i) => byte ^ (signature[i] ?? 0));
+    return `${withoutProof},p=${base64(proof)}`;
+  }
+
+  /** Whether the server's last message proves that it knows the password too. */
+  isProof(serverFinal: string): boolean {
+    return serverFinal.replace(",", "\0").split("\0")[0] === this.#expected;
   }
 
   /**
@@ -76,32 +114,28 @@ export class Scram {
   get #bare(): string {
     return `n=*,r=${this.#nonce}`;
   }
+
+  /**
+   * Derives the keys from a password, and caches them as RFC 5802 allows. The keys stay the same until the password
+   * changes, and a Cloudflare Worker would otherwise repeat the hashing for the login of every request.
+   */
+  *#keysOf(password: string, saltText: string, iterations: number): Hashing<Keys> {
+    const crypto = this.#crypto;
+    const salt = Uint8Array.from(atob(saltText), (one) => one.charCodeAt(0));
+    const key = `${iterations} ${base64(yield crypto.hmac(salt, password))}`;
+    const known = cache.get(key);
+    if (known !== undefined) return known;
+    const salted = yield crypto.pbkdf2(password, salt, iterations);
+    const clientKey = yield crypto.hmac(salted, "Client Key");
+    const storedKey = yield crypto.digest(clientKey);
+    const keys = { clientKey, storedKey, serverKey: yield crypto.hmac(salted, "Server Key") };
+    const [oldest] = cache.keys();
+    if (cache.size === MAX_CACHED && oldest !== undefined) cache.delete(oldest);
+    cache.set(key, keys);
+    return keys;
+  }
 }
 
-/** The keys that RFC 5802 derives from a salted password. */
-type Keys = Readonly<Record<"clientKey" | "storedKey" | "serverKey", Buffer>>;
-
-const cache = new Map<string, Keys>();
-
-/**
- * Derives the keys from a password, and caches them as RFC 5802 allows. The keys stay the same until the password
- * changes, and a Cloudflare Worker would otherwise repeat the hashing for the login of every request.
- */
-function keysOf(password: string, saltText: string, iterations: number): Keys {
-  const salt = Buffer.from(saltText, "base64");
-  const key = `${iterations} ${hmac(salt, password).toString("base64")}`;
-  const known = cache.get(key);
-  if (known !== undefined) return known;
-  const salted = pbkdf2Sync(password, salt, iterations, 32, "sha256");
-  const clientKey = hmac(salted, "Client Key");
-  const storedKey = createHash("sha256").update(clientKey).digest();
-  const keys = { clientKey, storedKey, serverKey: hmac(salted, "Server Key") };
-  const [oldest] = cache.keys();
-  if (cache.size === MAX_CACHED && oldest !== undefined) cache.delete(oldest);
-  cache.set(key, keys);
-  return keys;
-}
-
-function hmac(key: Buffer, text: string): Buffer {
-  return createHmac("sha256", key).update(text).digest();
+function base64(bytes: Bytes): string {
+  return btoa(String.fromCharCode(...bytes));
 }

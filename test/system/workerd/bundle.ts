@@ -4,8 +4,9 @@
  */
 
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { build, type BuildOptions } from "esbuild";
+import { build, type BuildOptions, type Plugin } from "esbuild";
 import { NODE_MODULES } from "./node-modules.ts";
 
 const ROOT: string = fileURLToPath(new URL("../../../", import.meta.url));
@@ -46,4 +47,21 @@ export async function bundle(
   });
   if (file === undefined) throw new Error(`esbuild made nothing of ${entry.href}`);
   return file.text;
+}
+
+/** As `bundle`, with the published build in place of the sources of the package's entries. */
+export async function bundlePublished(entry: URL): Promise<string> {
+  const folder = await (await import("../../package/packed.ts")).publishedModules();
+  const sources = Object.entries(names());
+  const published: Plugin = {
+    name: "published",
+    setup: (bundler) =>
+      bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        const [name] = sources.find(([, file]) => file === path) ?? [];
+        if (name === undefined) return undefined;
+        const file = join(folder, `${name.split("/")[1] ?? "mod"}.js`);
+        return { contents: `export * from ${JSON.stringify(file)};` };
+      }),
+  };
+  return await bundle(entry, {}, { plugins: [NODE_MODULES, published] });
 }

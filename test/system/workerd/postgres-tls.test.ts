@@ -7,6 +7,7 @@ import { tlsServer } from "../../adapters/postgres/tls-server.ts";
 import { type Cluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startEncrypted } from "../../package/guide/encrypted.ts";
 import { CERTIFICATE, KEY } from "./certificate.ts";
+import { bundlePublished } from "./bundle.ts";
 import type { Told } from "./orders.ts";
 import type { Workerd } from "./workerd.ts";
 
@@ -26,7 +27,7 @@ describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () =
     process.env["NODE_EXTRA_CA_CERTS"] = join(folder, "trusted.pem");
     const { startWorkerd } = await import("./workerd.ts");
     place = await startWorkerd({
-      entry: new URL("postgres-worker.ts", import.meta.url),
+      entry: { text: await bundlePublished(new URL("postgres-worker.ts", import.meta.url)) },
       objects: ["Keeper"],
     });
     cluster = await startEncrypted(0, { certificate: CERTIFICATE, key: KEY });

@@ -6,7 +6,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { postgres } from "../../../adapters/postgres/mod.ts";
 import { durableObjectRuntime, workersRuntime } from "../../../adapters/runtimes/workers.ts";
-import { createHoldfastOn } from "../../../src/entries/create-holdfast.ts";
+import { createHoldfastOn } from "../../../mod.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Order, Told } from "./orders.ts";
 

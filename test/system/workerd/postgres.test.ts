@@ -6,6 +6,8 @@ import {
   until,
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
+import { freePort } from "../../support/cluster/place.ts";
+import { bundlePublished } from "./bundle.ts";
 import type { Deed, Told } from "./orders.ts";
 import { startWorkerd, type Workerd } from "./workerd.ts";
 
@@ -25,7 +27,7 @@ describe.skipIf(missing)(`postgres() in workerd ${missing ?? ""}`, () => {
   beforeAll(async () => {
     cluster = await startCluster({ replicas: 0, auth: "scram-sha-256" });
     await cluster.primary.query("create table note (id int primary key, text text)");
-    const entry = new URL("postgres-worker.ts", import.meta.url);
+    const entry = { text: await bundlePublished(new URL("postgres-worker.ts", import.meta.url)) };
     place = await startWorkerd({ entry, objects: ["Keeper"] });
   });
   // Nothing of one request is touched by another, nothing is rejected with nobody listening.
@@ -140,8 +142,9 @@ describe.skipIf(missing)(`postgres() in workerd ${missing ?? ""}`, () => {
 
       test("connect() to a closed port fails while connecting", async () => {
         const url = new URL(cluster.primary.url());
-        url.port = "9";
-        expect(await order({ do: "connect" }, url.href)).toMatchObject({ error: UNREACHED });
+        url.port = String(await freePort());
+        expect(await order({ do: "connect" }, url.href))
+          .toMatchObject({ error: { ...UNREACHED, code: "ECONNREFUSED" } });
         // A holdfast of its own: the object keeps the one it has.
         const elsewhere = path === "/request" ? path : "/object/refused";
         expect(await send(elsewhere, { do: "query", text: "select 1" }, url.href)).toMatchObject({

@@ -7,7 +7,6 @@
  * @module
  */
 
-import { randomUUID } from "node:crypto";
 import type { BindValue } from "../../protocol/frontend.ts";
 import { wordsIn } from "../../../../src/statement/lexer.ts";
 
@@ -27,6 +26,6 @@ export function withNonce(text: string, { declared, values }: Parameters): Param
   if (isUsed) return { declared, values };
   return {
     declared: [...values.map((_, i) => declared[i] ?? 0), UUID],
-    values: [...values, randomUUID()],
+    values: [...values, crypto.randomUUID()],
   };
 }

@@ -8,10 +8,10 @@
  * @module
  */
 
-import { createHash, randomUUID } from "node:crypto";
 import { TextCache } from "../../../../src/model/text-cache.ts";
 import { typeHint } from "../../types/typed-value.ts";
 import type { TextFacts } from "../sql/text-facts.ts";
+import { nodeModule } from "../../protocol/node-modules.ts";
 
 /** After this time a statement is described and parsed again (our choice). */
 const MAX_AGE_MS = 60_000;
@@ -44,7 +44,7 @@ export function schemaVersion(): string {
 
 /** Invalidates every description. */
 export function schemaChanged(): void {
-  version = randomUUID();
+  version = crypto.randomUUID();
 }
 
 /** Whether the description is still valid. `Math.abs` covers a clock that was set back. */
@@ -92,7 +92,7 @@ export class Descriptions {
 
   clear(): void {
     this.generation++;
-    this.#salt = randomUUID();
+    this.#salt = crypto.randomUUID();
     this.#byKey.clear();
   }
 
@@ -107,7 +107,9 @@ export class Descriptions {
   poolerMark(settings: string | undefined): string {
     const age = settings === undefined ? "" : [Math.floor(Date.now() / MAX_AGE_MS), version].join();
     const all = age + this.#salt + (settings ?? "");
+    if (all === "") return "";
+    const hash = nodeModule("crypto").createHash("sha256").update(all).digest("hex");
     // On a line of its own: the text may end in a comment.
-    return all && `\n-- ${createHash("sha256").update(all).digest("hex").slice(0, 16)}`;
+    return `\n-- ${hash.slice(0, 16)}`;
   }
 }

@@ -5,7 +5,6 @@
  * @module
  */
 
-import { randomUUID } from "node:crypto";
 import type { SessionSettings } from "../../../../src/model/session-settings.ts";
 import type { SessionChange } from "../../../../src/statement/session/session-use.ts";
 import { PARSE_SETTINGS, PLAN_SETTINGS, trackedAs } from "../sql/tracked-settings.ts";
@@ -73,7 +72,7 @@ export class SessionTracker {
     isInTransaction: boolean,
   ): void {
     if (changes.length === 0) return;
-    const unique = randomUUID();
+    const unique = crypto.randomUUID();
     this.#sent.push({ changes, params: [...params], isInTransaction, hasFailed: false, unique });
     this.#isWatching = true;
     this.#assume(this.#sent.reduce(afterRun, this.#settings));

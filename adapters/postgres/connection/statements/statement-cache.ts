@@ -4,7 +4,7 @@
  * @module
  */
 
-import { randomBytes } from "node:crypto";
+import { Buffer } from "node:buffer";
 import { MAX_CACHED_WEIGHT, TextCache, weightOf } from "../../../../src/model/text-cache.ts";
 import { fits, isCurrent } from "./descriptions.ts";
 import type { Statement } from "./plan.ts";
@@ -38,7 +38,7 @@ const NONE: readonly Statement[] = [];
  * statements of other clients.
  */
 export function newStatementPrefix(): string {
-  return `hf${randomBytes(9).toString("base64url")}`;
+  return `hf${crypto.getRandomValues(Buffer.alloc(9)).toString("base64url")}`;
 }
 
 /** The statements of one connection, by key. */

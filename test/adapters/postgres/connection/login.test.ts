@@ -247,9 +247,9 @@ describe("Authentication", () => {
     (added, expected) => {
       const authentication = begun();
       const out = new MessageWriter();
-      authentication.reply(Buffer.concat([int(10), nul("SCRAM-SHA-256")]), out);
+      void authentication.reply(Buffer.concat([int(10), nul("SCRAM-SHA-256")]), out);
       const [, nonce = ""] = String(out.take()).split(",r=");
-      authentication.reply(request(11, `r=${nonce}${added},s=AAAA,i=1`), out);
+      void authentication.reply(request(11, `r=${nonce}${added},s=AAAA,i=1`), out);
       expect(authentication.isLikePostgres).toBe(expected);
     },
   );
@@ -266,11 +266,11 @@ describe("Authentication", () => {
   ])("refuses a SCRAM server with %s", (_, first, last, code) => {
     const authentication = begun();
     const out = new MessageWriter();
-    authentication.reply(Buffer.concat([int(10), nul("SCRAM-SHA-256")]), out);
+    void authentication.reply(Buffer.concat([int(10), nul("SCRAM-SHA-256")]), out);
     const [, nonce = ""] = String(out.take()).split(",r=");
     expect(() => {
-      authentication.reply(request(11, first.replace("NONCE", nonce)), out);
-      authentication.reply(last, out);
+      void authentication.reply(request(11, first.replace("NONCE", nonce)), out);
+      void authentication.reply(last, out);
     }).toThrow(expect.objectContaining({ code }));
   });
 });

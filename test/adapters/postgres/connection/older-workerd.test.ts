@@ -8,8 +8,8 @@ import { openGate } from "../gate.ts";
 import { tlsServer } from "../tls-server.ts";
 
 vi.mock("../../../../adapters/postgres/connection/workerd.ts", () => ({ isWorkerd: true }));
-vi.mock("node:net", async (original) => {
-  const real = await original<typeof net>();
+vi.mock("../../../../adapters/postgres/protocol/node-modules.ts", async (original) => {
+  const real = await import("node:net");
   const connect = ({ onread, ...options }: net.TcpNetConnectOpts): net.Socket => {
     const socket = real.connect(options);
     if (onread === undefined) return socket;
@@ -24,7 +24,7 @@ vi.mock("node:net", async (original) => {
     };
     return socket.resume();
   };
-  return { ...real, connect };
+  return { ...await original<object>(), nodeModule: () => ({ connect }) };
 });
 
 test("a query succeeds on a socket that detaches its read buffer, as in older workerd", async () => {

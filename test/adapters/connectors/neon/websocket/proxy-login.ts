@@ -57,7 +57,7 @@ export function withProxyLogin(next: Passage, keys: Map<string, Buffer>): Passag
   const framer = new Framer((bytes, at, end) => {
     const whole = Buffer.from(bytes.subarray(at, end));
     if (whole[0] === MESSAGE.authentication) {
-      authentication?.reply(whole.subarray(5), out);
+      void authentication?.reply(whole.subarray(5), out);
       if (authentication?.step !== "accepted") return next.toServer(out.take());
     } else if (whole[0] === MESSAGE.errorResponse) {
       const { code, message: text = "" } = readFields(whole, 5, whole.length);

@@ -6,27 +6,23 @@
  * @module
  */
 
-import { type ESTree, parseSync } from "rolldown/utils";
+import type { RolldownMagicString } from "rolldown";
+import type { ESTree } from "rolldown/utils";
 
-/** The module, with every top-level initializer marked as free of side effects. */
-export function withPureAnnotations(source: string): string {
-  let annotated = "";
-  let at = 0;
-  for (const value of initializersOf(source)) {
+/** Marks every top-level initializer as free of side effects. */
+export function addPureAnnotations(text: RolldownMagicString, program: ESTree.Program): void {
+  for (const value of initializersOf(program)) {
     if (isPlain(value)) continue;
-    const text = source.slice(value.start, value.end);
     // The annotation applies to calls only, and not to their arguments.
     const isCall = (value.type === "CallExpression" || value.type === "NewExpression") &&
       value.arguments.every(isPlain);
-    annotated += source.slice(at, value.start);
-    annotated += `/* @__PURE__ */ ${isCall ? text : `(() => (${text}))()`}`;
-    at = value.end;
+    text.prependRight(value.start, `/* @__PURE__ */ ${isCall ? "" : "(() => ("}`);
+    if (!isCall) text.appendLeft(value.end, "))()");
   }
-  return annotated + source.slice(at);
 }
 
-function initializersOf(source: string): ESTree.Expression[] {
-  return parseSync("module.js", source).program.body.flatMap((statement) => {
+function initializersOf(program: ESTree.Program): ESTree.Expression[] {
+  return program.body.flatMap((statement) => {
     const node = statement.type === "ExportNamedDeclaration" ? statement.declaration : statement;
     if (node?.type !== "VariableDeclaration") return [];
     return node.declarations.flatMap(({ id, init }) =>

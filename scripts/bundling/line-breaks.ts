@@ -1,0 +1,29 @@
+/**
+ * Keeps each top-level statement of a minified file on a line of its own. For an uncaught error Node prints the line
+ * that threw it, which would otherwise be most of the file.
+ *
+ * @module
+ */
+
+import { type Plugin, RolldownMagicString } from "rolldown";
+import { parseSync } from "rolldown/utils";
+
+/** The minifier has no limit for lines, but keeps a legal comment with its line break. */
+const MARK = "//! line break\n";
+
+export const LINE_BREAKS: Plugin = {
+  name: "line breaks",
+  renderChunk(code, { fileName }) {
+    const text = new RolldownMagicString(code);
+    for (const node of parseSync(fileName, code).program.body) {
+      text.appendLeft(node.end, `\n${MARK}`);
+    }
+    return { code: text.toString(), map: text.generateMap({ hires: "boundary" }).toString() };
+  },
+  generateBundle(_options, files) {
+    for (const file of Object.values(files)) {
+      // No code follows a mark on its line, so the source map stays right.
+      if (file.type === "chunk") file.code = file.code.replaceAll(MARK, "\n");
+    }
+  },
+};
