@@ -8,7 +8,6 @@ import { addFrames, forCaller, withCallerStack } from "../async/caller-stack.ts"
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import { wait } from "../async/wait.ts";
-import { ClosedError } from "../errors.ts";
 import type { SessionTerms } from "../options/call.ts";
 import { readReserve, type ReserveOptions } from "../options/reserve.ts";
 import { MAX_MS } from "../options/row.ts";
@@ -51,7 +50,7 @@ export async function reserveFor<T>(
   const limitMs = Math.min(terms.maxDurationMs, MAX_MS);
   // A running function cannot be ended, so its connection is taken away.
   const how = await wait(scope, terms.signal, limitMs, working);
-  if (how !== "done") throw withCallerStack(await endReason(reservation));
+  if (how !== "done") throw withCallerStack(await reservation.interrupt());
   try {
     return await working;
   } catch (error) {
@@ -66,9 +65,4 @@ export async function reserveOne(scope: IoScope, terms: ReserveTerms): Promise<R
   const reservation = await forCaller(reserve(scope, terms));
   reservation.otherSettings = settingsGuard(scope.client, terms.settings);
   return reservation;
-}
-
-async function endReason(reservation: Reservation): Promise<Error> {
-  await reservation.release(true);
-  return await reservation.closed ?? new ClosedError("The connection was released meanwhile");
 }

@@ -106,6 +106,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   #locks = false;
   /** Whether the open transaction has written. */
   #hasWritten = false;
+  #mayHaveCommitted = false;
   #movable: MovableTransaction | undefined;
 
   constructor(scope: SessionScope, terms: ReserveTerms) {
@@ -210,6 +211,16 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     if (destroys) this.destroy("abandoned");
     this.scope.keep(this.#released);
     return this.#released;
+  }
+
+  /** Takes the connection from a function that still runs. The error's `executed` speaks of all its statements. */
+  async interrupt(): Promise<HoldfastError> {
+    await this.release(true);
+    const executed = this.#mayHaveCommitted ? "unknown" : "no";
+    const reason = this.#loss?.(executed);
+    if (reason !== undefined && (executed === "no" || reason.executed !== "no")) return reason;
+    const message = reason?.message ?? "The connection was released meanwhile";
+    return new ClosedError(message, { executed, cause: reason });
   }
 
   /** Answers a BEGIN without sending it, if it can go with the next statement. */
@@ -338,6 +349,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     try {
       const result = await this.runOne(statement, timeoutMs);
       this.#hasWritten ||= mayHaveWritten(this, plan);
+      // A script, and COMMIT AND CHAIN, may commit and leave a transaction open.
+      const mayEnd = stateOf(this) === "idle" || plan.control?.movesBoundary === true;
+      const isUndone = result.command === "ROLLBACK" && plan.classification.statements === 1;
+      this.#mayHaveCommitted ||= this.#hasWritten && mayEnd && !isUndone;
       // After a commit the session's later reads have to see the writes.
       if (this.#hasWritten && stateOf(this) === "idle") {
         this.#hasWritten = false;
@@ -347,6 +362,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
       return result;
     } catch (thrown) {
       const error = reservedError(this, thrown);
+      this.#mayHaveCommitted ||= isHoldfastError(error) && error.executed !== "no";
       endStatement(this.begin, { error: thrown });
       endStatement(statement, { error });
       // Closed during the statement: the reason for that says more than "connection broken".

@@ -115,6 +115,31 @@ describe("losing a reserved connection", () => {
     expect(s.a.open).toBe(0);
   });
 
+  test.each([
+    [[], INSERT, "unknown"],
+    [[INSERT], undefined, "unknown"],
+    [["begin", INSERT], "commit", "unknown"],
+    [["begin", INSERT, "commit and chain"], undefined, "unknown"],
+    [["begin", INSERT], INSERT, "no"],
+    [["begin", INSERT, "rollback"], undefined, "no"],
+    [["select 1"], undefined, "no"],
+  ])(
+    "a function that is cut off after %j, during %s, has executed: %s",
+    async (done, running, executed) => {
+      const s = soloStage();
+      const work = s.db.reserve(async (c) => {
+        for (const text of done) {
+          if (text === "rollback") next(s.a, { ...changed(0), command: "ROLLBACK" });
+          await c.query(text);
+        }
+        next(s.a, "silence");
+        if (running !== undefined) await caught(c.query(running));
+        await new Promise(() => {});
+      }, { maxDurationMs: 500 });
+      expect(await errorOf(s, work)).toMatchObject({ code: "DEADLINE", executed });
+    },
+  );
+
   test("an abort signal closes the connection, whether idle or busy", async () => {
     const s = soloStage();
     const idle = new AbortController();
