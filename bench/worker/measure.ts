@@ -7,6 +7,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { startCluster } from "../../test/support/cluster/mod.ts";
+import { bundlePublished } from "../../test/system/workerd/bundle.ts";
 import { bundleWorker } from "../worker-bundle.ts";
 import { type Figure, figureBeside, figureOf, median } from "../figure.ts";
 import { interleaveEach, type Tally } from "../rounds.ts";
@@ -108,7 +109,10 @@ const PAUSE_MS = 20;
 export async function measureWorker(effort: WorkerEffort): Promise<WorkerResult> {
   const bundles: Record<string, string> = {};
   for (const [name, file] of Object.entries(FILES)) {
-    const text = await bundleWorker(new URL(`programs/${file}-worker.ts`, import.meta.url), true);
+    const entry = new URL(`programs/${file}-worker.ts`, import.meta.url);
+    const text = file === "holdfast"
+      ? await bundlePublished(entry, { minify: true, keepNames: false })
+      : await bundleWorker(entry, true);
     bundles[name] = text;
     if (!STAGED.includes(name)) continue;
     for (const stage of START_STAGES) bundles[stageName(name, stage)] = stoppedAfter(stage, text);

@@ -24,8 +24,8 @@ export function readHints(): ReadonlyMap<string, readonly string[]> {
 }
 
 /**
- * Turns the named declarations into `const name = (function () {})`, at the top of the module. That is as early as
- * hoisting, because no module is in an import circle.
+ * Turns the named declarations into `const name = (function name() {})`, at the top of the module. That is as early
+ * as hoisting, because no module is in an import circle. Bun's stack traces need the second name.
  */
 export function addCompileHints(
   text: RolldownMagicString,
@@ -39,7 +39,6 @@ export function addCompileHints(
       top ??= statement.start;
       continue;
     }
-    text.remove(node.id.start, node.id.end);
     text.prependRight(node.start, `const ${node.id.name} = (`).appendLeft(node.end, ");\n");
     if (top !== undefined) text.move(statement.start, statement.end, top);
   }

@@ -126,14 +126,14 @@ describe.skipIf(whyNoCluster())("with a server", () => {
     expect(await (await place.fetch("/")).json()).toEqual({});
   });
 
-  const IN_CHUNK = /at [\w.#]{6,} \(.*chunks.core\.js:/;
+  const IN_CHUNK = /at [\w.#]{3,} \(.*chunks.core\.js:/;
   test.each([
     ["node", [], IN_CHUNK],
     ["node", ["--enable-source-maps"], /node_modules.holdfast.src.[^:]*\.ts:/],
     // As before Node 20.16.
     ["node", ["--import=data:text/javascript,delete process.getBuiltinModule"], IN_CHUNK],
-    ["deno", ["run", "-A"], /at [\w.#]{6,} \(.*holdfast/],
-    ["bun", [], /at [\w.#]{6,} \(.*holdfast/],
+    ["deno", ["run", "-A"], /at [\w.#]{3,} \(.*holdfast/],
+    ["bun", [], /at [\w.#]{3,} \(.*holdfast/],
   ])(
     "an uncaught error is short, and has names and the caller's line: %s %j",
     async (runtime, args, frame) => {

@@ -50,7 +50,7 @@ export async function bundle(
 }
 
 /** As `bundle`, with the published build in place of the sources of the package's entries. */
-export async function bundlePublished(entry: URL): Promise<string> {
+export async function bundlePublished(entry: URL, overrides: BuildOptions = {}): Promise<string> {
   const folder = await (await import("../../package/packed.ts")).publishedModules();
   const sources = Object.entries(names());
   const published: Plugin = {
@@ -63,5 +63,5 @@ export async function bundlePublished(entry: URL): Promise<string> {
         return { contents: `export * from ${JSON.stringify(file)};` };
       }),
   };
-  return await bundle(entry, {}, { plugins: [NODE_MODULES, published] });
+  return await bundle(entry, {}, { ...overrides, plugins: [NODE_MODULES, published] });
 }
