@@ -15,16 +15,17 @@ const SOURCE = join(ROOT, "src/");
 
 /** Set in a way that types do not show: by a computed name, in a subclass, by a conditional spread, behind a cast or by a callback. */
 const SET_OTHERWISE: readonly string[] = [
-  "FactoryHost.earlyReads",
-  "FactoryHost.room",
-  "FactoryHost.waitUntil",
   "Observed.replicationStopped",
   "ObservedServer.name",
   "PoolLimits.allowExitOnIdle",
   "PoolLimits.isMaxConnectingDefault",
   "PoolLimits.maxPipeline",
   "PoolLimits.pipelineWrites",
+  "PoolParts.earlyReads",
+  "PoolParts.room",
+  "PoolParts.waitUntil",
   "Standing.loginError",
+  "Waiter.sendEarly",
 ];
 
 /** Where the values of fields come from. A field is known by the place of its declaration. */
