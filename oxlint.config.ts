@@ -427,13 +427,14 @@ const config: OxlintConfig = {
     forbidImports(["adapters/{http,telemetry,command,wire}/**/*.ts"], {
       group: [
         "**/src/**",
-        "!**/src/{statement,ports}",
+        "!**/src/{statement,ports,time}",
         "!**/src/statement/lexer.ts",
         "!**/src/ports/inspector.ts",
+        "!**/src/time/backoff.ts",
         "**/{connectors,postgres,stores,cloudflare}/**",
       ],
       message:
-        "What is built on a holdfast uses mod.ts, the lexer, the option checker, and adapters/wire/.",
+        "What is built on a holdfast uses mod.ts, the lexer, the option checker, the backoff, and adapters/wire/.",
     }),
     // It asks databases themselves, by the connectors' own questions.
     forbidImports(["adapters/{command/doctor/collect/**/*,wire/wait}.ts"], {

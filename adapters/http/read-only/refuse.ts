@@ -6,22 +6,26 @@
 
 import { type Classification, classify, type Stats } from "../../../mod.ts";
 import { Refusal } from "../refusal.ts";
-import { TextCache } from "../../../src/model/text-cache.ts";
 
-/** About 400 short texts for each dialect (our choice). */
-const MAX_WEIGHT = 131_072;
-const cached: Partial<Record<Stats["dialect"], TextCache<Classification>>> = {};
+/**
+ * The limits of the classification cache, which holds at most 2 MB of statement texts per dialect. A full cache is
+ * cleared, and a longer text is not cached.
+ */
+const MAX_TEXTS = 256;
+const MAX_TEXT_LENGTH = 4_096;
+const cached: Partial<Record<Stats["dialect"], Map<string, Classification>>> = {};
 
 /**
  * Classifies a statement, with a cache separate from the client's. The client's classifications treat the functions in
  * its option `classify.readingFunctions` as reads, and that option must not widen a token's permissions.
  */
 function classifyCached(text: string, dialect: Stats["dialect"]): Classification {
-  const byText = cached[dialect] ??= new TextCache(MAX_WEIGHT);
+  const byText = cached[dialect] ??= new Map<string, Classification>();
   const known = byText.get(text);
   if (known !== undefined) return known;
   const classification = classify(text, { dialect });
-  byText.set(text, classification);
+  if (byText.size === MAX_TEXTS) byText.clear();
+  if (text.length <= MAX_TEXT_LENGTH) byText.set(text, classification);
   return classification;
 }
 

@@ -7,7 +7,6 @@
  */
 
 import type { JsonForm } from "../results/large-values.ts";
-import { ELEMENT_TYPES } from "../../postgres/types/type-oids.ts";
 
 type TextToJson = (text: string) => string;
 
@@ -27,16 +26,26 @@ const WRITERS: ReadonlyMap<number, TextToJson> = new Map([
   [3802, asIs],
 ]);
 
-/** The OIDs of the array types that become JSON arrays. Any other, such as that of a user-defined type, stays one string. */
-const ARRAYS: ReadonlySet<number> = new Set(
-  ("199 1000 1005 1007 1021 1022 3807 " +
-    "1001 1002 1003 1009 1014 1015 1016 1028 1040 1041 651 1115 1182 1183 1185 1187 1231 1270 2951")
+/** Array type OID → element type OID, for elements that do not become JSON strings. */
+const ELEMENTS: ReadonlyMap<number, number> = new Map([
+  [1000, 16],
+  [1005, 21],
+  [1007, 23],
+  [1021, 700],
+  [1022, 701],
+  [199, 114],
+  [3807, 3802],
+]);
+
+/** The OIDs of built-in array types whose elements become strings. An array of a user-defined type stays one string. */
+const STRING_ARRAYS: ReadonlySet<number> = new Set(
+  "1001 1002 1003 1009 1014 1015 1016 1028 1040 1041 651 1115 1182 1183 1185 1187 1231 1270 2951"
     .split(" ").map(Number),
 );
 
 /** How values of this type OID become JSON. */
 export function formOf(type: number): JsonForm {
-  const element = ARRAYS.has(type) ? ELEMENT_TYPES.get(type) ?? 0 : undefined;
+  const element = ELEMENTS.get(type) ?? (STRING_ARRAYS.has(type) ? 0 : undefined);
   const write = WRITERS.get(element ?? type) ?? JSON.stringify;
   const isDocument = write === asIs;
   return element === undefined
