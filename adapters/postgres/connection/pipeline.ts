@@ -16,6 +16,7 @@ import {
   malformed,
   MESSAGE,
   readBackendKeyData,
+  readCommandTag,
   readNotification,
   readParameterDescription,
   readParameterStatus,
@@ -39,7 +40,6 @@ import {
 } from "../protocol/failure.ts";
 import { Framer, MAX_MESSAGE_BYTES } from "../protocol/framer.ts";
 import type { RowDecoders } from "../types/row-decoder.ts";
-import { latin1 } from "../types/rows/strings.ts";
 import type { TypeMap } from "../types/type-map.ts";
 import type { AbandonedStatement } from "./cancel.ts";
 import type { SessionStatus } from "./session-status.ts";
@@ -329,7 +329,7 @@ export class Pipeline {
         step.isBound = true;
         return;
       case MESSAGE.commandComplete: {
-        const tag = latin1(bytes, at + 5, end - 1);
+        const tag = readCommandTag(bytes, at, end);
         if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") this.parts.listener.deallocated();
         return this.#complete(step, tag);
       }

@@ -18,16 +18,35 @@ export interface Reply {
 /** The commands whose tag counts changed rows, even if they also return rows. */
 const CHANGING: ReadonlySet<string> = new Set(["INSERT", "UPDATE", "DELETE", "MERGE", "COPY"]);
 
+/** A parsed command tag. */
+interface Completion {
+  readonly command: string;
+  readonly count: number;
+  readonly isChanging: boolean;
+}
+
+/** The maximum number of cached tags. A full cache is cleared. */
+const MAX_COMPLETIONS = 256;
+const completions = new Map<string, Completion>();
+
 export function answerOf({ rows, fields, tag, warning }: Reply): Answer {
-  const command = commandOf(tag), isChanging = CHANGING.has(command);
+  const { command, count, isChanging } = completions.get(tag) ?? readCompletion(tag);
   // Without returned rows, `SELECT 3` counts stored rows (CREATE TABLE AS, SELECT INTO), and `MOVE 3` skipped rows.
-  const rowsAffected = isChanging || rows.length === 0 ? countOf(tag, command) : 0;
+  const rowsAffected = isChanging || rows.length === 0 ? count : 0;
   const id = isChanging && rows.length > 0 && command === "INSERT" ? lastId(rows) : undefined;
   const answer: { -readonly [K in keyof Answer]: Answer[K] } = { rows, fields, rowsAffected };
   if (id !== undefined) answer.lastInsertId = id;
   if (command !== "") answer.command = command;
   if (warning !== undefined) answer.warning = warning;
   return answer;
+}
+
+function readCompletion(tag: string): Completion {
+  const command = commandOf(tag);
+  const completion = { command, count: countOf(tag, command), isChanging: CHANGING.has(command) };
+  if (completions.size === MAX_COMPLETIONS) completions.clear();
+  completions.set(tag, completion);
+  return completion;
 }
 
 /** The words before the numbers: `CREATE TABLE AS` has no number, `INSERT 0 1` has two. */

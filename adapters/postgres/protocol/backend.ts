@@ -79,6 +79,22 @@ export function readReadyForQuery(bytes: Buffer, at: number, end: number): Trans
   throw malformed();
 }
 
+/**
+ * The number of slots in the cache of command tags. Comparing bytes with a cached tag is cheaper than decoding them.
+ */
+const MAX_TAGS = 64;
+const tags: string[] = /* @__PURE__ */ Array.from({ length: MAX_TAGS }, () => "");
+
+/** The tag of a CommandComplete. */
+export function readCommandTag(bytes: Buffer, at: number, end: number): string {
+  const from = at + 5, length = end - 1 - from;
+  const slot = (7 * (bytes[from] ?? 0) + 3 * length + (bytes[end - 2] ?? 0)) & (MAX_TAGS - 1);
+  const tag = tags[slot] ?? "";
+  let isSame = tag.length === length;
+  for (let i = 0; isSame && i < length; i++) isSame = bytes[from + i] === tag.charCodeAt(i);
+  return isSame ? tag : tags[slot] = bytes.toString("latin1", from, end - 1);
+}
+
 export function readRowDescription(bytes: Buffer, at: number, end: number): FieldDescription[] {
   const fields: FieldDescription[] = [];
   for (let left = countIn(bytes, at, end), from = at + 7; left > 0; left--) {

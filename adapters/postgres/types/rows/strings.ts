@@ -49,7 +49,8 @@ export function readString(bytes: Sliceable, from: number, to: number): string {
 /** Decodes bytes of the current row that are known to be ASCII. */
 export function readAscii(bytes: Buffer, from: number, to: number): string {
   if (to > window.to || from < window.from) {
-    if (to - from <= MAX_CODES || to - from > MAX_WINDOW_BYTES) return latin1(bytes, from, to);
+    if (to - from <= MAX_CODES) return fromCodes(bytes, from, to - from);
+    if (to - from > MAX_WINDOW_BYTES) return latin1(bytes, from, to);
     window.from = from;
     window.to = Math.min(window.rowEnd, from + MAX_WINDOW_BYTES);
     window.text = latin1(bytes, from, window.to);
@@ -58,7 +59,7 @@ export function readAscii(bytes: Buffer, from: number, to: number): string {
 }
 
 function fromCodes(bytes: Buffer, from: number, length: number): string {
-  if (length <= 0) return "";
+  if (length === 0) return "";
   const a = bytes[from] as number;
   if (length === 1) return String.fromCharCode(a);
   const b = bytes[from + 1] as number;
@@ -87,7 +88,6 @@ function fromCodes(bytes: Buffer, from: number, length: number): string {
 
 /** Decodes Latin-1 without the window, so the bytes need not belong to the current row. */
 export function latin1(bytes: Sliceable, from: number, to: number): string {
-  if (to - from <= MAX_CODES) return fromCodes(bytes, from, to - from);
   return bytes.latin1Slice?.(from, to) ?? bytes.toString("latin1", from, to);
 }
 
