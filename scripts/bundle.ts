@@ -148,7 +148,8 @@ function isPortable(id: string, graph: ChunkingContext): boolean {
   const reached = new Set([id]);
   for (const one of reached) {
     if (!isAbsolute(one)) return false;
-    for (const next of graph.getModuleInfo(one)?.importedIds ?? []) reached.add(next);
+    const { importedIds = [], dynamicallyImportedIds = [] } = graph.getModuleInfo(one) ?? {};
+    for (const next of [...importedIds, ...dynamicallyImportedIds]) reached.add(next);
   }
   return true;
 }

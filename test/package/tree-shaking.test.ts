@@ -95,6 +95,12 @@ describe("a bundle", () => {
     expect((await bundle(NEON)).outside.filter((name) => name.startsWith("node:"))).toEqual([]);
   });
 
+  test("of the entries for edge runtimes builds where Node's modules cannot be resolved", async () => {
+    const edge = Object.keys(entries()).filter((entry) => !/copy|pg|postgres/.test(entry));
+    const all = Object.fromEntries(edge.map((entry) => [entry, "*"]));
+    expect((await bundle(all, published, { external: [...PEERS] })).warnings).toEqual([]);
+  });
+
   test("has a Durable Object only if the Worker uses it", async () => {
     const alarm = /\basync alarm\(/;
     expect(alarm.test((await bundle({ "./cloudflare": "*" })).text)).toBe(true);

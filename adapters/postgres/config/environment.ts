@@ -14,6 +14,12 @@ import { nodeModule } from "../protocol/node-modules.ts";
 import type { Conninfo } from "./conninfo.ts";
 import { isLoopback, modeOf, readFile } from "./tls.ts";
 
+/**
+ * Not imported, which on Node opens stdin, stdout and stderr (15 ms). Read here, so that workerd creates it (6 ms) at
+ * startup and not in the first request.
+ */
+const process: NodeJS.Process | undefined = globalThis.process;
+
 /** A connection parameter that comes from an environment variable. */
 export type EnvironmentDefault = Readonly<Record<"name" | "value" | "variable", string>>;
 
@@ -88,8 +94,6 @@ function systemUser(): string {
 }
 
 function read(variable: string): string | undefined {
-  // An import of `node:process` runs its getters, which open stdin, stdout and stderr (15 ms on Node).
-  const { process } = globalThis as Partial<typeof globalThis>;
   return isGranted({ name: "env", variable }) ? process?.env[variable] : undefined;
 }
 
