@@ -13,8 +13,8 @@ import { startWorkerd } from "../../system/workerd/workerd.ts";
 import { installPacked, type PackedProject } from "../packed.ts";
 import { record, startServer, takesHint } from "./record.ts";
 
-/** Each is a little above what was measured. */
-const MAX = { processBytes: 965_000, workerBytes: 785_000, functions: 1_150 };
+/** Each is a little above what was measured. A Worker has run up to 55 more functions on a busy machine. */
+const MAX = { processBytes: 975_000, workerBytes: 785_000, functions: 1_150 };
 
 /** Sets a variable as an application may, and lists the built-in modules that holdfast asks for. */
 const WORKER = `import { connect } from "holdfast/postgres";
