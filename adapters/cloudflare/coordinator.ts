@@ -33,7 +33,7 @@ import { Alarm, type AlarmStorage } from "./alarm.ts";
 import { OwnDatabase } from "./own-database.ts";
 import { runCommand } from "./run-command.ts";
 import { SnapshotCopier } from "./snapshot-copy.ts";
-import { copyOf } from "./options.ts";
+import { isDurableObject } from "./watchdog.ts";
 
 /**
  * After this long without a report from an isolate, the health checks stop, unless an endpoint is down or recovering.
@@ -106,7 +106,7 @@ export class Coordinator {
           at: now(),
         }),
     });
-    const copy = copyOf(options);
+    const copy = isDurableObject(options.store) ? options.store.copy : undefined;
     this.#copier = copy && new SnapshotCopier(copy, now);
     this.#db = createHoldfastOn({ ...durableObjectRuntime, coordinates: true }, {
       ...options,

@@ -9,7 +9,7 @@ import type { HoldfastOptions } from "../../src/options/types.ts";
 import type { ObjectBase } from "./object-class.ts";
 import { createEndpointPool, runHealthCheck } from "./pool/endpoint-pool.ts";
 import { createCheckout, type LivenessStub, outcomeOf } from "./pool/checkout.ts";
-import type { HealthCheckReplies, PoolCheckout, RpcOutcome } from "./pool/rpc-messages.ts";
+import type { PoolCheckout, RpcOutcome } from "./pool/rpc-messages.ts";
 
 /** The object's RPC methods. Call them through `pooled(connector, { by: namespace })`, which decodes the replies. */
 export interface PoolObject {
@@ -49,9 +49,7 @@ export function poolClass<Env, Instance extends object>(
     }
 
     look(endpoint: string, what: string, isFull?: boolean): Promise<RpcOutcome<unknown>> {
-      return outcomeOf(() =>
-        runHealthCheck(this.#poolFor(endpoint), what as keyof HealthCheckReplies, isFull === true)
-      );
+      return outcomeOf(() => runHealthCheck(this.#poolFor(endpoint), what, isFull === true));
     }
 
     stats(endpoint: string): Promise<RpcOutcome<PoolStats>> {

@@ -6,7 +6,12 @@
 
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { HoldfastOptions } from "../../src/options/types.ts";
-import { isDurableObject } from "./options.ts";
+import type { DurableObjectStore } from "../stores/durable-object/mod.ts";
+
+/** Whether the store was created by `durableObject()`. */
+export function isDurableObject(store: HoldfastOptions["store"]): store is DurableObjectStore {
+  return store?.name === "durable-object" && "wake" in store;
+}
 
 /**
  * If the store is a Durable Object, restores the alarm that drives its health checks, in case the alarm was lost.

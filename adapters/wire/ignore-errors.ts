@@ -5,9 +5,9 @@
  */
 
 /** Calls a listener and ignores its exceptions. The driver would otherwise fail the running statement. */
-export function ignoreErrors(listener: () => void): void {
+export function ignoreErrors<T>(listener: ((event: T) => void) | undefined, event?: T): void {
   try {
-    listener();
+    listener?.(event as T);
   } catch {
     // A listener's error must not affect the connection.
   }

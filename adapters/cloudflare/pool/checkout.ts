@@ -56,11 +56,14 @@ export function createCheckout(
     liveness().then(end, end);
   };
 
-  const begin = (): PoolProxyClient => {
-    const created = createPoolClient();
-    // Notify the Worker of a lost database connection, then end the checkout even if the notification fails.
-    created.onLost = () => void liveness("lost").then(end, end);
-    return created;
+  const client = (): PoolProxyClient => {
+    if (poolClient === undefined) {
+      poolClient = createPoolClient();
+      // Notify the Worker of a lost database connection, then end the checkout even if the notification fails.
+      poolClient.onLost = () => void liveness("lost").then(end, end);
+    }
+    if (hasEnded) poolClient.end();
+    return poolClient;
   };
 
   const run = async (
@@ -70,9 +73,7 @@ export function createCheckout(
   ): Promise<StatementReply> => {
     const timer = setTimeout(watchCaller, WATCH_AFTER_MS);
     const done = await outcomeOf(async () => {
-      poolClient ??= begin();
-      if (hasEnded) poolClient.end();
-      const result = await poolClient.run(text, params, {
+      const result = await client().run(text, params, {
         ...options,
         values: format && FORMATS[format],
       });
@@ -91,12 +92,7 @@ export function createCheckout(
       // Watch for cancellation at once, without the usual delay: a promotion that continues after its caller is gone
       // could leave two primaries.
       watchCaller();
-      return await outcomeOf(async () => {
-        poolClient ??= begin();
-        if (hasEnded) poolClient.end();
-        await poolClient.promote();
-        return undefined;
-      });
+      return await outcomeOf(() => client().promote().then(() => undefined));
     },
     cut(): Promise<void> {
       end();

@@ -12,7 +12,7 @@ import { resolveOptions } from "../../../src/options/resolve.ts";
 import type { HoldfastOptions } from "../../../src/options/types.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
 import { durableObjectRuntime } from "../../runtimes/workers.ts";
-import { poolFailure } from "./failure.ts";
+import { misbound } from "./failure.ts";
 import { isPooled } from "./object-names.ts";
 import type { ConnectorWithPoolFactory, PooledConnector } from "./pooled.ts";
 import type { HealthCheckReplies } from "./rpc-messages.ts";
@@ -30,18 +30,15 @@ export function createEndpointPool(endpoint: string, optionsFor: () => HoldfastO
     return isPooled(connector) && connector.endpoint === endpoint;
   });
   if (configured === undefined || !isPooled(configured.connector)) {
-    throw poolFailure("POOL_MISBOUND", "connecting", {
-      message: `The pool object's options have no pooled endpoint "${endpoint}"`,
-    });
+    throw misbound(`The pool object's options have no pooled endpoint "${endpoint}"`);
   }
   const { lends, connections, createPoolProxy }:
     & PooledConnector
     & Partial<ConnectorWithPoolFactory> = configured.connector;
   if (createPoolProxy === undefined) {
-    throw poolFailure("POOL_MISBOUND", "connecting", {
-      message:
-        `The connector of endpoint "${endpoint}" lacks fields of what pooled() returned: copy all of them`,
-    });
+    throw misbound(
+      `The connector of endpoint "${endpoint}" lacks fields of what pooled() returned: copy all of them`,
+    );
   }
   return createPoolProxy(durableObjectRuntime, settings, {
     connector: lends,
@@ -56,38 +53,26 @@ function resolved(optionsFor: () => HoldfastOptions): ReturnType<typeof resolveO
   } catch (thrown) {
     // Quote only holdfast's own errors, which hide option values. Any other error message may contain a secret.
     const why = isHoldfastError(thrown) ? `: ${thrown.message}` : "";
-    throw poolFailure("POOL_MISBOUND", "connecting", {
-      message: `The pool object cannot create its options${why}`,
-    });
+    throw misbound(`The pool object cannot create its options${why}`);
   }
 }
 
 /** Runs the named health check against the database. */
-export function runHealthCheck<Check extends keyof HealthCheckReplies>(
-  pool: PoolProxy,
-  check: Check,
-  isFull: boolean,
-): Promise<HealthCheckReplies[Check]> {
+export function runHealthCheck(pool: PoolProxy, check: string, isFull: boolean): Promise<unknown> {
   // A Worker of another version may request a check that this version does not have.
-  const run: HealthCheckRunners[Check] | undefined = HEALTH_CHECKS[check];
+  const run = HEALTH_CHECKS[check as keyof HealthCheckReplies];
   if (run === undefined) return rejectUnsupported("such check");
   return pool.probe(isFull ? `full ${check}` : check, (connection) => run(connection, isFull));
 }
 
-type HealthCheckRunners = {
-  readonly [Check in keyof HealthCheckReplies]: (
-    connection: Connection,
-    isFull: boolean,
-  ) => Promise<HealthCheckReplies[Check]>;
-};
+type HealthCheck = (connection: Connection, isFull: boolean) => Promise<unknown>;
 
-const HEALTH_CHECKS: HealthCheckRunners = {
+const HEALTH_CHECKS: Readonly<Record<keyof HealthCheckReplies, HealthCheck>> = {
   inspect: (connection, isFull) => connection.inspect(isFull),
   rehearse: (connection) => connection.rehearse?.() ?? rejectUnsupported("rehearse()"),
   measure: (connection) => connection.measure?.() ?? Promise.resolve({}),
 };
 
 function rejectUnsupported(check: string): Promise<never> {
-  const message = `The connector in the pool object has no ${check}`;
-  return Promise.reject(poolFailure("POOL_MISBOUND", "connecting", { message }));
+  return Promise.reject(misbound(`The connector in the pool object has no ${check}`));
 }

@@ -6,9 +6,10 @@
  * @module
  */
 
-import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
+import { Failure } from "../../../src/model/failure.ts";
 import { requestLimit } from "../../connectors/http-shared/request-limit.ts";
 import { readRpcError } from "../../stores/durable-object/failure.ts";
+import { connectionFailure } from "../../postgres/protocol/failure.ts";
 
 /** The runtime's messages for a value that cannot be cloned or is too large for RPC. */
 const UNCLONABLE = /could not be cloned|could not serialize|RPC arguments or return values/i;
@@ -34,21 +35,24 @@ export function callFailure(thrown: unknown): Failure {
   if (limit !== undefined) return limit;
   if (UNCLONABLE.test(message)) return remote ? unsendableResult() : unsendable();
   if (overloaded && !durableObjectReset && REJECTED_AS_OVERLOADED.test(message)) {
-    return poolFailure("POOL_OVERLOADED", "connecting", {
+    return new Failure({
       origin: "client",
+      phase: "connecting",
+      code: "POOL_OVERLOADED",
+      connection: "broken",
       message:
         "The pool object is overloaded: it gets more calls than one object can serve. Use more shards",
     });
   }
   if (WRONG_CLASS.test(message)) {
-    return poolFailure("POOL_MISBOUND", "connecting", {
-      message: "The pool object has no such method: does the binding's class extend " +
+    return misbound(
+      "The pool object has no such method: does the binding's class extend " +
         "`pool(DurableObject)`, and is the same version deployed everywhere",
-    });
+    );
   }
   return durableObjectReset
-    ? poolFailure("POOL_RESET", "sent", { message: "The pool object was reset" })
-    : poolFailure("POOL_LOST", "sent", { message: "The pool object's response was incomplete" });
+    ? connectionFailure("POOL_RESET", "sent", "The pool object was reset")
+    : connectionFailure("POOL_LOST", "sent", "The pool object's response was incomplete");
 }
 
 /** The failure for a parameter that RPC cannot clone. The statement was not sent. */
@@ -77,14 +81,7 @@ function unsendableResult(): Failure {
   });
 }
 
-/** A failure between the Worker and the database. It marks the connection as broken. */
-export function poolFailure(
-  code: string,
-  phase: FailurePhase,
-  { origin = "network", message }: {
-    readonly origin?: "network" | "client";
-    readonly message: string;
-  },
-): Failure {
-  return new Failure({ origin, phase, code, message, connection: "broken" });
+/** The failure for a binding, or options, that do not lead to the endpoint's pool. */
+export function misbound(message: string): Failure {
+  return connectionFailure("POOL_MISBOUND", "connecting", message);
 }

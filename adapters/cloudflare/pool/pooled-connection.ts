@@ -6,18 +6,14 @@
  */
 
 import type { Role } from "../../../src/model/endpoint.ts";
-import { Failure } from "../../../src/model/failure.ts";
+import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type { Connection, Inspection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
-import { callFailure, poolFailure, unsendable } from "./failure.ts";
+import { callFailure, unsendable } from "./failure.ts";
 import type { CheckoutStub, PoolStub } from "./namespace.ts";
 import { isCloneable, toCloneable } from "./cloneable.ts";
-import {
-  type HealthCheckReplies,
-  readOutcome,
-  type RpcOutcome,
-  type StatementReply,
-} from "./rpc-messages.ts";
+import { type HealthCheckReplies, readOutcome, type StatementReply } from "./rpc-messages.ts";
+import { busy, connectionFailure } from "../../postgres/protocol/failure.ts";
 
 /** The dependencies of a `PooledConnection`. */
 export interface PooledConnectionParts {
@@ -98,32 +94,24 @@ export class PooledConnection implements Connection {
   }
 
   destroy(): void {
-    if (this.#closeReason !== undefined) return;
-    const phase = this.#isBusy ? "sent" : "connecting";
-    const message = "The client aborted the connection";
-    this.#closeWith(poolFailure("CONNECTION_DESTROYED", phase, { message }));
+    this.#end("CONNECTION_DESTROYED");
   }
 
   close(): Promise<void> {
-    if (this.#closeReason === undefined) {
-      const message = "The client closed the connection";
-      this.#closeWith(
-        poolFailure("CONNECTION_ENDED", this.#isBusy ? "sent" : "connecting", { message }),
-      );
-    }
+    this.#end("CONNECTION_ENDED");
     return Promise.resolve();
   }
 
+  #end(code: string): void {
+    if (this.usable) this.#closeWith(connectionFailure(code, this.#isBusy ? "sent" : "connecting"));
+  }
+
   #assertReady(): void {
-    if (this.#closeReason !== undefined) throw alreadyClosed(this.#closeReason);
-    if (!this.#isBusy) return;
-    throw new Failure({
-      origin: "client",
-      phase: "connecting",
-      code: "BUSY",
-      message: "A connection runs one statement at a time",
-      connection: "usable",
-    });
+    if (this.#closeReason !== undefined) {
+      const { code = "CONNECTION_ENDED", message } = this.#closeReason;
+      throw connectionFailure(code, "connecting", message);
+    }
+    if (this.#isBusy) throw busy();
   }
 
   /** Runs one operation, then releases the checkout unless a transaction is open. */
@@ -186,36 +174,24 @@ export class PooledConnection implements Connection {
   #handleLoss(): void {
     if (this.#isBusy || this.#closeReason !== undefined) return;
     const message = "The connection of the open transaction was lost";
-    this.#closeWith(poolFailure("CONNECTION_CLOSED", "connecting", { message }));
+    this.#closeWith(connectionFailure("CONNECTION_CLOSED", "connecting", message));
     this.onLost?.();
-  }
-
-  async #healthCheck<Check extends keyof HealthCheckReplies>(
-    check: Check,
-    isFull = false,
-  ): Promise<HealthCheckReplies[Check]> {
-    this.#assertReady();
-    return await this.#call(async () =>
-      readOutcome(await this.#unlessClosed(this.#requestHealthCheck(check, isFull)))
-    );
   }
 
   /**
    * Requests a health check, and retries once if the pool object crashed. Such a crash does not mean that the database
    * is unhealthy, and Cloudflare restarts the object at once.
    */
-  async #requestHealthCheck<Check extends keyof HealthCheckReplies>(
+  async #healthCheck<Check extends keyof HealthCheckReplies>(
     check: Check,
-    isFull: boolean,
-  ): Promise<RpcOutcome<HealthCheckReplies[Check]>> {
+    isFull = false,
+  ): Promise<HealthCheckReplies[Check]> {
+    this.#assertReady();
     const { stub, endpoint } = this.#parts;
-    try {
-      return await stub().look(endpoint, check, isFull);
-    } catch (thrown) {
-      const hasCrashed = callFailure(thrown).phase === "sent";
-      if (!hasCrashed || this.#closeReason !== undefined) throw thrown;
-      return await stub().look(endpoint, check, isFull);
-    }
+    const request = async () => await stub().look(endpoint, check, isFull);
+    const retry = (thrown: unknown) =>
+      callFailure(thrown).phase === "sent" && this.usable ? request() : Promise.reject(thrown);
+    return await this.#call(() => this.#unlessClosed(request().catch(retry)).then(readOutcome));
   }
 
   /**
@@ -252,9 +228,4 @@ export class PooledConnection implements Connection {
     this.#resolveLiveness?.();
     checkout?.[Symbol.dispose]();
   }
-}
-
-/** The failure for a call on a closed connection. The phase `connecting` means that nothing was sent. */
-function alreadyClosed({ code = "CONNECTION_ENDED", message }: Failure): Failure {
-  return poolFailure(code, "connecting", { message });
 }

@@ -6,11 +6,12 @@
 
 import { createPoolProxy, type PoolStats } from "../../../src/entries/create-pool-proxy.ts";
 import type { Connection, Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
-import { callFailure, poolFailure } from "./failure.ts";
+import { callFailure, misbound } from "./failure.ts";
 import type { PoolStub } from "./namespace.ts";
 import { PooledConnection } from "./pooled-connection.ts";
 import { type PooledOptions, problemsOf } from "./options.ts";
 import { readOutcome } from "./rpc-messages.ts";
+import { connectionFailure } from "../../postgres/protocol/failure.ts";
 
 /** A connector that sends statements through pool objects: Durable Objects that hold the database connections. */
 export interface PooledConnector extends Connector {
@@ -101,10 +102,7 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
         ? pooled(connector, { ...options, endpoint: id })
         : pooled(connector, options),
     async connect({ waitUntil, signal }): Promise<Connection> {
-      if (signal?.aborted === true) {
-        const message = "The caller's signal fired while connecting";
-        throw poolFailure("ABORT_ERR", "connecting", { origin: "client", message });
-      }
+      if (signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
       const id = endpoint;
       if (problems.length > 0 || id === undefined) throw misconfigured(problems);
       const shard = Math.floor(Math.random() * shards);
@@ -127,11 +125,11 @@ export function pooled(connector: Connector, options: PooledOptions): PooledConn
 
 function misconfigured(problems: readonly ConnectorProblem[]): Error {
   const [problem] = problems;
-  return poolFailure("POOL_MISBOUND", "connecting", {
-    message: problem === undefined
+  return misbound(
+    problem === undefined
       ? "pooled() does not know its endpoint: name it, pooled(connector, { by, endpoint: 'shop' }), or give it to onCloudflare's options"
       : `pooled() cannot be used: ${
         problem.path || "the connector"
       } is ${problem.value}, allowed is ${problem.allowed}`,
-  });
+  );
 }

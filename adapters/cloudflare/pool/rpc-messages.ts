@@ -8,7 +8,13 @@
 import type { Role } from "../../../src/model/endpoint.ts";
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
-import type { Inspection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
+import type {
+  DriverOptions,
+  Inspection,
+  RunOptions,
+  Vitals,
+} from "../../../src/ports/connector.ts";
+import { connectionFailure } from "../../postgres/protocol/failure.ts";
 
 /** The result type of each health check that a pool object can run. */
 export interface HealthCheckReplies {
@@ -39,14 +45,6 @@ export interface NamedFormat {
   readonly format?: "json" | "typed" | undefined;
 }
 
-/** The options of a statement other than `prepare` and `raw`. */
-export type ExtraRunOptions =
-  & NamedFormat
-  & Pick<
-    RunOptions,
-    "mayStay" | "readOnly" | "protocol" | "rowMode" | "clearsSession"
-  >;
-
 /** A Worker's use of the pool for one statement or transaction. Release it with `[Symbol.dispose]()`. */
 export interface PoolCheckout {
   /** Runs a statement. An object of an older version ignores `more`. */
@@ -54,15 +52,10 @@ export interface PoolCheckout {
     text: string,
     params: readonly unknown[],
     prepare: boolean,
-    more?: ExtraRunOptions,
+    more?: DriverOptions & NamedFormat,
   ): Promise<StatementReply>;
   /** Runs a statement, and returns its rows undecoded. */
-  runRaw(
-    text: string,
-    params: readonly unknown[],
-    prepare: boolean,
-    more?: ExtraRunOptions,
-  ): Promise<StatementReply>;
+  runRaw: PoolCheckout["run"];
   /**
    * Runs a statement with session settings. This is a separate method so that a pool object of an older version rejects
    * the call instead of running the statement without the settings.
@@ -99,11 +92,5 @@ export function readOutcome<T>(outcome: RpcOutcome<T>): T {
     if ("failed" in outcome) throw new Failure(outcome.failed);
     if ("done" in outcome) return outcome.done;
   }
-  throw new Failure({
-    origin: "network",
-    phase: "sent",
-    code: "PROTOCOL",
-    message: "The pool object sent an invalid response",
-    connection: "broken",
-  });
+  throw connectionFailure("PROTOCOL", "sent", "The pool object sent an invalid response");
 }

@@ -69,6 +69,21 @@ export function invalidResponse(message: string): Failure {
   return new Failure({ origin: "network", phase: "answering", message, connection: "broken" });
 }
 
+/** Whether a response has `rows`, and `fields` with a name and a type, which is a number under `typeKey`. */
+export function isResult<T>(json: unknown, typeKey: string): json is T {
+  const { rows, fields } = Object(json) as Record<string, unknown>;
+  const isField = (field: Record<string, unknown> | null): boolean =>
+    typeof field?.["name"] === "string" && typeof field[typeKey] === "number";
+  return Array.isArray(rows) && Array.isArray(fields) && fields.every(isField);
+}
+
+/** The `results` in the response to a batch. Throws a `Failure` unless there are `count` of them. */
+export function batchResults(json: unknown, count: number): readonly unknown[] {
+  const { results } = Object(json) as Record<string, unknown>;
+  if (Array.isArray(results) && results.length === count) return results;
+  throw invalidResponse("The response lacks a result for a statement of the batch");
+}
+
 /**
  * In Workers a failed connect is a response: refused (521), no route (523), TLS (525, 526), DNS (530). Not 522, which
  * also stands for a request that was not acknowledged (Cloudflare's manual, "Cloudflare 5xx errors").

@@ -6,11 +6,7 @@
  */
 
 import { Failure } from "../../../src/model/failure.ts";
-import type {
-  PositionCheck,
-  PositionWait,
-  ReplicationPosition,
-} from "../../../src/model/replication-position.ts";
+import type { PositionCheck } from "../../../src/model/replication-position.ts";
 import type { Answer, RawRow, Row } from "../../../src/model/result.ts";
 import {
   type BoundText,
@@ -24,13 +20,8 @@ import type {
   RunOptions,
   SessionSource,
   TransactionState,
-  Vitals,
 } from "../../../src/ports/connector.ts";
-import {
-  type CheckedConnection,
-  HealthChecks,
-  type HealthCheckState,
-} from "../../postgres/admin/health-checks.ts";
+import { HealthChecks, type HealthCheckState } from "../../postgres/admin/health-checks.ts";
 import { LocalSettings, settingsQuery } from "../../postgres/admin/local-settings.ts";
 import { encode, encodeInUtc } from "../../postgres/types/pg-values.ts";
 import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
@@ -92,7 +83,7 @@ function cannotRunInTransaction(error: unknown, { startup }: NeonTarget): boolea
 }
 
 /** A connection that uses HTTP until a statement needs a WebSocket session. */
-export class NeonConnection implements Connection {
+export class NeonConnection extends HealthChecks implements Connection {
   onLost: (() => void) | undefined;
   onNotification: Connection["onNotification"] = undefined;
   onNotice: Connection["onNotice"];
@@ -101,9 +92,7 @@ export class NeonConnection implements Connection {
   readonly toldRole: undefined;
   /** Always true: HTTP requests do not share a session, and the WebSocket may lead to a pooler. */
   readonly isPooled = true;
-  positionCheck: PositionCheck | undefined;
   readonly #parts: NeonConnectionParts;
-  #checks: HealthChecks | undefined;
   #settings: LocalSettings | undefined;
   #holder: SessionHolder | undefined;
   readonly #slot = new RequestSlot();
@@ -111,24 +100,14 @@ export class NeonConnection implements Connection {
   #isHealthCheck = false;
 
   constructor(parts: NeonConnectionParts) {
-    this.#parts = parts;
-    this.#secrets = parts.secrets;
-  }
-
-  /**
-   * The health checks are created lazily: each client call gets a new `NeonConnection`, and few of them run a check.
-   */
-  get #healthChecks(): HealthChecks {
-    return this.#checks ??= new HealthChecks(this.#internalConnection, this.#parts.memory);
-  }
-
-  get #internalConnection(): CheckedConnection {
-    return {
+    super({
       runQuery: (text, prepare, params = []) =>
         this.#run(text, params, { prepare, isInternal: true }),
       isInTransaction: () => this.inTransaction,
       destroy: () => this.destroy(),
-    };
+    }, parts.memory);
+    this.#parts = parts;
+    this.#secrets = parts.secrets;
   }
 
   get usable(): boolean {
@@ -152,7 +131,7 @@ export class NeonConnection implements Connection {
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer<R>> {
-    const check = this.#takeCheck();
+    const check = this.takeCheck();
     const answer = this.#parts.target.authToken !== undefined && needsSession(text, params, options)
       ? this.#runWithoutSession(check, text, options)
       : this.#runChecked(check, text, params, options);
@@ -167,9 +146,9 @@ export class NeonConnection implements Connection {
       const answers = rows.slice(isPrefixed ? 1 : 0) as unknown as Answer[];
       return warning ? answers.map((one) => ({ ...one, warning })) : answers;
     };
-    const check = this.#takeCheck();
+    const check = this.takeCheck();
     if (check === undefined) return run(text, options);
-    return this.#healthChecks.runChecked(check, { text, params: [], options, run });
+    return this.runChecked(check, { text, params: [], options, run });
   }
 
   async hasOwnSession(): Promise<boolean | undefined> {
@@ -190,24 +169,12 @@ export class NeonConnection implements Connection {
     terms: TransactionTerms,
     options: Partial<RunOptions> = {},
   ): Promise<readonly Answer[]> {
-    return this.#runBatch(statements, terms, options, this.#takeCheck());
+    return this.#runBatch(statements, terms, options, this.takeCheck());
   }
 
-  inspect(isFull?: boolean): Promise<Inspection> {
+  override inspect(isFull?: boolean): Promise<Inspection> {
     this.#isHealthCheck = true;
-    return this.#healthChecks.inspect(isFull);
-  }
-
-  place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {
-    return this.#healthChecks.place(reach);
-  }
-
-  measure(known?: Inspection): Promise<Vitals> {
-    return this.#healthChecks.measure(known);
-  }
-
-  rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
-    return this.#healthChecks.rehearse(known);
+    return super.inspect(isFull);
   }
 
   destroy(): void {
@@ -225,12 +192,6 @@ export class NeonConnection implements Connection {
     if (!this.usable) return;
     this.#slot.close();
     if (this.#holder !== undefined) await this.#holder.session?.close();
-  }
-
-  #takeCheck(): PositionCheck | undefined {
-    const check = this.positionCheck;
-    this.positionCheck = undefined;
-    return this.inTransaction ? undefined : check;
   }
 
   async #runWithoutSession(
@@ -255,7 +216,7 @@ export class NeonConnection implements Connection {
     if (this.#holder !== undefined || needsSession(text, params, options)) {
       const run = (checkedText: string, runOptions: RunOptions): Promise<Answer> =>
         this.#run(checkedText, params, runOptions);
-      return this.#healthChecks.runChecked(check, { text, params, options, run });
+      return this.runChecked(check, { text, params, options, run });
     }
     return this.#runAsBatch([{ text, params }], options, check);
   }
@@ -302,7 +263,7 @@ export class NeonConnection implements Connection {
 
   #run(text: string, params: readonly unknown[], options: NeonRunOptions): Promise<Answer> {
     if (this.#holder !== undefined || needsSession(text, params, options)) {
-      this.#settings ??= new LocalSettings(this.#internalConnection);
+      this.#settings ??= new LocalSettings(this.internal);
       return this.#settings.run(
         options,
         (runOptions) => this.#runStatement(text, params, runOptions),

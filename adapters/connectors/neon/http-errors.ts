@@ -11,7 +11,7 @@
  * @module
  */
 
-import { Failure, type FailurePhase } from "../../../src/model/failure.ts";
+import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 import type { Outcome } from "../../../src/model/outcome.ts";
 import { isUnsentStatus } from "../http-shared/no-response.ts";
 import { serverFailure } from "../../postgres/protocol/failure.ts";
@@ -20,15 +20,11 @@ import { fieldsOf } from "./error-fields.ts";
 import { readRetryAfter } from "../../wire/retry-after.ts";
 import { parseJson } from "../../wire/exact-json.ts";
 
-/** The classification of an error message or an HTTP status. */
-interface NeonErrorClass {
-  readonly origin: "server" | "network" | "client";
-  readonly phase: FailurePhase;
-  /** The equivalent SQLSTATE, or `HTTP_<status>`. */
-  readonly code?: string;
-  /** Overrides the client's default classification, for errors that must not count as a failure of the endpoint. */
-  readonly judged?: Outcome;
-}
+/**
+ * The classification of an error message or an HTTP status. `code` is the equivalent SQLSTATE, or `HTTP_<status>`.
+ * `judged` overrides the client's default classification, for errors that must not count as a failure of the endpoint.
+ */
+type NeonErrorClass = Pick<FailureFacts, "origin" | "phase" | "code" | "judged">;
 
 /** The proxy refused the login, as for an unknown user, endpoint or database. The statement was not forwarded. */
 const LOGIN_REFUSED: NeonErrorClass = { origin: "server", phase: "connecting", code: "28000" };
@@ -155,18 +151,20 @@ export function httpFailure(status: number, body: string, retryAfter: string | n
   const errorClass = known ??
     (isRefusal ? NO_COMPUTE : classifyStatus(status, message));
   const retryAfterMs = readRetryAfter(retryAfter, Date.now());
+  // A body without Neon's `message` is not shown, because it could be any intermediary's error page.
+  const shown = message === "" ? `The response was HTTP ${status}` : `${message} (HTTP ${status})`;
+  return failureOf(errorClass, shown, retryAfterMs);
+}
+
+function failureOf(errorClass: NeonErrorClass, message: string, retryAfterMs?: number): Failure {
+  const { origin, phase, judged } = errorClass;
   const pause = retryAfterMs === undefined ? {} : { retryAfterMs };
   return new Failure({
-    origin: errorClass.origin,
-    phase: errorClass.phase,
-    ...(errorClass.code === undefined ? {} : { code: errorClass.code }),
-    // A body without Neon's `message` is not shown, because it could be any intermediary's error page.
-    message: message === "" ? `The response was HTTP ${status}` : `${message} (HTTP ${status})`,
-    connection: errorClass.phase === "connecting" || errorClass.origin === "network"
-      ? "broken"
-      : "usable",
+    ...errorClass,
+    message,
+    connection: phase === "connecting" || origin === "network" ? "broken" : "usable",
     ...pause,
-    ...(errorClass.judged && { judged: { ...errorClass.judged, ...pause } }),
+    ...(judged && { judged: { ...judged, ...pause } }),
   });
 }
 
@@ -180,14 +178,7 @@ export function loginRefusal(fields: ServerFields): Failure {
   if (errorClass === undefined || errorClass.origin === "client") {
     return postgresRefusal(fields);
   }
-  return new Failure({
-    origin: errorClass.origin,
-    phase: "connecting",
-    ...(errorClass.code === undefined ? {} : { code: errorClass.code }),
-    message,
-    connection: "broken",
-    ...(errorClass.judged === undefined ? {} : { judged: errorClass.judged }),
-  });
+  return failureOf({ ...errorClass, phase: "connecting" }, message);
 }
 
 function classifyMessage(message: string): NeonErrorClass | undefined {

@@ -16,7 +16,7 @@ import { fetchText } from "../http-shared/send-once.ts";
 import type { NeonTarget } from "./options.ts";
 import { isToken, type Secrets } from "./secrets.ts";
 import { httpFailure } from "./http-errors.ts";
-import { invalidResponse } from "../http-shared/no-response.ts";
+import { batchResults, invalidResponse, isResult } from "../http-shared/no-response.ts";
 import { textsOf } from "../../postgres/types/text-values.ts";
 import { parseJson } from "../../wire/exact-json.ts";
 
@@ -74,11 +74,7 @@ export async function runHttpBatch(
     limit: statements.at(-1)?.limit,
     signal,
   });
-  const isList = typeof json === "object" && json !== null && "results" in json &&
-    Array.isArray(json.results) && json.results.length === queries.length;
-  if (!isList) throw invalidResponse("The response lacks a result for a statement of the batch");
-  return (json.results as readonly unknown[]).slice(settings.length)
-    .map((one) => parseResult(one));
+  return batchResults(json, queries.length).slice(settings.length).map(parseResult);
 }
 
 /** Returns the query, if any, that applies the settings in the URL's `options` to the request's transaction. */
@@ -166,28 +162,24 @@ interface NeonResultJson {
 }
 
 function parseResult(json: unknown): Answer {
-  if (!isResultJson(json)) throw invalidResponse("The response has no rows or no fields");
+  if (!isResult<NeonResultJson>(json, "dataTypeID")) {
+    throw invalidResponse("The response has no rows or no fields");
+  }
   const fields: Field[] = json.fields.map(fieldOf);
   const command = typeof json.command === "string" ? json.command : "";
   if (command === "BEGIN" || command === "START") {
     const message = "A transaction cannot outlast its HTTP request";
     throw clientFailure(message, "NO_SESSION", "answering", "usable");
   }
-  return toRawAnswer({ fields, rows: json.rows, command, count: Number(json.rowCount ?? 0) });
-}
-
-/** The undecoded result of one statement, received over HTTP or a WebSocket. */
-export interface TextResult {
-  readonly fields: readonly Field[];
-  readonly rows: readonly (readonly unknown[])[];
-  /** The first word of the command tag, such as `INSERT`. */
-  readonly command: string;
-  readonly count: number;
+  return toRawAnswer(fields, json.rows, command && `${command} ${Number(json.rowCount ?? 0)}`);
 }
 
 /** Converts a result to an `Answer` with raw text rows. Throws a `Failure` if a row is malformed. */
-export function toRawAnswer({ fields, rows, command, count }: TextResult): Answer {
-  const tag = command === "" ? "" : `${command} ${count}`;
+export function toRawAnswer(
+  fields: readonly Field[],
+  rows: NeonResultJson["rows"],
+  tag: string,
+): Answer {
   try {
     return answerOf({ rows: textsOf(fields, rows), fields, tag, warning: undefined });
   } catch (error) {
@@ -212,16 +204,4 @@ export function fieldOf(field: NeonField): Field {
   return Object.defineProperty({ name, type }, "origin", {
     value: { table, column, size, modifier },
   });
-}
-
-function isResultJson(json: unknown): json is NeonResultJson {
-  return typeof json === "object" && json !== null &&
-    "rows" in json && Array.isArray(json.rows) &&
-    "fields" in json && Array.isArray(json.fields) && json.fields.every(isField);
-}
-
-function isField(field: unknown): boolean {
-  return typeof field === "object" && field !== null &&
-    "name" in field && typeof field.name === "string" &&
-    "dataTypeID" in field && typeof field.dataTypeID === "number";
 }

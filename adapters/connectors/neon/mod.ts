@@ -25,15 +25,9 @@ import {
   isConnector,
 } from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
-import type {
-  Connection,
-  ConnectOptions,
-  Connector,
-  ConnectorProblem,
-} from "../../../src/ports/connector.ts";
+import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { Cancels } from "../../postgres/protocol/cancel-request.ts";
-import { connectionFailure } from "../../postgres/protocol/failure.ts";
-import { refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
 import { Refusals } from "../../postgres/admin/refusals.ts";
 import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { NeonConnection } from "./connection.ts";
@@ -94,6 +88,13 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
   const { host, port = 5432, database, user, options } = target;
   const urls = [target.sqlUrl, target.webSocketUrl].filter((url) => URL.canParse(url))
     .map((url) => new URL(url).origin);
+  const cancels = new Cancels();
+  const memory = { lags: new Lags(), refusals: new Refusals() };
+  const facts = {};
+  const secrets = fixedSecrets(target);
+  const open = connectLazily((options) =>
+    new NeonConnection({ target, secrets, options, cancels, memory, facts })
+  );
   return {
     name: "neon",
     dialect: "postgres",
@@ -112,23 +113,6 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     hasFixedRole: true,
     // The new connector inherits no state: no pending cancel requests, lag measurements or list of refused queries.
     renew: () => connectorTo(target, problems),
-    connect: problems.length > 0 ? refuseToConnect("neon", problems) : createConnect(target),
+    connect: problems.length > 0 ? refuseToConnect("neon", problems) : open,
   };
-}
-
-type Connect = (options: ConnectOptions) => Promise<Connection>;
-
-/**
- * Creates the `connect` function. Connecting sends nothing, so only the first statement shows whether Neon is
- * reachable.
- */
-function createConnect(target: NeonTarget): Connect {
-  const cancels = new Cancels();
-  const memory = { lags: new Lags(), refusals: new Refusals() };
-  const facts = {};
-  const secrets = fixedSecrets(target);
-  return (options) =>
-    options.signal?.aborted === true
-      ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
-      : Promise.resolve(new NeonConnection({ target, secrets, options, cancels, memory, facts }));
 }

@@ -11,8 +11,9 @@ import { NEON_HOST, PLANETSCALE_HOST } from "./hosts.ts";
 import { readStartupOptions, type StartupOptions } from "./startup-options.ts";
 import { type PgTypes, typesInUtc } from "../../postgres/types/pg-values.ts";
 import { timestampProblems } from "../../postgres/types/timestamp-zone.ts";
-import { readUrl, type UrlParts } from "./url.ts";
+import { readUrl } from "./url.ts";
 import type { Rules } from "../../../src/ports/inspector.ts";
+import type { Conninfo } from "../../postgres/config/conninfo.ts";
 
 /**
  * A password, or a function that returns one. The function is called for every statement or transaction, and must
@@ -139,20 +140,22 @@ export function readOptions(
     const allowed = "`types` of @neondatabase/serverless, or an object with getTypeParser(type)";
     problems.push({ path: "types", value: "an object without getTypeParser", allowed });
   }
-  const url = options.url === undefined ? {} : readUrl(options.url, problems);
-  return { target: targetOf(options, url, problems), problems };
+  const url = options.url === undefined ? undefined : readUrl(options.url, problems);
+  return { target: targetOf(options, url ?? new Map(), problems), problems };
 }
 
 function targetOf(
   options: Partial<NeonOptions>,
-  url: UrlParts,
+  url: Conninfo,
   problems: ConnectorProblem[],
 ): NeonTarget {
-  const { host = "" } = url;
+  const host = url.get("host") ?? "";
+  const user = url.get("user") ?? "";
+  const port = url.has("port") ? Number(url.get("port")) : undefined;
   const hasUrl = problems.length === 0 || host !== "";
   const missing = [
     ["host", host],
-    ["user", url.user ?? ""],
+    ["user", user],
   ].flatMap(([part, value]) => hasUrl && value === "" ? [part] : []);
   if (missing.length > 0) {
     const allowed = "a URL with a host and a user";
@@ -165,17 +168,16 @@ function targetOf(
       "a host of Neon's (….neon.tech) or PlanetScale's (….psdb.cloud), or sqlUrl beside it";
     problems.push({ path: "url", value: "a host that is not Neon's", allowed });
   }
-  const user = url.user ?? "";
   const base = {
     host,
-    port: url.port,
-    database: url.database ?? user,
+    port,
+    database: url.get("dbname") ?? user,
     user,
-    password: options.password ?? url.password,
+    password: options.password ?? url.get("password"),
     authToken: options.authToken,
-    options: url.options,
-    startup: startupOf(url.options, problems),
-    applicationName: options.applicationName ?? url.applicationName ?? "holdfast",
+    options: url.get("options"),
+    startup: startupOf(url.get("options"), problems),
+    applicationName: options.applicationName ?? url.get("application_name") ?? "holdfast",
     scalesToZero: options.scalesToZero ?? true,
     fetch: options.fetch,
     webSocket: options.webSocket,
@@ -197,7 +199,7 @@ function targetOf(
       }/sql`,
     webSocketUrl: webSocketUrl === undefined
       ? `wss://${host}/v2`
-      : withAddress(webSocketUrl, `${host}:${url.port ?? 5432}`),
+      : withAddress(webSocketUrl, `${host}:${port ?? 5432}`),
   };
 }
 

@@ -5,16 +5,11 @@
  * @module
  */
 
-import {
-  CREDENTIALS_FAILED,
-  Failure,
-  type FailureFacts,
-  NO_CALLER,
-} from "../../../src/model/failure.ts";
+import { CREDENTIALS_FAILED, type Failure, NO_CALLER } from "../../../src/model/failure.ts";
 import type { OutcomeKind } from "../../../src/model/outcome.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
 import { withinDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { credentialsFailure } from "../../postgres/protocol/failure.ts";
+import { changed, credentialsFailure } from "../../postgres/protocol/failure.ts";
 import { asyncLocalClass } from "../../runtimes/async-local.ts";
 import { frameworkSignal } from "../http-shared/framework-signal.ts";
 import type { NeonTarget, Password } from "./options.ts";
@@ -92,11 +87,8 @@ export function blameCaller(
 }
 
 function ofCaller(failure: Failure, kind: OutcomeKind, code = failure.code): Failure {
-  const { origin, phase, message, connection, report, passOn } = failure;
-  const judged = { kind, scope: "client", executed: "no" };
-  return new Failure(
-    { origin, phase, code, message, connection, report, passOn, judged } as FailureFacts,
-  );
+  const judged = { kind, scope: "client", executed: "no" } as const;
+  return changed(failure, { code, passOn: failure.passOn, judged });
 }
 
 async function secretOf(

@@ -7,46 +7,25 @@
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { meaningOf, readConnectionString } from "../../postgres/config/connection-string.ts";
-
-/** The parts of a connection string that the connector uses. */
-export interface UrlParts {
-  readonly host?: string;
-  readonly port?: number;
-  readonly database?: string;
-  readonly user?: string;
-  readonly password?: string;
-  readonly applicationName?: string;
-  readonly options?: string;
-}
+import type { Conninfo } from "../../postgres/config/conninfo.ts";
 
 const EXAMPLE = "a URL like postgres://user:password@ep-name.region.aws.neon.tech/database";
 
 /** Returns the parts that can be parsed, and appends any errors to `problems`. */
-export function readUrl(text: string, problems: ConnectorProblem[]): UrlParts {
+export function readUrl(text: string, problems: ConnectorProblem[]): Conninfo {
   const parameters = readConnectionString(text, EXAMPLE, problems);
-  if (parameters === undefined) return {};
+  if (parameters === undefined) return new Map();
   for (const name of parameters.keys()) {
     // Parameters of other clients, such as their timeouts, are ignored: holdfast's own timeouts apply.
     if (!KNOWN.has(name)) refuseUnlessForeign(name, problems);
   }
-  const port = parameters.get("port");
   if (parameters.get("host")?.includes(",") === true) {
     problems.push({ path: "url", value: "several hosts", allowed: "an endpoint for each" });
   }
-  const parts = {
-    host: parameters.get("host"),
-    port: port === undefined ? undefined : Number(port),
-    database: parameters.get("dbname"),
-    user: parameters.get("user"),
-    password: parameters.get("password"),
-    applicationName: parameters.get("application_name"),
-    options: parameters.get("options"),
-  };
-  const given = Object.entries(parts).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(given) as UrlParts;
+  return parameters;
 }
 
-/** The parameters that `readUrl` uses, and the TLS parameters, which it ignores: certificates are always verified. */
+/** The parameters that the connector uses, and the TLS parameters, which it ignores: certificates are always verified. */
 const KNOWN: ReadonlySet<string> = new Set([
   ..."host port dbname user password application_name options".split(" "),
   ..."sslmode ssl sslnegotiation sslrootcert channel_binding".split(" "),

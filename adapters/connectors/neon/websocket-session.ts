@@ -284,7 +284,7 @@ export class WebSocketSession implements IdleSession {
       const tag = command && `${command} ${count}`;
       request.answers.push(
         decoded === undefined
-          ? toRawAnswer({ ...request, command, count })
+          ? toRawAnswer(fields, request.rows, tag)
           : Object.assign(answerOf({ rows: decoded.rows, fields, tag, warning: undefined }), {
             isDecoded: true,
           }),

@@ -18,13 +18,7 @@ import type {
   Vitals,
 } from "../../../src/ports/connector.ts";
 import { execute } from "./http-request.ts";
-import {
-  broken,
-  clientFailure,
-  databaseFailure,
-  failureAfterClose,
-  transportFailure,
-} from "./failure.ts";
+import { broken, databaseFailure, failureAfterClose, protocolFailure } from "./failure.ts";
 import { interpolate } from "../http-shared/interpolate.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import type { PlanetscaleHealthChecks } from "./health-checks.ts";
@@ -34,7 +28,8 @@ import { rollBack } from "./roll-back.ts";
 import { textProblem } from "./text.ts";
 import { stepOf, type TransactionStep } from "./transaction-step.ts";
 import { RequestSlot } from "../http-shared/request-slot.ts";
-import { busy } from "../../postgres/protocol/failure.ts";
+import { busy, clientFailure, connectionFailure } from "../../postgres/protocol/failure.ts";
+import { thenRollBack } from "../../postgres/admin/transaction-blocks.ts";
 
 /** The dependencies of a connection. */
 export interface PlanetscaleConnectionParts {
@@ -132,28 +127,20 @@ export class PlanetscaleConnection implements Connection {
     if (known?.writable !== undefined) return { writable: known.writable };
     // This health check runs BEGIN and ROLLBACK, which would end a transaction that the application has open.
     if (this.#transaction !== "idle") {
-      throw clientFailure("A transaction is open already", "BUSY", "usable");
+      throw clientFailure("A transaction is open already", "BUSY", "connecting", "usable");
     }
     await this.#runHealthQuery("begin");
-    let writable: boolean;
-    try {
-      writable = await this.#parts.healthChecks.writable(this.#runHealthQuery);
-    } catch (error) {
-      // Report the original error, even if the rollback fails too.
-      if (this.usable) await this.#runHealthQuery("rollback").catch(() => this.destroy());
-      throw error;
-    }
-    await this.#runHealthQuery("rollback").catch((error: unknown) => {
-      this.destroy();
-      throw error;
-    });
-    return { writable };
+    const connection = { runQuery: this.#runHealthQuery, destroy: () => this.destroy() };
+    const role = this.#parts.healthChecks.role(this.#runHealthQuery);
+    return { writable: (await thenRollBack(connection, role)).role === "primary" };
   }
 
   destroy(): void {
     if (this.#state === "dead") return;
     const phase = this.#slot.running?.phase ?? "connecting";
-    this.#markBroken(transportFailure("CONNECTION_DESTROYED", phase));
+    this.#markBroken(
+      connectionFailure("CONNECTION_DESTROYED", phase, "The client aborted the request"),
+    );
   }
 
   close(): Promise<void> {
@@ -208,6 +195,7 @@ export class PlanetscaleConnection implements Connection {
         "PlanetScale rolled back the whole transaction when an earlier statement failed. Nothing more can run or be " +
           "committed in it: roll back, and begin again",
         "ROLLED_BACK",
+        "connecting",
         "usable",
       );
     }
@@ -304,14 +292,8 @@ export class PlanetscaleConnection implements Connection {
     this.#state = "dead";
     this.#fatalFailure = failure;
     this.#slot.destroy(failure);
-    if (leftOpen) this.#rollBackInBackground();
-  }
-
-  /**
-   * Starts a rollback without waiting for it. An abandoned transaction would otherwise hold its locks until Vitess's
-   * timeout of 20 s.
-   */
-  #rollBackInBackground(): void {
+    if (!leftOpen) return;
+    // An abandoned transaction would otherwise hold its locks until Vitess's timeout of 20 s.
     const rollback = this.#rollBack();
     this.#parts.waitUntil?.(rollback);
   }
@@ -325,5 +307,5 @@ export class PlanetscaleConnection implements Connection {
 }
 
 function toFailure(error: unknown): Failure {
-  return error instanceof Failure ? error : transportFailure("PROTOCOL", "sent");
+  return error instanceof Failure ? error : protocolFailure("sent");
 }

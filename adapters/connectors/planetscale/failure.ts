@@ -9,64 +9,26 @@ import { isReparent } from "../../../src/outcomes/vitess.ts";
 import { noResponse } from "../http-shared/no-response.ts";
 import { errorCodeOf } from "./error-code.ts";
 import type { ApiError } from "./reply.ts";
+import { changed, connectionFailure } from "../../postgres/protocol/failure.ts";
 
-const MESSAGES: Readonly<Record<string, string>> = {
-  CONNECTION_DESTROYED: "The client aborted the request",
-  CONNECTION_ENDED: "The client closed the connection",
-  ABORT_ERR: "The caller's signal fired while connecting",
-  PROTOCOL: "The response is not in the format of PlanetScale's API",
-};
-
-/** A transport failure, which leaves the connection unusable. */
-export function transportFailure(code: string, phase: FailurePhase, message?: string): Failure {
-  return new Failure({
-    origin: code === "ABORT_ERR" ? "client" : "network",
-    phase,
-    code,
-    message: message ?? MESSAGES[code] ?? `The request failed (${code})`,
-    connection: "broken",
-  });
-}
-
-/** A failure that the client detected before sending anything. */
-export function clientFailure(
-  message: string,
-  code: string,
-  connection: "usable" | "broken",
-): Failure {
-  return new Failure({
-    origin: "client",
-    phase: "connecting",
-    code,
-    message,
-    connection,
-    isRedacted: true,
-  });
+/** The failure for a response that cannot be parsed. */
+export function protocolFailure(phase: FailurePhase): Failure {
+  const message = "The response is not in the format of PlanetScale's API";
+  return connectionFailure("PROTOCOL", phase, message);
 }
 
 /** The failure for a statement on a closed or broken connection. It reports the statement as not sent. */
 export function failureAfterClose(fatalFailure: Failure | undefined): Failure {
-  if (fatalFailure === undefined) return transportFailure("CONNECTION_ENDED", "connecting");
+  if (fatalFailure === undefined) return connectionFailure("CONNECTION_ENDED", "connecting");
   return broken(fatalFailure, { phase: "connecting" });
 }
 
 /** Copies a failure and marks its connection as broken, optionally with another phase or code. */
 export function broken(
-  { origin, message, report, retryAfterMs, ...original }: Failure,
-  { phase = original.phase, code = original.code }: {
-    readonly phase?: FailurePhase;
-    readonly code?: string;
-  },
+  failure: Failure,
+  changes: { phase?: FailurePhase; code?: string },
 ): Failure {
-  return new Failure({
-    origin,
-    phase,
-    message,
-    connection: "broken",
-    ...(code === undefined ? {} : { code }),
-    ...(report === undefined ? {} : { report }),
-    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
-  });
+  return changed(failure, { retryAfterMs: failure.retryAfterMs, connection: "broken", ...changes });
 }
 
 /**

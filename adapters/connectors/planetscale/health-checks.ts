@@ -53,11 +53,6 @@ export class PlanetscaleHealthChecks {
     return { role: this.#isReplica || isReadOnly ? "replica" : "primary" };
   }
 
-  /** Whether the endpoint accepts writes. */
-  async writable(run: RunHealthQuery): Promise<boolean> {
-    return !(await this.#isReadOnly(run)) && !this.#isReplica;
-  }
-
   /**
    * Measures a replica's lag, which MySQL reports in whole seconds. Connection counts are omitted: the limiting
    * resource is Vitess's pools, and MySQL's counts do not show their usage.

@@ -8,11 +8,12 @@ import { Failure } from "../../../src/model/failure.ts";
 import type { ResultLimit } from "../../../src/model/result-limit.ts";
 import { limitedText } from "../http-shared/limited-response.ts";
 import { fetchOnce } from "../http-shared/send-once.ts";
-import { fetchFailure, transportFailure } from "./failure.ts";
+import { fetchFailure, protocolFailure } from "./failure.ts";
 import { statusFailure } from "./http-status.ts";
 import type { PlanetscaleTarget } from "./options.ts";
 import { type PlanetscaleReply, readReply } from "./reply.ts";
 import type { RequestSlot, RunningRequest } from "../http-shared/request-slot.ts";
+import { connectionFailure } from "../../postgres/protocol/failure.ts";
 
 /** One request to PlanetScale's API. */
 export interface Execute {
@@ -57,11 +58,11 @@ async function post(
   } catch (error) {
     if (error instanceof Failure) throw error;
     if (running.phase === "answering") {
-      throw transportFailure("CONNECTION_CLOSED", "answering", "The response was truncated");
+      throw connectionFailure("CONNECTION_CLOSED", "answering", "The response was truncated");
     }
     throw fetchFailure(error);
   }
   const reply = readReply(text);
-  if (reply === undefined) throw transportFailure("PROTOCOL", "answering");
+  if (reply === undefined) throw protocolFailure("answering");
   return reply;
 }

@@ -19,14 +19,11 @@ import {
 } from "../../../src/entries/connect.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type {
-  Connection,
-  ConnectOptions,
   Connector,
   ConnectorProblem,
   ImmediateConnect,
 } from "../../../src/ports/connector.ts";
 import { PlanetscaleConnection } from "./connection.ts";
-import { transportFailure } from "./failure.ts";
 import {
   type PlanetscaleClient,
   type PlanetscaleOptions,
@@ -35,7 +32,7 @@ import {
 } from "./options.ts";
 import { PlanetscaleHealthChecks } from "./health-checks.ts";
 import { SessionCache } from "./sessions.ts";
-import { refuseToConnect } from "../../postgres/config/raw-options.ts";
+import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
 
 export type { PlanetscaleClient, PlanetscaleFetch, PlanetscaleOptions } from "./options.ts";
 export { castValue } from "./values.ts";
@@ -102,6 +99,12 @@ function connectorTo(
   target: PlanetscaleTarget,
   problems: readonly ConnectorProblem[],
 ): PlanetscaleConnector {
+  const sessions = new SessionCache(() => performance.now());
+  const healthChecks = new PlanetscaleHealthChecks(target.isReplica);
+  const open = connectLazily(({ waitUntil }) =>
+    new PlanetscaleConnection({ target, sessions, healthChecks, waitUntil })
+  );
+  Object.assign(open, { isImmediate: true } satisfies ImmediateConnect);
   return {
     name: "planetscale",
     dialect: "mysql",
@@ -118,19 +121,6 @@ function connectorTo(
     hasFixedRole: true,
     // The new connector starts without cached sessions or health check state.
     renew: () => connectorTo(target, problems),
-    connect: problems.length > 0 ? refuseToConnect("planetscale", problems) : createConnect(target),
+    connect: problems.length > 0 ? refuseToConnect("planetscale", problems) : open,
   };
-}
-
-type Connect = (options: ConnectOptions) => Promise<Connection>;
-
-/** Creates the `connect` function, which sends no request. The first statement detects an unreachable server. */
-function createConnect(target: PlanetscaleTarget): Connect & ImmediateConnect {
-  const sessions = new SessionCache(() => performance.now());
-  const healthChecks = new PlanetscaleHealthChecks(target.isReplica);
-  const open: Connect = ({ signal, waitUntil }) =>
-    signal?.aborted === true
-      ? Promise.reject(transportFailure("ABORT_ERR", "connecting"))
-      : Promise.resolve(new PlanetscaleConnection({ target, sessions, healthChecks, waitUntil }));
-  return Object.assign(open, { isImmediate: true });
 }

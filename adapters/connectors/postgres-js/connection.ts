@@ -8,26 +8,15 @@
 import type postgres from "postgres";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import type {
-  PositionCheck,
-  PositionWait,
-  ReplicationPosition,
-} from "../../../src/model/replication-position.ts";
 import type { Answer, Row, ServerWarning } from "../../../src/model/result.ts";
 import type {
   Connection,
-  Inspection,
   Notice,
   Notification,
   RunOptions,
   TransactionState,
-  Vitals,
 } from "../../../src/ports/connector.ts";
-import {
-  type CheckedConnection,
-  HealthChecks,
-  type HealthCheckState,
-} from "../../postgres/admin/health-checks.ts";
+import { HealthChecks, type HealthCheckState } from "../../postgres/admin/health-checks.ts";
 import { LocalSettings, TRACKED } from "../../postgres/admin/local-settings.ts";
 import { mayBeRefusal } from "../../postgres/admin/refusals.ts";
 import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
@@ -73,17 +62,15 @@ export interface PostgresJsConnectionParts {
 }
 
 /** One PostgreSQL session over postgres.js. */
-export class PostgresJsConnection implements Connection {
+export class PostgresJsConnection extends HealthChecks implements Connection {
   onLost: (() => void) | undefined;
   onNotice: ((notice: Notice) => void) | undefined;
   onNotification: ((notification: Notification) => void) | undefined;
   transactionState: TransactionState = "idle";
   endedBy: Failure | undefined;
-  positionCheck: PositionCheck | undefined;
   readonly #parts: PostgresJsConnectionParts;
   readonly #instance: postgres.Sql;
   readonly #values: ValueConverter;
-  readonly #checks: HealthChecks;
   readonly #settings: LocalSettings;
   /** The settings that the server has reported. */
   readonly #reported = new Map<string, string>();
@@ -98,6 +85,13 @@ export class PostgresJsConnection implements Connection {
   #warning: ServerWarning | undefined;
 
   constructor(parts: PostgresJsConnectionParts) {
+    super({
+      runQuery: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
+      isInTransaction: () => this.inTransaction,
+      destroy: () => this.destroy(),
+      missesRefusal: () => this.isPooled,
+      reportedRole: () => this.#reportedRole,
+    }, parts.memory);
     const { target, timeoutMs, memory } = parts;
     const reported = this.#reported;
     this.#parts = parts;
@@ -125,15 +119,7 @@ export class PostgresJsConnection implements Connection {
       },
     });
     this.#values.addSerializers(this.#instance);
-    const internal: CheckedConnection = {
-      runQuery: (text, prepare, params = []) => this.run(text, params, { prepare, raw: true }),
-      isInTransaction: () => this.inTransaction,
-      destroy: () => this.destroy(),
-      missesRefusal: () => this.isPooled,
-      reportedRole: () => this.#reportedRole,
-    };
-    this.#checks = new HealthChecks(internal, memory);
-    this.#settings = new LocalSettings(internal, memory.refusals);
+    this.#settings = new LocalSettings(this.internal, memory.refusals);
   }
 
   /**
@@ -220,8 +206,7 @@ export class PostgresJsConnection implements Connection {
     params: readonly unknown[],
     options: RunOptions,
   ): Promise<Answer<R>> {
-    const check = this.positionCheck;
-    this.positionCheck = undefined;
+    const check = this.takeCheck();
     if (!this.usable) throw alreadyEndedFailure(this.endedBy);
     if (this.#isBusy) throw busy();
     const problem = textProblem(text);
@@ -232,8 +217,8 @@ export class PostgresJsConnection implements Connection {
         "use holdfast/postgres, or a binding without a cache (cached: false)";
       throw clientFailure(message, "NO_SETTINGS", "sent", "usable");
     }
-    if (check !== undefined && !this.inTransaction) {
-      return await this.#checks.runChecked(check, {
+    if (check !== undefined) {
+      return await this.runChecked(check, {
         text,
         params,
         options,
@@ -265,22 +250,6 @@ export class PostgresJsConnection implements Connection {
       }
       this.#isBusy = false;
     }
-  }
-
-  inspect(isFull?: boolean): Promise<Inspection> {
-    return this.#checks.inspect(isFull);
-  }
-
-  place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {
-    return this.#checks.place(reach);
-  }
-
-  measure(known?: Inspection): Promise<Vitals> {
-    return this.#checks.measure(known);
-  }
-
-  rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
-    return this.#checks.rehearse(known);
   }
 
   destroy(reason?: Failure): void {

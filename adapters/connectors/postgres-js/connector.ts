@@ -5,8 +5,7 @@
  * @module
  */
 
-import type { ConnectOptions, Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
-import type { HealthCheckState } from "../../postgres/admin/health-checks.ts";
+import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { Refusals } from "../../postgres/admin/refusals.ts";
 import { Lags } from "../../postgres/admin/replication-lag.ts";
 import { type BackendProcess, SERVER } from "../../postgres/admin/server-processes.ts";
@@ -47,16 +46,39 @@ export function connectorOver(target: PostgresJsTarget): Connector {
   };
 }
 
-function connectTo(target: PostgresJsTarget): Connector["connect"] {
-  const hosts = hostsOf(target);
+function connectTo(given: PostgresJsTarget): Connector["connect"] {
+  const hosts = hostsOf(given);
   if (hosts !== undefined) {
     return toHosts(hosts.targets.map(([name, one]) => [name, connectTo(one)]), hosts.type);
   }
   const memory = { lags: new Lags(), refusals: new Refusals() };
-  const isHyperdrive = isBehindHyperdrive(target);
-  if (isHyperdrive) warnOfCache(target.options);
-  const shared = { memory, cancels: new Cancels(), isHyperdrive };
-  return (options) => connect(target, options, shared);
+  const cancels = new Cancels();
+  const isHyperdrive = isBehindHyperdrive(given);
+  if (isHyperdrive) warnOfCache(given.options);
+  return async (options) => {
+    if (options.signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
+    const deadline = new ConnectDeadline(options);
+    let connection: PostgresJsConnection | undefined;
+    try {
+      const url = given.binding === undefined ? given.url : urlOfBinding(given.binding);
+      const target = await withPassword({ ...given, url }, deadline);
+      connection = new PostgresJsConnection({
+        target,
+        timeoutMs: options.timeoutMs,
+        memory,
+        isHyperdrive,
+        endSession: (process) =>
+          cancels.begin(() => endSession(target, process), options.waitUntil),
+      });
+      await deadline.race(connection.open());
+      return connection;
+    } catch (error) {
+      connection?.destroy();
+      throw failureOf(error, "connecting");
+    } finally {
+      deadline.stop();
+    }
+  };
 }
 
 function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
@@ -90,38 +112,6 @@ function problemsOf(target: PostgresJsTarget): readonly ConnectorProblem[] {
   return POOL_OPTIONS.filter((name) => name in options).map((path) => {
     return { path, value: "an option of postgres.js's pool", allowed: "holdfast's option pool" };
   });
-}
-
-async function connect(
-  given: PostgresJsTarget,
-  options: ConnectOptions,
-  { memory, cancels, isHyperdrive }: {
-    readonly memory: HealthCheckState;
-    readonly cancels: Cancels;
-    readonly isHyperdrive: boolean;
-  },
-): Promise<PostgresJsConnection> {
-  if (options.signal?.aborted === true) throw connectionFailure("ABORT_ERR", "connecting");
-  const deadline = new ConnectDeadline(options);
-  let connection: PostgresJsConnection | undefined;
-  try {
-    const url = given.binding === undefined ? given.url : urlOfBinding(given.binding);
-    const target = await withPassword({ ...given, url }, deadline);
-    connection = new PostgresJsConnection({
-      target,
-      timeoutMs: options.timeoutMs,
-      memory,
-      isHyperdrive,
-      endSession: (process) => cancels.begin(() => endSession(target, process), options.waitUntil),
-    });
-    await deadline.race(connection.open());
-    return connection;
-  } catch (error) {
-    connection?.destroy();
-    throw failureOf(error, "connecting");
-  } finally {
-    deadline.stop();
-  }
 }
 
 /**

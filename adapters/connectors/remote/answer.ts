@@ -9,7 +9,7 @@ import type { DriverOptions } from "../../../src/ports/connector.ts";
 import { answerOf } from "../../postgres/protocol/answer.ts";
 import { unreadable } from "../../postgres/protocol/failure.ts";
 import { parsersOf, textsOf } from "../../postgres/types/text-values.ts";
-import { invalidResponse } from "../http-shared/no-response.ts";
+import { invalidResponse, isResult } from "../http-shared/no-response.ts";
 import type { RemoteTarget } from "./options.ts";
 import type { ArrayTypes } from "../../wire/typed-values.ts";
 import { newRow, setColumn } from "../../postgres/types/set-column.ts";
@@ -35,7 +35,9 @@ export function answerFrom(
   { dialect, timestamp }: RemoteTarget,
   options: DriverOptions,
 ): Answer {
-  if (!isResultJson(json)) throw invalidResponse("The response is not in holdfast's format");
+  if (!isResult<RemoteResultJson>(json, "type") || typeof json.rowsAffected !== "number") {
+    throw invalidResponse("The response is not in holdfast's format");
+  }
   const { rowsAffected, arrays } = json;
   const fields = json.fields.map(({ name, type, bytes }): Field =>
     bytes === true ? { name, type, bytes } : { name, type }
@@ -78,17 +80,4 @@ function mysqlParserOf({ type, bytes }: Field): ((text: string) => unknown) | un
   if (bytes === true) return bytesOfHex;
   if (NUMBERS.has(type)) return Number;
   return type === JSON_TYPE ? parseDocument : undefined;
-}
-
-function isResultJson(json: unknown): json is RemoteResultJson {
-  return typeof json === "object" && json !== null &&
-    "rows" in json && Array.isArray(json.rows) &&
-    "rowsAffected" in json && typeof json.rowsAffected === "number" &&
-    "fields" in json && Array.isArray(json.fields) && json.fields.every(isField);
-}
-
-function isField(field: unknown): boolean {
-  return typeof field === "object" && field !== null &&
-    "name" in field && typeof field.name === "string" &&
-    "type" in field && typeof field.type === "number";
 }

@@ -13,10 +13,9 @@ import {
 } from "../../../src/model/transaction.ts";
 import type { Connection, RunOptions } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
-import type { QueryBody, StatementBody, TransactionBody } from "../../wire/statement.ts";
+import type { QueryBody, TransactionBody } from "../../wire/statement.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
-import { textProblem } from "../../postgres/protocol/unsendable.ts";
-import { invalidResponse } from "../http-shared/no-response.ts";
+import { batchResults } from "../http-shared/no-response.ts";
 import { answerFrom } from "./answer.ts";
 import { type RemoteRequest, sendRequest } from "./http-request.ts";
 import type { RemoteTarget } from "./options.ts";
@@ -66,7 +65,7 @@ export class RemoteConnection implements Connection {
     const answer = this.#startTyped(raw, (isTyped) => {
       if (BEGINS.test(text)) throw noTransactions();
       const body: QueryBody = {
-        ...this.#bodyOf({ text, params }, isTyped),
+        ...statementBody(this.#target, { text, params }, isTyped),
         raw: true,
         ...(isTyped ? { typed: true } : {}),
         // The client behind the HTTP API may retry any read, but a write only if the caller marked it as idempotent.
@@ -87,7 +86,7 @@ export class RemoteConnection implements Connection {
     const { raw = false, mayBeOld = false } = options;
     return this.#startTyped(raw, (isTyped) => {
       const body: TransactionBody = {
-        statements: statements.map((one) => this.#bodyOf(one, isTyped)),
+        statements: statements.map((one) => statementBody(this.#target, one, isTyped)),
         raw: true,
         ...(isTyped ? { typed: true } : {}),
         ...(readOnly ? { readOnly, readPreference: preferenceFor(mayBeOld) } : {}),
@@ -96,12 +95,7 @@ export class RemoteConnection implements Connection {
       };
       return { path: "/transaction", body };
     }, (json) => {
-      const results = typeof json === "object" && json !== null && "results" in json
-        ? json.results
-        : undefined;
-      if (!Array.isArray(results) || results.length !== statements.length) {
-        throw invalidResponse("The response lacks a result for a statement of the batch");
-      }
+      const results = batchResults(json, statements.length);
       return results.map((one) => answerFrom(one, this.#target, options));
     });
   }
@@ -119,13 +113,6 @@ export class RemoteConnection implements Connection {
   close(): Promise<void> {
     this.#slot.close();
     return Promise.resolve();
-  }
-
-  /** Encodes a statement for the request body. Throws if its text or parameters cannot be sent. */
-  #bodyOf(statement: BoundText, isTyped: boolean): StatementBody {
-    const problem = textProblem(statement.text);
-    if (problem !== undefined) throw problem;
-    return statementBody(this.#target, statement, isTyped);
   }
 
   /**

@@ -6,10 +6,10 @@
 
 import { invalidResponse } from "../http-shared/no-response.ts";
 import { fetchText } from "../http-shared/send-once.ts";
-import { toProxyFailure } from "./proxy-errors.ts";
 import type { RemoteTarget } from "./options.ts";
 import { isProblem, toRemoteFailure } from "./remote-errors.ts";
 import { parseJson } from "../../wire/exact-json.ts";
+import { classifyStatus, proxyFailure } from "../http-shared/proxy-errors.ts";
 
 /** A request to the HTTP API: a POST if it has a body, otherwise a GET. */
 export interface RemoteRequest {
@@ -42,9 +42,12 @@ export async function sendRequest(
   if (isProblem(json)) throw toRemoteFailure(json.error, mayBeCallers);
   // A 503 from `GET /ready` means "not ready", and still has a valid status report as its body.
   if (json === undefined || (!response.ok && !(body === undefined && response.status === 503))) {
-    throw response.ok
-      ? invalidResponse("The response is not JSON")
-      : toProxyFailure(response.status, response.headers.get("Retry-After"));
+    if (response.ok) throw invalidResponse("The response is not JSON");
+    const { status, headers } = response;
+    const message = status === 404
+      ? "There is no HTTP API at this URL: it answered with HTTP 404"
+      : `A proxy in front of the HTTP API answered with HTTP ${status}`;
+    throw proxyFailure(classifyStatus(status), message, headers.get("Retry-After"));
   }
   return json;
 }

@@ -29,14 +29,8 @@
  */
 
 import type { Dialect } from "../../../src/model/statement.ts";
-import type {
-  Connection,
-  ConnectOptions,
-  Connector,
-  ConnectorProblem,
-} from "../../../src/ports/connector.ts";
-import { connectionFailure } from "../../postgres/protocol/failure.ts";
-import { refuseToConnect } from "../../postgres/config/raw-options.ts";
+import type { Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
+import { connectLazily, refuseToConnect } from "../../postgres/config/raw-options.ts";
 import { RemoteConnection } from "./connection.ts";
 import { readOptions, type RemoteOptions, type RemoteTarget } from "./options.ts";
 import { RemoteRole } from "./remote-role.ts";
@@ -64,6 +58,8 @@ export function remote(options: RemoteOptions): RemoteConnector {
 }
 
 function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]): RemoteConnector {
+  const remoteRole = new RemoteRole();
+  const open = connectLazily(() => new RemoteConnection(target, remoteRole));
   return {
     name: "remote",
     dialect: target.dialect,
@@ -73,18 +69,6 @@ function connectorTo(target: RemoteTarget, problems: readonly ConnectorProblem[]
     problems,
     serverAddress: { hosts: [target.base] },
     renew: () => connectorTo(target, problems),
-    connect: problems.length > 0 ? refuseToConnect("remote", problems) : createConnect(target),
+    connect: problems.length > 0 ? refuseToConnect("remote", problems) : open,
   };
-}
-
-/**
- * Creates the `connect` function. Connecting sends nothing, so only the first request shows whether the HTTP API is
- * reachable.
- */
-function createConnect(target: RemoteTarget): (options: ConnectOptions) => Promise<Connection> {
-  const remoteRole = new RemoteRole();
-  return ({ signal }) =>
-    signal?.aborted === true
-      ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
-      : Promise.resolve(new RemoteConnection(target, remoteRole));
 }

@@ -6,22 +6,22 @@
 
 import type { BoundText } from "../../../src/model/transaction.ts";
 import type { StatementBody } from "../../wire/statement.ts";
-import { parameterProblem } from "../../postgres/protocol/unsendable.ts";
+import { parameterProblem, textProblem } from "../../postgres/protocol/unsendable.ts";
 import { encoderIn } from "../../postgres/types/text-values.ts";
 import { untypedStatement } from "../../postgres/connection/sql/untyped-statement.ts";
 import { interpolate } from "../http-shared/interpolate.ts";
 import type { RemoteTarget } from "./options.ts";
 import { typedParameters } from "./typed-parameters.ts";
 
-/** Builds a statement's JSON body. Throws a `TypeError`, `RangeError` or `Failure` if a parameter cannot be sent. */
+/** Builds a statement's JSON body. Throws a `TypeError`, `RangeError` or `Failure` if it cannot be sent. */
 export function statementBody(
   { dialect, timestamp }: RemoteTarget,
   { text, params }: BoundText,
   isTyped: boolean,
 ): StatementBody {
-  if (dialect === "mysql") return mysqlBody(text, params);
-  const problem = parameterProblem(params);
+  const problem = textProblem(text) ?? (dialect === "mysql" ? undefined : parameterProblem(params));
   if (problem !== undefined) throw problem;
+  if (dialect === "mysql") return mysqlBody(text, params);
   if (params.length === 0) return { statement: text };
   const sent = untypedStatement(text, params, encoderIn(timestamp));
   if (isTyped) {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
+import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
 
 /** How a scripted endpoint behaves. */
 export type Condition =
@@ -19,25 +19,21 @@ export type Condition =
   /** Accepts connections and never responds, like a frozen server. */
   | "silent";
 
-/** Creates the failure for a network error during a connect. */
-export function connectFailure(code: string): Failure {
+/** Creates the failure of a broken connection: by default a network error during a connect. */
+export function connectFailure(code: string, facts?: Partial<FailureFacts>): Failure {
   return new Failure({
     origin: "network",
     phase: "connecting",
     code,
     message: `connect ${code}`,
     connection: "broken",
+    ...facts,
   });
 }
 
 /** Creates the failure for a connection that was accepted but timed out without a response. */
 export function silentFailure(): Failure {
-  return new Failure({
-    origin: "network",
-    phase: "connecting",
-    code: "CONNECT_TIMEOUT",
-    message: "connect CONNECT_TIMEOUT",
-    connection: "broken",
+  return connectFailure("CONNECT_TIMEOUT", {
     judged: { kind: "unavailable", scope: "endpoint", executed: "no", isThere: true },
   });
 }
@@ -53,12 +49,5 @@ export function tooManyClients(): Failure {
 }
 
 function loginFailure(code: string, message: string): Failure {
-  return new Failure({
-    origin: "server",
-    phase: "connecting",
-    code,
-    message,
-    connection: "broken",
-    report: { severity: "FATAL" },
-  });
+  return connectFailure(code, { origin: "server", message, report: { severity: "FATAL" } });
 }

@@ -10,7 +10,7 @@ import type { PositionWait, ReplicationPosition } from "../../../src/model/repli
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type { Connection, RunOptions, Vitals } from "../../../src/ports/connector.ts";
 import type { RoleReport } from "../../../src/model/role-report.ts";
-import type { Condition } from "./condition.ts";
+import { type Condition, connectFailure } from "./condition.ts";
 import { type Reply, withRawRows } from "./reply.ts";
 
 /** The members of a scripted endpoint that its connections use. */
@@ -149,11 +149,5 @@ export class ScriptedConnection implements Connection {
 }
 
 function closedFailure(phase: FailurePhase): Failure {
-  return new Failure({
-    origin: "network",
-    phase,
-    code: "CONNECTION_CLOSED",
-    message: "The connection was closed",
-    connection: "broken",
-  });
+  return connectFailure("CONNECTION_CLOSED", { phase, message: "The connection was closed" });
 }

@@ -6,7 +6,7 @@
 
 import { firstRow, isRefusal, type RunQuery } from "./internal-query.ts";
 import type { Refusals } from "./refusals.ts";
-import type { TransactingConnection, TransactionBlocks } from "./transaction-blocks.ts";
+import { thenRollBack, type TransactingConnection } from "./transaction-blocks.ts";
 import { clientFailure } from "../protocol/failure.ts";
 
 /**
@@ -60,29 +60,13 @@ export async function checkWrites(
   // The lists are tried until the server supports one. A server that supports neither query counts as writable.
   for (const queries of [[READ_WRITE_QUERY, ...assignXid], [READ_WRITE_QUERY], []]) {
     const text = ["begin", ...queries].join("; ");
-    const work = (): Promise<boolean> => runTestTransaction(connection, transactionBlocks, queries);
-    const writable = await refusals.attempt(connection.runQuery, text, work);
+    const writable = await refusals.attempt(connection.runQuery, text, async () => {
+      await transactionBlocks.begin(connection, "begin");
+      return await thenRollBack(connection, couldWrite(connection.runQuery, queries));
+    });
     if (writable !== undefined) return writable;
   }
   return true;
-}
-
-async function runTestTransaction(
-  connection: TransactingConnection,
-  transactionBlocks: TransactionBlocks,
-  queries: readonly string[],
-): Promise<boolean> {
-  await transactionBlocks.begin(connection, "begin");
-  let writable: boolean;
-  try {
-    writable = await couldWrite(connection.runQuery, queries);
-  } catch (error) {
-    // Throw the query's error even if the rollback fails too. In that case `rollBack` closes the connection.
-    await rollBack(connection).catch(() => {});
-    throw error;
-  }
-  await rollBack(connection);
-  return writable;
 }
 
 async function couldWrite(
@@ -97,15 +81,6 @@ async function couldWrite(
     return true;
   } catch (error) {
     if (isRefusal(error, NO_WRITES)) return false;
-    throw error;
-  }
-}
-
-async function rollBack({ runQuery, destroy }: TransactingConnection): Promise<void> {
-  try {
-    await runQuery("rollback", false);
-  } catch (error) {
-    destroy();
     throw error;
   }
 }

@@ -14,6 +14,7 @@ import type { RunOptions } from "../../../src/ports/connector.ts";
 import { isRefusal, unlessRefused } from "./internal-query.ts";
 import { positionQuery, readServerPosition } from "./replication-position.ts";
 import type { TransactingConnection, TransactionBlocks } from "./transaction-blocks.ts";
+import { changed } from "../protocol/failure.ts";
 
 /** Plain queries, which cannot begin a transaction. */
 const QUERY = /^[\s(]*(?:select|with)\b/i;
@@ -92,7 +93,7 @@ function isSyntaxError(error: unknown): boolean {
 /** Adjusts the error's position so that it refers to the caller's text. */
 function withoutPrefix(error: unknown): unknown {
   if (!(error instanceof Failure) || error.report?.position === undefined) return error;
-  const { origin, phase, code = "", message, connection, report } = error;
+  const { code = "", report } = error;
   const position = error.report.position - PREFIX.length;
-  return new Failure({ origin, phase, code, message, connection, report: { ...report, position } });
+  return changed(error, { code, report: { ...report, position } });
 }

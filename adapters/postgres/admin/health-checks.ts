@@ -37,35 +37,35 @@ export interface HealthCheckState {
   readonly refusals: Refusals;
 }
 
-/** Runs health checks on one connection. */
+/** The base class of connections to PostgreSQL: their health checks and position checks. */
 export class HealthChecks {
+  positionCheck: PositionCheck | undefined;
   /** Runs an internal query. */
   readonly runQuery: RunQuery;
+  protected readonly internal: CheckedConnection;
+  readonly #state: HealthCheckState;
+  #positionQuery: PositionQuery | undefined;
+
+  constructor(connection: CheckedConnection, state: HealthCheckState) {
+    this.runQuery = connection.runQuery;
+    this.internal = connection;
+    this.#state = state;
+  }
+
   /**
    * Runs an internal query. If the server does not support or permit the query, rejects with SQLSTATE 0A000
    * (`feature_not_supported`) regardless of the server's own error code.
    */
-  readonly runOptionalQuery: RunQuery;
-  readonly #connection: CheckedConnection;
-  readonly #state: HealthCheckState;
-  readonly #positionQuery: PositionQuery;
-
-  constructor(connection: CheckedConnection, state: HealthCheckState) {
-    const runQuery = this.runQuery = connection.runQuery;
-    this.runOptionalQuery = async (text, prepare, params) =>
-      await state.refusals.attempt(runQuery, text, () => runQuery(text, prepare, params)) ??
-        Promise.reject(clientFailure(REFUSED, "0A000", "answering", "usable"));
-    this.#connection = connection;
-    this.#state = state;
-    this.#positionQuery = new PositionQuery(this.runOptionalQuery);
-  }
+  protected readonly runOptionalQuery: RunQuery = async (text, ...rest) =>
+    await this.#state.refusals.attempt(this.runQuery, text, () => this.runQuery(text, ...rest)) ??
+      Promise.reject(clientFailure(REFUSED, "0A000", "answering", "usable"));
 
   inspect(isFull?: boolean): Promise<Inspection> {
     const { refusals, lags } = this.#state;
     return inspectRole(
       this.runQuery,
       refusals,
-      this.#connection.reportedRole,
+      this.internal.reportedRole,
       isFull ? lags : undefined,
     );
   }
@@ -77,17 +77,25 @@ export class HealthChecks {
 
   async rehearse(known?: Inspection): Promise<{ readonly writable: boolean }> {
     return {
-      writable: known?.writable ?? await checkWrites(this.#connection, this.#state.refusals),
+      writable: known?.writable ?? await checkWrites(this.internal, this.#state.refusals),
     };
   }
 
   place(reach?: PositionWait): Promise<ReplicationPosition | undefined> {
-    return this.#positionQuery.run(reach);
+    return (this.#positionQuery ??= new PositionQuery(this.runOptionalQuery)).run(reach);
+  }
+
+  /** Removes the check that is due before the next statement. An open transaction needs none. */
+  protected takeCheck(): PositionCheck | undefined {
+    const check = this.positionCheck;
+    if (check === undefined) return undefined;
+    this.positionCheck = undefined;
+    return this.internal.isInTransaction() ? undefined : check;
   }
 
   /** Checks that the server behind a pooler has reached a WAL position, then runs the statement on that server. */
   runChecked<T>(check: PositionCheck, statement: CheckedStatement<T>): Promise<T> {
-    return runChecked(this.#connection, this.#state.refusals.transactionBlocks, check, statement);
+    return runChecked(this.internal, this.#state.refusals.transactionBlocks, check, statement);
   }
 }
 

@@ -6,6 +6,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import { type Conninfo, readConninfo } from "../config/conninfo.ts";
+import { changed } from "../protocol/failure.ts";
 
 /** The functions that a failover calls. A role that is not a superuser needs EXECUTE on them. */
 export const FUNCTIONS = ["pg_promote(boolean, integer)", "pg_reload_conf()"] as const;
@@ -25,14 +26,8 @@ const GRANTS = `a superuser, or grant it pg_monitor, execute on ${FUNCTIONS.join
 /** Adds the required privileges to the message of an `insufficient_privilege` error. */
 export function withMissingPrivileges(error: unknown): unknown {
   if (!(error instanceof Failure) || error.code !== "42501") return error;
-  return new Failure({
-    origin: "server",
-    phase: error.phase,
-    code: error.code,
-    message: `${error.message}. A failover must be run by ${GRANTS}`,
-    connection: error.connection,
-    ...(error.report === undefined ? {} : { report: error.report }),
-  });
+  const message = `${error.message}. A failover must be run by ${GRANTS}`;
+  return changed(error, { origin: "server", message });
 }
 
 /**

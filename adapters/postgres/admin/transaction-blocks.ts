@@ -54,6 +54,22 @@ export class TransactionBlocks {
   }
 }
 
+/** Rolls back after `work`, or else destroys the connection. If both fail, it rejects with the error of `work`. */
+export async function thenRollBack<T>(
+  { runQuery, destroy }: Pick<TransactingConnection, "runQuery" | "destroy">,
+  work: Promise<T>,
+): Promise<T> {
+  await work.catch(() => {});
+  try {
+    await runQuery("rollback", false);
+  } catch (error) {
+    destroy();
+    await work;
+    throw error;
+  }
+  return await work;
+}
+
 function isClosedByPeer({ code, phase }: Failure): boolean {
   return code === "CONNECTION_CLOSED" && phase !== "connecting";
 }

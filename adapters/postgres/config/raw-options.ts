@@ -4,8 +4,13 @@
  * @module
  */
 
-import type { Connection, ConnectOptions, ConnectorProblem } from "../../../src/ports/connector.ts";
-import { clientFailure } from "../protocol/failure.ts";
+import type {
+  Connection,
+  ConnectOptions,
+  Connector,
+  ConnectorProblem,
+} from "../../../src/ports/connector.ts";
+import { clientFailure, connectionFailure } from "../protocol/failure.ts";
 import { Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
 
 /** How an error message describes an address that is `undefined`. */
@@ -43,4 +48,14 @@ export function refuseToConnect(
   const paths = problems.map(({ path }) => path === "" ? "neither a URL nor an object" : path);
   const message = `The ${name} connector's options are not usable: ${paths.join(", ")}`;
   return () => Promise.reject(clientFailure(message, "OPTION", "connecting", "broken"));
+}
+
+/** Creates a `connect` that sends nothing, so that only the first statement shows whether the server is reachable. */
+export function connectLazily(
+  create: (options: ConnectOptions) => Connection,
+): Connector["connect"] {
+  return (options) =>
+    options.signal?.aborted === true
+      ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
+      : Promise.resolve(create(options));
 }

@@ -8,7 +8,6 @@
 import type { Socket } from "node:net";
 import type { Role } from "../../../src/model/endpoint.ts";
 import type { Failure } from "../../../src/model/failure.ts";
-import type { PositionCheck } from "../../../src/model/replication-position.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type * as port from "../../../src/ports/connector.ts";
 import { HealthChecks } from "../admin/health-checks.ts";
@@ -43,6 +42,7 @@ import { RowDecoders } from "../types/row-decoder.ts";
 import { TypeMap } from "../types/type-map.ts";
 import type { UserDefinedTypes } from "../types/user-defined-types.ts";
 import type { LoginQuery } from "../connection/login-queries.ts";
+import { ignoreErrors } from "../../wire/ignore-errors.ts";
 
 /** The dependencies that a connection gets from its connector. */
 export interface ConnectionParts {
@@ -70,7 +70,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   onLost: (() => void) | undefined;
   onNotification: port.Connection["onNotification"];
   onNotice: port.Connection["onNotice"];
-  positionCheck: PositionCheck | undefined;
   /** `replication` and `backend` are absent behind a pooler, where the next statement may run in another session. */
   replication?: port.Replication;
   backend?: port.Backend;
@@ -98,10 +97,10 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       decoders: new RowDecoders({ types, ownTypes, transform: target.transform }),
       listener: {
         notice: (fields) => {
-          callListener(target.onNotice, fields);
-          callListener(this.onNotice, noticeOf(fields));
+          ignoreErrors(target.onNotice, fields);
+          ignoreErrors(this.onNotice, noticeOf(fields));
         },
-        notification: (notification) => callListener(this.onNotification, notification),
+        notification: (notification) => ignoreErrors(this.onNotification, notification),
         deallocated: () => this.#sender.cache.clear(),
         ended: (wasIdle, isByClient) => {
           // After an unexpected disconnect, the address may lead to another database with other type OIDs.
@@ -202,7 +201,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (transfer?.kind === "fetch" || transfer?.kind === "close") {
       return continuePortal(this.#pipeline, transfer, options);
     }
-    const check = this.#takeCheck();
+    const check = this.takeCheck();
     const { readOnly, prepare, protocol } = options;
     // A simple query cannot share a request with the check of the replica's WAL position.
     if (check !== undefined && !prepare && params.length === 0) {
@@ -228,7 +227,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
 
   runScript(text: string, given: Partial<port.RunOptions> = {}): Promise<readonly Answer[]> {
     const options = { ...given, ...SCRIPT };
-    const check = this.#takeCheck();
+    const check = this.takeCheck();
     if (check !== undefined) {
       return this.runChecked(check, {
         text,
@@ -249,7 +248,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   runSteps(given: readonly port.Step[]): Promise<port.StepsOutcome> {
-    const check = this.#takeCheck();
+    const check = this.takeCheck();
     const isReadOnly = given.length === 1 && given[0]?.options.readOnly === true;
     // Never run inside a transaction that was left open, because that transaction may allow writes.
     if (isReadOnly && this.inTransaction) this.destroy();
@@ -341,13 +340,6 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     return true;
   }
 
-  #takeCheck(): PositionCheck | undefined {
-    const check = this.positionCheck;
-    if (check === undefined) return undefined;
-    this.positionCheck = undefined;
-    return this.inTransaction ? undefined : check;
-  }
-
   /**
    * Plans a step for pipelining with other callers' steps. Returns `undefined` if the connection cannot take the step
    * now, or if the step must run alone.
@@ -366,13 +358,5 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (state !== "open" && state !== "startup") return alreadyEndedFailure(endedBy);
     if (state === "open" && last !== undefined) return busy();
     return textProblem(text) ?? parameterProblem(params);
-  }
-}
-
-function callListener<T>(listener: ((event: T) => void) | undefined, event: T): void {
-  try {
-    listener?.(event);
-  } catch {
-    // A listener's exception must not affect the connection.
   }
 }

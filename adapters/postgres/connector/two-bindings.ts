@@ -23,6 +23,7 @@ import type {
 } from "../../../src/ports/connector.ts";
 import { busy, connectionFailure } from "../protocol/failure.ts";
 import type { Connect } from "./open.ts";
+import { connectLazily } from "../config/raw-options.ts";
 
 /** The `connect` function of each binding. */
 export interface Bindings {
@@ -34,10 +35,7 @@ type BindingName = keyof Bindings;
 
 /** Creates the `connect` of a connector with both bindings. The socket is opened by the first statement. */
 export function connectByTwoBindings(bindings: Bindings): Connect {
-  return (options) =>
-    options.signal?.aborted === true
-      ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
-      : Promise.resolve(new TwoBindingConnection(bindings, options));
+  return connectLazily((options) => new TwoBindingConnection(bindings, options));
 }
 
 class TwoBindingConnection implements Connection {

@@ -8,62 +8,36 @@
  * @module
  */
 
-import type { HoldfastEvent } from "../../../mod.ts";
+import type { HoldfastEvent, Observer } from "../../../mod.ts";
 
 /**
  * The maximum number of distinct events logged per window. Further distinct events are dropped without being counted.
  */
 const MAX_DISTINCT_EVENTS = 200;
 
-/** The last occurrence of a repeated event, and the number of repeats that were suppressed. */
-export interface RepeatedEvent {
-  readonly event: HoldfastEvent;
-  readonly times: number;
-}
-
-/** Counts the repeats of one distinct event in the current window. */
-interface RepeatCounter {
-  /** The most recent occurrence. */
-  event: HoldfastEvent;
-  /** The number of occurrences after the first. */
-  times: number;
-}
-
-export class EventDeduplicator {
-  readonly #windowMs: number;
-  #counters = new Map<string, RepeatCounter>();
-  #endsAt = -Infinity;
-
-  constructor(windowMs: number) {
-    this.#windowMs = windowMs;
-  }
-
-  /**
-   * Records an event. `isNew` is true if the event should be logged. If the event starts a new window, `flushed`
-   * contains the repeats of the previous window.
-   */
-  record(
-    event: HoldfastEvent,
-  ): { readonly isNew: boolean; readonly flushed: readonly RepeatedEvent[] } {
-    const flushed = event.at >= this.#endsAt ? this.#startWindow(event.at) : [];
-    const key = keyOf(event);
-    const counter = this.#counters.get(key);
-    if (counter !== undefined) {
-      counter.event = event;
-      counter.times++;
-      return { isNew: false, flushed };
+/**
+ * Creates an observer that calls `log` with the first occurrence of an event in a window, and after the window with its
+ * last occurrence and the number of suppressed repeats.
+ */
+export function withoutRepeats(
+  windowMs: number,
+  log: (event: HoldfastEvent, times: number) => void,
+): Observer {
+  const counters = new Map<string, { readonly event: HoldfastEvent; readonly times: number }>();
+  let endsAt = -Infinity;
+  return (event) => {
+    const ended = event.at >= endsAt ? [...counters.values()] : undefined;
+    if (ended !== undefined) {
+      counters.clear();
+      endsAt = event.at + windowMs;
     }
-    if (this.#counters.size >= MAX_DISTINCT_EVENTS) return { isNew: false, flushed };
-    this.#counters.set(key, { event, times: 0 });
-    return { isNew: true, flushed };
-  }
-
-  #startWindow(now: number): readonly RepeatedEvent[] {
-    const repeated = [...this.#counters.values()].filter(({ times }) => times > 0);
-    this.#counters = new Map();
-    this.#endsAt = now + this.#windowMs;
-    return repeated;
-  }
+    const key = keyOf(event);
+    const times = (counters.get(key)?.times ?? -1) + 1;
+    if (times === 0 && counters.size >= MAX_DISTINCT_EVENTS) return;
+    counters.set(key, { event, times });
+    for (const last of ended ?? []) if (last.times > 0) log(last.event, last.times);
+    if (times === 0) log(event, 0);
+  };
 }
 
 /** Returns the deduplication key. It ignores numeric fields, such as the attempt number, a delay or the time. */

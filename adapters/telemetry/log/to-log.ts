@@ -6,7 +6,7 @@
 
 import type { HoldfastEvent, Observer } from "../../../mod.ts";
 import { isAtLeast, levelOf, type LogLevel } from "./level.ts";
-import { EventDeduplicator } from "./repeats.ts";
+import { withoutRepeats } from "./repeats.ts";
 import { sentenceOf } from "./event-message.ts";
 
 /** The options of `toLog()`. */
@@ -48,16 +48,12 @@ export interface LogLine {
  */
 export function toLog(options: LogOptions = {}): Observer {
   const { level: minLevel = "info", write = toConsole, repeatAfterMs = 10_000 } = options;
-  const deduplicator = new EventDeduplicator(repeatAfterMs);
-  const log = (event: HoldfastEvent, times: number): void => {
+  const log = withoutRepeats(repeatAfterMs, (event, times) => {
     const level = levelOf(event);
     write(formatLine(event, level, times), level);
-  };
+  });
   return (event) => {
-    if (!isAtLeast(levelOf(event), minLevel)) return;
-    const { isNew, flushed } = deduplicator.record(event);
-    for (const repeat of flushed) log(repeat.event, repeat.times);
-    if (isNew) log(event, 0);
+    if (isAtLeast(levelOf(event), minLevel)) log(event);
   };
 }
 

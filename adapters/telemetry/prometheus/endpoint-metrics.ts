@@ -5,7 +5,7 @@
  */
 
 import type { CircuitPhase, EndpointStats, HealthState, ObservedRole } from "../../../mod.ts";
-import { type Metric, type MetricData, samplesOf, seconds, states, summary } from "./metric.ts";
+import { type Metric, metricsOf, samplesOf, seconds, states, summary } from "./metric.ts";
 
 const ROLES: Readonly<Record<ObservedRole, true>> = {
   primary: true,
@@ -27,24 +27,11 @@ const HEALTH_STATES: Readonly<Record<HealthState, true>> = {
 };
 
 /** Defines a metric that is read for each endpoint and has the endpoint's id in the label `endpoint`. */
-function endpointMetric(
-  type: Metric["type"],
-  name: string,
-  help: string,
-  read: (endpoint: EndpointStats) => MetricData,
-): Metric {
-  return {
-    name,
-    type,
-    help,
-    read: ({ endpoints }) =>
-      endpoints.flatMap((endpoint) =>
-        samplesOf(read(endpoint)).map((
-          [labels, ...rest],
-        ) => [{ endpoint: endpoint.id, ...labels }, ...rest])
-      ),
-  };
-}
+const endpointMetric = metricsOf<EndpointStats>(({ endpoints }, read) =>
+  endpoints.flatMap((one) =>
+    samplesOf(read(one)).map(([labels, ...rest]) => [{ endpoint: one.id, ...labels }, ...rest])
+  )
+);
 
 export const ENDPOINT_METRICS: readonly Metric[] = [
   endpointMetric(

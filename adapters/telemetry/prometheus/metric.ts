@@ -31,6 +31,15 @@ export interface Metric {
   read(stats: Stats): MetricData;
 }
 
+type Read<Part> = (part: Part) => MetricData;
+
+/** Creates the function that defines metrics of one part of the statistics. `collect` applies a reader to that part. */
+export function metricsOf<Part>(
+  collect: (stats: Stats, read: Read<Part>) => MetricData,
+): (type: Metric["type"], name: string, help: string, read: Read<Part>) => Metric {
+  return (type, name, help, read) => ({ name, type, help, read: (stats) => collect(stats, read) });
+}
+
 /** Formats a metric's `# HELP`, `# TYPE` and sample lines. Returns an empty string if no sample has a value. */
 export function formatMetric(metric: Metric, stats: Stats): string {
   const { name, type, help } = metric;

@@ -5,7 +5,7 @@
  */
 
 import type { BufferStats, SharingStats, Stats } from "../../../mod.ts";
-import { type Metric, type MetricData, seconds, states } from "./metric.ts";
+import { type Metric, metricsOf, seconds, states } from "./metric.ts";
 
 const BUFFER_PHASES: Readonly<Record<BufferStats["phase"], true>> = {
   idle: true,
@@ -19,24 +19,10 @@ const SHARING_STATES: Readonly<Record<SharingStats["state"], true>> = {
   lost: true,
 };
 
-function clientMetric(
-  type: Metric["type"],
-  name: string,
-  help: string,
-  read: (stats: Stats) => MetricData,
-): Metric {
-  return { name, type, help, read };
-}
+const clientMetric = metricsOf<Stats>((stats, read) => read(stats));
 
 /** Defines a metric that is reported only if the client shares state with other processes through a store. */
-function sharingMetric(
-  type: Metric["type"],
-  name: string,
-  help: string,
-  read: (sharing: SharingStats) => MetricData,
-): Metric {
-  return { name, type, help, read: ({ sharing }) => sharing && read(sharing) };
-}
+const sharingMetric = metricsOf<SharingStats>(({ sharing }, read) => sharing && read(sharing));
 
 export const PROCESS_METRICS: readonly Metric[] = [
   clientMetric("gauge", "holdfast_endpoints", "Endpoints", ({ total }) => total.endpoints),

@@ -1,34 +1,36 @@
 /**
- * Classifies error responses that come from a proxy, a firewall or a hosting platform and not from the HTTP API.
+ * Classifies error responses that come from a proxy, a firewall or a hosting platform and not from the API.
  *
  * @module
  */
 
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
-import { isUnsentStatus } from "../http-shared/no-response.ts";
+import { isUnsentStatus } from "./no-response.ts";
 import { readRetryAfter } from "../../wire/retry-after.ts";
 
-type ProxyErrorClass = Pick<FailureFacts, "origin" | "phase" | "code">;
+export type ProxyErrorClass = Pick<FailureFacts, "origin" | "phase" | "code">;
 
 /** Converts a proxy's HTTP status to a `Failure`. The response body is not shown, because it could contain anything. */
-export function toProxyFailure(status: number, retryAfter: string | null): Failure {
+export function proxyFailure(
+  errorClass: ProxyErrorClass,
+  message: string,
+  retryAfter: string | null,
+): Failure {
   const retryAfterMs = readRetryAfter(retryAfter);
   return new Failure({
-    ...classifyStatus(status),
-    message: status === 404
-      ? "There is no HTTP API at this URL: it answered with HTTP 404"
-      : `A proxy in front of the HTTP API answered with HTTP ${status}`,
+    ...errorClass,
+    message,
     connection: "broken",
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
   });
 }
 
-function classifyStatus(status: number): ProxyErrorClass {
+export function classifyStatus(status: number): ProxyErrorClass {
   const code = `HTTP_${status}`;
   if (isUnsentStatus(status)) return { origin: "network", phase: "connecting", code };
   // A firewall blocked this statement, or the statement is too long. Other statements can still succeed.
   if (status === 403 || status === 413) return { origin: "client", phase: "connecting", code };
-  // The URL does not lead to the HTTP API. Redirects are not followed, to protect the token.
+  // The URL does not lead to the API. Redirects are not followed, to protect the credentials.
   if ((status >= 300 && status < 400) || status === 401 || status === 404 || status === 405) {
     return { origin: "network", phase: "connecting", code: "ERR_INVALID_URL" };
   }
