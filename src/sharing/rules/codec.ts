@@ -11,8 +11,9 @@
 
 import type { Command, Report, Snapshot } from "../../model/shared-state.ts";
 import { fromStored, toStored, withServers } from "./identity/server-codec.ts";
-import { toCommand, toReport, toSnapshot } from "./read-wire.ts";
+import { REPORT, SNAPSHOT, toCommand } from "./read-wire.ts";
 import type { Cluster } from "./state.ts";
+import { readBy, type Rule } from "./read-json.ts";
 
 export function encodeCluster(cluster: Cluster): string {
   return JSON.stringify(toStored(cluster));
@@ -28,12 +29,12 @@ export function decodeCluster(text: string): Cluster | undefined {
 
 /** A process's report; `undefined`: it is invalid. */
 export function readReport(value: unknown): Report | undefined {
-  return readMessage(toReport, value);
+  return readMessage(REPORT, value);
 }
 
 /** A store's answer; `undefined`: it is invalid. */
 export function readSnapshot(value: unknown): Snapshot | undefined {
-  return readMessage(toSnapshot, value);
+  return readMessage(SNAPSHOT, value);
 }
 
 /** An operator's command; `undefined`: it is invalid. */
@@ -41,8 +42,8 @@ export function readCommand(value: unknown): Command | undefined {
   return readMessage(toCommand, value);
 }
 
-function readMessage<T>(read: (value: unknown) => T | undefined, value: unknown): T | undefined {
-  return parseOrUndefined((received) => withServers(read(received), received), value);
+function readMessage<T>(rule: Rule<T>, value: unknown): T | undefined {
+  return parseOrUndefined((received) => withServers(readBy(rule, received), received), value);
 }
 
 /** Invalid JSON throws, and so may an object that an RPC passed. */

@@ -6,8 +6,7 @@
 
 import type { Ramp } from "../../health/rules/slow-start.ts";
 import type { EndpointSnapshot, Snapshot } from "../../model/shared-state.ts";
-import type { Role } from "../../model/endpoint.ts";
-import type { Assigned } from "./state.ts";
+import type { Assigned, SharedEndpoint } from "./state.ts";
 
 /** The longest time between two syncs, whatever the store says (our choice: ten minutes). */
 const MAX_SYNC_MS = 600_000;
@@ -35,10 +34,8 @@ export interface CachedEndpoint {
   readonly openings: number;
   readonly because: string;
   readonly ramp: Ramp | undefined;
-  readonly role:
-    | { readonly role: Role; readonly generation?: number; readonly at: number }
-    | undefined;
-  readonly lag: { readonly lagMs: number; readonly at: number } | undefined;
+  readonly role: SharedEndpoint["role"];
+  readonly lag: SharedEndpoint["lag"];
   readonly removed: boolean;
 }
 
@@ -76,14 +73,14 @@ export function merge(
     fleet,
     probes,
     endpoints: snapshot.endpoints.map((one) => onOwnClock(one, now)),
-    assignment: assignment && assignedOnOwnClock(assignment, now),
+    assignment: assignment && withInstant(assignment, now),
   };
 }
 
-function assignedOnOwnClock(
-  { agoMs, ...rest }: NonNullable<Snapshot["assignment"]>,
+function withInstant<T extends { readonly agoMs: number }>(
+  { agoMs, ...rest }: T,
   now: number,
-): Assigned {
+): Omit<T, "agoMs"> & { readonly at: number } {
   return { ...rest, at: now - agoMs };
 }
 
@@ -104,15 +101,8 @@ function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
     openings: told.openings ?? (phase === "closed" ? 0 : 1),
     because,
     ramp: ramp && { startedAt: now - ramp.elapsedMs, overMs: ramp.overMs },
-    role: role && roleOnOwnClock(role, now),
-    lag: lag && { lagMs: lag.lagMs, at: now - lag.agoMs },
+    role: role && withInstant(role, now),
+    lag: lag && withInstant(lag, now),
     removed,
   };
-}
-
-function roleOnOwnClock(
-  { agoMs, ...said }: NonNullable<EndpointSnapshot["role"]>,
-  now: number,
-): NonNullable<CachedEndpoint["role"]> {
-  return { ...said, at: now - agoMs };
 }

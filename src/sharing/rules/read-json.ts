@@ -75,19 +75,49 @@ export function readReporter(value: unknown): string | undefined {
   return isReporter(value) ? value : undefined;
 }
 
-/** The valid items among the first `limit`. Of two items with one name the first is taken. */
+/** A flag is sent only if it is set. */
+export function readFlag(value: unknown): true | undefined {
+  return value === true || undefined;
+}
+
+/** How a value is read: by a function, or field by field. `undefined`: it is invalid. */
+export type Rule<T> = ((value: unknown) => T | undefined) | (Schema<T> & object);
+
+/** In place of a default: without this field the whole object is invalid. */
+export const REQUIRED = null;
+
+/** A rule for each field, in the order in which they are written. One that is not optional also has a default. */
+export type Schema<T> = {
+  readonly [K in keyof T]-?: undefined extends T[K] ? Rule<NonNullable<T[K]>>
+    : readonly [rule: Rule<T[K]>, otherwise: T[K] | typeof REQUIRED];
+};
+
+export function readBy<T>(rule: Rule<T>, value: unknown): T | undefined {
+  if (typeof rule === "function") return rule(value);
+  const fields = fieldsOf(value);
+  if (fields === undefined) return undefined;
+  const result: Record<string, unknown> = {};
+  for (const [name, entry] of Object.entries<unknown>(rule)) {
+    const [own, otherwise] = (Array.isArray(entry) ? entry : [entry]) as [Rule<object>, unknown?];
+    const read = readBy<object>(own, field(fields, name)) ?? otherwise;
+    if (read === REQUIRED) return undefined;
+    if (read !== undefined) result[name] = read;
+  }
+  return result as T; // the schema has a rule for each field
+}
+
+/** The valid items among the first `limit`. Of two items with one `key` the first is taken. */
 export function readList<T>(
   value: unknown,
   limit: number,
-  read: (fields: Fields) => T | undefined,
-  nameOf: (item: T) => string,
+  rule: Rule<T>,
+  key: NoInfer<keyof T>,
 ): readonly T[] {
   if (!Array.isArray(value)) return [];
-  const items = new Map<string, T>();
+  const items = new Map<unknown, T>();
   for (const one of value.slice(0, limit)) {
-    const fields = fieldsOf(one);
-    const item = fields && read(fields);
-    if (item !== undefined && !items.has(nameOf(item))) items.set(nameOf(item), item);
+    const item = readBy(rule, one);
+    if (item && !items.has(item[key])) items.set(item[key], item);
   }
   return [...items.values()];
 }

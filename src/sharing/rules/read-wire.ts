@@ -7,7 +7,6 @@
 
 import { CLUSTER_DEFAULTS } from "../../model/cluster-rules.ts";
 import {
-  type Assignment,
   type Command,
   type EndpointReport,
   type EndpointSnapshot,
@@ -20,74 +19,21 @@ import {
 import type { Role } from "../../model/endpoint.ts";
 import {
   field,
-  type Fields,
   fieldsOf,
-  given,
   readCount,
+  readFlag,
   readId,
   readList,
   readMs,
   readReporter,
+  REQUIRED,
+  type Schema,
 } from "./read-json.ts";
 import { MAX_ENDPOINTS, MAX_REASON_LENGTH } from "./state.ts";
 
-/** The fields of a message whose format version this code can read. */
-export function readable(value: unknown): Fields | undefined {
-  const fields = fieldsOf(value);
-  const v = fields && readCount(field(fields, "v"));
-  return v !== undefined && v <= SHARED_STATE_FORMAT ? fields : undefined;
-}
-
-/** A process's report; `undefined`: it is invalid. */
-export function toReport(value: unknown): Report | undefined {
-  const fields = readable(value);
-  const reporter = fields && readReporter(field(fields, "reporter"));
-  if (fields === undefined || reporter === undefined) return undefined;
-  return {
-    v: SHARED_STATE_FORMAT,
-    reporter,
-    seq: readCount(field(fields, "seq")) ?? 0,
-    // A report without this field covers almost no time. It is not a first one, which would count
-    // as one more process.
-    sinceMs: readMs(field(fields, "sinceMs")) ?? 1,
-    ...given("prober", field(fields, "prober") === true || undefined),
-    ...given("looks", field(fields, "looks") === true || undefined),
-    ...given("occasional", field(fields, "occasional") === true || undefined),
-    endpoints: readList(
-      field(fields, "endpoints"),
-      MAX_ENDPOINTS,
-      toEndpointReport,
-      (one) => one.id,
-    ),
-  };
-}
-
-function toEndpointReport(fields: Fields): EndpointReport | undefined {
-  const id = readId(field(fields, "id"));
-  if (id === undefined) return undefined;
-  return {
-    id,
-    ...given("saw", toFinding(field(fields, "saw"))),
-    ...given("agoMs", readMs(field(fields, "agoMs"))),
-    ...given("silent", field(fields, "silent") === true || undefined),
-    ...given("silentForMs", readMs(field(fields, "silentForMs"))),
-    ...given("checks", field(fields, "checks") === true || undefined),
-    ...given("outdatedAgoMs", readMs(field(fields, "outdatedAgoMs"))),
-    ...given("role", toRoleClaim(field(fields, "role"))),
-    ...given("lag", toLagWord(field(fields, "lag"))),
-    ...given("trial", toTrial(field(fields, "trial"))),
-  };
-}
-
-function toFinding(value: unknown): EndpointReport["saw"] {
-  return value === "up" || value === "down" ? value : undefined;
-}
-
-function toTrial(value: unknown): EndpointReport["trial"] {
-  const fields = fieldsOf(value);
-  const token = fields && readCount(field(fields, "token"));
-  const passed = fields && field(fields, "passed");
-  return token === undefined || typeof passed !== "boolean" ? undefined : { token, passed };
+/** Every format version that this code can read counts as the present one. */
+export function readFormat(value: unknown): number | undefined {
+  return (readCount(value) ?? Infinity) <= SHARED_STATE_FORMAT ? SHARED_STATE_FORMAT : undefined;
 }
 
 /** `undefined`: it is no role. */
@@ -95,115 +41,93 @@ export function toRole(value: unknown): Role | undefined {
   return value === "primary" || value === "replica" ? value : undefined;
 }
 
-function toRoleClaim(value: unknown): RoleClaim | undefined {
-  const fields = fieldsOf(value);
-  const role = fields && toRole(field(fields, "role"));
-  if (fields === undefined || role === undefined) return undefined;
-  return {
-    role,
-    ...given("generation", readCount(field(fields, "generation"))),
-    agoMs: readMs(field(fields, "agoMs")) ?? 0,
-  };
-}
-
-function toLagWord(value: unknown): LagReport | undefined {
-  const fields = fieldsOf(value);
-  const lagMs = fields && readMs(field(fields, "lagMs"));
-  if (fields === undefined || lagMs === undefined) return undefined;
-  return { lagMs, agoMs: readMs(field(fields, "agoMs")) ?? 0 };
-}
-
-/** A store's answer; `undefined`: it is invalid. */
-export function toSnapshot(value: unknown): Snapshot | undefined {
-  const fields = readable(value);
-  const origin = fields && readId(field(fields, "origin"));
-  const version = fields && readCount(field(fields, "version"));
-  if (fields === undefined || origin === undefined || version === undefined) return undefined;
-  return {
-    v: SHARED_STATE_FORMAT,
-    origin,
-    version,
-    // An interval of 0 would make a process sync without a pause.
-    nextSyncMs: readMs(field(fields, "nextSyncMs")) || CLUSTER_DEFAULTS.quietSyncMs,
-    spreadMs: readMs(field(fields, "spreadMs")) ?? 0,
-    fleet: readCount(field(fields, "fleet")) ?? 1,
-    probes: field(fields, "probes") === true,
-    endpoints: readList(
-      field(fields, "endpoints"),
-      MAX_ENDPOINTS,
-      toEndpointSnapshot,
-      (one) => one.id,
-    ),
-    ...given("assignment", toAssignment(field(fields, "assignment"))),
-    ...given("unrecorded", field(fields, "unrecorded") === true || undefined),
-    ...given("refusal", toReason(field(fields, "refusal"))),
-  };
-}
-
-function toEndpointSnapshot(fields: Fields): EndpointSnapshot | undefined {
-  const id = readId(field(fields, "id"));
-  if (id === undefined) return undefined;
-  return {
-    id,
-    phase: toPhase(field(fields, "phase")),
-    round: readCount(field(fields, "round")) ?? 0,
-    ...given("openForMs", readMs(field(fields, "openForMs"))),
-    ...given("remainingMs", readMs(field(fields, "remainingMs"))),
-    ...given("openings", readCount(field(fields, "openings"))),
-    ...given("held", field(fields, "held") === true || undefined),
-    ...given("accused", field(fields, "accused") === true || undefined),
-    ...given("suspectForMs", readMs(field(fields, "suspectForMs"))),
-    ...given("outdated", field(fields, "outdated") === true || undefined),
-    ...given("trial", toGrant(field(fields, "trial"))),
-    ...given("because", toReason(field(fields, "because"))),
-    ...given("ramp", toRamp(field(fields, "ramp"))),
-    ...given("role", toRoleClaim(field(fields, "role"))),
-    ...given("lag", toLagWord(field(fields, "lag"))),
-    ...given("removed", field(fields, "removed") === true || undefined),
-  };
-}
-
-/** A granted trial; `undefined`: it is invalid. */
-export function toGrant(value: unknown): EndpointSnapshot["trial"] {
-  const fields = fieldsOf(value) ?? {};
-  const token = readCount(field(fields, "token"));
-  const by = readReporter(field(fields, "by"));
-  return token === undefined || by === undefined ? undefined : { token, by };
-}
-
-/** An unknown phase takes no endpoint out of use. */
-function toPhase(value: unknown): EndpointSnapshot["phase"] {
-  return value === "open" || value === "halfOpen" || value === "isolated" ? value : "closed";
-}
-
 /** A reason, cut at its limit. */
 export function toReason(value: unknown): string | undefined {
   return typeof value === "string" ? value.slice(0, MAX_REASON_LENGTH) : undefined;
 }
 
-function toRamp(value: unknown): EndpointSnapshot["ramp"] {
-  const fields = fieldsOf(value);
-  const overMs = fields && readMs(field(fields, "overMs"));
-  if (fields === undefined || overMs === undefined) return undefined;
-  return { elapsedMs: readMs(field(fields, "elapsedMs")) ?? 0, overMs };
-}
+const ROLE: Schema<RoleClaim> = {
+  role: [toRole, REQUIRED],
+  generation: readCount,
+  agoMs: [readMs, 0],
+};
 
-/** A change of the primary; `undefined`: it is invalid. */
-export function toAssignment(value: unknown): Assignment | undefined {
-  const fields = fieldsOf(value);
-  if (fields === undefined) return undefined;
-  const number = readCount(field(fields, "number"));
-  const from = readId(field(fields, "from"));
-  const to = readId(field(fields, "to"));
-  if (number === undefined || from === undefined || to === undefined) return undefined;
-  return {
-    number,
-    from,
-    to,
-    ...(field(fields, "back") === true ? { back: true } : {}),
-    agoMs: readMs(field(fields, "agoMs")) ?? 0,
-  };
-}
+const LAG: Schema<LagReport> = { lagMs: [readMs, REQUIRED], agoMs: [readMs, 0] };
+
+const ENDPOINT_REPORT: Schema<EndpointReport> = {
+  id: [readId, REQUIRED],
+  saw: (value) => value === "up" || value === "down" ? value : undefined,
+  agoMs: readMs,
+  silent: readFlag,
+  silentForMs: readMs,
+  checks: readFlag,
+  outdatedAgoMs: readMs,
+  role: ROLE,
+  lag: LAG,
+  trial: {
+    token: [readCount, REQUIRED],
+    passed: [(value) => typeof value === "boolean" ? value : undefined, REQUIRED],
+  },
+};
+
+/** A process's report. */
+export const REPORT: Schema<Omit<Report, "servers">> = {
+  v: [readFormat, REQUIRED],
+  reporter: [readReporter, REQUIRED],
+  seq: [readCount, 0],
+  // A report without this field covers almost no time. It is not a first one, which would count
+  // as one more process.
+  sinceMs: [readMs, 1],
+  prober: readFlag,
+  looks: readFlag,
+  occasional: readFlag,
+  endpoints: [(list) => readList(list, MAX_ENDPOINTS, ENDPOINT_REPORT, "id"), []],
+};
+
+const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
+  id: [readId, REQUIRED],
+  // An unknown phase takes no endpoint out of use.
+  phase: [
+    (value) => value === "open" || value === "halfOpen" || value === "isolated" ? value : undefined,
+    "closed",
+  ],
+  round: [readCount, 0],
+  openForMs: readMs,
+  remainingMs: readMs,
+  openings: readCount,
+  held: readFlag,
+  accused: readFlag,
+  suspectForMs: readMs,
+  outdated: readFlag,
+  trial: { token: [readCount, REQUIRED], by: [readReporter, REQUIRED] },
+  because: toReason,
+  ramp: { elapsedMs: [readMs, 0], overMs: [readMs, REQUIRED] },
+  role: ROLE,
+  lag: LAG,
+  removed: readFlag,
+};
+
+/** A store's answer. */
+export const SNAPSHOT: Schema<Omit<Snapshot, "servers">> = {
+  v: [readFormat, REQUIRED],
+  origin: [readId, REQUIRED],
+  version: [readCount, REQUIRED],
+  // An interval of 0 would make a process sync without a pause.
+  nextSyncMs: [(value) => readMs(value) || CLUSTER_DEFAULTS.quietSyncMs, REQUIRED],
+  spreadMs: [readMs, 0],
+  fleet: [readCount, 1],
+  probes: [readFlag, false],
+  endpoints: [(list) => readList(list, MAX_ENDPOINTS, ENDPOINT_SNAPSHOT, "id"), []],
+  assignment: {
+    number: [readCount, REQUIRED],
+    from: [readId, REQUIRED],
+    to: [readId, REQUIRED],
+    back: readFlag,
+    agoMs: [readMs, 0],
+  },
+  unrecorded: readFlag,
+  refusal: toReason,
+};
 
 /** An operator's command; `undefined`: it is invalid. */
 export function toCommand(value: unknown): Command | undefined {

@@ -6,7 +6,6 @@
  */
 
 import {
-  type Assignment,
   type EndpointSnapshot,
   SHARED_STATE_FORMAT,
   type Snapshot,
@@ -15,7 +14,7 @@ import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { size, spreadMs } from "./fleet.ts";
 import { withShownIds } from "./identity/translate-snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
-import type { Assigned, Cluster, SharedEndpoint } from "./state.ts";
+import type { Cluster, SharedEndpoint } from "./state.ts";
 
 /** The answer at `now`. `probes`: the store probes the endpoints itself. */
 export function snapshotOf(
@@ -36,11 +35,14 @@ export function snapshotOf(
     fleet: Math.round(size(fleet, now)),
     probes,
     endpoints: cluster.endpoints.map((one) => entryOf(one, now)),
-    ...(assignment === undefined ? {} : { assignment: assignmentOf(assignment, now) }),
+    ...(assignment === undefined ? {} : { assignment: withAge(assignment, now) }),
   });
 }
 
-function assignmentOf({ at, ...rest }: Assigned, now: number): Assignment {
+function withAge<T extends { readonly at: number }>(
+  { at, ...rest }: T,
+  now: number,
+): Omit<T, "at"> & { readonly agoMs: number } {
   return { ...rest, agoMs: Math.max(0, now - at) };
 }
 
@@ -74,17 +76,10 @@ function entryOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
     ...(ramp === undefined
       ? {}
       : { ramp: { elapsedMs: Math.max(0, now - ramp.startedAt), overMs: ramp.overMs } }),
-    ...(role === undefined ? {} : { role: roleClaimOf(role, now) }),
-    ...(lag === undefined ? {} : { lag: { lagMs: lag.lagMs, agoMs: Math.max(0, now - lag.at) } }),
+    ...(role === undefined ? {} : { role: withAge(role, now) }),
+    ...(lag === undefined ? {} : { lag: withAge(lag, now) }),
     ...(removed === true ? { removed } : {}),
   };
-}
-
-function roleClaimOf(
-  { at, ...said }: NonNullable<SharedEndpoint["role"]>,
-  now: number,
-): NonNullable<EndpointSnapshot["role"]> {
-  return { ...said, agoMs: Math.max(0, now - at) };
 }
 
 function phaseOf(
@@ -95,14 +90,6 @@ function phaseOf(
   const trial = trialOf(circuit, now);
   const { because, since, until, openings } = circuit;
   const openForMs = Math.max(0, now - since);
-  if (trial !== undefined) {
-    return {
-      phase: "halfOpen",
-      openForMs,
-      remainingMs: trial.until - now,
-      openings,
-      because,
-    };
-  }
-  return { phase: "open", openForMs, remainingMs: Math.max(0, until - now), openings, because };
+  const remainingMs = Math.max(0, (trial?.until ?? until) - now);
+  return { phase: trial ? "halfOpen" : "open", openForMs, remainingMs, openings, because };
 }

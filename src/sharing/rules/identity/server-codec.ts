@@ -14,11 +14,14 @@ import {
   fieldsOf,
   given,
   isId,
+  readBy,
   readCount,
   readId,
   readList,
+  REQUIRED,
+  type Schema,
 } from "../read-json.ts";
-import { toAssigned, toCluster } from "../read-state.ts";
+import { ASSIGNED, toCluster } from "../read-state.ts";
 import {
   type Cluster,
   MAX_ASSIGNMENTS,
@@ -34,18 +37,18 @@ const ROW = /^@server (\w{0,13}) (\d{1,3}) (\w{0,13}) (.*)$/s;
 /** The parsed message, with the servers that the received value names. */
 export function withServers<T>(message: T, received: unknown): T {
   const list = field(fieldsOf(received) ?? {}, "servers");
-  const servers = readList(list, MAX_SERVERS, toServer, ({ id }) => id);
+  const servers = readList(list, MAX_SERVERS, SERVER, "id");
   return message === undefined || servers.length === 0 ? message : { ...message, servers };
 }
 
-function toServer(fields: Fields): KnownServer | undefined {
-  const id = readId(field(fields, "id"));
-  const server = field(fields, "server");
-  if (id === undefined || typeof server !== "string" || !/^\w{0,13}$/.test(server)) {
-    return undefined;
-  }
-  return { id, server, database: readCount(field(fields, "database")) ?? 0 };
-}
+const SERVER: Schema<KnownServer> = {
+  id: [readId, REQUIRED],
+  server: [
+    (name) => typeof name === "string" && /^\w{0,13}$/.test(name) ? name : undefined,
+    REQUIRED,
+  ],
+  database: [readCount, 0],
+};
 
 /** The state as it is written. */
 export function toStored(cluster: Cluster): object {
@@ -78,15 +81,15 @@ export function fromStored(value: unknown): Cluster | undefined {
   const plain = toCluster({ ...fields, endpoints: entries.filter((one) => !rows.includes(one)) });
   if (plain === undefined || rows.length === 0) return plain;
   const others = itemsOf(fields, "otherAssignments", MAX_ASSIGNMENTS).flatMap((one) =>
-    toAssigned(one) ?? []
+    readBy(ASSIGNED, one) ?? []
   );
   const cluster = { ...plain, ...given("otherAssignments", plain.assignment && others) };
   const keys = keysInUse(cluster);
-  const servers = readList(rows, MAX_SERVERS, (row) => toRow(row, keys), ({ key }) => key);
+  const servers = readList(rows, MAX_SERVERS, (row) => toRow(row, keys), "key");
   return { ...cluster, servers, lists: itemsOf(fields, "lists", MAX_LISTS).filter(isId) };
 }
 
-function toRow(row: Fields, keys: readonly string[]): StoredServer {
+function toRow(row: unknown, keys: readonly string[]): StoredServer {
   const [, server = "", database, hash = "", shortId] = ROW.exec(textOf(row, "id")) ?? [];
   const id = shortId || textOf(row, "longId");
   // Where nothing is stored under the key, any unused key will do.
