@@ -20,13 +20,13 @@ import {
 import { CurrentSession } from "./dispatch/current-session.ts";
 import { isolate } from "./health/record-attempt.ts";
 import { awaitContest, searchPrimary } from "./failover/waiting/find-primary.ts";
-import { addEndpoint, removeEndpoint } from "./client/endpoints.ts";
+import { addEndpoint, closeClient, removeEndpoint } from "./client/endpoints.ts";
 import type { FailoverReport } from "./failover/failover-report.ts";
 import { tick, type TickResult } from "./client/tick.ts";
 import { readStats } from "./client/statistics.ts";
 import type { Stats } from "./client/stats-types.ts";
 import { suspensionOf } from "./client/suspension.ts";
-import { close, noteWatched, readEndTimeout } from "./client/usage.ts";
+import { noteWatched, readEndTimeout } from "./client/usage.ts";
 import { closedError } from "./call/prepare-operation.ts";
 import { UsageError } from "./errors.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
@@ -56,7 +56,7 @@ import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
 import type { Tokens } from "./dispatch/tokens.ts";
 import type { Transaction } from "./transaction.ts";
-import type { ClientState, EndpointState, ScopeSource } from "./client/client-state.ts";
+import type { ClientState, ScopeSource } from "./client/client-state.ts";
 
 /**
  * A database client over several endpoints of one database. It chooses the endpoint for each statement, retries
@@ -327,7 +327,7 @@ export class Holdfast implements AsyncDisposable {
   /** Removes an endpoint. It gets no new calls, and running ones may finish within `closeTimeoutMs`. */
   async removeEndpoint(id: string): Promise<void> {
     this.#refuseIfClosed();
-    const hosts = this.#hosts(id);
+    const hosts = allHostsOf(this.#client, id);
     const { topology } = this.#client;
     if (!topology.members.some((m) => declaredId(m.endpoint.id) !== id && !m.draining)) {
       throw new UsageError(`Endpoint "${id}" is the last one: add another one first, or close()`);
@@ -382,7 +382,7 @@ export class Holdfast implements AsyncDisposable {
    */
   async command({ type, endpoint: endpointId }: IsolationCommand): Promise<IsolationResult> {
     this.#refuseIfClosed();
-    const hosts = this.#hosts(endpointId);
+    const hosts = allHostsOf(this.#client, endpointId);
     const { isolateEverywhere } = required(this.#has, "sharing");
     return await forCaller(inScope(
       this.#client,
@@ -393,13 +393,13 @@ export class Holdfast implements AsyncDisposable {
   /** Holds an endpoint's circuit open until `release`: this process sends it no calls. */
   isolate(id: string): void {
     this.#refuseIfClosed();
-    for (const host of this.#hosts(id)) isolate(this.#client, host, "isolate");
+    for (const host of allHostsOf(this.#client, id)) isolate(this.#client, host, "isolate");
   }
 
   /** Ends the isolation of an endpoint in this process. */
   release(id: string): void {
     this.#refuseIfClosed();
-    for (const host of this.#hosts(id)) {
+    for (const host of allHostsOf(this.#client, id)) {
       if (this.#has.sharing === undefined) isolate(this.#client, host, "release");
       else this.#has.sharing.releaseHere(this.#client, host);
     }
@@ -448,7 +448,7 @@ export class Holdfast implements AsyncDisposable {
     const scoped = this.#scoped.get();
     const { persistentIO, here } = this.#client.runtime;
     if ((persistentIO || here === undefined) && scoped === undefined) {
-      return this.#closing ??= close(this.#client, timeoutMs);
+      return this.#closing ??= closeClient(this.#client, timeoutMs);
     }
     return scopeOfRequest(scoped?.internals.source ?? this.#source)?.settle(timeoutMs) ??
       Promise.resolve();
@@ -456,10 +456,6 @@ export class Holdfast implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  #hosts(id: string): readonly EndpointState[] {
-    return allHostsOf(this.#client, id);
   }
 
   #refuseIfClosed(): void {

@@ -9,7 +9,7 @@ import { type AlertChange, stepAlerts } from "../observability/rules/alerts.ts";
 import { alertMetricsOf } from "../observability/rules/alert-metrics.ts";
 import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.ts";
 import { POLL_MS } from "../health/cross-request-probe.ts";
-import { deliveriesDone, isDelivering } from "../observability/alert-state.ts";
+import { isDelivering } from "../observability/alert-state.ts";
 import { readStats } from "./statistics.ts";
 import { wait } from "../async/wait.ts";
 import type { ClientState } from "./client-state.ts";
@@ -83,7 +83,10 @@ function withAdvice(client: ClientState, change: AlertChange): AlertChange {
  * belong to another request.
  */
 export async function allDelivered(client: ClientState): Promise<void> {
-  if (client.requestWatchdog === undefined) return void (await deliveriesDone(client.alerting));
+  if (client.requestWatchdog === undefined) {
+    const underway = client.alerting.deliveries.flatMap(({ running }) => running ?? []);
+    return void (await Promise.all(underway));
+  }
   while (isDelivering(client.alerting) && !client.over) {
     await wait(client, undefined, POLL_MS);
   }

@@ -6,16 +6,16 @@
  */
 
 import type { ExactlyOnceClient, ExactlyOnceScope } from "../exactly-once/state.ts";
-import type { SessionEndpoint } from "../sessions/state.ts";
 import type { Settings } from "./settings.ts";
 import type { ClientUse } from "../health/state.ts";
 import type { Instance } from "../ports/instances.ts";
 import type { CallHooks } from "../call/state.ts";
 import type { Stats } from "./stats-types.ts";
 import type { WaitUntil } from "../pool/state.ts";
+import type { FailoverEndpoint } from "../failover/state.ts";
 
 /** The state of one endpoint. */
-export type EndpointState = SessionEndpoint;
+export type EndpointState = FailoverEndpoint;
 
 export interface ClientState extends ExactlyOnceClient {
   readonly settings: Settings;

@@ -285,6 +285,7 @@ export async function closeClient(
   client: ClientState,
   timeoutMs: number = client.settings.closeTimeoutMs,
 ): Promise<void> {
+  client.usage?.instance?.leave();
   client.closed = true;
   for (const endpoint of client.endpoints.values()) endpoint.recoveryTimer?.cancel();
   client.monitor.timer?.cancel();

@@ -80,7 +80,7 @@ export class RequestScope implements IoScope {
   }
 
   keep(work: Promise<unknown>): void {
-    const afterwards = (): Promise<void> | undefined => this.client.afterRequest?.run(this);
+    const afterwards = (): Promise<void> | undefined => this.client.afterRequest?.(this);
     keepAlive(this.waitUntil, work.then(afterwards, afterwards));
   }
 

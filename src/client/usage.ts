@@ -125,13 +125,7 @@ function closeIfIdle(client: ClientState): void {
     client.runningFailover !== undefined ||
     [...client.endpoints.values()].some(({ pool }) => pool.permits.inUse > 0);
   if (isBusy) client.runtime.clock.background(AGAIN_MS, () => closeIfIdle(client));
-  else void close(client);
-}
-
-/** Closes the client for good. */
-export function close(client: ClientState, timeoutMs?: number): Promise<void> {
-  client.usage?.instance?.leave();
-  return closeClient(client, timeoutMs);
+  else void closeClient(client);
 }
 
 /** The `timeout` of `end()` in milliseconds, at most the longest delay of a timer. */

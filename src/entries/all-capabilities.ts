@@ -29,17 +29,11 @@ import { watchRecoveries } from "../failover/automatic-promotion.ts";
 import { watchFailover } from "../failover/detect-primary-failure.ts";
 import { failbackEndpoints, watchFailback } from "../failover/failback.ts";
 import { startReconciling } from "../failover/reconcile-cluster.ts";
-import { stopListening } from "../listening/state.ts";
+import type { ListeningScope } from "../listening/state.ts";
 import { changePrimary } from "../dispatch/manual-failover.ts";
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
-import {
-  alertStats,
-  createAlertingState,
-  cutDeliveries,
-  isDelivering,
-  stopAlerting,
-} from "../observability/alert-state.ts";
+import { alertStats, createAlertingState, isDelivering } from "../observability/alert-state.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readSharing } from "../options/sharing.ts";
@@ -130,11 +124,12 @@ export const alerts: Alerts = {
   dueAt: ({ alerting, runtime, settings }) =>
     settings.alerts.rules.length > 0 && !runtime.background ? alerting.dueAt : Infinity,
   stats: ({ alerting }) => ({ alerts: alertStats(alerting) }),
-  closing: ({ alerting }) => stopAlerting(alerting),
+  closing: ({ alerting }) => alerting.nextLook?.cancel(),
   unfinished: (client) => isDelivering(client.alerting) ? allDelivered(client) : undefined,
   cut: ({ requestWatchdog, alerting }) => {
     // The deliveries of another request are not cancelled.
-    if (requestWatchdog === undefined) cutDeliveries(alerting);
+    if (requestWatchdog !== undefined) return;
+    for (const one of alerting.deliveries) one.cut();
   },
 };
 
@@ -192,7 +187,11 @@ export const sharing: Sharing = {
   unfinished: lastReport,
 };
 
-export const listening: Listening = { name: "listening", listenOn, closing: stopListening };
+export const listening: Listening = {
+  name: "listening",
+  listenOn,
+  closing: ({ scope }: { readonly scope: ListeningScope }) => scope.subscriptions?.close(),
+};
 
 /** Everything, in the order in which it takes part. */
 export const ALL: Required<Capabilities<ReservedConnection>> = {

@@ -13,7 +13,7 @@ import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/ba
 import { runsSteps } from "../transactions/steps.ts";
 import type { OpenTransaction } from "../transactions/transaction.ts";
 import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
-import { markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
+import { commandResult, markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
@@ -86,17 +86,7 @@ function runCounted(
   const options = call.options && { ...call.options, limit: undefined };
   const revive = (counts: string, answer?: Result): Result[] => {
     const [, ...numbers] = counts.split(" ").map(Number);
-    const { servedBy = "", attempts = 1, elapsedMs = 0 } = answer ?? {};
-    return statements.map(({ plan }, index) => ({
-      kind: "command",
-      rows: [],
-      fields: [],
-      rowsAffected: numbers[index] ?? 0,
-      servedBy,
-      attempts,
-      elapsedMs,
-      command: plan.classification.queryType.toUpperCase(),
-    }));
+    return statements.map(({ plan }, index) => commandResult(plan, numbers[index] ?? 0, answer));
   };
   const text = `update ${client.tokenTexts().table} set outcome = current_setting('${COUNTS}') ` +
     "where id = $1 returning outcome";

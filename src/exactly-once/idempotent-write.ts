@@ -193,7 +193,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       continue;
     }
     const outcome = countIn(answer) ?? await storedCount(once, answer);
-    return withOwnCommand(plan, asCommand<R>(answer, outcome));
+    return commandResult<R>(plan, Number(outcome), answer);
   }
 }
 
@@ -219,12 +219,6 @@ async function storedCount(once: Once, { servedBy, attempts }: Result<unknown>):
   );
   const found = await resolveOutcome(once.scope, once.token, once, doubt);
   return found === "absent" ? "0" : found.outcome ?? "0";
-}
-
-function asCommand<R>(answer: Result<unknown>, outcome: string): Result<R> {
-  const { servedBy, attempts, elapsedMs } = answer;
-  const rowsAffected = Number(outcome);
-  return { kind: "command", rows: [], fields: [], rowsAffected, servedBy, attempts, elapsedMs };
 }
 
 /** The server reports the command of the combined statement, not the caller's own. */
@@ -287,4 +281,15 @@ function recovered<R>(once: Once, found: TokenFound, attempts: number): Result<R
     elapsedMs,
     recovered: true,
   };
+}
+
+/** The result of a statement of which only the number of rows is known. */
+export function commandResult<R>(
+  plan: Plan,
+  rowsAffected: number,
+  answer?: Result<unknown>,
+): Result<R> {
+  const { servedBy = "", attempts = 1, elapsedMs = 0 } = answer ?? {};
+  const counts = { rowsAffected, servedBy, attempts, elapsedMs };
+  return withOwnCommand(plan, { kind: "command", rows: [], fields: [], ...counts });
 }

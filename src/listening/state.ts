@@ -24,8 +24,3 @@ export interface ListeningScope extends SessionScope {
   /** Absent: nothing listens. */
   subscriptions?: SubscriptionSet | undefined;
 }
-
-/** Ends the subscriptions of a client that closes. */
-export function stopListening(client: { readonly scope: ListeningScope }): Promise<void> | void {
-  return client.scope.subscriptions?.close();
-}

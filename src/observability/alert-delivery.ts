@@ -50,11 +50,12 @@ export interface FailedDelivery {
 }
 
 /** The queue of one sink. */
-export class AlertDelivery {
+export class AlertDelivery implements Deliveries {
   readonly #sink: AlertSink;
   readonly #clock: Clock;
   readonly #waiting = new Queue<QueuedAlert>();
-  #running: Promise<void> | undefined;
+  /** Settles when every delivery is over, and never rejects; `undefined`: none is under way. */
+  running: Promise<void> | undefined;
   readonly #cancels: CancelSet = new Set();
   /**
    * The number of the present run through the queue. A run that lost its request does not end a
@@ -62,10 +63,10 @@ export class AlertDelivery {
    */
   #turn = 0;
   #startedAt = 0;
-  #delivered = 0;
-  #failed = 0;
-  #dropped = 0;
-  #lastFailure: FailedDelivery | undefined;
+  delivered = 0;
+  failed = 0;
+  dropped = 0;
+  lastFailure: FailedDelivery | undefined;
 
   constructor(sink: AlertSink, clock: Clock) {
     this.#sink = sink;
@@ -79,17 +80,12 @@ export class AlertDelivery {
   take(change: AlertChange): void {
     if (this.#waiting.size >= MAX_WAITING) {
       this.#waiting.take();
-      this.#dropped++;
+      this.dropped++;
     }
     this.#waiting.add({ change, at: this.#clock.now() });
     if (this.isBusy) return;
     this.#startedAt = this.#clock.now();
-    this.#running = this.#run(++this.#turn);
-  }
-
-  /** Settles when every delivery is over, and never rejects; `undefined`: none is under way. */
-  get done(): Promise<void> | undefined {
-    return this.#running;
+    this.running = this.#run(++this.#turn);
   }
 
   /**
@@ -98,21 +94,12 @@ export class AlertDelivery {
    */
   get isBusy(): boolean {
     const isLost = this.#clock.now() - this.#startedAt > DELIVERY_MS + LOST_MS;
-    return this.#running !== undefined && !isLost;
-  }
-
-  stats(): Deliveries {
-    return { delivered: this.#delivered, failed: this.#failed, dropped: this.#dropped };
-  }
-
-  /** The last delivery that failed. */
-  get lastFailure(): FailedDelivery | undefined {
-    return this.#lastFailure;
+    return this.running !== undefined && !isLost;
   }
 
   /** Cancels the delivery under way and drops the queue. */
   cut(): void {
-    this.#dropped += this.#waiting.clear().length;
+    this.dropped += this.#waiting.clear().length;
     cancelAll(this.#cancels);
   }
 
@@ -123,13 +110,13 @@ export class AlertDelivery {
       const alert = this.#waiting.take();
       if (alert === undefined) break;
       const why = await this.#deliver(alert);
-      if (why === undefined) this.#delivered++;
+      if (why === undefined) this.delivered++;
       else {
-        this.#failed++;
-        this.#lastFailure = { at: this.#clock.now(), why };
+        this.failed++;
+        this.lastFailure = { at: this.#clock.now(), why };
       }
     }
-    if (this.#turn === turn) this.#running = undefined;
+    if (this.#turn === turn) this.running = undefined;
   }
 
   /** Delivers one alert. Resolves with the reason if that fails. */

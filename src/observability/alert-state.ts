@@ -40,30 +40,14 @@ export function createAlertingState(deliveries: readonly AlertDelivery[]): Alert
   };
 }
 
-/** Cancels the next check. */
-export function stopAlerting(alerting: AlertingState): void {
-  alerting.nextLook?.cancel();
-}
-
-/** Settles when every delivery is over, and never rejects; `undefined`: none is under way. */
-export function deliveriesDone({ deliveries }: AlertingState): Promise<unknown> | undefined {
-  const underway = deliveries.flatMap(({ done }) => done ?? []);
-  return underway.length === 0 ? undefined : Promise.all(underway);
-}
-
 /** Whether any delivery is under way. */
 export function isDelivering({ deliveries }: AlertingState): boolean {
   return deliveries.some(({ isBusy }) => isBusy);
 }
 
-/** Cancels every delivery. */
-export function cutDeliveries({ deliveries }: AlertingState): void {
-  for (const delivery of deliveries) delivery.cut();
-}
-
 export function alertStats({ state, deliveries }: AlertingState): AlertStats {
-  const all = deliveries.map((delivery) => delivery.stats());
-  const sum = (key: keyof Deliveries): number => all.reduce((total, one) => total + one[key], 0);
+  const sum = (key: keyof Deliveries): number =>
+    deliveries.reduce((total, one) => total + one[key], 0);
   const failures = deliveries.flatMap(({ lastFailure }) => lastFailure ?? []);
   const last = failures.toSorted((a, b) => b.at - a.at)[0];
   return {

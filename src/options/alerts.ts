@@ -4,13 +4,14 @@
  * @module
  */
 
-import { ALERT_DEFAULTS, type AlertRule, DEFAULT_ALERTS } from "../observability/rules/alerts.ts";
+import { type AlertRule, DEFAULT_ALERTS } from "../observability/rules/alerts.ts";
 import { ALERT_METRIC_NAMES } from "../observability/rules/alert-metrics.ts";
 import type { AlertSink } from "../ports/observer.ts";
 import type { AlertSettings } from "../observability/state.ts";
 import type { Inspector, Rule } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 import { NAME } from "./endpoints.ts";
+import { ALERT_RULE_NUMBERS } from "../model/generated/defaults.ts";
 
 /** Alert rules and where alerts are delivered. Every alert is also an event (`"alert"`). */
 export interface AlertOptions {
@@ -56,7 +57,7 @@ export function readAlerts(inspector: Inspector, value: unknown): AlertSettings 
 
 /** A default rule, which needs no check, with all its fields. */
 function completed(rule: AlertRule): AlertRule {
-  return { clearAt: rule.threshold, ...ALERT_DEFAULTS, ...rule };
+  return { clearAt: rule.threshold, ...ALERT_RULE_NUMBERS, ...rule };
 }
 
 function readRules(inspector: Inspector, value: unknown): AlertRule[] {

@@ -7,25 +7,22 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
-import type { Executed, Outcome, OutcomeKind, OutcomeScope } from "../model/outcome.ts";
+import type { Outcome } from "../model/outcome.ts";
 import { isDemoted, isOfStatement, VITESS_LOGIN_REFUSALS, vitessOutcomes } from "./vitess.ts";
+import {
+  CANCELLED,
+  CONFLICT,
+  DISCONNECTED,
+  MISCONFIGURED,
+  outcome,
+  OVERLOADED,
+  READ_ONLY,
+  STATEMENT,
+  UNAVAILABLE,
+} from "./outcome.ts";
 
-function outcome(kind: OutcomeKind, scope: OutcomeScope, executed: Executed): Outcome {
-  return { kind, scope, executed };
-}
-
-const STATEMENT: Outcome = outcome("statement", "statement", "no");
-const CONFLICT: Outcome = outcome("conflict", "statement", "no");
-/** InnoDB rolls the interrupted statement back. MyISAM keeps what is done, and cannot be safe. */
-const CANCELLED: Outcome = outcome("cancelled", "statement", "no");
-const OVERLOADED: Outcome = outcome("overloaded", "endpoint", "no");
 /** Other statements may still run, as with PostgreSQL's class 53. */
 const LACKS_RESOURCE: Outcome = outcome("overloaded", "statement", "no");
-const UNAVAILABLE: Outcome = outcome("unavailable", "endpoint", "no");
-const MISCONFIGURED: Outcome = outcome("misconfigured", "endpoint", "no");
-/** The client's topology is out of date, and the endpoint is healthy (as with PostgreSQL's 25006). */
-const READ_ONLY: Outcome = outcome("readOnly", "client", "no");
-const DISCONNECTED: Outcome = outcome("disconnected", "endpoint", "unknown");
 
 /** Judges the error of a MySQL or MariaDB server, or of a proxy in front of it. */
 export function judgeMysql(failure: Failure): Outcome {

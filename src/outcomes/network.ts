@@ -12,12 +12,10 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { DISCONNECTED, MISCONFIGURED, UNAVAILABLE } from "./outcome.ts";
 
-const UNAVAILABLE: Outcome = { kind: "unavailable", scope: "endpoint", executed: "no" };
-const MISCONFIGURED: Outcome = { kind: "misconfigured", scope: "endpoint", executed: "no" };
 /** A limit of the client's own machine. It must not count for the endpoint's circuit breaker. */
 const OUR_LIMIT: Outcome = { kind: "exhausted", scope: "client", executed: "no" };
-const DISCONNECTED: Outcome = { kind: "disconnected", scope: "endpoint", executed: "unknown" };
 
 /** Judges a failure whose origin is the network. */
 export function judgeNetwork(failure: Failure): Outcome {

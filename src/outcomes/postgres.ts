@@ -8,8 +8,8 @@ import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
 import { judgePooler } from "./pooler.ts";
 import { fatalErrors, loginErrors, lookUp, statementErrors } from "./sqlstate.ts";
+import { READ_ONLY } from "./outcome.ts";
 
-const READ_ONLY: Outcome = { kind: "readOnly", scope: "client", executed: "no" };
 /** An error without a code: a proxy that lost its database reports no more than this. */
 const WITHOUT_CODE: Outcome = { kind: "disconnected", scope: "endpoint", executed: "unknown" };
 

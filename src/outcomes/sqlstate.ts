@@ -8,7 +8,18 @@
  */
 
 import { lazy } from "../model/lazy.ts";
-import type { Executed, Outcome, OutcomeKind, OutcomeScope } from "../model/outcome.ts";
+import type { Outcome } from "../model/outcome.ts";
+import {
+  CANCELLED,
+  CONFLICT,
+  DISCONNECTED,
+  MISCONFIGURED,
+  outcome,
+  OVERLOADED,
+  READ_ONLY,
+  STATEMENT,
+  UNAVAILABLE,
+} from "./outcome.ts";
 
 /** Code, class or `""` → outcome. */
 export type CodeTable = ReadonlyMap<string, Outcome>;
@@ -18,25 +29,6 @@ export function lookUp(table: CodeTable, code: string): Outcome {
   return table.get(code) ?? table.get(code.slice(0, 2)) ?? table.get("") ?? STATEMENT;
 }
 
-function outcome(kind: OutcomeKind, scope: OutcomeScope, executed: Executed): Outcome {
-  return { kind, scope, executed };
-}
-
-const STATEMENT: Outcome = outcome("statement", "statement", "no");
-const CONFLICT: Outcome = outcome("conflict", "statement", "no");
-const CANCELLED: Outcome = outcome("cancelled", "statement", "no");
-const OVERLOADED: Outcome = outcome("overloaded", "endpoint", "no");
-const UNAVAILABLE: Outcome = outcome("unavailable", "endpoint", "no");
-/**
- * Scope "endpoint", although the endpoint may be healthy: it cannot serve this client, and an open circuit
- * avoids a failed login with every query. Law 7 keeps the endpoint available to other clients.
- */
-const MISCONFIGURED: Outcome = outcome("misconfigured", "endpoint", "no");
-/**
- * Scope "client": the endpoint is healthy, and the client's topology is out of date. A healthy replica must not
- * lose its traffic for that.
- */
-const READ_ONLY: Outcome = outcome("readOnly", "client", "no");
 /**
  * These codes end a session. If the session stays open, they come from a foreign server, because dblink and
  * postgres_fdw pass its code on. They say nothing about this endpoint, and the remote part of the work may be
@@ -72,7 +64,7 @@ export const loginErrors: () => CodeTable = lazy(() =>
  */
 export const fatalErrors: () => CodeTable = lazy(() =>
   new Map([
-    ["", outcome("disconnected", "endpoint", "unknown")],
+    ["", DISCONNECTED],
     ["53", outcome("overloaded", "endpoint", "unknown")],
     ["28", outcome("misconfigured", "endpoint", "unknown")],
     ["3D", outcome("misconfigured", "endpoint", "unknown")],

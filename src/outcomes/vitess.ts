@@ -6,8 +6,8 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { MISCONFIGURED, STATEMENT } from "./outcome.ts";
 
-const STATEMENT: Outcome = { kind: "statement", scope: "statement", executed: "no" };
 /** A tablet is gone or did not answer. The statement may have run there. */
 const LOST: Outcome = { kind: "unavailable", scope: "endpoint", executed: "unknown" };
 /** The statement was refused while a shard changes its primary. */
@@ -17,7 +17,6 @@ const NO_PRIMARY: Outcome = {
   executed: "no",
   isThere: true,
 };
-const MISCONFIGURED: Outcome = { kind: "misconfigured", scope: "endpoint", executed: "no" };
 
 /** The outcomes for a running statement. */
 export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>

@@ -21,7 +21,8 @@ import { presumePrimary } from "../topology/presumed-primary.ts";
 import { probe } from "../health/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { wait, withTimeout } from "../async/wait.ts";
-import type { PositionAnswer, SessionClient, SessionEndpoint, SessionScope } from "./state.ts";
+import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
+import type { FailoverEndpoint } from "../failover/state.ts";
 
 /** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */
 const MAX_PASSED = 8;
@@ -70,7 +71,7 @@ async function ask(scope: SessionScope): Promise<PositionAnswer> {
 
 async function askOn(
   scope: SessionScope,
-  endpoint: SessionEndpoint,
+  endpoint: FailoverEndpoint,
   lease: Lease,
 ): Promise<PositionAnswer> {
   const { client } = scope;
@@ -137,13 +138,13 @@ function recordPrimary(client: SessionClient, place: ReplicationPosition): void 
   learnTimelines(client);
 }
 
-function untold(endpoint: SessionEndpoint): PositionAnswer {
+function untold(endpoint: FailoverEndpoint): PositionAnswer {
   endpoint.reportsNoPosition = endpoint.member.role;
   return "untold";
 }
 
 /** Stays in the pool's queue for as long as that moves, as calls do, and the endpoint is the primary. */
-async function takeLease(scope: SessionScope, endpoint: SessionEndpoint): Promise<Lease> {
+async function takeLease(scope: SessionScope, endpoint: FailoverEndpoint): Promise<Lease> {
   const pool = scope.poolOf(endpoint);
   let waiter: Waiter | undefined;
   let isGranted = false;

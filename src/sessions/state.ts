@@ -6,7 +6,6 @@
 
 import type {
   FailoverClient,
-  FailoverEndpoint,
   FailoverOperation,
   FailoverScope,
   FailoverSettings,
@@ -35,12 +34,8 @@ export interface BookmarkSettings extends FailoverSettings {
 export interface SessionClient extends FailoverClient {
   currentSession?: SessionContext;
   readonly settings: BookmarkSettings;
-  readonly endpoints: ReadonlyMap<string, SessionEndpoint>;
   readonly scope: SessionScope;
 }
-
-/** The parts of an endpoint that sessions use. */
-export type SessionEndpoint = FailoverEndpoint;
 
 /** The owner of connections: the process, or one request in Workers. */
 export interface SessionScope extends FailoverScope {

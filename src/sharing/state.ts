@@ -37,8 +37,8 @@ export interface SharingClient extends CallClient {
   readonly scope: SharingScope;
   /** The shared state; `undefined`: there is no store. */
   readonly sharedState: SharedState | undefined;
-  /** Work to be done once the background work of a request is over. */
-  afterRequest: AfterRequest | undefined;
+  /** Work to be done once the background work of a request is over. Never rejects. */
+  afterRequest: ((scope: SharingScope) => Promise<void>) | undefined;
   /**
    * Whether the background tasks run. The first call starts them, because global scope must start
    * no timer.
@@ -50,11 +50,6 @@ export interface SharingClient extends CallClient {
 export interface SharingEndpoint extends HealthEndpoint {
   /** What this process reports of the endpoint, and what others reported. */
   readonly shared: EndpointSharedState;
-}
-
-/** Work that begins when the background work of a request is over. Never rejects. */
-export interface AfterRequest {
-  run(scope: SharingScope): Promise<void>;
 }
 
 /** The owner of the I/O, a process or a request, as far as this folder and those below know it. */

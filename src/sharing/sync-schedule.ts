@@ -32,7 +32,7 @@ const MAX_IDLE_INTERVALS = 60;
  */
 export function startSharing(client: SharingClient, sharedState: SharedState): void {
   // Most findings come after the call is over: from a probe that runs beside it.
-  client.afterRequest = { run: syncIfUrgent };
+  client.afterRequest = syncIfUrgent;
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
     waitMs: () => coldStartWaitMs(client),

@@ -7,7 +7,7 @@
  */
 
 import type { Dialect } from "../model/statement.ts";
-import { add, CALLS_UNKNOWN, type Finding, READS } from "./finding.ts";
+import { add, CALLS_UNKNOWN, type Finding, READS, session, writing } from "./finding.ts";
 import { findEffect, isListed, type Listed } from "./functions/function-rules.ts";
 import { isCall, isReserved } from "./functions/calls.ts";
 import { isLocal } from "./functions/session-arguments.ts";
@@ -90,7 +90,7 @@ export function inspect(span: Span, rules: Rules): Contents {
       case "param":
         break;
       default:
-        return unreachable(token.kind);
+        return token.kind satisfies never;
     }
     // `U&"…" UESCAPE '!' (…)`
     const isEscaped = token.kind === "encoded" && isWord(tokens[at + 1], "uescape");
@@ -114,14 +114,6 @@ const EXECUTABLE: Finding = {
   leavesState: true,
   because: "holds a comment that MySQL runs, depending on its version",
 };
-
-function session(because: string, leavesState: boolean): Finding {
-  return { intent: "session", leavesState, because };
-}
-
-function writing(because: string): Finding {
-  return { intent: "write", leavesState: false, because };
-}
 
 function verbFinding(verb: string): Finding {
   return writing(`contains ${verb.toUpperCase()}`);
@@ -192,8 +184,4 @@ function findCall(span: Span, at: number, opened: number, rules: Rules): Finding
   if (isListed(rules.reading, name, schema)) return "";
   if (effect === undefined) return name;
   return name === "set_config" && isLocal(span, at) ? { ...effect, leavesState: false } : effect;
-}
-
-function unreachable(kind: never): never {
-  throw new TypeError(`Not a kind of token: ${String(kind)}`);
 }

@@ -21,6 +21,14 @@ export interface Finding {
 /** No finding: a plain read. */
 export const READS: Finding = { intent: "read", leavesState: false, because: "" };
 
+export function writing(because: string): Finding {
+  return { intent: "write", leavesState: false, because };
+}
+
+export function session(because: string, leavesState = false): Finding {
+  return { intent: "session", leavesState, because };
+}
+
 const RANK: Readonly<Record<Intent, number>> = {
   read: 0,
   session: 1,

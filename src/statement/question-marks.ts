@@ -54,7 +54,7 @@ export function findQuestionMarks(tokens: readonly Token[]): Edit[] {
         afterValue = true;
         break;
       default:
-        return unreachable(token.kind);
+        return token.kind satisfies never;
     }
   }
   return edits;
@@ -128,8 +128,4 @@ function endsValue(tokens: readonly Token[], at: number, before: boolean): boole
   }
   // After a value an unreserved word acts like an operator (`x at …`, `x escape …`); elsewhere it is a name.
   return !before;
-}
-
-function unreachable(kind: never): never {
-  throw new TypeError(`Not a kind of token: ${String(kind)}`);
 }

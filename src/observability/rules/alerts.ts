@@ -39,10 +39,6 @@ export interface AlertRule {
   readonly clearForMs?: number;
 }
 
-/** The default durations: twice the interval at which the rules are checked. */
-export const ALERT_DEFAULTS: Readonly<Required<Pick<AlertRule, "forMs" | "clearForMs">>> =
-  ALERT_RULE_NUMBERS;
-
 /**
  * The default rules: the three of the availability guide, and four more. To add yours:
  * `[...DEFAULT_ALERTS, mine]`.
@@ -179,7 +175,8 @@ function stepRule(
   now: number,
   rule: AlertRule,
 ): RuleState | undefined {
-  const { forMs = ALERT_DEFAULTS.forMs, clearForMs = ALERT_DEFAULTS.clearForMs } = rule;
+  // The defaults are twice the interval at which the rules are checked.
+  const { forMs = ALERT_RULE_NUMBERS.forMs, clearForMs = ALERT_RULE_NUMBERS.clearForMs } = rule;
   const enter = (phase: RuleState["phase"]): RuleState => ({ rule: rule.name, phase, since: now });
   if (before === undefined || before.phase === "pending") {
     if (!isAlarming(rule, value)) return undefined;

@@ -14,16 +14,20 @@ import {
 import { roundRobin, weightedRoundRobin } from "./round-robin.ts";
 import type { Strategy, StrategyName } from "./strategy.ts";
 
+const STRATEGIES: Readonly<Record<StrategyName, Strategy>> = {
+  p2c: powerOfTwoChoices,
+  roundRobin,
+  weightedRoundRobin: /* @__PURE__ */ weightedRoundRobin(),
+  leastConnections,
+  random,
+  responseTime,
+  healthBased,
+};
+
 /** All names, for error messages. */
-export const STRATEGY_NAMES: readonly StrategyName[] = [
-  "p2c",
-  "roundRobin",
-  "weightedRoundRobin",
-  "leastConnections",
-  "random",
-  "responseTime",
-  "healthBased",
-];
+export const STRATEGY_NAMES: readonly StrategyName[] = /* @__PURE__ */ Object.keys(
+  STRATEGIES,
+) as StrategyName[]; // its own keys
 
 /**
  * The built-in strategy of a name.
@@ -34,22 +38,5 @@ export function strategyFor(
   name: StrategyName,
   weights?: Readonly<Record<string, number>>,
 ): Strategy {
-  switch (name) {
-    case "roundRobin":
-      return roundRobin;
-    case "weightedRoundRobin":
-      return weightedRoundRobin(weights);
-    case "leastConnections":
-      return leastConnections;
-    case "random":
-      return random;
-    case "responseTime":
-      return responseTime;
-    case "healthBased":
-      return healthBased;
-    case "p2c":
-      return powerOfTwoChoices;
-    default:
-      return name satisfies never;
-  }
+  return name === "weightedRoundRobin" ? weightedRoundRobin(weights) : STRATEGIES[name];
 }

@@ -25,7 +25,12 @@ export function due(cluster: Cluster, now: number, rules: ClusterRules): Due {
   const evidenceMs = evidenceValidMs(cluster.fleet, now, rules);
   const instants = cluster.endpoints.flatMap((one) => instantsOf(one, evidenceMs, rules))
     .filter((instant) => instant > now);
-  return { trials, wakeInMs: wakeInMs(cluster, trials.length > 0, instants, { now, rules }) };
+  // If no process reports, the store wakes up only for what ends by itself.
+  const isSomebodyThere = othersPresent(cluster.fleet, [], now, rules) > 0;
+  const paceMs = isSomebodyThere ? Math.ceil(syncPaceMs(cluster, now, rules)) : Infinity;
+  const soonest = Math.ceil(Math.min(...instants) - now);
+  const wakeInMs = Math.min(soonest, trials.length > 0 ? rules.busySyncMs : paceMs);
+  return { trials, wakeInMs: Number.isFinite(wakeInMs) ? wakeInMs : undefined };
 }
 
 function isTrialDue({ circuit }: SharedEndpoint, now: number): boolean {
@@ -45,19 +50,4 @@ function instantsOf(
   if (accusers.length > 0) instants.push(nextDecisionAt(endpoint, rules));
   // Evidence still counts at this very instant.
   return [...instants, ...accusers.map((one) => one.lastAt + evidenceMs + 1)];
-}
-
-/** If no process reports, the store wakes up only for what ends by itself. */
-function wakeInMs(
-  cluster: Cluster,
-  isTrialDue: boolean,
-  instants: readonly number[],
-  { now, rules }: { readonly now: number; readonly rules: ClusterRules },
-): number | undefined {
-  const { busySyncMs, evidenceMs } = rules;
-  const soonest = Math.ceil(Math.min(...instants) - now);
-  const isSomebodyThere = othersPresent(cluster.fleet, [], now, { evidenceMs }) > 0;
-  if (isTrialDue) return Math.min(soonest, busySyncMs);
-  if (isSomebodyThere) return Math.min(soonest, Math.ceil(syncPaceMs(cluster, now, rules)));
-  return Number.isFinite(soonest) ? soonest : undefined;
 }

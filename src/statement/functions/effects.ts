@@ -6,17 +6,17 @@
 
 import { lazy } from "../../model/lazy.ts";
 import type { Dialect } from "../../model/statement.ts";
-import type { Finding } from "../finding.ts";
+import { type Finding, session, writing } from "../finding.ts";
 
-const SEQUENCE = write("advances a sequence");
+const SEQUENCE = writing("advances a sequence");
 const SEQUENCE_MEMORY = session("reads what its connection remembers of a sequence");
-const LARGE_OBJECT = write("works on large objects");
+const LARGE_OBJECT = writing("works on large objects");
 /** The effect of `query_to_xml()` and its like. */
-export const RUNS_TEXT: Finding = write("runs a text as SQL, which may write");
-const OTHER_SERVER = write("runs statements on another server");
-const ACTS = write("acts on the server, or is not known not to");
-const INDEX = write("changes an index");
-const LOCK_IN_TRANSACTION = write("takes a lock that counts on one server only");
+export const RUNS_TEXT: Finding = writing("runs a text as SQL, which may write");
+const OTHER_SERVER = writing("runs statements on another server");
+const ACTS = writing("acts on the server, or is not known not to");
+const INDEX = writing("changes an index");
+const LOCK_IN_TRANSACTION = writing("takes a lock that counts on one server only");
 const LOCK_ON_CONNECTION = session("takes a lock on its connection", true);
 const LOCK_RELEASE = session("lets go a lock of its connection");
 const ON_CONNECTION = session("changes something of its connection", true);
@@ -43,7 +43,7 @@ const postgresEffects = lazy((): ReadonlyMap<string, Finding> =>
       INDEX,
       "brin_summarize_new_values brin_summarize_range brin_desummarize_range gin_clean_pending_list",
     ),
-    ...each(write("takes a transaction number"), "txid_current pg_current_xact_id"),
+    ...each(writing("takes a transaction number"), "txid_current pg_current_xact_id"),
     ...each(MEMORY, "cursor_to_xml cursor_to_xmlschema pg_listening_channels pg_my_temp_schema"),
     ...each(
       ON_CONNECTION,
@@ -107,12 +107,4 @@ export function stateOf(
 
 function each(finding: Finding, names: string): [string, Finding][] {
   return names.split(" ").map((name) => [name, finding]);
-}
-
-function write(because: string): Finding {
-  return { intent: "write", leavesState: false, because };
-}
-
-function session(because: string, leavesState = false): Finding {
-  return { intent: "session", leavesState, because };
 }

@@ -263,7 +263,7 @@ function missingBeside({ claim }: Member, others: readonly Member[]): number {
   return Math.max(0, ...others.map((one) => transactionsOf(one) - has));
 }
 
-function transactionsOf({ said }: Member): number {
+export function transactionsOf({ said }: Member): number {
   return said?.report.transactions ?? 0;
 }
 

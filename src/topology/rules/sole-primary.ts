@@ -19,7 +19,13 @@ import { generationOf, type Member, type Topology } from "../../model/topology.t
 import type { RoleReport } from "../../model/role-report.ts";
 import { adoptHistory } from "./history.ts";
 import { isInReadOnlyMode, isSameServer, writersOf } from "./members.ts";
-import { CONFIRMED_MS, contestOf, RECENT_MS, takesOver } from "./primary-contest.ts";
+import {
+  CONFIRMED_MS,
+  contestOf,
+  RECENT_MS,
+  takesOver,
+  transactionsOf,
+} from "./primary-contest.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
 /** The options that decide whether, and how soon, the only living primary is followed. */
@@ -221,8 +227,4 @@ function replicasOf({ members }: Topology): readonly Member[] {
 
 function reportOf({ said }: Member): RoleReport {
   return said?.report ?? { role: "replica" };
-}
-
-function transactionsOf(member: Member): number {
-  return reportOf(member).transactions ?? 0;
 }

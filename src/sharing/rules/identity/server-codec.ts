@@ -85,7 +85,7 @@ export function fromStored(value: unknown): Cluster | undefined {
   );
   const cluster = { ...plain, ...given("otherAssignments", plain.assignment && others) };
   const keys = keysInUse(cluster);
-  const servers = readList(rows, MAX_SERVERS, (row) => toRow(row, keys), "key");
+  const servers = readList<StoredServer>(rows, MAX_SERVERS, (row) => toRow(row, keys), "key");
   return { ...cluster, servers, lists: itemsOf(fields, "lists", MAX_LISTS).filter(isId) };
 }
 
