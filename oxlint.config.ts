@@ -42,7 +42,12 @@ export const DRIVER_LAYERS: readonly string[] = [
 /** Decisions and nothing else: no folder `rules/` is needed there. */
 const PURE: readonly string[] = ["model", "ports", "time", "statement", "outcomes"];
 
-type ImportPattern = { group?: string[]; regex?: string; message: string };
+type ImportPattern = {
+  group?: string[];
+  allowImportNames?: string[];
+  regex?: string;
+  message: string;
+};
 
 /** The imports one folder may not make. The last override that matches a file wins. */
 function forbidImports(files: string[], ...patterns: ImportPattern[]): OxlintOverride {
@@ -410,6 +415,7 @@ const config: OxlintConfig = {
     }, {
       regex:
         "^(?:\\.\\./)+(?:alerts|cloudflare|command|connectors|copy|drizzle|http|kysely|postgres|requests|runtimes|session-reset|stores|telemetry|value-formats|wire)/",
+      allowImportNames: ["isFake"],
       message: "The pool imports no other adapter but the session that it shares with them.",
     }),
     forbidImports(["adapters/pg/config/*.ts"], {

@@ -31,8 +31,8 @@ export function takesHint({ file, name }: RanFunction): boolean {
 }
 
 if (import.meta.main) {
-  const cluster = await startServer();
-  const ran = await record(cluster.primary.url(), "worker").finally(() => cluster.stop());
+  await using cluster = await startServer();
+  const ran = await record(cluster.primary.url(), "worker");
   const lines = new Map<string, string>();
   for (const { file, name } of ran.filter(takesHint)) {
     lines.set(file, `${lines.get(file) ?? file} ${name}`);
