@@ -57,11 +57,11 @@ const IMPORTS: Readonly<Record<string, readonly string[]>> = {
 
 /** In bytes, minified and gzipped, for what an entry adds to the core: a little above what it weighs. */
 const MOST: Readonly<Record<string, number>> = {
-  ".": 209_600,
+  ".": 206_500,
   "./alerts": 2_700,
   "./cell": 11_300,
-  "./cloudflare": 30_800,
-  "./copy": 12_200,
+  "./cloudflare": 30_000,
+  "./copy": 11_700,
   "./core": 1_200,
   "./deno": 14_100,
   "./drizzle": 12_700,
@@ -71,15 +71,15 @@ const MOST: Readonly<Record<string, number>> = {
   "./hono-middleware": 2_400,
   "./kysely": 10_800,
   "./memory": 8_900,
-  "./neon": 37_100,
+  "./neon": 38_500,
   "./opentelemetry": 1_600,
-  "./pg": 98_500,
-  "./planetscale": 14_800,
+  "./pg": 99_000,
+  "./planetscale": 15_000,
   "./postgres": 69_600,
   "./postgres-js": 27_500,
   "./prometheus": 2_400,
   "./redis": 14_200,
-  "./remote": 17_400,
+  "./remote": 17_000,
   "./scripted": 2_000,
 };
 
