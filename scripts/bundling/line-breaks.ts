@@ -1,12 +1,12 @@
 /**
- * Keeps each top-level statement of a minified file on a line of its own. For an uncaught error Node prints the line
- * that threw it, which would otherwise be most of the file.
+ * Keeps each top-level statement and each `throw` of a minified file on a line of its own. For an uncaught error Node
+ * prints the line that threw it, which would otherwise be most of the file.
  *
  * @module
  */
 
 import { type Plugin, RolldownMagicString } from "rolldown";
-import { parseSync } from "rolldown/utils";
+import { parseSync, Visitor } from "rolldown/utils";
 
 /** The minifier has no limit for lines, but keeps a legal comment with its line break. */
 const MARK = "//! line break\n";
@@ -15,9 +15,12 @@ export const LINE_BREAKS: Plugin = {
   name: "line breaks",
   renderChunk(code, { fileName }) {
     const text = new RolldownMagicString(code);
-    for (const node of parseSync(fileName, code).program.body) {
-      text.appendLeft(node.end, `\n${MARK}`);
-    }
+    const { program } = parseSync(fileName, code);
+    const breakAt = (at: number): void => void text.appendLeft(at, `\n${MARK}`);
+    for (const { end } of program.body) breakAt(end);
+    new Visitor({ ThrowStatement: ({ start, end }) => [start, end].forEach(breakAt) }).visit(
+      program,
+    );
     return { code: text.toString(), map: text.generateMap({ hires: "boundary" }).toString() };
   },
   generateBundle(_options, files) {
