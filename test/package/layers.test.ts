@@ -1,7 +1,7 @@
 import { globSync, readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { expect, test } from "vitest";
-import { DRIVER_LAYERS, LAYERS } from "../../oxlint.config.ts";
+import { DRIVER_LAYERS, LAYERS } from "../../scripts/layers.ts";
 import { ROOT } from "../../scripts/step.ts";
 
 type Import = readonly [from: string, to: string];

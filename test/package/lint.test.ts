@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { LAYERS } from "../../oxlint.config.ts";
+import { LAYERS } from "../../scripts/layers.ts";
 import { ROOT, run } from "../../scripts/step.ts";
 
 /** A file that breaks one rule (or, without a rule, none). */
@@ -237,6 +237,7 @@ describe("oxlint.config.ts", () => {
 
   beforeAll(async () => {
     cpSync(join(ROOT, "oxlint.config.ts"), join(folder, "oxlint.config.ts"));
+    cpSync(join(ROOT, "scripts/layers.ts"), join(folder, "scripts/layers.ts"));
     writeFileSync(
       join(folder, "tsconfig.json"),
       JSON.stringify({
