@@ -68,7 +68,7 @@ export function climb(
   options: LadderOptions,
 ): Required<Ladder> {
   const { attemptsPerRung, backoffMs: firstMs, maxBackoffMs: maxMs } = options;
-  const rung = RUNGS[Math.floor(taken / attemptsPerRung)] ?? "isolate";
+  const rung = RUNGS.at(Math.floor(taken / attemptsPerRung)) ?? "isolate";
   return {
     taken: taken + 1,
     last: { rung, attempt: taken % attemptsPerRung + 1 },

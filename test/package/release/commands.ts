@@ -25,6 +25,7 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run api",
   "npm run dashboard",
   "npm run sizes",
+  "npm run hints",
   "npm run simulate -- --failovers 100 --seed 1",
   "npm run simulate -- --seconds 3 --restores",
   "npm run simulate -- --seconds 3 --platform",
