@@ -53,6 +53,8 @@ export async function bundleInto(folder: string): Promise<void> {
         mangle: { toplevel: false, keepNames: { function: true, class: true } },
         codegen: { asciiOnly: true },
       },
+      // Bun then runs the file as it is, instead of transpiling it at the import.
+      postBanner: "// @bun",
       sourcemap: true,
       // The package has the sources, beside `dist/`.
       sourcemapExcludeSources: true,

@@ -14,7 +14,9 @@ import { Scram, type ScramCrypto } from "./scram.ts";
 const [OK, CLEAR_TEXT, MD5, SASL, SASL_CONTINUE, SASL_FINAL] = [0, 3, 5, 10, 11, 12];
 const UNSUPPORTED: Readonly<Record<number, string>> = { 2: "Kerberos", 7: "GSSAPI", 9: "SSPI" };
 
+/** On Node the global `crypto` is a second module, whose loading would add 5 % to the time to the first row. */
 const NODE_CRYPTO: ScramCrypto = {
+  randomBytes: (count) => nodeModule("crypto").randomBytes(count),
   digest: (data) => nodeModule("crypto").createHash("sha256").update(data).digest(),
   hmac: (key, text) => nodeModule("crypto").createHmac("sha256", key).update(text).digest(),
   pbkdf2: (password, salt, iterations) =>

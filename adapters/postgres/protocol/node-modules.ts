@@ -12,7 +12,7 @@ import type * as tls from "node:tls";
 import { builtinModule } from "../../runtimes/async-local.ts";
 
 interface NodeModules {
-  crypto: Pick<typeof crypto, "createHash" | "createHmac" | "pbkdf2Sync">;
+  crypto: Pick<typeof crypto, "createHash" | "createHmac" | "pbkdf2Sync" | "randomBytes">;
   net: Pick<typeof net, "connect">;
   os: Pick<typeof os, "userInfo">;
   tls: Pick<typeof tls, "connect">;

@@ -27,8 +27,9 @@ type Hash = Bytes | Promise<ArrayBuffer>;
 /** A computation that yields each hash, and is resumed with its bytes. */
 type Hashing<T> = Generator<Hash, T, Bytes>;
 
-/** The functions that SCRAM needs, all with SHA-256. */
+/** The functions that SCRAM needs. All hashes are SHA-256. */
 export interface ScramCrypto {
+  randomBytes(count: number): Uint8Array;
   digest(data: Bytes): Hash;
   hmac(key: Bytes, text: string): Hash;
   pbkdf2(password: string, salt: Bytes, iterations: number): Hash;
@@ -37,6 +38,7 @@ export interface ScramCrypto {
 const utf8 = (text: string): Bytes => new Uint8Array(new TextEncoder().encode(text));
 
 export const WEB_CRYPTO: ScramCrypto = {
+  randomBytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
   digest: (data) => crypto.subtle.digest("SHA-256", data),
   async hmac(secret, text) {
     const algorithm = { name: "HMAC", hash: "SHA-256" };
@@ -60,7 +62,7 @@ export class Scram {
   /** Whether the server's nonce has PostgreSQL's format. */
   isLikePostgres = false;
   readonly #crypto: ScramCrypto;
-  readonly #nonce = base64(crypto.getRandomValues(new Uint8Array(18)));
+  readonly #nonce: string;
   readonly #header: string;
   readonly #binding: string;
   #expected: string | undefined;
@@ -68,6 +70,7 @@ export class Scram {
   /** `binding`: the hash of the server's certificate, for channel binding. */
   constructor(crypto: ScramCrypto, binding?: Uint8Array) {
     this.#crypto = crypto;
+    this.#nonce = base64(crypto.randomBytes(18));
     this.#header = binding === undefined ? "n,," : "p=tls-server-end-point,,";
     this.#binding = String.fromCharCode(...binding ?? []);
   }
@@ -136,6 +139,6 @@ export class Scram {
   }
 }
 
-function base64(bytes: Bytes): string {
+function base64(bytes: Uint8Array): string {
   return btoa(String.fromCharCode(...bytes));
 }
