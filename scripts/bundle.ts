@@ -20,6 +20,7 @@ import {
 } from "rolldown";
 import { parseSync } from "rolldown/utils";
 import { entries } from "./api.ts";
+import { BUN_PRAGMA } from "./bundling/bun-pragma.ts";
 import { addCompileHints, readHints } from "./bundling/compile-hints.ts";
 import { LINE_BREAKS } from "./bundling/line-breaks.ts";
 import { addPureAnnotations } from "./bundling/pure-annotations.ts";
@@ -41,7 +42,7 @@ export async function bundleInto(folder: string): Promise<void> {
   const command = join(folder, "adapters/command/main.js");
   await write(
     folder,
-    { input: { ...input, command }, plugins: [annotations(folder), LINE_BREAKS] },
+    { input: { ...input, command }, plugins: [annotations(folder), LINE_BREAKS, BUN_PRAGMA] },
     {
       dir: join(folder, "bundled"),
       format: "esm",
@@ -53,8 +54,6 @@ export async function bundleInto(folder: string): Promise<void> {
         mangle: { toplevel: false, keepNames: { function: true, class: true } },
         codegen: { asciiOnly: true },
       },
-      // Bun then runs the file as it is, instead of transpiling it at the import.
-      postBanner: "// @bun",
       sourcemap: true,
       // The package has the sources, beside `dist/`.
       sourcemapExcludeSources: true,

@@ -126,6 +126,17 @@ describe.skipIf(whyNoCluster())("with a server", () => {
     expect(await (await place.fetch("/")).json()).toEqual({});
   });
 
+  test("a first row on Node needs neither WebCrypto nor TLS", async () => {
+    const program = `import { connect } from "holdfast/postgres";
+      await connect(process.argv[2]).query("select $1::int", [1]);
+      console.log(process.moduleLoadList.join());
+      process.exit();`;
+    writeFileSync(join(project.folder, "loads.js"), program);
+    const { stdout } = await run("node", ["loads.js", cluster.primary.url()], project.folder);
+    expect(stdout).toContain("NativeModule crypto");
+    expect(stdout).not.toMatch(/webcrypto|NativeModule tls/);
+  });
+
   const IN_CHUNK = /at [\w.#]{3,} \(.*chunks.core\.js:/;
   test.each([
     ["node", [], IN_CHUNK],
@@ -133,7 +144,7 @@ describe.skipIf(whyNoCluster())("with a server", () => {
     // As before Node 20.16.
     ["node", ["--import=data:text/javascript,delete process.getBuiltinModule"], IN_CHUNK],
     ["deno", ["run", "-A"], /at [\w.#]{3,} \(.*holdfast/],
-    ["bun", [], /at [\w.#]{3,} \(.*holdfast/],
+    ["bun", [], /at [\w.#]{3,} \(.*node_modules.holdfast.src.[^:]*\.ts:/],
   ])(
     "an uncaught error is short, and has names and the caller's line: %s %j",
     async (runtime, args, frame) => {
@@ -150,6 +161,7 @@ describe.skipIf(whyNoCluster())("with a server", () => {
       );
       expect(stderr).toMatch(/division by zero[^]* mine \(.*fails\.js:2:/);
       expect(stderr).toMatch(frame);
+      expect(stderr).not.toMatch(/sourcemap/);
       expect(stderr.length).toBeLessThan(10_000);
     },
   );
