@@ -15,16 +15,11 @@ import type {
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
 
-/** Builds the options of a client's statements, and caches them per protocol. */
+/** Builds the options of a client's statements. */
 export class StatementOptions {
   readonly #group: ClientGroup;
   readonly #listener: StatementListener;
   readonly #signal: AbortSignal;
-  readonly #cache: { [Protocol in BoundStatement["protocol"]]?: NativeOptions } = {};
-  /** The last result of `unreserved`, and what it was made of. */
-  #carrying:
-    | (Record<"usual" | "caller" | "carried", object> & { options: NativeOptions })
-    | undefined;
 
   constructor(group: ClientGroup, listener: StatementListener, signal: AbortSignal) {
     this.#group = group;
@@ -36,15 +31,13 @@ export class StatementOptions {
     const { options: { readPreference, prepare }, timeoutMs, session } = this.#group;
     const isPrepared = (protocol === "named" || prepare === true) &&
       classification.statements === 1;
-    const sentAs = isPrepared ? "named" : protocol === "simple" ? protocol : "unnamed";
-    const cached = this.#cache[sentAs] ??= {
-      native: session.statement(sentAs === "named" ? undefined : sentAs, this.#listener),
-      timeoutMs,
+    const unprepared = protocol === "simple" ? protocol : "unnamed";
+    return {
+      native: session.statement(isPrepared ? undefined : unprepared, this.#listener),
+      timeoutMs: this.#group.timeoutOf(caller) ?? timeoutMs,
       signal: this.#signal,
       readPreference,
     };
-    const callerTimeoutMs = this.#group.timeoutOf(caller);
-    return callerTimeoutMs === undefined ? cached : { ...cached, timeoutMs: callerTimeoutMs };
   }
 
   /** As `of`, with the client's carried settings, for a statement on an unreserved connection. */
@@ -61,16 +54,9 @@ export class StatementOptions {
       return { ...usual, ...bound.evaluation, readPreference, isEvaluation: true };
     }
     if (carried.current === undefined) return usual;
-    if (
-      this.#carrying?.usual !== usual || this.#carrying.caller !== caller ||
-      this.#carrying.carried !== carried.current
-    ) {
-      const settingsOn = (connection: Connection) =>
-        withCallers(carried.toSendOn(connection), caller.settings);
-      const settings = withCallers(carried.current, caller.settings);
-      const options = { ...usual, settings, native: { ...usual.native, settingsOn } };
-      this.#carrying = { usual, caller, carried: carried.current, options };
-    }
-    return this.#carrying.options;
+    const settingsOn = (connection: Connection) =>
+      withCallers(carried.toSendOn(connection), caller.settings);
+    const settings = withCallers(carried.current, caller.settings);
+    return { ...usual, settings, native: { ...usual.native, settingsOn } };
   }
 }

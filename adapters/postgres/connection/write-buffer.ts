@@ -19,9 +19,6 @@ import { isWorkerd } from "./workerd.ts";
  */
 const WORTH_A_WRITE = 256;
 
-/** A request of at least this many bytes is written at once, so that the server works while the next is encoded. */
-const LARGE_REQUEST = 4_096;
-
 /** The number of connections in this isolate that await a response. */
 let busy = 0;
 let due: WriteBuffer[] = [];
@@ -47,7 +44,7 @@ export class WriteBuffer extends MessageWriter {
     this.#isDue = true;
     if (!this.#isBusy) busy++;
     this.#isBusy = true;
-    const isAlone = (busy === 1 && !moreFollow) || this.size >= LARGE_REQUEST;
+    const isAlone = busy === 1 && !moreFollow;
     if (isAlone || isWorkerd || isFake(setImmediate)) return this.flush();
     const previous = due.at(-1);
     if (previous !== undefined && previous.size >= WORTH_A_WRITE) previous.flush();
