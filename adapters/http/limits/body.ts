@@ -5,6 +5,7 @@
  */
 
 import { parseExactly } from "../../wire/exact-json.ts";
+import { beginWait, PLATFORM_CLOCK } from "../../wire/wait.ts";
 import { Refusal } from "../refusal.ts";
 import type { HttpApiLimits } from "./table.ts";
 
@@ -58,12 +59,9 @@ export async function readText(
     ? inOneChunk(request)
     : request.body?.getReader();
   if (reader === undefined) return "";
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let endWait: ReturnType<typeof beginWait> | undefined;
   const late = new Promise<"late">((resolve) => {
-    timer = setTimeout(() => {
-      // Wait one more turn of the event loop, so that a busy process reads pending data before it times out.
-      timer = setTimeout(resolve, 0, "late");
-    }, bodyTimeoutMs);
+    endWait = beginWait({ clock: PLATFORM_CLOCK, limitMs: bodyTimeoutMs }, () => resolve("late"));
   });
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let text = "";
@@ -86,7 +84,7 @@ export async function readText(
     reader.cancel().catch(() => {});
     throw error;
   } finally {
-    clearTimeout(timer);
+    endWait?.("done");
   }
 }
 

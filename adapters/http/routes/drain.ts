@@ -7,6 +7,7 @@
 
 import { z } from "@hono/zod-openapi";
 import type { EndpointStats, Holdfast } from "../../../mod.ts";
+import { pause } from "../../wire/wait.ts";
 import { withAudit } from "../access/audit.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import { exact } from "../schemas/exact.ts";
@@ -57,6 +58,6 @@ async function waitUntilIdle(db: Holdfast, id: string, until: number): Promise<E
   for (;;) {
     const endpoint = requireEndpoint(db, id);
     if (endpoint.inFlight === 0 || Date.now() >= until) return endpoint;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await pause(POLL_MS);
   }
 }
