@@ -22,7 +22,7 @@ import { recordCost, recordFailedCost } from "../pool/pipelining/record-cost.ts"
 import { pinConnection } from "./operation.ts";
 import type { Pool } from "../pool/pool.ts";
 import { asFailure } from "../pool/pool-failure.ts";
-import { handleAnswer } from "../health/probe.ts";
+import { handleAnswer } from "../health/probes/probe.ts";
 import type { Operation } from "./state.ts";
 import { isKeptByCaller, runStatement } from "./run-statement.ts";
 import { recordLoadFailure } from "./attribute-failure.ts";

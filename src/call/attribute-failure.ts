@@ -10,7 +10,7 @@
 
 import { redact } from "../outcomes/redact.ts";
 import { recordFailedRequest } from "../pool/reached.ts";
-import { isAlive } from "../health/probe.ts";
+import { isAlive } from "../health/probes/probe.ts";
 import {
   type FailureContext,
   reportBrokenConnection,

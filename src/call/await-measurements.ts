@@ -9,7 +9,7 @@
 import { compareLag, COMPARISON_MS } from "../health/replication-lag.ts";
 import { wait } from "../async/wait.ts";
 import { FAILED_QUERY, updateHealth } from "../health/health-state.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isSuspect } from "../health/suspicion.ts";
 import { healthBased, responseTime } from "../routing/balance/strategies.ts";

@@ -6,7 +6,7 @@
  */
 
 import { wait } from "../async/wait.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { awaitAnswers, isUnasked, RECHECK_MS } from "../topology/first-round.ts";
 import {

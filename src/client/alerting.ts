@@ -8,7 +8,7 @@
 import { type AlertChange, stepAlerts } from "../observability/rules/alerts.ts";
 import { alertMetricsOf } from "../observability/rules/alert-metrics.ts";
 import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.ts";
-import { POLL_MS } from "../health/cross-request-probe.ts";
+import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { isDelivering } from "../observability/alert-state.ts";
 import { readStats } from "./statistics.ts";
 import { wait } from "../async/wait.ts";

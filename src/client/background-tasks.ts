@@ -7,7 +7,7 @@
 
 import { coldStartWaitMs } from "../sharing/shared-state.ts";
 import { watchFullServer } from "../health/full-server.ts";
-import { planProbes, startMonitor, watchDoubts } from "../health/monitor.ts";
+import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.ts";
 import { watchPrimary } from "../failover/waiting/follow-primary.ts";
 import { watchRecovery } from "../health/recovery.ts";
 import { beginUsage } from "./usage.ts";

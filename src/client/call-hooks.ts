@@ -16,7 +16,7 @@ import { reroute } from "../failover/waiting/reroute.ts";
 import { returnTicket } from "../failover/waiting/wait-queue.ts";
 import type { FailoverClient, FailoverOperation } from "../failover/state.ts";
 import type { ClientState } from "./client-state.ts";
-import { probeAfterCall } from "../health/monitor.ts";
+import { probeAfterCall } from "../health/probes/monitor.ts";
 
 export const CALL_HOOKS: CallHooks = {
   beforeSelection: (client: FailoverClient, operation: FailoverOperation) =>

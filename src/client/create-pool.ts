@@ -7,8 +7,8 @@
 
 import { isAboutServer } from "../outcomes/about-server.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
-import { noteConnect } from "../health/connect-time.ts";
-import { needsFirstReport } from "../health/probe.ts";
+import { noteConnect } from "../health/probes/connect-time.ts";
+import { needsFirstReport } from "../health/probes/probe.ts";
 import type { PoolLimits, PoolWatch } from "../pool/pool-limits.ts";
 import { keepsConnection } from "./idle-duties.ts";
 import type { Settings } from "./settings.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { isQuiet } from "../health/monitor.ts";
+import { isQuiet } from "../health/probes/monitor.ts";
 import type { ClientState } from "./client-state.ts";
 
 /**

@@ -10,7 +10,7 @@ import type { Subscriptions } from "../listening/subscriptions.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import { ConnectionBudget, MAX_CONNECTIONS_PER_ENDPOINT } from "../pool/connection-budget.ts";
 import type { Pool } from "../pool/pool.ts";
-import { handleHandshake, isAlive } from "../health/probe.ts";
+import { handleHandshake, isAlive } from "../health/probes/probe.ts";
 import { RequestPool } from "../pool/request-pool.ts";
 import { keepAlive, nothingPending } from "./process-scope.ts";
 import { limitsOf, watchPool } from "./create-pool.ts";

@@ -9,7 +9,7 @@
  * @module
  */
 
-import { planProbes } from "../health/monitor.ts";
+import { planProbes } from "../health/probes/monitor.ts";
 import type { WaitUntil } from "../pool/state.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { ClientState, Suspension } from "./client-state.ts";

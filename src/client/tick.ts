@@ -7,7 +7,7 @@
 
 import { startBackgroundTasks } from "./background-tasks.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
-import { planProbes, runDueProbes, startMonitor } from "../health/monitor.ts";
+import { planProbes, runDueProbes, startMonitor } from "../health/probes/monitor.ts";
 import type { ClientState, IoScope } from "./client-state.ts";
 
 /**

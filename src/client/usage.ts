@@ -8,7 +8,7 @@
 
 import { UsageError } from "../errors.ts";
 import { closeClient } from "./endpoints.ts";
-import { planProbes } from "../health/monitor.ts";
+import { planProbes } from "../health/probes/monitor.ts";
 import { changesPrimary, hasListeners, probesForAll, worksWithoutCalls } from "./idle-duties.ts";
 import { digest } from "../sharing/rules/identity/server-name.ts";
 import type { ClientState, Usage } from "./client-state.ts";

@@ -15,12 +15,12 @@ import {
   type PromotionAttempts,
 } from "./rules/promotion-attempts.ts";
 import { type Choice, chooseCandidate } from "./candidates.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import { isReplicated } from "./server-sessions.ts";
 import { otherPrimaries, whyNotReplaced } from "./failover-preconditions.ts";
 import { promotionPlan } from "./promotion-plan.ts";
 import { AUTOMATIC_TIMEOUT_MS, emitFailover, runFailover } from "./run-failover.ts";
-import { isMonitored } from "../health/is-monitored.ts";
+import { isMonitored } from "../health/probes/is-monitored.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
 /** Begins a failover when the recovery of the primary has reached its last step, isolation (`health/recovery.ts`). */

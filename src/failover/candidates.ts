@@ -5,7 +5,7 @@
  * @module
  */
 
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 

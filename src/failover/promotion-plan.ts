@@ -6,7 +6,7 @@
 
 import { type Bound, cancelAll, type CancelSet, wait, withTimeout } from "../async/wait.ts";
 import { FailoverError, HoldfastError } from "../errors.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { Failure } from "../model/failure.ts";
 import type { RoleReport } from "../model/role-report.ts";

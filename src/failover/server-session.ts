@@ -9,9 +9,13 @@ import type { ObservedServer } from "./rules/state.ts";
 import { Failure } from "../model/failure.ts";
 import type { ServerView } from "../model/server-view.ts";
 import type { Replication } from "../ports/connector.ts";
-import { connectPatienceMs } from "../health/connect-time.ts";
+import { connectPatienceMs } from "../health/probes/connect-time.ts";
 import { openConnection } from "../pool/open-connection.ts";
-import { asBorrowed, type BorrowedConnection, borrowIdle } from "../health/borrowed-connection.ts";
+import {
+  asBorrowed,
+  type BorrowedConnection,
+  borrowIdle,
+} from "../health/probes/borrowed-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";

@@ -9,7 +9,7 @@
  */
 
 import { lowerLimit } from "./adaptive-concurrency.ts";
-import { probe } from "./probe.ts";
+import { probe } from "./probes/probe.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { backoffMs } from "../time/backoff.ts";
 

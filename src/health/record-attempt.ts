@@ -23,7 +23,7 @@ import {
   updateHealth,
 } from "./health-state.ts";
 import { tellAttempt } from "../observability/trace.ts";
-import { isMonitored, isRemoved } from "./is-monitored.ts";
+import { isMonitored, isRemoved } from "./probes/is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
 import type { HealthClient, HealthEndpoint, HealthOperation } from "./state.ts";
 

@@ -10,7 +10,7 @@ import { isBarred } from "../model/role-event.ts";
 import type { LastRoleReport } from "../model/topology.ts";
 import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-state.ts";
-import { isMonitored } from "./is-monitored.ts";
+import { isMonitored } from "./probes/is-monitored.ts";
 import {
   committedAt,
   isBehind,

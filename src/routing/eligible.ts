@@ -8,7 +8,7 @@ import { admits } from "../health/rules/circuit-breaker.ts";
 import type { Member } from "../model/topology.ts";
 import type { Tier } from "./rules/route.ts";
 import { passesRamp } from "../health/slow-start.ts";
-import { isMonitored } from "../health/is-monitored.ts";
+import { isMonitored } from "../health/probes/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isSuspect } from "../health/suspicion.ts";

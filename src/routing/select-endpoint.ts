@@ -25,7 +25,7 @@ import {
 import { sweepIfDue } from "../health/outlier-detection.ts";
 import { lacksLag, takesLoneReplica, tiersFor } from "./selection-cache.ts";
 import { takeTrial } from "../health/record-attempt.ts";
-import { isMonitored, probesByClock } from "../health/is-monitored.ts";
+import { isMonitored, probesByClock } from "../health/probes/is-monitored.ts";
 import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isSuspect, isUnverified } from "../health/suspicion.ts";

@@ -8,7 +8,7 @@ import type { ReplicationPosition } from "../model/replication-position.ts";
 import { generationOf } from "../model/topology.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { learnTimelines } from "./replica-timeline.ts";
-import { silenceMs } from "../health/probe-connection.ts";
+import { silenceMs } from "../health/probes/probe-connection.ts";
 import type { Lease, Waiter } from "../pool/lease.ts";
 import {
   forgetCluster,
@@ -18,7 +18,7 @@ import {
 } from "../topology/replication-positions.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { wait, withTimeout } from "../async/wait.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";

@@ -16,7 +16,7 @@ import { moveCircuit, rescore } from "../health/circuit-breaker.ts";
 import { findingsValidMs, isProber } from "./monitor-lease.ts";
 import { forget } from "../health/rules/load.ts";
 import { applyRoles } from "./follow-roles.ts";
-import { probeSoon } from "../health/monitor.ts";
+import { probeSoon } from "../health/probes/monitor.ts";
 import { isFresh } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";

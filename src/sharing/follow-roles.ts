@@ -10,7 +10,7 @@
 import { memberId } from "./host-entries.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
 import { AT_ONCE_MS } from "./rules/state.ts";
-import { requestProbe } from "../health/monitor.ts";
+import { requestProbe } from "../health/probes/monitor.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { isUnasked } from "../topology/first-round.ts";

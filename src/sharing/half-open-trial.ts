@@ -7,7 +7,7 @@
  */
 
 import { isLoginError } from "../health/unavailable-reason.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import type { CachedEndpoint } from "./rules/merge.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";

@@ -6,7 +6,7 @@
  */
 
 import { wait } from "../async/wait.ts";
-import { POLL_MS } from "../health/cross-request-probe.ts";
+import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
 import { isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";

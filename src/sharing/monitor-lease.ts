@@ -10,7 +10,7 @@
 import { validMs } from "./rules/adopt.ts";
 import { isFresh, isLeasing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
-import { probesByClock } from "../health/is-monitored.ts";
+import { probesByClock } from "../health/probes/is-monitored.ts";
 import { boundOf, succeeds, withTimeout } from "../async/wait.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
 

@@ -13,7 +13,7 @@ import {
   primaryPolicy,
 } from "../failover/waiting/primary-availability.ts";
 import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
 import type { SessionScope } from "../sessions/state.ts";

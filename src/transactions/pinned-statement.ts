@@ -6,7 +6,7 @@
 
 import { isBarred } from "../model/role-event.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
-import { probe } from "../health/probe.ts";
+import { probe } from "../health/probes/probe.ts";
 import { investigateRefusal } from "../failover/waiting/refused-write.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { isRefusing } from "../failover/waiting/primary-availability.ts";

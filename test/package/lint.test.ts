@@ -58,7 +58,7 @@ const FAULTS: readonly Planted[] = [
   ]),
   imports("src/model/f.ts", "../client/settings.ts"),
   imports("src/health/rules/d.ts", "../probe.ts"),
-  imports("src/sharing/rules/d.ts", "../../health/probe.ts"),
+  imports("src/sharing/rules/d.ts", "../../health/probes/probe.ts"),
   imports("src/errors.ts", "./options.ts"),
   imports("src/options.ts", "../adapters/postgres/mod.ts"),
   imports("src/reserved.ts", "../mod.ts"),

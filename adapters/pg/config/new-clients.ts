@@ -8,7 +8,7 @@
 
 import { wait } from "../../../src/async/wait.ts";
 import type { ClientState, EndpointState } from "../../../src/client/client-state.ts";
-import { askOverAny } from "../../../src/health/ask-over-any-connection.ts";
+import { askOverAny } from "../../../src/health/probes/ask-over-any-connection.ts";
 import { CREDENTIALS_FAILED, type Failure } from "../../../src/model/failure.ts";
 import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 import { askDefaults, type ServerLogin } from "./server-login.ts";

@@ -10,7 +10,7 @@ import type { Failure } from "../../model/failure.ts";
 import { classifyFailure } from "../../outcomes/classify-failure.ts";
 import type { Lease } from "../../pool/lease.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
-import { probe } from "../../health/probe.ts";
+import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint, HealthScope } from "../../health/state.ts";
 
 export const MAX_CRASHES = 2;

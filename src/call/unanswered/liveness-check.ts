@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isAlive, probe } from "../../health/probe.ts";
+import { isAlive, probe } from "../../health/probes/probe.ts";
 import { pauseByAge } from "../../health/rules/probe-schedule.ts";
 import { isBriefStall } from "../../health/stall.ts";
 import { isSuspect } from "../../health/suspicion.ts";

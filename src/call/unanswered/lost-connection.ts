@@ -8,7 +8,7 @@
 
 import type { Failure } from "../../model/failure.ts";
 import type { Lease } from "../../pool/lease.ts";
-import { askOverAny } from "../../health/ask-over-any-connection.ts";
+import { askOverAny } from "../../health/probes/ask-over-any-connection.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";

@@ -6,7 +6,7 @@
  * @module
  */
 
-import { isAlive } from "../../health/probe.ts";
+import { isAlive } from "../../health/probes/probe.ts";
 import { isSuspect } from "../../health/suspicion.ts";
 import { isCold } from "../../pool/rules/permits.ts";
 import { hasOpenedSince } from "../../routing/select-endpoint.ts";

@@ -8,7 +8,7 @@ import { AbortedError, DeadlineError, type ErrorFacts, NoPrimaryError } from "..
 import { wait, type WaitEnd } from "../../async/wait.ts";
 import { closedUnderway } from "../../call/prepare-operation.ts";
 import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
-import { POLL_MS } from "../../health/cross-request-probe.ts";
+import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";

@@ -7,10 +7,10 @@
 
 import type { RoleReport } from "../../model/role-report.ts";
 import type { Connection } from "../../ports/connector.ts";
-import { connectPatienceMs } from "../../health/connect-time.ts";
-import { probe, probeRivals, wasConfirmedSince } from "../../health/probe.ts";
+import { connectPatienceMs } from "../../health/probes/connect-time.ts";
+import { probe, probeRivals, wasConfirmedSince } from "../../health/probes/probe.ts";
 import { applyRoleReport } from "../../topology/split-brain.ts";
-import { isRemoved } from "../../health/is-monitored.ts";
+import { isRemoved } from "../../health/probes/is-monitored.ts";
 import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import type { FailoverClient, FailoverScope, WriteRefusals } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
@@ -19,8 +19,8 @@ import {
   loginDueInMs,
   MIN_INTERVAL_MS,
 } from "../../health/rules/probe-schedule.ts";
-import { type BorrowedConnection, borrowNew } from "../../health/borrowed-connection.ts";
-import { NO_NEWS } from "../../health/probe-connection.ts";
+import { type BorrowedConnection, borrowNew } from "../../health/probes/borrowed-connection.ts";
+import { NO_NEWS } from "../../health/probes/probe-connection.ts";
 
 /** After so long without a refusal the next one has another cause (our choice). */
 const FORGOTTEN_MS = 60_000;

@@ -10,7 +10,7 @@ import { isToBeAsked, storeToAsk } from "./ask-store-for-primary.ts";
 import { mayInvestigate } from "../failover-preconditions.ts";
 import { overtakeProbe, probeOnNewSession } from "./new-session-probe.ts";
 import { isFailoverServer } from "../server-sessions.ts";
-import { probe } from "../../health/probe.ts";
+import { probe } from "../../health/probes/probe.ts";
 import { reportAnswered, reportRecovered } from "../../health/record-attempt.ts";
 import { isRejoining } from "../../health/rejoining.ts";
 import type { SharedState } from "../../sharing/state.ts";

@@ -9,7 +9,7 @@
  */
 
 import { noteWriteRefusal, probeOnNewSession } from "./new-session-probe.ts";
-import { probe } from "../../health/probe.ts";
+import { probe } from "../../health/probes/probe.ts";
 import { wait } from "../../async/wait.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import type { FailoverScope } from "../state.ts";

@@ -8,7 +8,7 @@ import { AbortedError, DeadlineError } from "../../errors.ts";
 import { wait } from "../../async/wait.ts";
 import { remainingMs } from "../../call/operation.ts";
 import { closedUnderway } from "../../call/prepare-operation.ts";
-import { probe } from "../../health/probe.ts";
+import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { awaitEndpoint, factsOf } from "./await-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";

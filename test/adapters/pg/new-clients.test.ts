@@ -4,8 +4,8 @@ import original from "pg";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import ours from "../../../adapters/pg/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
-import { askOverAny } from "../../../src/health/ask-over-any-connection.ts";
-import { probe } from "../../../src/health/probe.ts";
+import { askOverAny } from "../../../src/health/probes/ask-over-any-connection.ts";
+import { probe } from "../../../src/health/probes/probe.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { FROM_REPLICA, valueOf } from "./ground.ts";
 

@@ -1,7 +1,7 @@
 import { ALL } from "../../../src/entries/all-capabilities.ts";
 import { describe, expect, test } from "vitest";
 import { chooseCandidate } from "../../../src/failover/candidates.ts";
-import { probe } from "../../../src/health/probe.ts";
+import { probe } from "../../../src/health/probes/probe.ts";
 import { createClientState } from "../../../src/client/endpoints.ts";
 import { resolveOptions } from "../../../src/options/resolve.ts";
 import { virtualRuntime } from "../../support/virtual.ts";

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { connectLimitMs, openConnection } from "../pool/open-connection.ts";
-import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
+import { connectLimitMs, openConnection } from "../../pool/open-connection.ts";
+import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
 
 /** An endpoint that stays silent is measured once in this many connect timeouts (our choice). */
 const MEASURE_EVERY = 4;

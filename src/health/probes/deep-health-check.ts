@@ -8,14 +8,14 @@
  * @module
  */
 
-import { settleLag } from "./replication-lag.ts";
-import type { Check } from "../model/event.ts";
-import type { Connection, Inspection, Vitals } from "../ports/connector.ts";
-import { rescore } from "./circuit-breaker.ts";
-import { emitWarnings } from "./health-state.ts";
+import { settleLag } from "../replication-lag.ts";
+import type { Check } from "../../model/event.ts";
+import type { Connection, Inspection, Vitals } from "../../ports/connector.ts";
+import { rescore } from "../circuit-breaker.ts";
+import { emitWarnings } from "../health-state.ts";
 import { isMonitored } from "./is-monitored.ts";
-import { type Bound, withTimeout } from "../async/wait.ts";
-import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { type Bound, withTimeout } from "../../async/wait.ts";
+import type { HealthClient, HealthEndpoint } from "../state.ts";
 
 /**
  * Runs the checks that the connector offers, each within its time limit, and records the results.

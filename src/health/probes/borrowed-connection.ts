@@ -5,12 +5,12 @@
  * @module
  */
 
-import type { AdoptionReason, CloseReason } from "../model/connection-event.ts";
-import type { Lease } from "../pool/lease.ts";
-import { type ConnectBound, openConnection } from "../pool/open-connection.ts";
-import type { Connection } from "../ports/connector.ts";
+import type { AdoptionReason, CloseReason } from "../../model/connection-event.ts";
+import type { Lease } from "../../pool/lease.ts";
+import { type ConnectBound, openConnection } from "../../pool/open-connection.ts";
+import type { Connection } from "../../ports/connector.ts";
 import { connectPatienceMs } from "./connect-time.ts";
-import type { HealthEndpoint, HealthScope } from "./state.ts";
+import type { HealthEndpoint, HealthScope } from "../state.ts";
 
 export interface BorrowedConnection {
   readonly connection: Connection;

@@ -9,15 +9,15 @@
  * @module
  */
 
-import { compareLag } from "./replication-lag.ts";
-import { takesTurn } from "./hosts.ts";
-import { classifyFailure } from "../outcomes/classify-failure.ts";
-import type { Check } from "../model/event.ts";
-import { isBarred } from "../model/role-event.ts";
-import type { RoleReport } from "../model/role-report.ts";
-import type { Connection } from "../ports/connector.ts";
-import type { Timer } from "../ports/runtime.ts";
-import { afterAwake } from "../time/awake.ts";
+import { compareLag } from "../replication-lag.ts";
+import { takesTurn } from "../hosts.ts";
+import { classifyFailure } from "../../outcomes/classify-failure.ts";
+import type { Check } from "../../model/event.ts";
+import { isBarred } from "../../model/role-event.ts";
+import type { RoleReport } from "../../model/role-report.ts";
+import type { Connection } from "../../ports/connector.ts";
+import type { Timer } from "../../ports/runtime.ts";
+import { afterAwake } from "../../time/awake.ts";
 import {
   type EarlierAnswer,
   NO_NEWS,
@@ -25,30 +25,30 @@ import {
   type ProbeDepth,
   type ProbeRun,
 } from "./probe-connection.ts";
-import { probeForComparison } from "./rejoining.ts";
+import { probeForComparison } from "../rejoining.ts";
 import { shareProbe } from "./cross-request-probe.ts";
 import {
   applyRoleReport,
   applySilence,
   askRivals,
   isRepeatedPrimaryClaim,
-} from "../topology/split-brain.ts";
+} from "../../topology/split-brain.ts";
 import {
   endRoundIfHeard,
   holdClaim,
   isEarlyClaim,
   isUnasked,
   noteStage,
-} from "../topology/first-round.ts";
-import { earlierCandidate } from "../topology/presumed-primary.ts";
-import { rivalsOf } from "../topology/rules/confirmation.ts";
-import { reportEndpointFailure } from "./record-attempt.ts";
-import { updateRejoinStatus } from "../topology/rejoin-status.ts";
-import { ANSWERED_PROBE, updateHealth } from "./health-state.ts";
+} from "../../topology/first-round.ts";
+import { earlierCandidate } from "../../topology/presumed-primary.ts";
+import { rivalsOf } from "../../topology/rules/confirmation.ts";
+import { reportEndpointFailure } from "../record-attempt.ts";
+import { updateRejoinStatus } from "../../topology/rejoin-status.ts";
+import { ANSWERED_PROBE, updateHealth } from "../health-state.ts";
 import { isMonitored, isRemoved } from "./is-monitored.ts";
-import { updateTopology } from "../topology/update-topology.ts";
-import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
-import { isUnverified } from "./suspicion.ts";
+import { updateTopology } from "../../topology/update-topology.ts";
+import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
+import { isUnverified } from "../suspicion.ts";
 
 /**
  * A primary that has not answered a probe for this long is in doubt: most answer within a

@@ -9,8 +9,8 @@
  */
 
 import { silenceMs } from "./probe-connection.ts";
-import { wait } from "../async/wait.ts";
-import type { HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
+import { wait } from "../../async/wait.ts";
+import type { HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 
 /** The time between two reads of what another request may have changed (our choice). */
 export const POLL_MS = 10;

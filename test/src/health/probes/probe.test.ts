@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { caught, failure, sqlError, stage, told } from "../../support/stage/mod.ts";
+import { caught, failure, sqlError, stage, told } from "../../../support/stage/mod.ts";
 import {
   connectTimes,
   gaps,
@@ -8,7 +8,7 @@ import {
   readFor,
   statsOf,
   watched,
-} from "../../support/stage/watch.ts";
+} from "../../../support/stage/watch.ts";
 
 describe("the schedule of health checks", () => {
   test("a healthy endpoint is checked at the interval, with 10% jitter", async () => {

@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { HealthClient, HealthEndpoint } from "./state.ts";
+import type { HealthClient, HealthEndpoint } from "../state.ts";
 
 /** Whether endpoints are probed at intervals at all. */
 export function probesByClock({ runtime, settings, tickedUntil }: HealthClient): boolean {

@@ -7,26 +7,26 @@
  * @module
  */
 
-import { probed } from "./rules/load.ts";
-import { isAboutServer } from "../outcomes/about-server.ts";
-import { isOtherRequestIo } from "../outcomes/other-request-io.ts";
-import { classifyFailure } from "../outcomes/classify-failure.ts";
-import { redact } from "../outcomes/redact.ts";
-import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../model/failure.ts";
-import type { LoginReport } from "../ports/connector.ts";
-import type { RoleReport } from "../model/role-report.ts";
+import { probed } from "../rules/load.ts";
+import { isAboutServer } from "../../outcomes/about-server.ts";
+import { isOtherRequestIo } from "../../outcomes/other-request-io.ts";
+import { classifyFailure } from "../../outcomes/classify-failure.ts";
+import { redact } from "../../outcomes/redact.ts";
+import { CREDENTIALS_FAILED, Failure, NO_CALLER } from "../../model/failure.ts";
+import type { LoginReport } from "../../ports/connector.ts";
+import type { RoleReport } from "../../model/role-report.ts";
 import { connectPatienceMs, measureConnect, noteConnect } from "./connect-time.ts";
 import { runDeepHealthCheck } from "./deep-health-check.ts";
-import { isAnyUsable, type Lease } from "../pool/lease.ts";
-import { nextFree } from "../pool/next-free.ts";
-import { noResponse } from "../pool/pool-failure.ts";
-import { recordFailedRequest } from "../pool/reached.ts";
+import { isAnyUsable, type Lease } from "../../pool/lease.ts";
+import { nextFree } from "../../pool/next-free.ts";
+import { noResponse } from "../../pool/pool-failure.ts";
+import { recordFailedRequest } from "../../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
-import { type Bound, withTimeout } from "../async/wait.ts";
-import { saidBy } from "../outcomes/error-details.ts";
-import { followLogin, noteStage } from "../topology/first-round.ts";
-import { recordError } from "./unavailable-reason.ts";
-import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "./state.ts";
+import { type Bound, withTimeout } from "../../async/wait.ts";
+import { saidBy } from "../../outcomes/error-details.ts";
+import { followLogin, noteStage } from "../../topology/first-round.ts";
+import { recordError } from "../unavailable-reason.ts";
+import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
 
 /** An endpoint that takes seconds to answer calls gets this many times as long for a probe … */

@@ -5,11 +5,11 @@
  * @module
  */
 
-import { wait } from "../async/wait.ts";
-import { isBarred } from "../model/role-event.ts";
-import { isInDoubt } from "../topology/rules/lineage.ts";
-import { isManaged, selectsReplica } from "../topology/presumed-primary.ts";
-import { isInUse } from "./hosts.ts";
+import { wait } from "../../async/wait.ts";
+import { isBarred } from "../../model/role-event.ts";
+import { isInDoubt } from "../../topology/rules/lineage.ts";
+import { isManaged, selectsReplica } from "../../topology/presumed-primary.ts";
+import { isInUse } from "../hosts.ts";
 import { isMonitored, probesByClock } from "./is-monitored.ts";
 import { probe } from "./probe.ts";
 import {
@@ -18,19 +18,19 @@ import {
   reportOvertaken,
   reportProbeSuccess,
   takeTrial,
-} from "./record-attempt.ts";
-import { rejoinLateMs } from "./rejoining.ts";
-import { admits, at } from "./rules/circuit-breaker.ts";
+} from "../record-attempt.ts";
+import { rejoinLateMs } from "../rejoining.ts";
+import { admits, at } from "../rules/circuit-breaker.ts";
 import {
   FAST_INTERVAL_MS,
   MIN_INTERVAL_MS,
   probeDueAt,
   type ProbeFacts,
-} from "./rules/probe-schedule.ts";
-import { isBackAtOnce } from "./stall.ts";
-import type { HealthClient, HealthEndpoint, HealthScope } from "./state.ts";
-import { checksSuspects } from "./suspicion.ts";
-import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
+} from "../rules/probe-schedule.ts";
+import { isBackAtOnce } from "../stall.ts";
+import type { HealthClient, HealthEndpoint, HealthScope } from "../state.ts";
+import { checksSuspects } from "../suspicion.ts";
+import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 
 /** An interval varies by up to this share to either side. */
 const JITTER_RATIO = 0.1;

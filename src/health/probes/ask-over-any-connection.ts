@@ -4,11 +4,11 @@
  * @module
  */
 
-import type { Connection } from "../ports/connector.ts";
-import { noResponse } from "../pool/pool-failure.ts";
-import { withTimeout } from "../async/wait.ts";
-import { MIN_INTERVAL_MS } from "./rules/probe-schedule.ts";
-import type { HealthEndpoint, HealthScope } from "./state.ts";
+import type { Connection } from "../../ports/connector.ts";
+import { noResponse } from "../../pool/pool-failure.ts";
+import { withTimeout } from "../../async/wait.ts";
+import { MIN_INTERVAL_MS } from "../rules/probe-schedule.ts";
+import type { HealthEndpoint, HealthScope } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
 
 /**
