@@ -23,9 +23,6 @@ export interface PooledConnectionParts {
   readonly waitUntil: ((work: Promise<unknown>) => void) | undefined;
 }
 
-/** The pool object's driver neither repeats a statement, nor has it answered from a cache. */
-const AS_A_WRITE = { safety: "write", mayBeOld: false } as const;
-
 /** A `Connection` that sends its statements to a pool object over RPC. */
 export class PooledConnection implements Connection {
   /**
@@ -140,14 +137,14 @@ export class PooledConnection implements Connection {
     this.#checkout ??= this.#open();
     const sent = params.map(toCloneable);
     // Drop `mayDecode`, which would let the pool object decode some values of raw rows: RPC would turn a decoded
-    // Buffer into a plain Uint8Array. RPC cannot carry `limit`.
+    // Buffer into a plain Uint8Array. RPC cannot carry `limit`. A pool object never reads from a result cache.
     const { mayDecode: _, limit, ...rest } = options;
-    const whole = { ...rest, format: limit?.values?.name };
+    const whole = { ...rest, mayBeOld: false, format: limit?.values?.name };
     if (options.settings !== undefined) {
       return await this.#checkout.runWithSettings(text, sent, whole);
     }
     const { prepare, raw, mayStay = prepare } = options;
-    const more = { ...whole, ...AS_A_WRITE, mayStay };
+    const more = { ...whole, mayStay };
     // `runRaw` is a separate method: an object of an older version would ignore a flag and return decoded rows.
     return await (raw === true
       ? this.#checkout.runRaw(text, sent, prepare, more)

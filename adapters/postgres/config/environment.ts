@@ -18,7 +18,7 @@ import { isLoopback, modeOf, readFile } from "./tls.ts";
  * Not imported, which on Node opens stdin, stdout and stderr (15 ms). Read here, so that workerd creates it (6 ms) at
  * startup and not in the first request.
  */
-const process: NodeJS.Process | undefined = globalThis.process;
+const process = globalThis.process ?? nodeModule("process");
 
 /** A connection parameter that comes from an environment variable. */
 export type EnvironmentDefault = Readonly<Record<"name" | "value" | "variable", string>>;
@@ -94,7 +94,7 @@ function systemUser(): string {
 }
 
 function read(variable: string): string | undefined {
-  return isGranted({ name: "env", variable }) ? process?.env[variable] : undefined;
+  return isGranted({ name: "env", variable }) ? process.env[variable] : undefined;
 }
 
 function isGranted(permission: object): boolean {

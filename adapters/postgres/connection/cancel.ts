@@ -8,7 +8,7 @@
  */
 
 import type { Socket } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
+import { nodeModule } from "../protocol/node-modules.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
 import type { Address } from "../config/addresses.ts";
 import {
@@ -96,4 +96,8 @@ function sendCancel(socket: Socket, key: BackendKey): Promise<void> {
     socket.resume();
     socket.write(cancelRequest(key));
   });
+}
+
+function sleep(ms: number): Promise<void> {
+  return nodeModule("timers/promises").setTimeout(ms);
 }

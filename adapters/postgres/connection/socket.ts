@@ -10,7 +10,7 @@ import type { TLSSocket } from "node:tls";
 import { builtinModule } from "../../runtimes/async-local.ts";
 import { connectionFailure, socketFailure } from "../protocol/failure.ts";
 import { MessageWriter } from "../protocol/frontend.ts";
-import { importNodeModules, needsImports, nodeModule } from "../protocol/node-modules.ts";
+import { nodeModule } from "../protocol/node-modules.ts";
 import type { ConnectDeadline } from "./connect-deadline.ts";
 import type { Address } from "../config/addresses.ts";
 import type { TlsPlan } from "../config/tls.ts";
@@ -30,7 +30,6 @@ const READ_BUFFER_BYTES = 262_144;
  * overwritten or freed.
  */
 export async function openSocket(address: Address, deadline: ConnectDeadline): Promise<Socket> {
-  if (needsImports()) await importNodeModules();
   const socket = address.dial?.() ?? dialInWorker(address) ?? dial(address);
   let isConnected = false;
   deadline.onProgress();

@@ -15,7 +15,6 @@ import { ConnectDeadline } from "../connection/connect-deadline.ts";
 import { openSocket } from "../connection/socket.ts";
 import { Descriptions } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../protocol/failure.ts";
-import { importNodeModules, needsImports } from "../protocol/node-modules.ts";
 import { UserDefinedTypes } from "../types/user-defined-types.ts";
 import { knownServer, type Open } from "./known-servers.ts";
 import type { Logins } from "./logins.ts";
@@ -41,7 +40,6 @@ export function opener(target: Target, logins: Logins): Connect {
     deadline.onExpiry(() => hasTime = false);
     const { sendEarly } = options;
     try {
-      if (needsImports()) await importNodeModules();
       const resolved = atBinding(target);
       const account = accountOf(await logins.next(resolved, deadline), resolved.database);
       const open: Open = async (ahead) => {

@@ -6,8 +6,10 @@
  */
 
 import type * as crypto from "node:crypto";
+import Module from "node:module";
 import type * as net from "node:net";
 import type * as os from "node:os";
+import type * as timers from "node:timers/promises";
 import type * as tls from "node:tls";
 import { builtinModule } from "../../runtimes/async-local.ts";
 
@@ -15,25 +17,20 @@ interface NodeModules {
   crypto: Pick<typeof crypto, "createHash" | "createHmac" | "pbkdf2Sync" | "randomBytes">;
   net: Pick<typeof net, "connect">;
   os: Pick<typeof os, "userInfo">;
+  process: NodeJS.Process;
+  "timers/promises": Pick<typeof timers, "setTimeout">;
   tls: Pick<typeof tls, "connect">;
 }
 
-let imported: NodeModules | undefined;
-
-/** Whether `nodeModule` needs `importNodeModules` first: Node has `process.getBuiltinModule` only since 20.16. */
-export function needsImports(): boolean {
-  return imported === undefined && builtinModule("node:buffer") === undefined;
-}
-
-export async function importNodeModules(): Promise<void> {
-  imported = {
-    crypto: await import("node:crypto"),
-    net: await import("node:net"),
-    os: await import("node:os"),
-    tls: await import("node:tls"),
-  };
-}
-
 export function nodeModule<Name extends keyof NodeModules>(name: Name): NodeModules[Name] {
-  return (imported?.[name] ?? builtinModule(`node:${name}`)) as NodeModules[Name];
+  const id = `node:${name}`;
+  return (builtinModule(id) ?? requireFrom(Module, id)) as NodeModules[Name];
+}
+
+/**
+ * For Node before 20.16, and Workers with `no_nodejs_compat_v2`, which lack `process.getBuiltinModule`. The module is a
+ * parameter, so that bundlers do not try to resolve the call.
+ */
+function requireFrom(loader: typeof Module, id: string): unknown {
+  return loader.createRequire("/")(id);
 }

@@ -35,9 +35,9 @@ beforeAll(async () => {
 afterAll(() => project?.[Symbol.dispose]());
 
 /** Nothing of `cloudflare:` is marked as external. */
-async function bundleWorker() {
+async function bundleWorker(contents = WORKER) {
   const { outputFiles, metafile } = await build({
-    stdin: { contents: WORKER, resolveDir: project.folder },
+    stdin: { contents, resolveDir: project.folder },
     conditions: ["workerd", "worker", "browser"],
     external: ["node:*"],
     format: "esm",
@@ -65,7 +65,7 @@ describe("holdfast/postgres", () => {
         external && kind === "import-statement" && path.includes(":")
       );
     expect(new Set(imports.map(({ path }) => path)))
-      .toEqual(new Set(["node:buffer", "node:timers", "node:timers/promises"]));
+      .toEqual(new Set(["node:buffer", "node:module", "node:timers"]));
   });
 
   test("keeps its compile hints in a Worker's bundle", () => {
@@ -107,12 +107,24 @@ describe.skipIf(whyNoCluster())("with a server", () => {
       const body = Object.assign(new URL(primary.url()), login).href;
       return await (await place.fetch("/", { method: "POST", body })).json();
     };
-    const got = [{ work_mem: "77kB" }], loaded = ["node:async_hooks", "node:buffer"];
+    const got = [{ work_mem: "77kB" }], loaded = ["node:async_hooks"];
     expect(await ask({})).toEqual({ got, loaded });
     expect(await ask({ password: "wrong" })).toEqual({ got: "28P01", loaded });
     expect(await ask({ password: "" })).toEqual({ got: "28P01", loaded });
     expect(await ask({ username: "by_md5", password: "secret" }))
       .toEqual({ got, loaded: [...loaded, "node:crypto"] });
+  });
+
+  test("a Worker without a global process reads its PG variables", async () => {
+    const { text } = await bundleWorker(`import { connect } from "holdfast/postgres";
+      const db = connect(${JSON.stringify(cluster.primary.url())});
+      export default { fetch: async () => Response.json([typeof process, (await db.query("show work_mem")).rows]) };`);
+    await using place = await startWorkerd({
+      entry: { text },
+      flags: ["no_nodejs_compat_v2"],
+      bindings: { PGOPTIONS: "-c work_mem=77kB" },
+    });
+    expect(await (await place.fetch("/")).json()).toEqual(["undefined", [{ work_mem: "77kB" }]]);
   });
 
   test("every call's error names its caller in a Worker", async () => {
