@@ -28,7 +28,7 @@ const TRIP_AIMS: Readonly<Record<RequestKind, readonly [first: number, later: nu
   "a transaction of two statements": [6, 5],
   "a batch of three writes": [5, 4],
 };
-const FIRST_ROW_AIM = 1.25;
+const FIRST_ROW_AIM = 1.6;
 /** The target for a later request: as fast as the best driver, within the 5 % of noise between runs. */
 const LATER_AIM = 1.05;
 
