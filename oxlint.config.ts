@@ -61,6 +61,7 @@ function layer(name: string, index: number): OxlintOverride[] {
           `${up}../*.ts`,
           `!${up}../errors.ts`,
           `${up}../*/*.ts`,
+          "**/{probes,waiting,unanswered,retry,pipelining}/*.ts",
           ...PURE.map((pure) => `!${up}../${pure}/*.ts`),
         ],
         message:
