@@ -13,7 +13,7 @@ import type { RequestScope } from "../client/request-scope.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Failure } from "../model/failure.ts";
 import type { RawRow, Result } from "../model/result.ts";
-import type { SessionSettings } from "../model/session-settings.ts";
+import { type SessionSettings, settingsOf } from "../model/session-settings.ts";
 import { NO_OPTIONS, type QueryOptions } from "../options/call.ts";
 import type { ReserveOptions } from "../options/reserve.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -195,7 +195,7 @@ export class NativeSession {
     const connectors = this.#endpoints.map(({ connector }) => connector);
     if (connectors.some(({ hasCatalog }) => hasCatalog === false) || !this.hasSessions) return [];
     // The planner's estimate for a recursive query is so high that the server would spend seconds on compiling it. Over
-    // HTTP a script would need a session.
+    // HTTP a script would need a session, so the setting is one of the call there.
     const takesScript = connectors.every(({ transport }) => transport === "socket");
     const prefix = takesScript ? "set local jit = off; " : "";
     const text = prefix + query;
@@ -209,6 +209,7 @@ export class NativeSession {
       hedge: false,
       isUnlogged: true,
       native: { protocol: "simple" },
+      settings: !takesScript && this.appliesSettings ? settingsOf([["jit", "off"]]) : undefined,
       timeoutMs,
       signal: this.signal,
       ...this.#parts.reads.where("primaryPreferred"),

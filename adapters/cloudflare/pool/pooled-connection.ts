@@ -208,7 +208,9 @@ export class PooledConnection implements Connection {
     const checkout = this.#checkout;
     // Disposing the stub does not stop a running statement, so abort the statement explicitly.
     if (this.#isBusy && checkout !== undefined) {
-      const aborting = checkout.cut().catch(() => {});
+      // workerd reports an uncaught error if the stub is disposed before this call has arrived.
+      this.#checkout = undefined;
+      const aborting = checkout.cut().catch(() => {}).then(() => checkout[Symbol.dispose]());
       this.#parts.waitUntil?.(aborting);
     }
     this.#reject?.(failure);

@@ -119,7 +119,8 @@ test("destroy() cancels a pending promotion in the Durable Object", async () => 
     getByName: () => ({
       open: () => ({
         promote: () => new Promise(() => told.push("promote")),
-        cut: () => Promise.resolve(told.push("cut")),
+        // An RPC call arrives later, and fails if its stub is disposed by then.
+        cut: () => Promise.resolve().then(() => told.push("cut")),
         [Symbol.dispose]: () => told.push("let go"),
       }),
     }),
@@ -129,7 +130,7 @@ test("destroy() cancels a pending promotion in the Durable Object", async () => 
   const failed = connection.promote?.();
   connection.destroy();
   await expect(failed).rejects.toMatchObject({ code: "CONNECTION_DESTROYED", phase: "sent" });
-  expect(told).toEqual(["promote", "cut", "let go"]);
+  await expect.poll(() => told).toEqual(["promote", "cut", "let go"]);
 });
 
 /** As the platform throws: an error with signs. */

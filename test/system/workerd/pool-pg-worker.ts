@@ -1,0 +1,16 @@
+/** A Worker with `holdfast/pg` over a pool object. */
+
+import { DurableObject, env } from "cloudflare:workers";
+import { pooled, type PooledOptions, poolObject } from "../../../adapters/cloudflare/mod.ts";
+import { Pool } from "../../../adapters/pg/mod.ts";
+import { connect, postgres } from "../../../adapters/postgres/mod.ts";
+
+const { URL, Pools: by } = env as { URL: string; Pools: PooledOptions["by"] };
+const db = connect(pooled(postgres(URL), { by, endpoint: "shop" }));
+const pool = new Pool(db);
+
+export class Pools extends poolObject(db, DurableObject) {}
+
+export default {
+  fetch: async (): Promise<Response> => Response.json((await pool.query("show jit")).rows),
+};
