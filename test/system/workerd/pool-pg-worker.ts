@@ -9,7 +9,7 @@ const { URL, Pools: by } = env as { URL: string; Pools: PooledOptions["by"] };
 const db = connect(pooled(postgres(URL), { by, endpoint: "shop" }));
 const pool = new Pool(db);
 
-export class Pools extends poolObject(db, DurableObject) {}
+export const Pools: unknown = poolObject(db, DurableObject);
 
 export default {
   fetch: async (): Promise<Response> => Response.json((await pool.query("show jit")).rows),
