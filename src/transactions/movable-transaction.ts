@@ -1,7 +1,7 @@
 /**
- * A transaction on a primary that has just entered read-only mode: for a switchover, or for hours. It reads there at once.
- * At its first write it waits as any write does, and begins again on the server that takes writes. That is only done while
- * it holds nothing: under READ COMMITTED each read has a snapshot of its own, and settings and savepoints are made again.
+ * A transaction on a primary that has just entered read-only mode: for a switchover, or for hours. It runs there while it
+ * holds nothing: under READ COMMITTED each read has a snapshot of its own, and settings and savepoints can be made again.
+ * Before any other statement it waits as a write does, and begins again on the server that takes writes.
  *
  * Vitess answers BEGIN without a primary, so there the first statement meets a reparent. It waits in the same way.
  *
@@ -18,14 +18,18 @@ import {
 import { isReplacedPrimary } from "./pinned-statement.ts";
 import { isHoldfastError } from "../errors.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
+import type { HealthEndpoint } from "../health/state.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 
 const SETUP =
-  /^\s*(?:begin|start|savepoint|release|set\s+(?:local|transaction|constraints)|select\s+set_config\([^()]*,\s*true(?=\)[\s;]*$))\b/i;
+  /^\s*(?:begin|start|savepoint|release|rollback(?:\s+\w+)?\s+to|set\s+(?:local|transaction|constraints)|select\s+set_config\([^()]*,\s*true(?=\)[\s;]*$))\b/i;
 const READ_WRITE = /^\s*(?:begin|start|set)\b.*(?:read\s+write|transaction_read_only)/is;
+const END = /^\s*(?:commit|end|rollback|abort)\b/i;
 const KEEPS_SNAPSHOT = /repeatable|serializable/i;
 /** More than an ORM sends before its first write (our choice). */
 const MAX_SETUP = 32;
+/** A transaction that is not known to write waits for this share of its time, and may read in the rest (our choice). */
+const WAIT_RATIO = 0.8;
 
 /** Whether the statement overrides read-only mode. A switchover would lose what is written after it. */
 export function asksToWrite(text: string): boolean {
@@ -52,59 +56,69 @@ export class MovableTransaction {
     this.#holder = holder;
   }
 
-  /** Runs a statement by `send`, and once more after a move. `errorIn` finds a failure that `send` does not throw. */
+  /** Runs a statement by `send`, and again after a refusal. `errorIn` finds a failure that `send` does not throw. */
   async run<T>(
     call: InsideCall,
     leftMs: () => number,
     send: () => Promise<T>,
     errorIn?: (sent: T) => unknown,
   ): Promise<T> {
-    const { client, endpoint, lease } = this.#holder;
-    const { classification, control } = this.#holder.planOf(call);
+    const holder = this.#holder, { client, endpoint, lease } = holder;
+    const { intent, statements, queryType } = holder.planOf(call).classification;
+    const isVitess = client.dialect === "mysql";
     this.canMove = false;
     if (endpoint === undefined || lease === undefined) return await send();
-    if (client.dialect === "mysql") {
-      const mayRepeat = SETUP.test(call.text) ||
-        (classification.intent !== "transaction" && classification.statements === 1);
-      return await (mayRepeat ? this.#runOnVitess(call, leftMs, send, errorIn) : send());
-    }
-    const isRefusal = (error: unknown): boolean =>
-      isHoldfastError(error) && error.kind === "readOnly" && error.executed === "no" &&
-      call.transfer === undefined && control?.movesBoundary !== true;
-    // The rows of a COPY cannot be sent twice.
-    const isCopyIn = call.transfer !== undefined && classification.intent === "write";
-    if (!isCopyIn && !asksToWrite(call.text) && !isReplacedPrimary(client, endpoint)) {
-      try {
-        const sent = await send();
-        const error = errorIn?.(sent);
-        if (error === undefined) await this.note(call, leftMs);
-        if (!isRefusal(error)) return sent;
-      } catch (error) {
-        if (!isRefusal(error)) throw error;
+    while (isVitess || await this.#mayStay(call, endpoint, leftMs)) {
+      const sent = send();
+      const error = await sent.then((value) => errorIn?.(value), (thrown: unknown) => thrown);
+      if (error === undefined && this.noteSetup(call)) return await sent;
+      if (statements !== 1 || intent === "transaction" && !SETUP.test(call.text)) return await sent;
+      if (isVitess && this.#awaitsPrimary(error)) await this.#move(leftMs);
+      else if (!isVitess && isHoldfastError(error) && error.kind === "readOnly") break;
+      else {
+        this.canMove = !isVitess;
+        return await sent;
       }
     }
-    this.#holder.writes = true;
+    holder.writes = true;
     if (refusingPrimary(client) === endpoint) beginPrimarySearch(client, endpoint);
-    await this.#move(leftMs);
+    await this.#move(leftMs, intent !== "write" || queryType === "select");
     return await send();
   }
 
-  /** Moves after each refusal, for as long as calls wait for the primary. */
-  async #runOnVitess<T>(
+  /** Whether a statement may run on PostgreSQL in read-only mode, because it leaves nothing that a move would lose. */
+  async #mayStay(
     call: InsideCall,
+    endpoint: HealthEndpoint,
     leftMs: () => number,
-    send: () => Promise<T>,
-    errorIn?: (sent: T) => unknown,
-  ): Promise<T> {
-    for (;;) {
-      const sent = send();
-      const error = await sent.then((value) => errorIn?.(value), (thrown: unknown) => thrown);
-      if (error === undefined) {
-        this.canMove = SETUP.test(call.text) && this.#setup.push(call) <= MAX_SETUP;
-      }
-      if (!this.#awaitsPrimary(error)) return await sent;
-      await this.#move(leftMs);
-    }
+  ): Promise<boolean> {
+    const holder = this.#holder, { text, transfer, settings } = call;
+    const { intent, callsUnknown, leavesState, statements } = holder.planOf(call).classification;
+    // A move would make an open transaction of a failed one.
+    if (holder.connection?.transactionState === "failed") return true;
+    if (statements !== 1 || transfer || isReplacedPrimary(holder.client, endpoint)) return false;
+    if (SETUP.test(text)) return this.#isSetup(call);
+    if (intent !== "read" || callsUnknown || leavesState) return END.test(text);
+    // The level may be a default of the role or the server.
+    const show = { text: "show transaction_isolation", params: [], settings };
+    this.#keepsSnapshot ??= KEEPS_SNAPSHOT.test(JSON.stringify(await this.#send(show, leftMs)));
+    return !this.#keepsSnapshot;
+  }
+
+  #isSetup(call: InsideCall): boolean {
+    const holder = this.#holder, { text } = call;
+    return SETUP.test(text) && holder.planOf(call).classification.statements === 1 &&
+      this.#setup.length < MAX_SETUP && (holder.client.dialect === "mysql" || !asksToWrite(text));
+  }
+
+  /** Keeps a statement that has succeeded, if it is one that is sent again after a move. Returns whether it is. */
+  noteSetup(call: InsideCall): boolean {
+    if (!this.#isSetup(call)) return false;
+    this.#setup.push(call);
+    this.#keepsSnapshot = undefined;
+    this.canMove = this.#holder.client.dialect === "mysql" ||
+      !/read\s+only|snapshot/i.test(call.text);
+    return true;
   }
 
   /** Whether the error is a refusal by a primary that will be replaced. Calls wait from now on. */
@@ -118,30 +132,20 @@ export class MovableTransaction {
       beginPrimarySearch(this.#holder.client, endpoint);
   }
 
-  async #move(leftMs: () => number): Promise<void> {
+  async #move(leftMs: () => number, mayOnlyRead = false): Promise<void> {
+    const holder = this.#holder;
     try {
-      await this.#holder.replaceConnection(leftMs);
+      await holder.replaceConnection(() => leftMs() * (mayOnlyRead ? WAIT_RATIO : 1)).catch(
+        (error: unknown) => {
+          if (!mayOnlyRead || refusingPrimary(holder.client) === undefined) throw error;
+          holder.writes = false;
+          return holder.replaceConnection(leftMs);
+        },
+      );
       for (const setup of this.#setup) await this.#send(setup, leftMs);
     } catch (error) {
-      this.#holder.lose(error);
+      holder.lose(error);
       throw error;
-    }
-  }
-
-  /** Notes a statement that has succeeded. */
-  async note(call: InsideCall, leftMs: () => number): Promise<void> {
-    const { intent, callsUnknown, leavesState, statements, queryType } =
-      this.#holder.planOf(call).classification;
-    this.canMove = false;
-    if (statements !== 1 || call.transfer !== undefined) return;
-    if (SETUP.test(call.text)) {
-      this.canMove = !/read\s+only|snapshot/i.test(call.text) &&
-        this.#setup.push(call) <= MAX_SETUP;
-    } else if (intent === "read" && queryType === "select" && !callsUnknown && !leavesState) {
-      // The level may be a default of the role or the server, and cannot change after the first read.
-      const show = { text: "show transaction_isolation", params: [], settings: call.settings };
-      this.#keepsSnapshot ??= KEEPS_SNAPSHOT.test(JSON.stringify(await this.#send(show, leftMs)));
-      this.canMove = !this.#keepsSnapshot;
     }
   }
 

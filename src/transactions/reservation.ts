@@ -294,8 +294,9 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
           if (!(await this.isBegunOnReadOnly(left()))) {
             if (mayBegin && mayHaveToMove(this) && this.transactionState === "open") {
               const movable = this.#movable = new MovableTransaction(this);
-              if (begin !== undefined) await movable.note(begin.call, left);
-              if (movable.canMove) await movable.note(call, left);
+              // A statement that went with the BEGIN is sent again, as it may hold a snapshot or a lock.
+              const isBeginAlone = movable.noteSetup(begin?.call ?? call) && begin === undefined;
+              if (movable.canMove && !isBeginAlone) return await movable.run(call, left, send);
             }
             return result;
           }

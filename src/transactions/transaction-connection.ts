@@ -302,13 +302,13 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     else this.#noteBegun();
   }
 
-  async replaceConnection(): Promise<void> {
-    await this.#beginElsewhere();
+  async replaceConnection(leftMs: () => number): Promise<void> {
+    await this.#beginElsewhere(leftMs);
     this.refuseIfLost();
   }
 
   /** Leaves a transaction that was begun on a read-only session, and begins another one. */
-  async #beginElsewhere(): Promise<void> {
+  async #beginElsewhere(leftMs = () => this.#remainingMs()): Promise<void> {
     endStatement(this.begin);
     this.begin = undefined;
     if (this.state !== "open") return;
@@ -319,7 +319,8 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
         .then(() => endStatement(rollback), () => this.isTainted = true);
     }
     this.giveBack();
-    await this.#beginAlone();
+    const begin = this.#beginStatement();
+    await this.#beginAlone(begin, () => query(this.scope, this.callOf(begin, leftMs())));
     this.#noteBegun();
   }
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { rows } from "../../../adapters/connectors/scripted/mod.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
-import { INSERT, type Node, Platform, writesOn } from "../topology/platform.ts";
+import { INSERT, type Node, Platform } from "../topology/platform.ts";
 
 const SELECT = "select 1";
 const READS = Object.entries<(db: Holdfast) => Promise<unknown>>({
@@ -110,23 +110,37 @@ describe("a primary in read-only mode, while a write waits", () => {
     expect(next.statements).toEqual(["begin", SET, INSERT, "commit"]);
   });
 
-  test.each([
+  describe.each([
     ["repeatable read", SELECT],
     ["read committed", "select pg_advisory_xact_lock(1)"],
-  ])(
-    "a transaction does not move under %s after %s, but may run again",
-    async (isolation, text) => {
-      const { p, db, leadTo } = await fenced(isolation);
-      const run = (attempts: number) =>
-        db.transaction(async (tx) => {
-          await tx.query(text);
-          await tx.query(INSERT);
-        }, { attempts });
-      await expect(p.clock.runUntil(run(1), 200)).rejects.toMatchObject({ sqlState: "25006" });
+    ["read committed", "select price()"],
+  ])("under %s, a transaction with %s", (isolation, text) => {
+    test("waits before that statement, and runs once", async () => {
+      const { p, db, node, leadTo } = await fenced(isolation);
       const next = Object.assign(p.node("primary"), { generation: 2 });
       p.clock.after(3_000, () => leadTo(next));
-      await p.clock.runUntil(run(2));
-      expect(writesOn(next)).toBe(1);
-    },
-  );
+      await p.clock.runUntil(db.transaction(async (tx) => {
+        await tx.query(text);
+        await tx.query(INSERT);
+      }));
+      expect(node.statements).not.toContain(text);
+      expect(next.statements).toEqual(["begin", text, INSERT, "commit"]);
+    });
+
+    test.each([2_000, 60_000])(
+      "reads within a timeout of %i ms if the mode lasts",
+      async (timeoutMs) => {
+        const { p, db, node } = await fenced(isolation);
+        await p.clock.runUntil(db.transaction((tx) => tx.query(text), { timeoutMs }));
+        expect(node.statements.slice(-3)).toEqual(["begin", text, "commit"]);
+      },
+    );
+
+    test("does not wait with readOnly", async () => {
+      const { p, db } = await fenced(isolation);
+      const startedAt = p.clock.now();
+      await p.clock.runUntil(db.transaction((tx) => tx.query(text), { readOnly: true }));
+      expect(p.clock.now() - startedAt).toBeLessThanOrEqual(200);
+    });
+  });
 });

@@ -187,6 +187,70 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
     expect(await primary.query("select count(*)::int as n from t")).toEqual([{ n: 1 }]);
   });
 
+  test.for([true, false])(
+    "transactions outlast read-only mode, whatever precedes their write (mode known: %s)",
+    async (isKnown) => {
+      await primary.query("create function price() returns int language sql stable as 'select 1'");
+      const LOCK = "select pg_advisory_xact_lock_shared(1)";
+      const HELD = "select from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()";
+      const scripts = [
+        ["set transaction isolation level serializable", "select 1"],
+        ["select price()"],
+        [LOCK],
+        ["select from t", "show work_mem", LOCK],
+        ["declare c cursor for select 1"],
+        ["savepoint s", "select 1 / 0", "rollback to savepoint s"],
+      ];
+      await using db = connectTo(primary.url(), { pool: { max: 30 } });
+      const pool = new Pool(db, { max: 30 });
+      await pool.query("select from t");
+      await Promise.all(Array.from({ length: 20 }, () => write(db)));
+      await setReadOnly("on");
+      if (isKnown) await db.transaction((tx) => tx.query("select from t"));
+      const work = async (
+        on: { query(text: string): Promise<{ rows: unknown[] }> },
+        texts: string[],
+      ) => {
+        for (const text of texts) await on.query(text).catch(String);
+        await on.query("insert into t default values");
+        expect((await on.query(HELD)).rows).toHaveLength(Number(texts.includes(LOCK)));
+      };
+      const withPg = async (texts: string[]) => {
+        const client = await pool.connect();
+        await work(client, texts).then(() => client.query("commit")).finally(() =>
+          client.release()
+        );
+      };
+      const calls = [
+        ...scripts.map((texts) => db.transaction((tx) => work(tx, texts))),
+        ...scripts.map((texts) => withPg(["begin", ...texts])),
+        db.transaction((tx) => work(tx, ["select from t"]), { isolation: "serializable" }),
+        withPg(["begin isolation level repeatable read", "select from t"]),
+        withPg(["begin; select price()"]),
+      ];
+      const waiting = until(() => db.stats().buffer.waiting === calls.length, {
+        what: "all to wait",
+      });
+      await Promise.all([...calls, waiting.then(() => setReadOnly("off"))]);
+      expect(await primary.query("select from t")).toHaveLength(20 + calls.length);
+    },
+  );
+
+  test("in lasting read-only mode a failed transaction stays failed, and a function can read", async () => {
+    await primary.query("create function price() returns int language sql stable as 'select 1'");
+    await using db = connectTo(primary.url());
+    await write(db);
+    await setReadOnly("on");
+    await expect(db.transaction(async (tx) => {
+      await tx.query("select 1 / 0").catch(String);
+      await tx.query("insert into t default values");
+    })).rejects.toMatchObject({ sqlState: "25P02" });
+    await using connection = await db.reserve({ timeoutMs: 8_000 });
+    await connection.query("begin");
+    expect((await connection.query("select price()")).rows).toEqual([{ price: 1 }]);
+    expect(connection.transactionState).toBe("open");
+  });
+
   test("another cluster gets a read-only primary's writes, unless it subscribes or is declared a replica", async () => {
     await using green = await startCluster({ replicas: 0 });
     await green.primary.query("create table t (at timestamptz)");
