@@ -1,30 +1,38 @@
 /**
  * Decides which session a wrapper inherits from. The asynchronous context alone cannot tell: a shared socket or queue
- * calls back in the context of whoever has used it first. So requests are told apart by their objects.
+ * calls back in the context of whoever has used it first. So requests are told apart by their objects, and a new one
+ * inherits only if it is a subrequest (`request-origin.ts`).
  *
  * @module
  */
 
 import type { CurrentSession } from "../../src/dispatch/current-session.ts";
 import type { Session } from "../../src/session.ts";
-import { headersOf } from "./exchange.ts";
-import { type Exchange, fieldsOf, type UnknownRecord, usesCallbacks } from "./frameworks.ts";
+import { type Exchange, usesCallbacks } from "./frameworks.ts";
+import { forwards, isCopy, isFromServer, isLocal } from "./request-origin.ts";
 
 /** Stands for one wrapped function, or one middleware. */
 interface Wrapper {
   readonly hasSettings: boolean;
 }
 
+/** Where and how a request has arrived. Its subrequests share this. */
+interface Arrival {
+  /** The wrapper at which it began. Whatever else arrives there is another request, or a subrequest. */
+  readonly entry: Wrapper | undefined;
+  /** Until it is answered. A pooled connection keeps its context for long, and should not keep its body. */
+  exchange: Exchange | undefined;
+  /** For subrequests after the answer. Only kept for a tenant, because some servers build them on demand. */
+  headers?: unknown;
+}
+
 /** One request, for all its wrappers. */
 interface KnownRequest {
-  /** The wrapper at which it began. Whatever else arrives there is another request. */
-  readonly entry: Wrapper | undefined;
+  readonly arrival: Arrival;
   /** The objects that stand for it. `undefined`: it is the call of a wrapped function, without an HTTP request. */
   readonly objects: WeakSet<object> | undefined;
   /** The sessions of the wrappers that it is in, the innermost last. */
   readonly sessions: Session[];
-  /** Until it is answered. A pooled connection keeps its context for long, and should not keep its body. */
-  exchange: Exchange | undefined;
 }
 
 /**
@@ -39,19 +47,25 @@ export async function inRequest<T>(
 ): Promise<T> {
   const objects = objectsOf(exchange);
   const [outer, known] = findOuter(scoped, wrapper, exchange, objects);
-  const request = known ?? {
-    // A function that has neither a request nor a tenant to choose may call itself.
-    entry: outer === undefined && (objects.length > 0 || wrapper.hasSettings) ? wrapper : undefined,
+  // A function that has neither a request nor a tenant to choose may call itself.
+  const entry = outer === undefined && (objects.length > 0 || wrapper.hasSettings)
+    ? wrapper
+    : undefined;
+  const request: KnownRequest = known ?? {
+    arrival: { entry, exchange },
     objects: objects.length === 0 ? undefined : new WeakSet(),
     sessions: [],
-    exchange,
   };
+  // In Next.js, reading the headers would make a static route dynamic.
+  if (wrapper.hasSettings && !("nextUrl" in exchange.request)) {
+    request.arrival.headers ??= exchange.request["headers"];
+  }
   for (const object of objects) {
     request.objects?.add(object);
     scoped.requests.set(object, request);
   }
   const forget = (): void => {
-    if (known === undefined) request.exchange = undefined;
+    if (known === undefined) request.arrival.exchange = undefined;
   };
   if (known === undefined && usesCallbacks(exchange)) exchange.response?.once?.("finish", forget);
   let own: Session | undefined;
@@ -83,18 +97,44 @@ function findOuter(
   for (const object of objects) {
     const known = scoped.requests.get(object) as KnownRequest | undefined;
     const session = known?.sessions.at(-1);
-    const isSentAgain = known?.entry === wrapper && exchange.incoming === undefined;
+    const isSentAgain = known?.arrival.entry === wrapper && exchange.incoming === undefined;
     if (session !== undefined && !isSentAgain) return [session, known];
   }
-  if (around?.entry === wrapper) return [];
-  if (objects.length === 0) return [current, around];
+  if (current === undefined) return [];
+  const isEntry = around?.arrival.entry === wrapper;
+  if (objects.length === 0) return isEntry ? [] : [current, around];
   if (around?.objects !== undefined) {
-    return around.exchange && isCopy(exchange, around.exchange) ? [current, around] : [];
+    const { arrival } = around;
+    if (!isEntry && arrival.exchange && isCopy(exchange, arrival.exchange)) {
+      return [current, around];
+    }
+    const session = forSubrequest(current, arrival, wrapper, exchange);
+    return session ? [session, { arrival, objects: new WeakSet(), sessions: [] }] : [];
   }
   // A `withSession` has no request to compare. It counts if it calls the handler, or may be awaiting it.
   const isCaller = scoped.phase === "calling" ||
-    (scoped.phase === "awaiting" && !usesCallbacks(exchange));
-  return isCaller && current?.defaults.withoutTenant !== true ? [current] : [];
+    (scoped.phase === "awaiting"
+      ? !usesCallbacks(exchange) || isLocal(exchange)
+      : !wrapper.hasSettings && isLocal(exchange));
+  return isCaller && !isEntry && current.defaults.withoutTenant !== true ? [current] : [];
+}
+
+/** What a new request inherits in the context of another. `undefined`: nothing, as it is no subrequest. */
+function forSubrequest(
+  current: Session,
+  { entry, exchange: caller, headers = caller?.request["headers"] }: Arrival,
+  wrapper: Wrapper,
+  exchange: Exchange,
+): Session | undefined {
+  const isMadeHere = isLocal(exchange);
+  if (!isMadeHere && (isFromServer(exchange) || !forwards(exchange, headers))) return undefined;
+  // The context of an answered request may have stayed on a socket, and so gives nothing to another tenant's wrapper.
+  if (caller === undefined) {
+    return wrapper.hasSettings || (wrapper === entry && !isMadeHere) ? undefined : current;
+  }
+  if (wrapper !== entry || !wrapper.hasSettings || (isMadeHere && !isLocal(caller))) return current;
+  // It looks as its caller did, so it could be another visitor's: it sees the writes, and gets a tenant of its own.
+  return current.withDefaults({ ...current.defaults, settings: undefined });
 }
 
 /** A plain object with `headers` may be any data, unless it is an event of AWS Lambda. */
@@ -104,30 +144,4 @@ function objectsOf({ request, incoming }: Exchange): object[] {
     ? ["requestContext", "httpMethod", "version"]
     : ["method", "requestContext"];
   return "headers" in request && marks.some((name) => name in request) ? [request] : [];
-}
-
-/**
- * Whether a request was made of `original`, as for a mounted application. The Fetch API keeps no link between the two,
- * so a copy is known by what carries credentials: the host, the query and every header.
- */
-function isCopy({ request, incoming }: Exchange, original: Exchange): boolean {
-  if (incoming !== undefined && original.incoming !== undefined) return false;
-  const [mine, theirs] = [addressOf(request), addressOf(original.request)];
-  if (mine.some((part, at) => part !== undefined && part !== (theirs[at] ?? part))) return false;
-  const headerOf = headersOf(request);
-  const headers = fieldsOf(original.request["headers"]);
-  const all = Symbol.iterator in headers
-    ? [...headers as Iterable<[string, string]>]
-    : Object.entries(headers);
-  // `Headers` cannot hold the pseudo-headers of HTTP/2.
-  return all.every(([name, value]) =>
-    name.startsWith(":") || headerOf?.(name.toLowerCase()) === String(value)
-  );
-}
-
-/** The host and the query, as far as the request has them. */
-function addressOf({ url }: UnknownRecord): (string | undefined)[] {
-  if (typeof url !== "string") return [];
-  const [, host, query] = /^(?:\w+:\/\/([^/]*))?[^?#]*([^#]*)/.exec(url) ?? [];
-  return [host, String(new URLSearchParams(query))];
 }

@@ -1,7 +1,10 @@
 import { AsyncResource } from "node:async_hooks";
+import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { Agent, get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { StreamableFile } from "@nestjs/common";
 import Fastify from "fastify";
 import { type Context, Hono } from "hono";
@@ -38,8 +41,9 @@ const tenant = {
     return typeof name === "string" ? { "app.tenant": name } : {};
   },
 };
+/** A request from outside, as a framework passes it on. */
 const requestOf = (name?: string, url = "https://shop.example/"): Request =>
-  new Request(url, { headers: name === undefined ? {} : { tenant: name } });
+  new Request(url, { headers: { host: "shop.example", ...(name && { tenant: name }) } });
 
 test("the manual's line for each framework is one that the tests run", () => {
   const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
@@ -98,7 +102,7 @@ describe.skipIf(missing)("a tenant for each request", () => {
       const ask = async (app: Pick<Hono, "request">) =>
         await (await app.request("/query", {
           method: "POST",
-          headers: { authorization: `Bearer ${token}`, tenant: "t2" },
+          headers: { host: "shop.example", authorization: `Bearer ${token}`, tenant: "t2" },
           body: JSON.stringify({
             statement: "select nullif(current_setting('app.tenant', true), '') as id",
           }),
@@ -145,6 +149,90 @@ describe.skipIf(missing)("a tenant for each request", () => {
         NONE,
       ]);
     });
+  });
+
+  describe("a subrequest", () => {
+    const look = async () => {
+      const bookmark = await db.withSession((session) => session.bookmark());
+      return `${await visible(db)}, ${bookmark ? "with" : "without"} writes`;
+    };
+    const write = () => db.query("insert into entry default values");
+    const appWith = (options: object) =>
+      new Hono().use(sessionMiddleware(db, options)).get(
+        "/inner",
+        async (c) => c.text(await look()),
+      );
+    const textOf = async (response: Response | Promise<Response>) => await (await response).text();
+    const HEADERS = Object.entries<(of: Request) => Headers>({
+      "no headers": () => new Headers(),
+      "its caller's headers": ({ headers }) => headers,
+      "more headers": ({ headers }) =>
+        new Headers([...headers, ["accept", "text/csv"], ["x-more", "1"]]),
+    });
+
+    describe.each(HEADERS)("with %s", (_name, headersOf) => {
+      test.each(Object.entries<(app: Hono) => Hono>({
+        "its own application": (app) => app,
+        "another application": () => appWith({}),
+        "one that adds a setting": () => appWith({ settings: { "app.locale": "de" } }),
+      }))("to %s has its caller's tenant and writes", async (_to, target) => {
+        const app = appWith(tenant);
+        app.get("/", async (c) => {
+          await write();
+          return await target(app).request("/inner?page=2", { headers: headersOf(c.req.raw) });
+        });
+        expect(await Promise.all(NAMES.map((name) => textOf(app.fetch(requestOf(name))))))
+          .toEqual(NAMES.map((name) => `${name}, with writes`));
+      });
+
+      test("keeps the tenant after its caller was answered", async () => {
+        let resume = () => {};
+        const answered = new Promise<void>((resolve) => resume = resolve);
+        const { late } = await sessionPerRequest(db, (request: Request) => ({
+          late: answered.then(() => appWith({}).request("/inner", { headers: headersOf(request) })),
+        }), tenant)(requestOf("t1"));
+        resume();
+        expect(await textOf(late)).toBe("t1, without writes");
+      });
+    });
+
+    test("may choose another tenant, and its caller sees its writes", async () => {
+      const app = appWith(tenant).post("/", async (c) => (await write(), c.text(await look())));
+      app.get(
+        "/",
+        async (c) =>
+          c.json([
+            await textOf(app.request("/", { method: "POST", headers: { tenant: "t2" } })),
+            await look(),
+          ]),
+      );
+      expect(await (await app.fetch(requestOf("t1"))).json()).toEqual([
+        "t2, with writes",
+        "t1, with writes",
+      ]);
+    });
+
+    test("by Fastify's inject has its caller's tenant and writes", async () => {
+      const app = Fastify().addHook("onRequest", sessionMiddleware(db, tenant)).get("/inner", look);
+      await app.get("/", () => write().then(async () => (await app.inject("/inner")).body)).ready();
+      expect(await textOf(fetch(requestOf("t1", await listen(app.server))))).toBe(
+        "t1, with writes",
+      );
+    });
+
+    test.each([["node", []], ["deno", ["run", "-A"]], ["bun", []]])(
+      "on %s is told from a request from outside in the same context",
+      async (runtime, flags) => {
+        const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+        const args = [...flags, path("subrequests-process.ts"), place.cluster.primary.url()];
+        const { stdout } = await promisify(execFile)(
+          path(`../../../node_modules/.bin/${runtime}`),
+          args,
+        );
+        const seen = { subrequests: ["t1", "t1"], outside: ["none", "none", "none"] };
+        expect(JSON.parse(stdout)).toEqual({ running: seen, answered: seen });
+      },
+    );
   });
 
   test("a wrapper inherits for a copy of the request, without a request, and from a withSession that awaits it", async () => {

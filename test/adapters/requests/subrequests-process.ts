@@ -1,0 +1,54 @@
+/** On the runtime's own server, every request after a tenant's continues in that one's context. Prints the tenant of each. */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createConnection } from "node:net";
+import process from "node:process";
+import { text } from "node:stream/consumers";
+import { Hono } from "hono";
+import { connect } from "../../../adapters/postgres/mod.ts";
+import { sessionMiddleware } from "../../../mod.ts";
+
+const db = connect(process.argv[2]);
+const WHO = "select coalesce(nullif(current_setting('app.tenant', true), ''), 'none') as id";
+const who = async () => new Response((await db.query<{ id: string }>(WHO)).rows[0]?.id);
+const tenant = sessionMiddleware(db, {
+  settings: (c) => c.req.header("tenant") ? { "app.tenant": c.req.header("tenant") } : {},
+});
+let inFirst = <T>(work: () => T): T => work();
+let headers = new Headers();
+
+const app = new Hono().use((_c, next) => inFirst(next));
+app.get("/tenant", tenant, who);
+app.get("/first", tenant, async (c) => {
+  inFirst = AsyncLocalStorage.snapshot();
+  headers = c.req.raw.headers;
+  return c.json(await look());
+});
+app.all("*", sessionMiddleware(db), who);
+
+async function look(): Promise<object> {
+  const bodies = (...all: (Response | Promise<Response>)[]) =>
+    Promise.all(all.map(async (one) => await (await one).text()));
+  const socket = createConnection(port, "127.0.0.1");
+  socket.write("GET /open HTTP/1.0\r\n\r\n");
+  const withoutHost = /none|t1/.exec(await text(socket))?.[0];
+  return {
+    subrequests: await bodies(app.request("/open?a"), app.request("/open?a", { headers })),
+    outside: [...await bodies(fetch(`${url}/open`), fetch(`${url}/tenant`)), withoutHost],
+  };
+}
+
+async function serve(): Promise<number> {
+  const options = { hostname: "127.0.0.1", port: 0, fetch: app.fetch, onListen() {} };
+  const own = Reflect.get(globalThis, "Deno") ?? Reflect.get(globalThis, "Bun");
+  const server = own?.serve(options, app.fetch);
+  if (server) return (server.addr ?? server).port;
+  const { serve: onNode } = await import("@hono/node-server");
+  return await new Promise((resolve) => onNode(options, (address) => resolve(address.port)));
+}
+
+const port = await serve();
+const url = `http://127.0.0.1:${port}`;
+const running = await (await fetch(`${url}/first`, { headers: { tenant: "t1" } })).json();
+console.log(JSON.stringify({ running, answered: await look() }));
+process.exit();
