@@ -46,8 +46,9 @@ import type { ReserveOptions } from "./options/reserve.ts";
 import { readSession } from "./options/session.ts";
 import type { EndpointOptions, HoldfastOptions } from "./options/types.ts";
 import type { ReservedConnection } from "./reserved.ts";
+import { deferCall } from "./sessions/deferred-call.ts";
 import { Session } from "./session.ts";
-import type { BatchStatement, Sql } from "./options/statement.ts";
+import type { BatchStatements, Sql } from "./options/statement.ts";
 import { outward } from "./client/host-events.ts";
 import { declaredId } from "./model/endpoint.ts";
 import type { Observer } from "./ports/observer.ts";
@@ -143,26 +144,29 @@ export class Holdfast implements AsyncDisposable {
     return this.#current().transferHost;
   }
 
-  /** Runs a tagged template. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL text. */
+  /**
+   * Runs a tagged template, awaited or not. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL
+   * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
+   */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     return this.#current().sql<R>(strings, ...values);
   }
 
+  /** Runs a list of statements in one transaction, as `batch` does. */
+  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
   /**
    * Runs `work` in a transaction, which is committed when `work` returns and rolled back when `work` throws.
    *
    * @throws the error of `work`, or a {@link HoldfastError}: an {@link AmbiguousWriteError} if the outcome of the
    * commit is unknown
    */
-  transaction<T>(
-    work: (tx: Transaction) => Promise<T>,
-    options?: TransactionOptions,
-  ): Promise<T> {
-    return this.#current().transaction(work, options);
+  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
+    return this.#current().transaction(work as never, options); // the session has the same overloads
   }
 
   /** Runs 1 to 1,000 statements in one transaction, and returns their results in order. All are committed, or none. */
-  batch(statements: readonly BatchStatement[], options?: BatchOptions): Promise<Result[]> {
+  batch(statements: BatchStatements, options?: BatchOptions): Promise<Result[]> {
     return this.#current().batch(statements, options);
   }
 
@@ -445,6 +449,9 @@ export class Holdfast implements AsyncDisposable {
   }
 
   #close(timeoutMs: number = this.#client.settings.closeTimeoutMs): Promise<void> {
+    if (this.#client.deferredCalls > 0) {
+      return deferCall(this.#client, () => this.#close(timeoutMs));
+    }
     const scoped = this.#scoped.get();
     const { persistentIO, here } = this.#client.runtime;
     if ((persistentIO || here === undefined) && scoped === undefined) {

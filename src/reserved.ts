@@ -15,8 +15,9 @@ import { show } from "./ports/inspector.ts";
 import type { ReservedStatementOptions } from "./options/reserve.ts";
 import { RESERVED_STATEMENT_KEYS } from "./options/generated/keys.ts";
 import type { Notice, Notification, TransactionState } from "./ports/connector.ts";
-import { readSql, type Sql } from "./options/statement.ts";
-import { template } from "./statement/tag/fragment.ts";
+import { nestedAll, readSql, type Sql } from "./options/statement.ts";
+import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import { nested, template } from "./statement/tag/fragment.ts";
 import { inSession } from "./sessions/session-context.ts";
 import { statementTexts } from "./statement/statements.ts";
 import type { TransferHost } from "./streaming/host.ts";
@@ -78,6 +79,10 @@ export class ReservedConnection implements AsyncDisposable {
     params?: readonly unknown[],
     options?: ReservedStatementOptions,
   ): Promise<Result<R>> {
+    if (this.#reservation.client.deferredCalls > 0) {
+      const start = this.query.bind(this, nested(statement), nestedAll(params), options);
+      return deferStatement(this.#reservation.client, start, true) as Promise<Result<R>>;
+    }
     const call = readSql(this.#reservation.client, statement, params);
     return this.#reservation.run<R>(withOptions(call, options), forAnyCaller);
   }
@@ -113,9 +118,13 @@ export class ReservedConnection implements AsyncDisposable {
     return { kind: "reserved", owner: this.#reservation };
   }
 
-  /** Runs a tagged template. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL text. */
+  /**
+   * Runs a tagged template, awaited or not. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL
+   * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
+   */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.query<R>(template(strings, ...values));
+    const fragment = template(strings, ...values);
+    return deferStatement(this.#reservation.client, () => this.query<R>(fragment), true, fragment);
   }
 
   /**
@@ -124,6 +133,7 @@ export class ReservedConnection implements AsyncDisposable {
    */
   async script(text: string, options?: ReservedStatementOptions): Promise<Result[]> {
     const { client } = this.#reservation;
+    if (client.deferredCalls > 0) return await deferCall(client, () => this.script(text, options));
     const call = withOptions(readSql(client, text, undefined), options);
     if (client.dialect === "mysql") {
       const results: Result[] = [];
@@ -176,6 +186,8 @@ export class ReservedConnection implements AsyncDisposable {
    * A second call does nothing. Never rejects, and you need not wait for it.
    */
   release(destroy?: boolean | Error): Promise<void> {
+    const { client } = this.#reservation;
+    if (client.deferredCalls > 0) return deferCall(client, () => this.release(destroy));
     return this.#reservation.release(destroy !== undefined && destroy !== false);
   }
 

@@ -33,8 +33,15 @@ import type { ReservedConnection } from "./reserved.ts";
 import { reserveTerms } from "./dispatch/reserving.ts";
 import { send, sendBatch, sendTransaction } from "./dispatch/sending.ts";
 import { SessionReads } from "./dispatch/session-reads.ts";
-import { type BatchStatement, readBatch, readSql, type Sql } from "./options/statement.ts";
-import { template } from "./statement/tag/fragment.ts";
+import {
+  type BatchStatements,
+  nestedAll,
+  readBatch,
+  readSql,
+  type Sql,
+} from "./options/statement.ts";
+import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import { nested, template } from "./statement/tag/fragment.ts";
 import { planFor } from "./statement/statement-cache.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
@@ -88,6 +95,9 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
+    if (this.#client.deferredCalls > 0) {
+      [statement, params] = [nested(statement), nestedAll(params)];
+    }
     return this.#run(() => this.#call(statement, params, options, false));
   }
 
@@ -97,6 +107,9 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
+    if (this.#client.deferredCalls > 0) {
+      [statement, params] = [nested(statement), nestedAll(params)];
+    }
     return this.#run(() => this.#call(statement, params, options, true));
   }
 
@@ -132,23 +145,36 @@ export class Session implements AsyncDisposable {
     };
   }
 
-  /** Runs a tagged template. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL text. */
+  /**
+   * Runs a tagged template, awaited or not. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL
+   * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
+   */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.query<R>(template(strings, ...values));
+    const fragment = template(strings, ...values);
+    // Such a statement is refused, and without an `await` no stack would lead to its caller.
+    const caller = values.includes(undefined) ? new Error() : undefined;
+    return deferStatement(this.#client, () => this.query<R>(fragment), false, fragment, caller);
   }
 
+  /** Runs a list of statements in one transaction, as `batch` does. */
+  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
   /**
    * Runs `work` in a transaction, which is committed when `work` returns and rolled back when `work` throws.
    *
    * @throws the error of `work`, or a {@link HoldfastError}: an {@link AmbiguousWriteError} if the outcome of the
    * commit is unknown
    */
+  transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
   async transaction<T>(
-    work: (tx: Transaction) => Promise<T>,
+    work: ((tx: Transaction) => Promise<T>) | BatchStatements,
     options: TransactionOptions = NO_OPTIONS,
-  ): Promise<T> {
+  ): Promise<T | Result[]> {
+    if (Array.isArray(work)) return await this.batch(work, options);
     if (typeof work !== "function") {
       throw new UsageError("transaction() needs a function: transaction(async (tx) => { … })");
+    }
+    if (this.#client.deferredCalls > 0) {
+      return await deferCall(this.#client, () => this.transaction(work, options));
     }
     let call = this.#transactionCall(options, TRANSACTION_KEYS);
     if (!this.#isReady()) {
@@ -172,14 +198,18 @@ export class Session implements AsyncDisposable {
    * @throws a {@link HoldfastError}, whose `statement` is the index of the failed statement (from 0) if known
    */
   async batch(
-    statements: readonly BatchStatement[],
+    statements: BatchStatements,
     options: BatchOptions = NO_OPTIONS,
   ): Promise<Result[]> {
+    const own = nestedAll(statements);
+    if (this.#client.deferredCalls > 0) {
+      return await deferCall(this.#client, () => this.batch(own, options));
+    }
     let call = this.#transactionCall(options, BATCH_KEYS);
     if (!this.#isReady()) {
       call = await this.#ready(() => this.#transactionCall(options, BATCH_KEYS));
     }
-    const texts = readBatch(this.#client, statements);
+    const texts = readBatch(this.#client, own);
     startBackgroundTasks(this.#client);
     const batch = sendBatch(this.#scope(), this.#has, texts, {
       ...call,
@@ -211,6 +241,9 @@ export class Session implements AsyncDisposable {
     first: ReserveOptions | ((connection: ReservedConnection) => Promise<T>) = {},
     second: ReserveOptions = {},
   ): Promise<T | ReservedConnection> {
+    if (this.#client.deferredCalls > 0) {
+      return await deferCall(this.#client, () => this.reserve<T>(first as never, second));
+    }
     const [work, options] = typeof first === "function" ? [first, second] : [undefined, first];
     const terms = this.#reserveTerms(options);
     const ready = this.#begin(terms);
@@ -360,6 +393,7 @@ export class Session implements AsyncDisposable {
    * closed.
    */
   close(): Promise<void> {
+    if (this.#client.deferredCalls > 0) return deferCall(this.#client, () => this.close());
     this.#closing ??= this.#source.close();
     return this.#closing;
   }
@@ -393,6 +427,7 @@ export class Session implements AsyncDisposable {
 
   /** Not async, which would cost every query another promise. Errors of `makeCall` become rejections. */
   #run<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {
+    if (this.#client.deferredCalls > 0) return deferCall(this.#client, () => this.#run(makeCall));
     if (this.#isReady()) return this.#runNow<R>(makeCall);
     return (async () => {
       const call = await this.#ready(makeCall);

@@ -10,8 +10,9 @@ import type { Scope } from "./transactions/rules/savepoint-scope.ts";
 import type { Result, Row } from "./model/result.ts";
 import { checkedOptions, driverOptions, type StatementOptions } from "./options/call.ts";
 import { STATEMENT_KEYS } from "./options/generated/keys.ts";
-import { readSql, type Sql } from "./options/statement.ts";
-import { template } from "./statement/tag/fragment.ts";
+import { nestedAll, readSql, type Sql } from "./options/statement.ts";
+import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
+import { nested, template } from "./statement/tag/fragment.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { TransactionStreamOptions } from "./streaming/options.ts";
 
@@ -41,6 +42,12 @@ export class Transaction {
     params?: readonly unknown[],
     options?: StatementOptions,
   ): Promise<Result<R>> {
+    if (this.#open.client.deferredCalls > 0) {
+      const start = this.query.bind(this, nested(statement), nestedAll(params), options);
+      return deferStatement(this.#open.client, start, this.#open.hasSavepoints) as Promise<
+        Result<R>
+      >;
+    }
     const call = readSql(this.#open.client, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
     const own = driverOptions(checkedOptions(options, STATEMENT_KEYS));
@@ -81,9 +88,18 @@ export class Transaction {
     };
   }
 
-  /** Runs a tagged template. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL text. */
+  /**
+   * Runs a tagged template, awaited or not. Each `${value}` becomes a parameter, and each nested fragment a part of the SQL
+   * text. Put into another statement or a batch before the next `await`, it is a fragment itself, and does not run alone.
+   */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
-    return this.query<R>(template(strings, ...values));
+    const fragment = template(strings, ...values);
+    return deferStatement(
+      this.#open.client,
+      () => this.query<R>(fragment),
+      this.#open.hasSavepoints,
+      fragment,
+    );
   }
 
   /**
@@ -91,8 +107,11 @@ export class Transaction {
    * concurrently run one after the other. Inside `work`, use the `tx` that `work` receives.
    */
   savepoint<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
+    const { client } = this.#open;
+    if (client.deferredCalls > 0) return deferCall(client, () => this.savepoint(work));
     return this.#open.savepoint(
-      (scope) => work(new Transaction(this.#open, scope)),
+      // Async, so that the statements of a function that throws at once start before its savepoint ends.
+      async (scope) => await work(new Transaction(this.#open, scope)),
       this.#savepoint,
     );
   }

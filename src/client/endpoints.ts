@@ -99,6 +99,7 @@ export function createClientState(
     },
     hasBackgroundTasks: false,
     closed: false,
+    deferredCalls: 0,
     over: false,
     cancels: runtime.persistentIO ? new Set() : new NoCuts(),
     requestWatchdog: runtime.persistentIO ? undefined : new RequestWatchdog(),

@@ -7,8 +7,9 @@
 import type { ClientState } from "../client/client-state.ts";
 import { OptionError } from "../errors.ts";
 import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
+import type { Result } from "../model/result.ts";
 import type { Dialect } from "../model/statement.ts";
-import { isSqlFragment, render, type SqlFragment } from "../statement/tag/fragment.ts";
+import { isSqlFragment, nested, render, type SqlFragment } from "../statement/tag/fragment.ts";
 import { Inspector } from "../ports/inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */
@@ -33,6 +34,7 @@ function readFragment(
   statement: unknown,
   params: readonly unknown[] | undefined,
 ): GivenStatement {
+  if (statement instanceof Promise) statement = nested(statement);
   if (statement instanceof Promise) refuseRunning();
   const inspector = new Inspector();
   if (!isSqlFragment(statement)) {
@@ -49,10 +51,11 @@ function readFragment(
   return { text: "", params: NO_PARAMS };
 }
 
-/** The tag of Neon's driver is lazy, so its users pass such promises to a batch. */
+/** The calls of Neon's driver are lazy, so its users pass their promises to a batch. */
 function refuseRunning(): never {
-  const value = "a promise. db.sql and db.query run their statement at once, outside any batch";
-  const allowed = 'a text, or a fragment made by `sql` of import { sql } from "holdfast"';
+  const value = "the promise of a statement that has already run alone, and may have changed data";
+  const allowed =
+    'a text, a fragment made by `sql` of import { sql } from "holdfast", or a db.sql`…` made since the last await';
   throw Object.assign(new OptionError([{ path: "statement", value, allowed }]), {
     executed: "unknown",
   });
@@ -73,6 +76,14 @@ export type BatchStatement = Sql | {
   readonly params?: readonly unknown[];
 };
 
+/** The statements of a batch. A promise is that of a `db.sql`, which then does not run alone. */
+export type BatchStatements = readonly (BatchStatement | Promise<Result<unknown>>)[];
+
+/** Keeps each `db.sql` of a list from running alone. What is no list is refused later. */
+export function nestedAll<List>(list: List): List {
+  return Array.isArray(list) ? list.map(nested) as List : list;
+}
+
 /**
  * More statements than this are a bulk load, for which `insert … select from unnest(…)` or `COPY` are better
  * (our choice).
@@ -82,7 +93,7 @@ export const MAX_STATEMENTS = 1_000;
 /** Reads the statements of a batch. Throws an `OptionError`. */
 export function readBatch(
   client: ClientState,
-  statements: readonly BatchStatement[],
+  statements: BatchStatements,
 ): GivenStatement[] {
   const isList = Array.isArray(statements);
   if (!isList || statements.length === 0 || statements.length > MAX_STATEMENTS) {

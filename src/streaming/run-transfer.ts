@@ -6,6 +6,7 @@
 
 import { ClosedError, UsageError } from "../errors.ts";
 import type { ExclusiveUse } from "../model/transfer.ts";
+import { deferCall } from "../sessions/deferred-call.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { Activity, type ActivityLimits } from "./activity.ts";
 import {
@@ -41,6 +42,8 @@ export async function runTransfer<T>(
   host: TransferHost,
   call: TransferCall<T>,
 ): Promise<T | undefined> {
+  const { client } = host.owner;
+  if (client.deferredCalls > 0) return await deferCall(client, () => runTransfer(host, call));
   if (call.activity.isStopped) return undefined;
   return await (host.kind === "session" ? runOnOwnConnection(host, call) : runOnPinned(host, call));
 }

@@ -46,8 +46,8 @@ export function stream<R>(
   given: StreamOptions = {},
 ): AsyncIterableIterator<R> {
   const { client } = host.owner;
-  const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const { text, params: values } = readSql(client, statement, params);
+  const options = readTransferOptions(given, host.kind, ["raw", "rowMode"]);
   const call = {
     text,
     params: [...values],

@@ -60,6 +60,11 @@ export class OpenTransaction {
     this.#session = new SessionUseInTransaction(this.client);
   }
 
+  /** With savepoints, the error of a statement that nobody awaits is no unhandled rejection. */
+  get hasSavepoints(): boolean {
+    return this.#savepoints !== undefined;
+  }
+
   /**
    * Runs one statement, after those already asked for.
    *

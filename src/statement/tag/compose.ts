@@ -5,7 +5,7 @@
  */
 
 import { UsageError } from "../../errors.ts";
-import { checkedText, fragment, isSqlFragment, type SqlFragment } from "./fragment.ts";
+import { checkedText, fragment, isSqlFragment, nested, type SqlFragment } from "./fragment.ts";
 
 /** `sql.identifier` */
 export function identifier(...names: readonly string[]): SqlFragment {
@@ -21,6 +21,7 @@ export function identifier(...names: readonly string[]): SqlFragment {
 
 /** `sql.join` */
 export function join(items: readonly unknown[], separator?: SqlFragment): SqlFragment {
+  separator = nested(separator);
   if (items.length === 0) return EMPTY;
   if (separator !== undefined && !isSqlFragment(separator)) {
     throw new UsageError("The separator of sql.join is a fragment: write sql` and `");

@@ -41,6 +41,31 @@ export function isSqlFragment(value: unknown): value is SqlFragment {
   return typeof value === "object" && value !== null && FRAGMENT in value;
 }
 
+/** The method by which the promise of a `db.sql` becomes a fragment. Two copies of the package share it. */
+export const NEST: unique symbol = Symbol.for("holdfast.nest");
+
+export interface Nestable {
+  /** Keeps the statement from running alone, and returns it. `undefined`: it has started already. */
+  [NEST]?: () => SqlFragment | undefined;
+}
+
+/** The fragment of a `db.sql` that has not started, and now never will. Any other value stays as it is. */
+export function nested<T>(value: T): T | SqlFragment {
+  return (value as Nestable | undefined)?.[NEST]?.() ?? value;
+}
+
+/** A list of `db.sql` stands for their texts one after the other, as in postgres.js. */
+function nestedList(list: readonly unknown[]): unknown {
+  for (const one of list) {
+    if (typeof one !== "object" || one === null || !(NEST in one)) continue;
+    const all = list.map(nested);
+    // A list with other values is refused when it is sent.
+    const isText = all.every((part) => isSqlFragment(part) || part instanceof Promise);
+    return isText ? fragment(["", ...all.map(() => " ")], all) : all;
+  }
+  return list;
+}
+
 /** The `sql` tag without its properties, which a bundle can then leave out. */
 export function template(
   strings: TemplateStringsArray,
@@ -64,7 +89,14 @@ export function fragment(
   values: readonly unknown[],
   kind: "text" | "identifier" = "text",
 ): SqlFragment {
-  return Object.freeze(new Fragment(kind, Object.freeze([...parts]), Object.freeze([...values])));
+  const own = [...values];
+  for (let at = 0; at < own.length; at++) {
+    const value = own[at];
+    if (typeof value === "object") {
+      own[at] = Array.isArray(value) ? nestedList(value) : nested(value);
+    }
+  }
+  return Object.freeze(new Fragment(kind, Object.freeze([...parts]), Object.freeze(own)));
 }
 
 /** The same fragment, with a function that may give it another form. */
@@ -101,7 +133,7 @@ class Fragment implements SqlFragment {
 
 /** Implements `sql.toSQL`. It is no method, because programs may describe a fragment by its three fields. */
 export function toSQL(of: SqlFragment, dialect: Dialect = "postgres"): ReturnType<typeof render> {
-  if (isSqlFragment(of) && (dialect === "postgres" || dialect === "mysql")) {
+  if (isSqlFragment(nested(of)) && (dialect === "postgres" || dialect === "mysql")) {
     return render(fragment(["", ""], [of]), dialect);
   }
   throw new UsageError('sql.toSQL() takes a fragment, and "postgres" or "mysql"');
@@ -156,6 +188,8 @@ export function render(
       }
       const { rewrite }: RewritableFragment = value;
       open.push({ of: rewrite?.({ dialect, textBefore: text, isOverLimit }) ?? value, next: 0 });
+    } else if ((value as Nestable | undefined)?.[NEST] !== undefined) {
+      throw new UsageError(HAS_RUN, { executed: "unknown" });
     } else {
       params.push(value);
       if (dialect === "mysql") text += "?";
@@ -169,6 +203,10 @@ export function render(
   }
   return { text, params };
 }
+
+const HAS_RUN =
+  "A nested sql`…` has already run alone, and may have changed data. The statement around it was not sent. " +
+  'Nest it before the next await, or make it with `sql` of import { sql } from "holdfast", which never runs';
 
 /** The deepest nesting. It is enough for any list that is built in a loop. */
 const MAX_DEPTH = 100_000;

@@ -36,7 +36,7 @@ describe("batch() on a connector that sends statements one by one", () => {
 
   test("refuses promises, and says that their statements may have run", async () => {
     const s = soloStage();
-    const running = s.db.sql`insert into t values (1)`;
+    const running = s.db.query(INSERT);
     expect(await errorOf(s, s.db.batch([running as never]))).toMatchObject({
       code: "OPTION",
       executed: "unknown",
