@@ -12,9 +12,16 @@ import { fieldsOf, type UnknownRecord } from "./frameworks.ts";
 
 /** Finds the execution context: the third argument in Workers, the second on Vercel Edge and Netlify. */
 export function contextIn(args: readonly unknown[]): SessionOptions["ctx"] {
-  return args.find((one) =>
-    typeof fieldsOf(one)["waitUntil"] === "function"
-  ) as SessionOptions["ctx"];
+  return (args as readonly SessionOptions["ctx"][]).find((one) => {
+    if (typeof one?.waitUntil !== "function") return false;
+    try {
+      // A request may have the method too. In srvx it works, and in Next.js it throws.
+      if ("headers" in one) one.waitUntil(Promise.resolve());
+      return true;
+    } catch {
+      return false;
+    }
+  });
 }
 
 /** Returns a reader for the request's headers, or `undefined` if there is no HTTP request. */

@@ -19,9 +19,12 @@ interface AsyncLocalGlobals {
 
 /** Loads a built-in module, or returns `undefined` if the runtime lacks it. */
 export function builtinModule<Module>(name: string): Partial<Module> | undefined {
-  return (globalThis as AsyncLocalGlobals).process?.getBuiltinModule?.(name) as
-    | Partial<Module>
-    | undefined;
+  try {
+    return (globalThis as AsyncLocalGlobals).process?.getBuiltinModule?.(name) as Partial<Module>;
+  } catch {
+    // In the edge runtime of Next.js, every function of `process` throws.
+    return undefined;
+  }
 }
 
 function ofNode(): AsyncLocalClass | undefined {

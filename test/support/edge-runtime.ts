@@ -30,6 +30,14 @@ export interface EdgeEnvironment {
   readonly hosts?: Readonly<Record<string, number>>;
 }
 
+/** Next.js gives its edge routes the functions of `process`, and each of them throws (`createProcessPolyfill`). */
+const THROWING = Object.fromEntries(
+  Object.keys(process).filter((name) => typeof Reflect.get(process, name) === "function")
+    .map((name) => [name, () => {
+      throw new Error(`process.${name} is not supported in the edge runtime`);
+    }]),
+);
+
 /** Runs a bundle in a new isolate. */
 export function startEdge(code: string, { env = {}, hosts = {} }: EdgeEnvironment = {}): EdgeVM {
   const toLocal = (url: string | URL): string => {
@@ -43,7 +51,7 @@ export function startEdge(code: string, { env = {}, hosts = {} }: EdgeEnvironmen
     extend(context) {
       const { fetch, WebSocket } = context;
       return Object.assign(context, {
-        process: { env },
+        process: { ...THROWING, env },
         fetch: (url: string | URL, init?: RequestInit) => fetch(toLocal(url), init),
         WebSocket: class extends WebSocket {
           constructor(url: string | URL, protocols?: string | string[]) {

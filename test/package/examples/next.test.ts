@@ -1,82 +1,32 @@
 /** `examples/next` with routes for tenants, built and started by Next.js, over a primary and a replica. */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ROOT, run } from "../../../scripts/step.ts";
 import { laggingGround } from "../../support/cluster/lagging.ts";
-import { until, whyNoCluster } from "../../support/cluster/mod.ts";
+import { whyNoCluster } from "../../support/cluster/mod.ts";
 import { freePort } from "../../support/cluster/place.ts";
 import { commandsIn, responseOf, shell } from "../docs/shell.ts";
-import { installPacked } from "../packed.ts";
+import { EXAMPLE, NextApplication, whyNoNext } from "../next/application.ts";
 import { TENANT_FILES, TENANT_SCHEMA } from "./next-tenants.ts";
 
-const EXAMPLE = join(ROOT, "examples/next");
-const missing = whyNoCluster() ??
-  (existsSync(join(EXAMPLE, "node_modules/next"))
-    ? undefined
-    : "NO NEXT.JS HERE: run `npm ci --prefix examples/next`");
+const missing = whyNoCluster() ?? whyNoNext();
 if (missing) console.error(missing);
 
 describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
   const ground = laggingGround([readFileSync(join(EXAMPLE, "schema.sql"), "utf8"), TENANT_SCHEMA]);
-  let folder = "";
-  let child: ChildProcess | undefined;
+  let app: NextApplication;
   let url = "";
-  let said = "";
   beforeAll(async () => {
-    // An application of its own, with the packages that its README names.
-    folder = mkdtempSync(join(tmpdir(), "holdfast-next-"));
-    cpSync(EXAMPLE, folder, { recursive: true });
-    for (const [path, text] of Object.entries(TENANT_FILES)) {
-      mkdirSync(dirname(join(folder, path)), { recursive: true });
-      writeFileSync(join(folder, path), text);
-    }
-    using packed = await installPacked([]);
-    mkdirSync(join(folder, "node_modules"), { recursive: true });
-    const modules = { holdfast: packed.folder, "drizzle-orm": ROOT };
-    for (const [name, from] of Object.entries(modules)) {
-      const path = join("node_modules", name);
-      cpSync(join(from, path), join(folder, path), { recursive: true, dereference: true });
-    }
+    app = new NextApplication();
+    await app.install(["."], ["drizzle-orm"]);
+    app.write(TENANT_FILES);
     // Built without the URLs, as in a Dockerfile.
-    writeFileSync(join(folder, ".env"), "NEXT_TELEMETRY_DISABLED=1\n");
-    // By default Next.js asks a hosted service for advisories.
-    const config = "export default { experimental: { agentUpgrade: false } };";
-    writeFileSync(join(folder, "next.config.js"), config);
-    const next = join(folder, "node_modules/next/dist/bin/next");
-    const built = await run("node", [next, "build"], folder);
-    if (built.code !== 0) throw new Error(`next build: ${built.stdout}${built.stderr}`);
-    const urls = ground.cluster.nodes.map((node) => node.url()).join(" ");
-    writeFileSync(join(folder, ".env"), `DATABASE_URLS="${urls}"\n`, { flag: "a" });
-    const port = await freePort();
-    url = `http://127.0.0.1:${port}/`;
-    child = spawn("node", [next, "start", "-p", `${port}`, "-H", "127.0.0.1"], {
-      cwd: folder,
-    });
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.on("data", (chunk: Buffer) => said += chunk.toString());
-    }
-    await until(() => fetch(url).then(({ ok }) => ok, () => false), {
-      what: "examples/next",
-      timeoutMs: 60_000,
-      detail: () => said,
-    });
+    await app.build();
+    app.setVariables({ DATABASE_URLS: ground.cluster.nodes.map((node) => node.url()).join(" ") });
+    url = await app.start();
   }, 600_000);
-  afterAll(() => {
-    child?.kill("SIGKILL");
-    rmSync(folder, { recursive: true, force: true });
-  });
+  afterAll(() => app?.[Symbol.dispose]());
 
   /** The page's notes, and the form as a browser without scripts sends it. */
   const open = async (cookie: string = ""): Promise<{ notes: string[]; form: FormData }> => {
@@ -122,7 +72,7 @@ describe.skipIf(missing)(`examples/next ${missing ?? ""}`, () => {
     await ground.cluster.waitCaughtUp();
     const [command] = commandsIn("examples/next/README.md", /^npm run /);
     const port = await freePort();
-    await using server = shell(command, folder, { PORT: `${port}`, NODE_ENV: "development" });
+    await using server = shell(command, app.folder, { PORT: `${port}`, NODE_ENV: "development" });
     const response = await responseOf(server, `http://localhost:${port}`);
     expect(await response.text()).toContain("<li>buy rope</li>");
   });
