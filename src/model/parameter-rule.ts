@@ -49,7 +49,10 @@ export function flawless<T>(value: T): T {
   return value;
 }
 
-/** `JSON.stringify`, but it throws a `TypeError` where that loses data. Methods and `undefined` count as no data. */
+/**
+ * `JSON.stringify`, but it throws a `TypeError` where that empties a collection or another object that hides its content.
+ * Numbers, dates and errors are written as `JSON.stringify` does, as by `pg` and postgres.js.
+ */
 export function jsonOf(value: unknown): string {
   // A replacer makes `JSON.stringify` several times slower.
   const text: string | undefined = JSON.stringify(value, isPlainData(value, 0) ? undefined : check);
@@ -61,7 +64,6 @@ export function jsonOf(value: unknown): string {
 const MAX_PLAIN_DEPTH = 64;
 
 function isPlainData(value: unknown, depth: number): boolean {
-  if (typeof value === "number") return Number.isFinite(value);
   if (typeof value !== "object") return typeof value !== "function" && typeof value !== "symbol";
   if (value === null) return true;
   if (depth > MAX_PLAIN_DEPTH) return false;
@@ -69,18 +71,14 @@ function isPlainData(value: unknown, depth: number): boolean {
     for (let i = 0; i < value.length; i++) if (!isPlainData(value[i], depth + 1)) return false;
     return true;
   }
-  if (value.constructor !== Object) return kindOf(value) === "Date" && !Number.isNaN(Number(value));
+  if (value.constructor !== Object) return kindOf(value) === "Date";
   for (const key in value) if (!isPlainData(value[key as keyof object], depth + 1)) return false;
   return !(FRAGMENT in value || Symbol.toStringTag in value);
 }
 
 /** The replacer. `value` is the result of `toJSON`, if there is one. */
-function check(this: Record<string, unknown>, key: string, value: unknown): unknown {
+function check(this: object, _key: string, value: unknown): unknown {
   if (typeof value === "function" && !Array.isArray(this)) return value;
-  if (value === null && kindOf(this[key]) === "Date") refuse("an invalid Date");
-  if ((typeof value === "number" || value instanceof Number) && !Number.isFinite(Number(value))) {
-    refuse("a number that is not finite, which JSON lacks: pass null or a string");
-  }
   refuse(nonValueOf(value));
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   if (hasMethod(value, "then")) refuse(PROMISE);
@@ -96,9 +94,8 @@ function check(this: Record<string, unknown>, key: string, value: unknown): unkn
 /** Whether an object keeps its data outside its enumerable properties, which are all that JSON has. */
 function hidesContent(value: object): boolean {
   const kind = kindOf(value), keys = Object.keys(value);
-  if (/^(?:String|Number|Boolean)$|Array$/.test(kind)) return false;
+  if (/^(?:String|Number|Boolean|Error|DOMException)$|Array$/.test(kind)) return false;
   if (kind === "Map") return Reflect.get(value, "size") !== 0;
-  if (kind === "Error") return !keys.includes("message");
   if (/^(?:Set|Blob|File)$/.test(kind) || Symbol.asyncIterator in value) return true;
   if (keys.some((key) => !hasMethod(value, key))) return false;
   if (kind !== "Object" || Symbol.iterator in value) return true;

@@ -70,6 +70,8 @@ function scalarLiteral(value: unknown, parameterNumber: number): string {
 
 function objectLiteral(value: object, parameterNumber: number): string {
   if (value instanceof ExactNumber) return value.text;
+  // MySQL would read the text of a boxed `NaN` as 0.
+  if (value instanceof Number) return `'${literalOf(Number(value), parameterNumber)}'`;
   if (isDate(value)) return `'${formatDate(value, parameterNumber)}'`;
   if (value instanceof ArrayBuffer) return hexLiteral(new Uint8Array(value));
   if (ArrayBuffer.isView(value)) return hexLiteral(value);
@@ -79,7 +81,7 @@ function objectLiteral(value: object, parameterNumber: number): string {
     // The error is dropped, because that of a circular reference or of a `toJSON` may quote the value.
     throw invalidParameter(
       parameterNumber,
-      "an object that JSON cannot hold: convert each Map, Set, Blob, promise, bigint or NaN in it",
+      "an object that JSON cannot hold: convert each Map, Set, Blob, promise or bigint in it",
     );
   }
 }
@@ -90,15 +92,16 @@ function objectLiteral(value: object, parameterNumber: number): string {
  */
 function textOf(value: object): string {
   const json = hasMethod(value, "toJSON") ? value.toJSON("") : undefined;
-  // MySQL would read the text of a boxed `NaN` as 0.
-  if (typeof json === "object" || kindOf(value) === "Error" || value instanceof Number) {
+  // An error's JSON has its message only if the application has made that enumerable.
+  const isError = /^(?:Error|DOMException)$/.test(kindOf(value));
+  if (typeof json === "object" || isError && Object.keys(value).includes("message")) {
     return jsonOf(value);
   }
   // oxlint-disable-next-line typescript/no-base-to-string -- the default text is recognised below
   const text = hasMethod(value, "toString") ? value.toString() : undefined;
   if (
     typeof text === "string" && !text.startsWith("[object ") &&
-    (json !== undefined || isWholeIn(text, value))
+    (json !== undefined || isError || isWholeIn(text, value))
   ) return text;
   return typeof json === "string" ? json : jsonOf(value);
 }

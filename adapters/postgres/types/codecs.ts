@@ -37,15 +37,30 @@ export interface Codec {
 export type Decoders = Readonly<Record<number, Codec["decodeText"]>>;
 
 const numberText = withToPostgres((value) => coerced("" + (value as string)));
-const documentText = withToPostgres(jsonOf);
+const ownText = withToPostgres(jsonOf);
 const NUMBER: Codec = {
   decodeText: Number,
   encode: (value) => typeof value === "object" ? numberText(value) : "" + (value as string),
 };
-const DOCUMENT: Codec = {
-  decodeText: parseDocument,
-  encode: (value) => hasMethod(value, "toJSON") ? jsonOf(value) : documentText(value),
-};
+const DOCUMENT: Codec = { decodeText: parseDocument, encode: documentText };
+
+/**
+ * `toPostgres()` is usually meant for another type, and returns `(1,2)` or `12.50`. It counts only if it returns NULL, a JSON
+ * object or array, or a scalar that is all that the object holds.
+ */
+function documentText(value: unknown): string | null {
+  if (!hasMethod(value, "toPostgres") || hasMethod(value, "toJSON")) return jsonOf(value);
+  const text = ownText(value);
+  try {
+    const parsed: unknown = JSON.parse(text ?? "null");
+    const isHeld = (field: unknown): boolean =>
+      typeof field === "function" || [text, parsed].includes(String(field));
+    if (typeof parsed === "object" || Object.values(value).every(isHeld)) return text;
+  } catch {
+    // The text is no JSON.
+  }
+  return jsonOf(value);
+}
 
 /**
  * The codecs by type OID (`pg_type.dat`). These date codecs do not know the session's `DateStyle` and `TimeZone`, and

@@ -61,6 +61,16 @@ export const DATA: readonly Sample[] = samples(/77/, {
   Duration: Temporal.Duration.from({ hours: 77 }),
 });
 
+/** What JSON cannot hold, and `JSON.stringify` writes as `null` or by its enumerable properties. */
+export const BEYOND_JSON: readonly unknown[] = [
+  NaN,
+  -Infinity,
+  Object(NaN),
+  new Date(NaN),
+  Object.assign(new TypeError("failed"), { code: 1 }),
+  new DOMException("failed", "AbortError"),
+];
+
 export const KINDS: readonly Sample[] = [
   ...DATA,
   ...samples(/77/, {
@@ -70,7 +80,6 @@ export const KINDS: readonly Sample[] = [
     WeakRef: new WeakRef(DATA),
     Blob: new Blob(["77"]),
     File: new File(["77"], "name"),
-    Error: Object.assign(new Error("77"), { code: 1 }),
     RegExp: /77/,
     iterator: [77].values(),
     generator: (function* () {
@@ -93,15 +102,12 @@ export const KINDS: readonly Sample[] = [
     DataView: new DataView(bytes().buffer),
   }),
   ...samples(/77\.5|00009b42/, { Float32Array: new Float32Array([77.5]) }),
-  ...samples(/NaN/, { NaN: NaN, "boxed NaN": Object(NaN) }),
-  ...samples(/Infinity/, { Infinity: Infinity }),
   ...samples(/ud83d/, { "lone surrogate": "\ud83d" }),
   ...samples(undefined, {
     promise: Promise.resolve(77),
     fragment: sql`77`,
     identifier: sql.identifier("77"),
     symbol: Symbol("77"),
-    "invalid Date": new Date(NaN),
   }),
 ];
 

@@ -16,7 +16,7 @@ import { type Double, startDouble } from "../../connectors/neon/double.ts";
 import { VERSIONS } from "../../connectors/postgres-js/versions.ts";
 import { type Far, startFar } from "../../connectors/remote/far.ts";
 import { SEED } from "../../../support/seed.ts";
-import { DATA, KINDS, nested, type Sample } from "./value-kinds.ts";
+import { BEYOND_JSON, DATA, KINDS, nested, type Sample } from "./value-kinds.ts";
 
 type Options = { readonly timestamp?: "utc" | "local" };
 /** Stores a value in the column of a type, and returns the stored text. */
@@ -64,6 +64,15 @@ test("a literal for MySQL has the whole value, or is refused", () => {
     { seed: SEED, numRuns: 500 },
   );
   expect(() => render(insert("a", [new Set([1])]), "mysql")).toThrow("Set");
+});
+
+test("for MySQL, what JSON cannot hold is stringified in a document, and not emptied outside one", () => {
+  for (const value of BEYOND_JSON) {
+    expect(literalOf({ value }, 1)).toBe(`'${JSON.stringify({ value })}'`);
+    expect(render(insert("a", [value]), "mysql").params).toEqual([JSON.stringify([value])]);
+    if (value instanceof Error) expect(literalOf(value, 1)).toContain("failed");
+    else expect(() => literalOf(value, 1)).toThrow("Parameter 1");
+  }
 });
 
 test("a fragment is refused before the call to a pool object drops its mark", () => {
@@ -173,6 +182,28 @@ describe.skipIf(whyNoCluster())("values", () => {
       if (knowsTypes) await expect(cast("bytea", [1, 256])).rejects.toThrow("0 to 255");
     });
 
+    test("NaN, an invalid Date or an Error in JSON is stored as JSON.stringify writes it", async () => {
+      for (const value of BEYOND_JSON) {
+        for (const store of stores) {
+          for (const type of ["json", "doc"]) {
+            const stored = await store(db, type, { list: [1, value] });
+            expect(JSON.parse(String(stored))).toEqual(
+              JSON.parse(JSON.stringify({ list: [1, value] })),
+            );
+          }
+        }
+        // A Date by itself is declared as a timestamp.
+        for (
+          const whole of knowsTypes && !(value instanceof Date) ? [value, [1, value]] : [[1, value]]
+        ) {
+          expect(await cast("json", whole)).toBe(JSON.stringify(whole));
+        }
+      }
+      expect(await cast("float8[]", [NaN, Infinity])).toBe("{NaN,Infinity}");
+      expect(await cast("text", new Error("failed"))).toBe("Error: failed");
+      await expect(cast("timestamptz", new Date(NaN))).rejects.toMatchObject({ executed: "no" });
+    });
+
     test("an array that is cast to JSON stays an array", async () => {
       expect(await cast("jsonb", [])).toBe("[]");
       expect(await cast("json", [[], "a", { n: 1 }])).toBe('[[],"a",{"n":1}]');
@@ -247,6 +278,22 @@ describe.skipIf(whyNoCluster())("values", () => {
     );
 
     if (!knowsTypes) return;
+
+    test("toPostgres() gives a JSON column its value only if it returns that document", async () => {
+      const cases: [fields: object, text: string, stored: string][] = [
+        [{ x: 1, y: 2 }, "(1,2)", '{"x":1,"y":2}'],
+        [{ cents: 1250 }, "12.50", '{"cents":1250}'],
+        [{ value: [1] }, "[1]", "[1]"],
+        [{ value: 5 }, "5", "5"],
+        [{ value: "a" }, '"a"', '"a"'],
+        [{ value: 7n }, "7", "7"],
+      ];
+      for (const [fields, text, stored] of cases) {
+        for (const store of stores) {
+          expect(await store(db, "json", { ...fields, toPostgres: () => text })).toBe(stored);
+        }
+      }
+    });
 
     test(
       "a date text of JavaScript is the instant that JavaScript reads",
