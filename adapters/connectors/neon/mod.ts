@@ -68,7 +68,7 @@ export interface NeonConnector extends Connector {
   readonly name: "neon";
   readonly dialect: "postgres";
   readonly transport: "http";
-  /** `false` with `authToken`. */
+  /** `false` with an `authToken` that is a function, or has no password beside it. */
   readonly transactions: true;
   readonly problems: readonly ConnectorProblem[];
   readonly scalesToZero: boolean;
@@ -100,13 +100,13 @@ function connectorTo(target: NeonTarget, problems: readonly ConnectorProblem[]):
     dialect: "postgres",
     transport: "http",
     // The declared type stays `true`, because programs may depend on it.
-    transactions: (target.authToken === undefined) as true,
+    transactions: target.hasSessions as true,
     places: true,
     appliesSettings: true,
     types: target.types,
     batches: true,
     hasPortals: true,
-    listens: target.authToken === undefined,
+    listens: target.hasSessions,
     problems,
     serverAddress: { hosts: [`${host}:${port}`], urls, database, user, options },
     scalesToZero: target.scalesToZero,

@@ -47,7 +47,8 @@ export interface NeonOptions {
   readonly password?: Password;
   /**
    * A JWT from a provider that Neon trusts, or a function that returns one and runs in the asynchronous context of
-   * each call. Statements, scripts and batches are sent with the token. Transactions and `reserve()` are refused.
+   * each call. Statements, scripts and batches are sent with the token. Transactions, `reserve()`, streams and `listen()`
+   * log in with the password. They are refused if there is none, or if this is a function.
    */
   readonly authToken?: Password;
   /**
@@ -99,6 +100,8 @@ export interface NeonTarget {
   readonly user: string;
   readonly password: Password | undefined;
   readonly authToken: Password | undefined;
+  /** Whether a WebSocket may log in with the password. A caller who has a token of their own must not get its rights. */
+  readonly hasSessions: boolean;
   readonly options: string | undefined;
   /** The session settings in the URL's `options`, which each HTTP request applies. `undefined` if there are none. */
   readonly startup: StartupOptions | undefined;
@@ -168,13 +171,15 @@ function targetOf(
       "a host of Neon's (….neon.tech) or PlanetScale's (….psdb.cloud), or sqlUrl beside it";
     problems.push({ path: "url", value: "a host that is not Neon's", allowed });
   }
+  const { authToken } = options, password = options.password ?? url.get("password");
   const base = {
     host,
     port,
     database: url.get("dbname") ?? user,
     user,
-    password: options.password ?? url.get("password"),
-    authToken: options.authToken,
+    password,
+    authToken,
+    hasSessions: authToken === undefined || typeof authToken === "string" && Boolean(password),
     options: url.get("options"),
     startup: startupOf(url.get("options"), problems),
     applicationName: options.applicationName ?? url.get("application_name") ?? "holdfast",

@@ -1,6 +1,6 @@
 /**
- * Neon accepts a JWT only over HTTP. With a token, a script is therefore sent as a batch, and whatever needs a WebSocket
- * is refused: that session would have the rights of the password.
+ * Neon accepts a JWT only over HTTP. With a token, a script is therefore sent as a batch: over a WebSocket it would
+ * have the rights of the password.
  *
  * @module
  */
@@ -11,15 +11,15 @@ import { statementTexts } from "../../../src/statement/statements.ts";
 import { readTransactionControl } from "../../../src/statement/transaction-control.ts";
 import { clientFailure } from "../../postgres/protocol/failure.ts";
 
-/** The statements of a script that is one transaction. Throws a `Failure` for any other script. */
-export function statementsOfScript(text: string): readonly string[] {
+/** The statements of a script that is one transaction. `undefined`: it needs a session. */
+export function statementsOfScript(text: string): readonly string[] | undefined {
   const all = statementTexts(text, "postgres");
   const isBlock = /^begin$/i.test(all[0] ?? "") && /^commit$/i.test(all.at(-1) ?? "");
   // The empty statement has no rows, like the COMMIT that it replaces.
   const texts = isBlock ? [...all.slice(1, -1), ""] : all;
   if (
     texts.some((one) => readTransactionControl(scan(one, "postgres"), "postgres").movesBoundary)
-  ) throw noSession();
+  ) return undefined;
   return texts;
 }
 

@@ -124,8 +124,40 @@ describe.skipIf(missing)(`authToken ${missing ?? ""}`, () => {
     expect(await asEach(() => db.query(READ, [], { hedge: { afterMs: 5 } }))).toMatchObject(OWN);
   });
 
-  test("what needs a session is refused, and does not use the password", async () => {
+  test("with a fixed token, only what needs a session uses the password", async () => {
     await using db = open({}, { authToken: "ann" });
+    const [byToken, byPassword] = [{ rows: [{ who: "ann" }] }, { rows: [{ who: "WHO" }] }];
+    const inSession: (() => Promise<unknown>)[] = [
+      () => db.transaction((tx) => tx.query(READ)),
+      () => db.transaction((tx) => tx.query(`select 1; ${READ}`)),
+      () => db.query(`${READ}; commit; ${READ}`),
+      async () => ({ rows: await Array.fromAsync(db.stream(READ)) }),
+      () =>
+        db.reserve(async (connection) => {
+          await connection.query("set a.b = 'WHO'");
+          return await connection.query("select current_setting($1) as who", ["a.b"]);
+        }),
+      async () => {
+        const { promise, resolve } = Promise.withResolvers<string>();
+        await using _ = await db.listen("notes", resolve);
+        await db.transaction((tx) => tx.query("notify notes, 'WHO'"));
+        return { rows: [{ who: await promise }] };
+      },
+    ];
+    // The second time, the test for a pooler opens no session.
+    for (const call of [...inSession, ...inSession]) {
+      expect(await call()).toMatchObject(byPassword);
+      for (const text of [READ, `select 1; ${READ}`, "call echo('WHO')"]) {
+        expect(await db.execute(text)).toMatchObject(byToken);
+      }
+    }
+  });
+
+  test.each<[string, Partial<NeonOptions>]>([
+    ["a token for each caller", { authToken: () => "ann" }],
+    ["an empty password", { authToken: "ann", password: "" }],
+  ])("with %s, what needs a session is refused", async (_, options) => {
+    await using db = open({}, options);
     const refused = { executed: "no", message: expect.stringContaining("authToken") as string };
     await expect(db.transaction((tx) => tx.query(READ))).rejects.toMatchObject(refused);
     await expect(db.query(`${READ}; commit; ${READ}`)).rejects.toMatchObject(refused);

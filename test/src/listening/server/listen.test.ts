@@ -297,7 +297,7 @@ describe.skipIf(whyNoCluster())("db.listen()", () => {
     const url = proxy.via(node.url());
     for (
       const connector of [
-        neon({ url, sqlUrl: `http://${host}/sql`, authToken: "token" }),
+        neon({ url, sqlUrl: `http://${host}/sql`, authToken: () => "token" }),
         planetscale(`mysql://user:password@${host}/db`),
         remote({ url: `http://${host}`, token: "t".repeat(32) }),
         pooled(postgres(url), { by: { getByName: ignore } as never, endpoint: "db1" }),
