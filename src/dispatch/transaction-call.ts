@@ -41,7 +41,7 @@ export function readTransaction(
     signal: given.signal ?? defaults.signal,
     preference,
     bookmark,
-    retriesLocks: given.attempts !== undefined,
+    retriesNowait: given.attempts !== undefined,
     attempts: given.attempts ?? (token === undefined ? 1 : TO_THE_DEADLINE),
     settings: defaults.settings,
     isolate: defaults.isolate,

@@ -110,11 +110,7 @@ export async function runTransactionOnce<T>(
         if (found !== "absent") return { value: valueOf(keeping, sent, found), found };
         if (run >= call.attempts) throw unresolved(token, doubted ?? doubt);
         failed = doubt;
-      } else {
-        // A run in doubt may still hold the lock on the key.
-        const terms = doubted === undefined ? call : { ...call, retriesLocks: true };
-        if (run >= call.attempts || !nothingKept(failed, terms)) throw failed;
-      }
+      } else if (run >= call.attempts || !nothingKept(failed, call)) throw failed;
       // The run counts against the retry budget, but an empty budget does not stop it: this is one
       // call, and it has a deadline.
       withdraw(client.budget, clock.now());

@@ -6,15 +6,19 @@
 
 import type { ReportedErrorFields } from "../model/error.ts";
 
-/** NOWAIT and lock timeouts, of PostgreSQL and of MySQL: the application has said how long it waits. */
-const LOCK = /^(?:55P03|1205|3572)$/;
+/** PostgreSQL has one code for NOWAIT and for `lock_timeout`. Only this routine raises the latter (`tcop/postgres.c`). */
+const LOCK_TIMEOUT = "ProcessInterrupts";
+const MYSQL_NOWAIT = "3572";
 /** PostgreSQL: disk full, out of memory, I/O error, corrupt data or index. MySQL: disk full, out of memory, table full. */
 const RESOURCE = /^(?:53[12]00|58030|XX00[12]|1021|103[78]|1041|1114)$/;
 
 /** What the statement lacked. An error that ends the session does not count: a restart or a failover may follow. */
 export function lastingCause(
-  { sqlState = "", severity }: ReportedErrorFields,
-): "lock" | "resource" | undefined {
+  { sqlState = "", severity, routine = LOCK_TIMEOUT }: ReportedErrorFields,
+): "nowait" | "resource" | undefined {
   if (severity === "FATAL" || severity === "PANIC") return undefined;
-  return LOCK.test(sqlState) ? "lock" : RESOURCE.test(sqlState) ? "resource" : undefined;
+  if (sqlState === MYSQL_NOWAIT || sqlState === "55P03" && routine !== LOCK_TIMEOUT) {
+    return "nowait";
+  }
+  return RESOURCE.test(sqlState) ? "resource" : undefined;
 }

@@ -28,8 +28,8 @@ export interface TransactionCall extends TransactionTerms {
   readonly isolate?: Isolate | undefined;
   /** How often the caller's function may run. */
   readonly attempts: number;
-  /** The caller has chosen `attempts`: they are also for a lock that was not available. */
-  readonly retriesLocks?: boolean;
+  /** The caller has chosen `attempts`: they are also for a lock that NOWAIT did not get. */
+  readonly retriesNowait?: boolean;
   /** The connections that broke under its runs. */
   readonly breaks?: Break[];
   /** It carries an idempotency key: whether it was committed can be found out later. */

@@ -99,7 +99,7 @@ export function nothingKept(error: unknown, call: TransactionCall): error is Hol
   // It had begun on a replica, or on a former primary: the next run begins on the primary.
   if (error.kind === "readOnly") return !call.readOnly;
   const lasting = lastingCause(error);
-  if (lasting !== undefined) return lasting === "lock" && call.retriesLocks === true;
+  if (lasting !== undefined) return lasting === "nowait" && call.retriesNowait === true;
   return error.code === "CONFLICT" || error.code === "UNAVAILABLE";
 }
 

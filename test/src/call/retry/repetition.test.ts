@@ -86,13 +86,33 @@ describe("no crash is counted", () => {
   });
 });
 
+/** A stage on which the report fails so many times. */
+function failing(code: string, routine: string, times = Infinity): ReturnType<typeof soloStage> {
+  const s = soloStage();
+  const usual = s.a.answer;
+  const error = failure({
+    origin: "server",
+    phase: "answering",
+    code,
+    connection: "usable",
+    report: { severity: "ERROR", routine },
+  });
+  s.a.answer = (text, params) =>
+    text.includes("report") && times-- > 0 ? error : usual(text, params);
+  return s;
+}
+
+test.each(Object.entries(CALLS))("%s: is repeated after a lock_timeout", async (_, call) => {
+  const s = failing("55P03", "ProcessInterrupts", 2);
+  await s.clock.runUntil(call(s.db));
+  expect(runs(s.a)).toBe(3);
+});
+
 describe.each(["55P03", "53100", "53200", "58030", "XX001"])("error %s", (code) => {
   test.each(Object.entries(CALLS))(
-    "%s: is repeated only for a lock, if the caller asks",
+    "%s: is repeated only for NOWAIT, if the caller asks",
     async (name, call) => {
-      const s = soloStage();
-      const usual = s.a.answer;
-      s.a.answer = (text, params) => text.includes("report") ? sqlError(code) : usual(text, params);
+      const s = failing(code, "heap_lock_tuple");
       expect((await errorOf(s, call(s.db))).sqlState).toBe(code);
       expect(runs(s.a)).toBe(code === "55P03" && name.endsWith("attempts") ? 9 : 1);
     },
