@@ -41,6 +41,7 @@ export const MAX_PARAMS = 65_533;
 
 /** The result of one statement, with rows as arrays. */
 export interface PostgresJsResult extends ReadonlyArray<readonly unknown[]> {
+  readonly statement?: Pick<PostgresJsResult, "columns"> | null;
   readonly columns?: readonly { readonly name: string; readonly type: number }[] | null;
   readonly command?: string | null;
   readonly count?: number | null;
@@ -221,7 +222,9 @@ export class ValueConverter {
   /** Takes a row as it arrives. Throws the limit's `Failure`. */
   addRow(values: readonly unknown[], result: PostgresJsResult, limit: ResultLimit): void {
     if (this.#kept?.result !== result) {
-      const fields = (result.columns ?? []).map(({ name, type }) => ({ name, type }));
+      // In a script, a result gets its `columns` only after its last row.
+      const columns = result.columns ?? result.statement?.columns ?? [];
+      const fields = columns.map(({ name, type }) => ({ name, type }));
       this.#kept = { result, fields, filter: limit.open(fields), rows: [] };
     }
     const { fields, filter, rows } = this.#kept;

@@ -83,6 +83,12 @@ describe.skipIf(missing)(`results ${missing ?? ""}`, { timeout: 60_000 }, () => 
       },
     );
 
+    test("a script is answered with the rows of its last statement", async () => {
+      await using api = await start(way);
+      expect((await api.request("POST /query", { statement: "select 1 as a; select 2 as b" })).body)
+        .toMatchObject({ rows: [{ b: 2 }] });
+    });
+
     test("an endless result is refused, and does not count against the endpoint", async () => {
       await using api = await start(way, { maxResultBytes: 10_000 });
       const statements = [{ statement: "select 1" }, { statement: ENDLESS }];
