@@ -4,7 +4,7 @@
  * @module
  */
 
-import { isHoldfastError, type Result, type Transaction } from "../../../mod.ts";
+import { type Executed, isHoldfastError, type Result, type Transaction } from "../../../mod.ts";
 import { stream } from "../../../src/streaming/stream.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
@@ -74,21 +74,23 @@ export interface StreamTerms extends ReadOptions {
   readonly onOpen: (first: Result) => void;
   /** Called if `onRow` or the limit throws, before the stream waits for the end of its fetch. */
   readonly onStop?: (reason: unknown) => void;
+  /** What to report of a statement whose row is too large. @default {"yes"} */
+  readonly executed?: Executed;
 }
 
 /** Gives each row to `onRow`. It does not call `tx.stream`, which a client of `holdfast/core` may lack. */
 export async function streamRows(
   tx: Transaction,
   { statement, params }: StatementBody,
-  { raw = false, limit, index, onOpen, onStop }: StreamTerms,
+  { raw = false, limit, index, onOpen, onStop, executed = "yes" }: StreamTerms,
   onRow: (row: JsonBuffer) => Promise<void> | undefined,
 ): Promise<void> {
-  let count = limit.counter([], index, "yes");
+  let count = limit.counter([], index, executed);
   const host = {
     ...tx.transferHost,
     limit: limit.at(index),
     onOpen(first: Result): void {
-      count = limit.counter(first.fields, index, "yes");
+      count = limit.counter(first.fields, index, executed);
       onOpen(first);
     },
   };

@@ -114,14 +114,9 @@ export async function rolledBack(
 function optionsOf(
   { isolation, deferrable, timeoutMs, readPreference, signal }: ReadOnlyRequestOptions,
 ): TransactionOptions {
-  return {
-    ...(isolation === undefined ? undefined : { isolation }),
-    ...(deferrable === undefined ? undefined : { deferrable }),
-    ...(timeoutMs === undefined ? undefined : { timeoutMs }),
-    ...(readPreference === undefined ? undefined : { readPreference }),
-    ...(signal === undefined ? undefined : { signal }),
-    readOnly: true,
-  };
+  // An option that is `undefined` has its default.
+  const options = { isolation, deferrable, timeoutMs, readPreference, signal, readOnly: true };
+  return options as TransactionOptions;
 }
 
 async function runAsBatch(

@@ -59,13 +59,22 @@ async function handleStatement(
   const run = { api, caller, session, values: formatOf(call.body) };
   const body = { ...call.body, ...(await readParameters(run, [call.body]))[0] };
   const options = optionsOf(body, api.limits.timeoutMs);
-  const whole = () => withBookmark(c, session, runOne(run, body, options, method));
+  const whole = (maxResultBytes: number) => {
+    const own = { ...run, api: { ...api, limits: { ...api.limits, maxResultBytes } } };
+    return withBookmark(c, session, runOne(own, body, options, method));
+  };
   if (method === "query" && acceptsNdjson(c)) {
-    const setBookmark = () => setBookmarkHeader(c, session);
-    const terms = { session, options: optionsOf(body, api.limits.streamMs), whole, setBookmark };
-    return await ndjsonResponse(api, { ...call, body }, terms);
+    return await ndjsonResponse(call, {
+      api,
+      session,
+      body,
+      options: optionsOf(body, api.limits.streamMs),
+      whole,
+      setBookmark: () => setBookmarkHeader(c, session),
+      bookmark: () => bookmarkFor(c, session),
+    });
   }
-  const { result, limit } = await whole();
+  const { result, limit } = await withBookmark(c, session, runOne(run, body, options, method));
   const [described = result] = await withArrayTypes(run, [result]);
   return jsonResponse(api, call, limit.body(described));
 }
@@ -89,14 +98,15 @@ export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Pr
   return session.withDefaults({ ...session.defaults, isolate });
 }
 
-/**
- * Adds the session's bookmark to the response. Getting a bookmark may cost a query on the primary, so the caller must
- * opt in by sending the bookmark header, which may be empty.
- */
-async function setBookmarkHeader(c: RouteContext, session: Session): Promise<void> {
-  if (c.req.header(BOOKMARK_HEADER) === undefined) return;
+/** Getting a bookmark may cost a query on the primary, so the caller opts in by the bookmark header, which may be empty. */
+async function bookmarkFor(c: RouteContext, session: Session): Promise<string | undefined> {
+  if (c.req.header(BOOKMARK_HEADER) === undefined) return undefined;
   // The statement has already succeeded, so a failure to get the bookmark must not fail the request.
-  const bookmark = await session.bookmarkIfAvailable().catch(() => undefined);
+  return await session.bookmarkIfAvailable().catch(() => undefined);
+}
+
+async function setBookmarkHeader(c: RouteContext, session: Session): Promise<void> {
+  const bookmark = await bookmarkFor(c, session);
   if (bookmark !== undefined) c.header(BOOKMARK_HEADER, bookmark);
 }
 

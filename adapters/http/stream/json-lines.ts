@@ -5,20 +5,17 @@
  * @module
  */
 
-import type { QueryOptions, Result, Session, Transaction } from "../../../mod.ts";
+import { isHoldfastError, type Result } from "../../../mod.ts";
 import type { QueryBody } from "../../wire/statement.ts";
-import { hasScope } from "../access/scope.ts";
 import type { HttpApi, RouteContext } from "../http-api.ts";
-import { EXPLAIN_OR_SHOW, keepReadOnly, streamRows } from "../read-only/read.ts";
-import { refuseWrite } from "../read-only/refuse.ts";
-import { isNoSessionError, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
 import { Refusal, toProblem } from "../refusal.ts";
 import { JsonBuffer } from "../results/json-buffer.ts";
 import { ResponseLimit } from "../results/response-limit.ts";
-import { isPlainQuery, type LimitedResult } from "../results/run-statements.ts";
+import type { LimitedResult } from "../results/run-statements.ts";
 import type { RouteRequest } from "../serve.ts";
 import { openBody, type Push } from "./body.ts";
 import { formatOf } from "../values/request-values.ts";
+import { type RowSource, rowSourcesOf, type SourceQuery } from "./row-source.ts";
 
 const TYPE = "application/x-ndjson";
 
@@ -27,26 +24,24 @@ export function acceptsNdjson(c: RouteContext): boolean {
   return c.req.header("accept")?.toLowerCase().includes(TYPE) === true;
 }
 
-/** The session and options with which a streamed query runs. */
-export interface NdjsonQuery {
-  readonly session: Session;
-  readonly options: QueryOptions;
+/** How the query of an NDJSON request runs. */
+export interface NdjsonQuery extends SourceQuery {
   /** Loads the whole result, for a statement that cannot be streamed, and sets the bookmark. */
-  readonly whole: () => Promise<LimitedResult>;
+  readonly whole: (maxResultBytes: number) => Promise<LimitedResult>;
   readonly setBookmark: () => Promise<void>;
+  /** The session's bookmark, if the caller has asked for it. */
+  readonly bookmark: () => Promise<string | undefined>;
 }
+
+/** What is held at once, a row of a stream or a whole result, may be this large even if `maxResultBytes` is less (our choice). */
+const MAX_HELD_BYTES = 33_554_432;
 
 /** Responds with NDJSON. A failure before the first line produces an ordinary error response. */
 export async function ndjsonResponse(
-  api: HttpApi,
-  { c, caller, body, slot: handlerSlot }: RouteRequest<QueryBody>,
-  { session, options, whole, setBookmark }: NdjsonQuery,
+  { c, caller, slot: handlerSlot }: RouteRequest<QueryBody>,
+  query: NdjsonQuery,
 ): Promise<Response> {
-  const { dialect } = api.db;
-  const checked = hasScope(caller, "write") ? undefined : refuseWrite(body.statement, dialect);
-  // A stream runs in a read-only transaction, so a statement that might write must not use it.
-  const isStreamed = dialect === "postgres" && !EXPLAIN_OR_SHOW.test(body.statement) &&
-    (checked !== undefined || isPlainQuery(api, body.statement));
+  const { api } = query, sources = rowSourcesOf(query, caller);
   const errorChunk = (error: unknown): string => line({ error: toProblem(error).problem });
   const write = async (send: Push, signal: AbortSignal): Promise<void> => {
     // The stream must count towards the limit on concurrent requests, but the handler's slot is released when the
@@ -64,19 +59,10 @@ export async function ndjsonResponse(
     }
   };
   const writeLines = async (push: Push, signal: AbortSignal): Promise<void> => {
-    if (!isStreamed) return await pushWhole(await whole(), push);
-    const read = (tx: Transaction, work: () => Promise<void>): Promise<void> =>
-      checked ? withAdvisoryUnlock(tx, checked.callsUnknown === true, work) : work();
-    // Before the stream, which may hold the only connection.
-    await setBookmark();
-    try {
-      const pushGuarded: Push = (chunk) => rejectIfBlockingPool(api, push(chunk));
-      await pushStream(api, { session, body, options: { ...options, signal }, read }, pushGuarded);
-    } catch (error) {
-      // A connector to another HTTP API cannot hold a transaction. Nothing was sent yet, so load the whole result instead.
-      if (!isNoSessionError(error)) throw error;
-      await pushWhole(await whole(), push);
-    }
+    for (const source of sources) if (await pushStream(query, source, push, signal)) return;
+    const { maxResultBytes, maxStreamBytes = Infinity } = api.limits;
+    const maxBytes = Math.max(maxResultBytes, Math.min(maxStreamBytes, MAX_HELD_BYTES));
+    await pushWhole(await query.whole(maxBytes), push);
   };
   const readable = await openBody({ write, errorChunk });
   return c.body(readable, 200, { "Content-Type": TYPE, "X-Accel-Buffering": "no" });
@@ -113,71 +99,69 @@ async function pushWhole({ result, limit }: LimitedResult, push: Push): Promise<
   await pushAll(out.write(line({ done: true, rows: rows.length, servedBy })), push);
 }
 
+/** Takes one chunk at a time, so that after a failure another call sends the rest in its order. */
 async function pushAll(out: JsonBuffer, push: Push): Promise<void> {
-  for (const chunk of out.flush().chunks.splice(0)) await push(chunk);
+  const { chunks } = out.flush();
+  for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) await push(chunk);
 }
 
-interface StreamedQuery {
-  readonly session: Session;
-  readonly body: QueryBody;
-  readonly options: QueryOptions;
-  readonly read: (tx: Transaction, work: () => Promise<void>) => Promise<void>;
-}
-
-/** One row of a stream may be this large even if `maxResultBytes` is less (our choice). */
-const MAX_LINE_BYTES = 33_554_432;
 /** The first row is sent at once, and later ones when they fill a chunk or are so many. */
 const MAX_UNSENT_ROWS = 1_000;
 
+/**
+ * Returns `false` if nothing was sent or committed, and the statement has to run in another way.
+ *
+ * The lines of a statement that may write are held back up to `maxResultBytes`. So a small result is committed before its
+ * response begins, and has the status and the bookmark header of an ordinary call.
+ */
 async function pushStream(
-  { limits: { maxResultBytes, maxStreamBytes = Infinity } }: HttpApi,
-  { session, body, options, read }: StreamedQuery,
+  { api, body, setBookmark, bookmark }: NdjsonQuery,
+  source: RowSource,
   push: Push,
-): Promise<void> {
+  disconnected: AbortSignal,
+): Promise<boolean> {
+  const { maxResultBytes, maxStreamBytes = Infinity } = api.limits, { mayWrite } = source;
+  const heldLength = mayWrite ? maxResultBytes : 0, executed = mayWrite ? "no" : "yes";
   const limit = new ResponseLimit(
-    { maxRows: 1, maxResultBytes: Math.max(maxResultBytes, MAX_LINE_BYTES) },
-    { isStream: true, values: formatOf(body), ifCancelled: () => "yes" },
+    { maxRows: 1, maxResultBytes: Math.max(maxResultBytes, MAX_HELD_BYTES) },
+    { isStream: true, values: formatOf(body), ifCancelled: () => executed },
   );
   // Cancels the statement, whose remaining rows would otherwise be read, and prevents a retry.
   const stop = new AbortController();
   const { signal } = stop;
   const onStop = (reason: unknown): void => stop.abort(reason);
-  options.signal?.addEventListener("abort", () => stop.abort());
-  let out = new JsonBuffer();
-  let rows = 0;
-  let servedBy = "";
-  let failure: Error | undefined;
+  disconnected.addEventListener("abort", () => stop.abort());
+  let out = new JsonBuffer(), rows = 0, servedBy = "", hasBegun = false;
   const onOpen = (first: Result): void => {
     out = new JsonBuffer().write(line({ fields: first.fields }));
     servedBy = first.servedBy;
   };
   const onRow = (row: JsonBuffer): Promise<void> | undefined => {
-    if (out.length + row.length > maxStreamBytes) {
+    if (out.length + row.length > Math.max(maxStreamBytes, heldLength)) {
       const message = "The stream has more bytes than the limit allows: select less data";
-      throw new Refusal("TOO_LARGE", message, { executed: "yes" });
+      throw new Refusal("TOO_LARGE", message, { executed });
     }
     out.append(row).write("\n");
-    return rows++ % MAX_UNSENT_ROWS === 0 || out.chunks.length > 0 ? pushAll(out, push) : undefined;
+    const isDue = rows++ % MAX_UNSENT_ROWS === 0 || out.chunks.length > 0;
+    if (!isDue || out.length <= heldLength) return undefined;
+    hasBegun = true;
+    return pushAll(out, (chunk) => rejectIfBlockingPool(api, push(chunk)));
   };
-  const terms = { ...options, signal, limit, index: 0, onOpen, onStop };
+  // Before the stream, which may hold the only connection.
+  if (!mayWrite) await setBookmark();
   try {
-    await rolledBack(session, terms, async (tx) => {
-      await read(tx, () => keepReadOnly(tx, body).then(() => streamRows(tx, body, terms, onRow)))
-        .catch((error: Error) => {
-          // Rows that were sent must not be repeated by a retry.
-          if (rows === 0) throw error;
-          failure = error;
-        });
-      return [];
-    });
+    const raw = body.raw === true;
+    await source.run({ raw, signal, limit, index: 0, onOpen, onStop, executed }, onRow);
   } catch (error) {
-    failure ??= error as Error;
+    if (!hasBegun && source.mayRunAgain(error)) return false;
+    if (hasBegun) await pushAll(out, push);
+    const mayBeCommitted = mayWrite && isHoldfastError(error) && error.executed !== "no";
+    throw signal.aborted && !mayBeCommitted ? signal.reason : error;
   }
-  if (failure === undefined) {
-    return await pushAll(out.write(line({ done: true, rows, servedBy })), push);
-  }
-  if (rows > 0) await pushAll(out, push);
-  throw signal.aborted ? signal.reason : failure;
+  if (mayWrite && !hasBegun) await setBookmark();
+  const late = mayWrite && hasBegun ? await bookmark() : undefined;
+  await pushAll(out.write(line({ done: true, rows, servedBy, bookmark: late })), push);
+  return true;
 }
 
 function line(value: object): string {

@@ -130,6 +130,21 @@ describe.skipIf(missing)(`the session after a request ${missing ?? ""}`, () => {
       expect([text, await state()]).toEqual([expect.stringContaining('"done":true'), before]);
     });
 
+    test.each([
+      ["select leave() from generate_series(1, 1)", 200],
+      ["select leave(true)", 400],
+      ["insert into notes values (false) returning *", 200],
+      ["insert into notes values (true) returning *", 400],
+      ["select pg_advisory_xact_lock(7), leave()", 200],
+    ])("is as before after a stream that may write: %s", async (statement, status) => {
+      const before = await state();
+      const headers = { accept: "application/x-ndjson" };
+      expect(await api.request("POST /query", one(statement), { headers })).toMatchObject({
+        status,
+      });
+      expect(await state()).toEqual({ ...before, pid: expect.anything() });
+    });
+
     test("is not shared with statements that arrive together", async () => {
       const read = "select coalesce(current_setting('app.tenant', true), '') as tenant";
       const seen = await Promise.all(Array.from({ length: 15 }, async () => {

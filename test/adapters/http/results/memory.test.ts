@@ -92,6 +92,14 @@ describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 12
     expect(await ask(route, "write", statement)).toEqual({ status: 200, megabytes: 10 });
   });
 
+  test.each([
+    [150, "insert into t select generate_series(1, 1500) returning repeat('x', 100000)"],
+    [30, "select 1; insert into t select generate_series(1, 1500) returning repeat('x', 20000)"],
+  ])("%i MB of a write are answered as NDJSON: %s", async (megabytes, write) => {
+    expect(await ask("lines", "write", write)).toEqual({ status: 200, megabytes });
+    expect(await cluster.primary.query("delete from t returning id")).toHaveLength(1_500);
+  });
+
   test.each(ROUTES.slice(0, 4))("an endless result is refused (%s)", async (route) => {
     expect(await ask(route, "read", ENDLESS)).toMatchObject({ status: 413 });
     expect(await ask(route, "write", ENDLESS)).toMatchObject({ status: 413 });
@@ -110,7 +118,7 @@ describe.skipIf(missing)(`with a heap of 128 MB ${missing ?? ""}`, { timeout: 12
   test.each(
     [
       ["query", {}, "yes"],
-      ["lines", {}, "yes"],
+      ["lines", { idempotent: true }, "yes"],
       ["sql", {}, "yes"],
       ["transaction", {}, "no"],
       ["sql batch", {}, "no"],

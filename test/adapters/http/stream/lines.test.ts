@@ -102,7 +102,7 @@ describe.skipIf(missing).each([["Node", onNode], ["workerd", inWorkerd]] as cons
       },
     );
 
-    test("INSERT and SHOW, which cannot use a cursor, are also returned as NDJSON", async () => {
+    test("INSERT and SHOW are also returned as NDJSON", async () => {
       const insert = { statement: "insert into t values (1), (2) returning id" };
       const lines = await allOf(
         await served.request("/query", ndjsonRequest(tokens.write, insert)),
