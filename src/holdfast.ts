@@ -152,8 +152,6 @@ export class Holdfast implements AsyncDisposable {
     return this.#current().sql<R>(strings, ...values);
   }
 
-  /** Runs a list of statements in one transaction, as `batch` does. */
-  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
   /**
    * Runs `work` in a transaction, which is committed when `work` returns and rolled back when `work` throws.
    *
@@ -161,6 +159,8 @@ export class Holdfast implements AsyncDisposable {
    * commit is unknown
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  /** Runs a list of statements in one transaction, as `batch` does. */
+  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
   transaction(work: unknown, options?: TransactionOptions): Promise<unknown> {
     return this.#current().transaction(work as never, options); // the session has the same overloads
   }

@@ -81,7 +81,9 @@ export class ReservedConnection implements AsyncDisposable {
   ): Promise<Result<R>> {
     if (this.#reservation.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
-      return deferStatement(this.#reservation.client, start, true) as Promise<Result<R>>;
+      return deferStatement(this.#reservation.client, start, { isQuiet: true }) as Promise<
+        Result<R>
+      >;
     }
     const call = readSql(this.#reservation.client, statement, params);
     return this.#reservation.run<R>(withOptions(call, options), forAnyCaller);
@@ -124,7 +126,9 @@ export class ReservedConnection implements AsyncDisposable {
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
-    return deferStatement(this.#reservation.client, () => this.query<R>(fragment), true, fragment);
+    return deferStatement(this.#reservation.client, () => this.query<R>(fragment), {
+      isQuiet: true,
+    }, fragment);
   }
 
   /**

@@ -21,12 +21,11 @@ import {
   checkedOptions,
   driverOptions,
   NO_OPTIONS,
-  parseHedge,
   type QueryOptions,
   type SessionTerms,
   type TransactionOptions,
 } from "./options/call.ts";
-import { BATCH_KEYS, QUERY_KEYS, TRANSACTION_KEYS } from "./options/generated/keys.ts";
+import { BATCH_KEYS, TRANSACTION_KEYS } from "./options/generated/keys.ts";
 import type { ReserveOptions } from "./options/reserve.ts";
 import { isDuplicate } from "./outcomes/duplicate.ts";
 import type { ReservedConnection } from "./reserved.ts";
@@ -45,7 +44,7 @@ import { nested, template } from "./statement/tag/fragment.ts";
 import { planFor } from "./statement/statement-cache.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
-import { tokenFor } from "./options/tokens.ts";
+import { readStatement } from "./dispatch/statement-call.ts";
 import { type MarkedTransaction, readTransaction } from "./dispatch/transaction-call.ts";
 import type { Tokens } from "./dispatch/tokens.ts";
 import { Transaction } from "./transaction.ts";
@@ -95,10 +94,7 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    if (this.#client.deferredCalls > 0) {
-      [statement, params] = [nested(statement), nestedAll(params)];
-    }
-    return this.#run(() => this.#call(statement, params, options, false));
+    return this.#statement(statement, params, options, false);
   }
 
   /** Runs one statement on the primary, whatever the read preference. */
@@ -107,10 +103,7 @@ export class Session implements AsyncDisposable {
     params?: readonly unknown[],
     options?: QueryOptions,
   ): Promise<Result<R>> {
-    if (this.#client.deferredCalls > 0) {
-      [statement, params] = [nested(statement), nestedAll(params)];
-    }
-    return this.#run(() => this.#call(statement, params, options, true));
+    return this.#statement(statement, params, options, true);
   }
 
   /**
@@ -153,11 +146,9 @@ export class Session implements AsyncDisposable {
     const fragment = template(strings, ...values);
     // Such a statement is refused, and without an `await` no stack would lead to its caller.
     const caller = values.includes(undefined) ? new Error() : undefined;
-    return deferStatement(this.#client, () => this.query<R>(fragment), false, fragment, caller);
+    return deferStatement(this.#client, () => this.query<R>(fragment), { caller }, fragment);
   }
 
-  /** Runs a list of statements in one transaction, as `batch` does. */
-  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
   /**
    * Runs `work` in a transaction, which is committed when `work` returns and rolled back when `work` throws.
    *
@@ -165,6 +156,8 @@ export class Session implements AsyncDisposable {
    * commit is unknown
    */
   transaction<T>(work: (tx: Transaction) => Promise<T>, options?: TransactionOptions): Promise<T>;
+  /** Runs a list of statements in one transaction, as `batch` does. */
+  transaction(statements: BatchStatements, options?: BatchOptions): Promise<Result[]>;
   async transaction<T>(
     work: ((tx: Transaction) => Promise<T>) | BatchStatements,
     options: TransactionOptions = NO_OPTIONS,
@@ -302,11 +295,6 @@ export class Session implements AsyncDisposable {
     };
   }
 
-  /** @internal Whether a text loses a part of its effect in a call of its own, for `holdfast/kysely`. */
-  needsSession(text: string): boolean {
-    return planFor(this.#client.plans, text, this.#client.dialect).loss !== undefined;
-  }
-
   /** @internal One query in a read-only transaction that is rolled back, for `holdfast/hono`. */
   async queryReadOnly(
     text: string,
@@ -355,10 +343,10 @@ export class Session implements AsyncDisposable {
     return this.#bookmarks?.own.hasWritten === true;
   }
 
-  /** @internal The same session without its `signal`; `undefined`: it has none. */
-  withoutSignal(): Session | undefined {
+  /** @internal The same session without its `signal`. */
+  withoutSignal(): Session {
     const { signal, ...defaults } = this.#defaults;
-    return signal && this.withDefaults(defaults);
+    return signal ? this.withDefaults(defaults) : this;
   }
 
   /** @internal Not private: tsc would then assign the class to a variable, and no bundler could leave it out. */
@@ -484,42 +472,24 @@ export class Session implements AsyncDisposable {
     }
   }
 
-  #call(
+  #statement<R>(
     statement: Sql,
     params: readonly unknown[] | undefined,
     options: QueryOptions | undefined,
     onPrimary: boolean,
-  ): Call | MarkedCall {
-    this.#requireTenant();
-    const { text, params: bound, fragment } = readSql(this.#client, statement, params);
-    const isPlain = options === undefined && this.#bookmarks === undefined;
-    if (isPlain && !this.#client.settings.tokens.exactlyOnce && this.#defaults === NO_OPTIONS) {
-      return { text, params: bound, onPrimary };
-    }
-    const given = options === undefined ? NO_OPTIONS : checkedOptions(options, QUERY_KEYS);
-    const token = tokenFor(this.#client, given, this.#defaults);
-    if (token !== undefined) required(this.#has, "exactlyOnce");
-    const { preference, bookmark } = this.#reads.where(given.readPreference);
-    const call = {
-      text,
-      params: bound,
-      intent: given.intent,
-      idempotent: given.idempotent === true,
-      bulk: given.bulk === true,
-      options: driverOptions(given),
-      settings: this.#defaults.settings,
-      isolate: this.#defaults.isolate,
-      timeoutMs: given.timeoutMs ?? (given.bulk === true ? undefined : this.#defaults.timeoutMs),
-      signal: given.signal ?? this.#defaults.signal,
-      preference,
-      bookmark,
-      onPrimary,
-      hedge: parseHedge(given.hedge, this.#client.settings.execution.retry),
-    };
-    if (token === undefined) return call;
-    // A raw result that may be stored holds only texts.
-    const stored = call.options && { ...call.options, mayDecode: undefined };
-    return { ...call, options: stored, token, fragment };
+  ): Promise<Result<R>> {
+    const client = this.#client, defaults = this.#defaults;
+    if (client.deferredCalls > 0) [statement, params] = [nested(statement), nestedAll(params)];
+    return this.#run(() => {
+      this.#requireTenant();
+      const given = readSql(client, statement, params);
+      const isPlain = options === undefined && this.#bookmarks === undefined;
+      if (isPlain && !client.settings.tokens.exactlyOnce && defaults === NO_OPTIONS) {
+        return { text: given.text, params: given.params, onPrimary };
+      }
+      const session = { client, has: this.#has, defaults, reads: this.#reads };
+      return readStatement(session, given, options, onPrimary);
+    });
   }
 
   #writes(call: Call): boolean {

@@ -44,9 +44,8 @@ export class Transaction {
   ): Promise<Result<R>> {
     if (this.#open.client.deferredCalls > 0) {
       const start = this.query.bind(this, nested(statement), nestedAll(params), options);
-      return deferStatement(this.#open.client, start, this.#open.hasSavepoints) as Promise<
-        Result<R>
-      >;
+      const isQuiet = this.#open.hasSavepoints;
+      return deferStatement(this.#open.client, start, { isQuiet }) as Promise<Result<R>>;
     }
     const call = readSql(this.#open.client, statement, params);
     if (options === undefined) return this.#open.run<R>(call, this.#savepoint);
@@ -94,12 +93,8 @@ export class Transaction {
    */
   sql<R = Row>(strings: TemplateStringsArray, ...values: readonly unknown[]): Promise<Result<R>> {
     const fragment = template(strings, ...values);
-    return deferStatement(
-      this.#open.client,
-      () => this.query<R>(fragment),
-      this.#open.hasSavepoints,
-      fragment,
-    );
+    const { client, hasSavepoints: isQuiet } = this.#open;
+    return deferStatement(client, () => this.query<R>(fragment), { isQuiet }, fragment);
   }
 
   /**

@@ -68,16 +68,17 @@ export function holdfastMiddleware(
     throw new UsageError("holdfastMiddleware needs a client: app.use(holdfastMiddleware(db))");
   }
   const { timeoutMs = 30_000, bookmark: carrier = "cookie", readPreference } = options;
+  const wrapper = { hasSettings: hasSettings(options) };
   const handle = async (
     c: Context<SessionEnv>,
     next: Next,
     adopt: (opened: Session) => Session,
   ): Promise<void> => {
-    const { scope = db.isScopedByDefault || hasSettings(options) } = options;
+    const { scope = db.isScopedByDefault || wrapper.hasSettings } = options;
     const carried = carriedBy((name) => c.req.header(name), carrier);
     let chosen: HonoSessionOptions | undefined;
     try {
-      if (hasSettings(options)) chosen = await settingsOf(options, [c]);
+      if (wrapper.hasSettings) chosen = await settingsOf(options, [c]);
     } catch (thrown) {
       if (thrown instanceof Response) return respond(c, thrown);
       throw thrown;
@@ -86,7 +87,7 @@ export function holdfastMiddleware(
       ...chosen,
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
-      ...(readPreference === undefined ? undefined : { readPreference }),
+      ...(readPreference && { readPreference }),
     }, carried);
     const session = scope ? adopt(opened) : opened;
     c.set("db", session);
@@ -95,14 +96,13 @@ export function holdfastMiddleware(
     if (run !== undefined && c.finalized) respond(c, withBodyIn(run, c.res));
     if (carrier === "none") return;
     const bookmark = await bookmarkSoon(session);
-    const header = bookmark === undefined ? undefined : headerFor(bookmark, carrier, carried);
-    if (header === undefined) return;
+    const header = bookmark && headerFor(bookmark, carrier, carried);
+    if (!header) return;
     if (!c.finalized || c.res.status === 101) {
       return c.header(...header, { append: carrier === "cookie" });
     }
     respond(c, responseWith(c.res, header));
   };
-  const wrapper = { hasSettings: hasSettings(options) };
   return (c, next) =>
     inRequest(db.scoped(), wrapper, exchangeOf([c]), (adopt) => handle(c, next, adopt));
 }

@@ -16,6 +16,7 @@ import {
   type Session,
   UsageError,
 } from "../../mod.ts";
+import { planFor } from "../../src/statement/statement-cache.ts";
 import { stream } from "../../src/streaming/stream.ts";
 import type { PgTypes } from "../postgres/types/pg-values.ts";
 import {
@@ -93,7 +94,8 @@ export class HoldfastConnection implements DatabaseConnection {
 
   /** Whether later statements may need the same connection as this statement, for example because it takes a lock. */
   #needsSession(session: Session, text: string): boolean {
-    return CONNECTION_ID_CALL.test(text) || session.needsSession(text);
+    const { plans, dialect } = session.internals.client;
+    return CONNECTION_ID_CALL.test(text) || planFor(plans, text, dialect).loss !== undefined;
   }
 
   /**

@@ -18,24 +18,18 @@ export async function sessionWith(
   options: SessionOptions,
   bookmark: string | undefined,
 ): Promise<Session> {
-  if (bookmark === undefined || bookmark === "") return db.session(options);
+  if (!bookmark) return db.session(options);
+  let session: Session | undefined;
   try {
-    const session = db.session({ ...options, bookmark });
+    session = db.session({ ...options, bookmark });
     // Validate the bookmark now, so that an invalid bookmark does not fail the first statement.
-    await session.bookmarkIfAvailable().catch(rethrowBookmarkError);
-    return session;
+    await session.bookmarkIfAvailable();
   } catch (error) {
-    if (!(error instanceof BookmarkError)) throw error;
-    return db.session(options);
+    if (error instanceof BookmarkError) return db.session(options);
+    // Other problems, such as a missing primary, are reported by any statement that they affect.
+    if (session === undefined) throw error;
   }
-}
-
-/**
- * Rethrows only a `BookmarkError`. Other problems, such as a timeout or a missing primary, are reported later by any
- * statement that they affect.
- */
-function rethrowBookmarkError(error: unknown): void {
-  if (error instanceof BookmarkError) throw error;
+  return session;
 }
 
 /**

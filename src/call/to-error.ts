@@ -56,7 +56,7 @@ export function toError(
     endpoint: endpoint.id,
     attempts: operation.attempts,
     kind: outcome.kind,
-    ...(outcome.retryAfterMs === undefined ? {} : { retryAfterMs: outcome.retryAfterMs }),
+    retryAfterMs: outcome.retryAfterMs,
     ...saidBy(reported, secretsOf(operation)),
   };
   const isRefusal = outcome.kind === "statement" || outcome.kind === "cancelled" ||
@@ -205,10 +205,7 @@ export function noEndpointError(
         (nowhere.retryAfterMs === undefined
           ? "It is held open by hand until release()"
           : `The next trial is due in ${Math.ceil(nowhere.retryAfterMs)} ms`),
-      {
-        ...facts,
-        ...(nowhere.retryAfterMs === undefined ? {} : { retryAfterMs: nowhere.retryAfterMs }),
-      },
+      { ...facts, retryAfterMs: nowhere.retryAfterMs },
     );
   }
   const wanted = wantedBy(operation);

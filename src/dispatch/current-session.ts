@@ -20,7 +20,7 @@ import type { ClientState, IoScope, ScopeSource } from "../client/client-state.t
 export interface ScopedSession<S> {
   readonly defaults: SessionTerms;
   readonly internals: SessionInternals<S>;
-  withoutSignal(): S | undefined;
+  withoutSignal(): S;
   withDefaults(defaults: SessionTerms): S;
 }
 
@@ -66,7 +66,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     if (this.#local === undefined || !(hasIdentity(session) || hasIdentity(this.get()))) {
       return work();
     }
-    return this.#local.run({ session: session?.withoutSignal() ?? session }, work);
+    return this.#local.run({ session: session?.withoutSignal() }, work);
   }
 
   /**
@@ -100,7 +100,7 @@ export class CurrentSession<S extends ScopedSession<S>> implements SessionContex
     frame.phase = "awaiting";
     const end = (): void => {
       frame.phase = undefined;
-      frame.session = session?.withoutSignal() ?? session;
+      frame.session = session?.withoutSignal();
       if (frame.session?.defaults.withoutTenant !== true || frame.session.defaults.request) return;
       frame.session = frame.session.withDefaults({
         ...frame.session.defaults,

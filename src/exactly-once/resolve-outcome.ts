@@ -151,12 +151,7 @@ export function unresolved(token: Token, doubt: HoldfastError, cause?: unknown):
     : "and its outcome is not known yet:";
   const error = new AmbiguousWriteError(
     `${doubt.message}. It carries a token, ${why} db.tokens.outcome(error.token) tells whether it is committed`,
-    {
-      attempts: doubt.attempts,
-      ...(endpoint === undefined ? {} : { endpoint }),
-      ...(kind === undefined ? {} : { kind }),
-      cause: cause ?? doubt.cause,
-    },
+    { attempts: doubt.attempts, endpoint, kind, cause: cause ?? doubt.cause },
   );
   return withToken(error, token);
 }

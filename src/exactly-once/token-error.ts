@@ -69,7 +69,7 @@ export function reworded(
   { message = error.message, position = error.position }: Partial<QueryError>,
 ): QueryError {
   const { sqlState, cause } = error;
-  const again = new QueryError(message, sqlState, {}, cause === undefined ? {} : { cause });
+  const again = new QueryError(message, sqlState, {}, { cause });
   return Object.assign(again, error, { position });
 }
 

@@ -77,7 +77,7 @@ export function listenError(thrown: unknown, on: HealthEndpoint | undefined): Ho
   const endpoint = on?.id;
   const at = on && failure.phase === "connecting" ? atAddress(on, on.connector.direct) : "";
   const { kind } = classifyFailure(failure, "postgres");
-  const facts = { kind, ...saidBy(failure), ...(endpoint === undefined ? {} : { endpoint }) };
+  const facts = { kind, ...saidBy(failure), endpoint };
   const message = `Cannot listen on endpoint "${endpoint}"${at}: ${redact(failure)}`;
   return kind === "statement"
     ? new QueryError(message, facts.sqlState, {}, facts)

@@ -71,12 +71,12 @@ export interface ErrorFacts extends ReportedErrorFields {
   /** Whether the statement ran. @default {"no"} */
   readonly executed?: Executed;
   /** The endpoint of the last attempt, if there was one. */
-  readonly endpoint?: string;
+  readonly endpoint?: string | undefined;
   /** How many attempts were made. @default {0} */
   readonly attempts?: number;
   /** What kind of failure ended the last attempt. */
-  readonly kind?: OutcomeKind;
-  readonly retryAfterMs?: number;
+  readonly kind?: OutcomeKind | undefined;
+  readonly retryAfterMs?: number | undefined;
   readonly cause?: unknown;
 }
 

@@ -10,7 +10,7 @@ import type { GivenStatement } from "../exactly-once/rules/fingerprint-v1.ts";
 import type { Result } from "../model/result.ts";
 import type { Dialect } from "../model/statement.ts";
 import { isSqlFragment, nested, render, type SqlFragment } from "../statement/tag/fragment.ts";
-import { Inspector } from "../ports/inspector.ts";
+import { show } from "../ports/inspector.ts";
 
 /** An SQL text, whose parameters are passed separately, or a fragment of the `sql` tag, which contains them. */
 export type Sql = string | SqlFragment;
@@ -34,28 +34,25 @@ function readFragment(
   statement: unknown,
   params: readonly unknown[] | undefined,
 ): GivenStatement {
-  if (statement instanceof Promise) statement = nested(statement);
+  statement = nested(statement);
   if (statement instanceof Promise) refuseRunning();
-  const inspector = new Inspector();
   if (!isSqlFragment(statement)) {
     const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
     const advice = isOfPg ? '. Give a tool that expects pg a new Pool(db) of "holdfast/pg"' : "";
-    inspector.refuse("statement", statement, `a text, or a fragment made by the sql tag${advice}`);
-  } else if (params !== undefined && !(Array.isArray(params) && params.length === 0)) {
-    refuseParams(params, "nothing: a fragment brings its own parameters");
-  } else {
-    const { text, params: own } = render(statement, client.dialect);
-    return { text, params: own, fragment: statement };
+    const allowed = `a text, or a fragment made by the sql tag${advice}`;
+    throw new OptionError([{ path: "statement", value: show(statement), allowed }]);
   }
-  inspector.finish();
-  return { text: "", params: NO_PARAMS };
+  if (params !== undefined && !(Array.isArray(params) && params.length === 0)) {
+    refuseParams(params, "nothing: a fragment brings its own parameters");
+  }
+  const { text, params: own } = render(statement, client.dialect);
+  return { text, params: own, fragment: statement };
 }
 
 /** The calls of Neon's driver are lazy, so its users pass their promises to a batch. */
 function refuseRunning(): never {
   const value = "the promise of a statement that has already run alone, and may have changed data";
-  const allowed =
-    'a text, a fragment made by `sql` of import { sql } from "holdfast", or a db.sql`…` made since the last await';
+  const allowed = "a text, { text, params }, or sql`…`";
   throw Object.assign(new OptionError([{ path: "statement", value, allowed }]), {
     executed: "unknown",
   });

@@ -8,7 +8,7 @@
 
 import { addFrames } from "../async/caller-stack.ts";
 import { UsageError } from "../errors.ts";
-import { NEST, type Nestable, type SqlFragment } from "../statement/tag/fragment.ts";
+import { fragment, NEST, type SqlFragment, withRewrite } from "../statement/tag/fragment.ts";
 import type { SessionClient } from "./state.ts";
 
 const RESOLVED = /* @__PURE__ */ Promise.resolve();
@@ -42,34 +42,46 @@ export async function deferCall<T>(
   }
 }
 
-/**
- * Runs a statement after the deferred calls, unless it is nested before.
- *
- * @param isQuiet if nobody awaits it, its error is no unhandled rejection
- * @param caller has frames to add to the stack of its error
- */
+/** How a deferred statement reports its error. */
+interface Reporting {
+  /** If nobody awaits it, its error is no unhandled rejection. */
+  readonly isQuiet?: boolean;
+  /** Has frames to add to the stack of its error. */
+  readonly caller?: Error | undefined;
+}
+
+/** Runs a statement after the deferred calls. One of the `sql` tag, which is `own`, may be nested until then. */
 export function deferStatement<T>(
   client: SessionClient,
   start: () => Promise<T>,
-  isQuiet: boolean,
-  fragment?: SqlFragment,
-  caller?: Error,
+  { isQuiet, caller }: Reporting,
+  own?: SqlFragment,
 ): Promise<T> {
   let state: "nested" | "started" | undefined;
-  const result: Promise<T> & Nestable = deferCall(client, () => {
+  const result: Promise<T> & { [NEST]?: () => SqlFragment } = deferCall(client, () => {
     if ((state ??= "started") === "started") return start();
     throw new UsageError(NESTED, { executed: "unknown" });
   }, (error) => {
     if (caller !== undefined) addFrames(error, caller);
-    if (isQuiet) result.catch(() => {});
+    if (isQuiet === true) result.catch(() => {});
   });
-  if (fragment === undefined) return result;
+  if (own === undefined) return result;
   result[NEST] = () => {
     result.catch(() => {});
-    return (state ??= "nested") === "nested" ? fragment : undefined;
+    return (state ??= "nested") === "nested"
+      ? own
+      : fragment(["", ""], [withRewrite(own, refuseStarted)]);
   };
   return result;
 }
 
-const NESTED =
-  "This sql`…` is a part of another statement or a batch, and has no result of its own. Await that one instead";
+const NESTED = "A nested sql`…` has no result of its own. Await the statement around it";
+
+/** Called when the statement around it is rendered, so that the error is that statement's rejection. */
+function refuseStarted(): never {
+  throw new UsageError(
+    "A nested sql`…` has already run alone, and may have changed data; the statement around it was not sent. " +
+      'Nest it before the next await, or use the tag of import { sql } from "holdfast"',
+    { executed: "unknown" },
+  );
+}

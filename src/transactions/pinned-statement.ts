@@ -48,8 +48,8 @@ export function transactionLost(endpoint: HealthEndpoint, error: HoldfastError):
     executed: "no",
     endpoint: endpoint.id,
     attempts: 1,
-    ...(error.kind === undefined ? {} : { kind: error.kind }),
-    ...(error.cause === undefined ? {} : { cause: error.cause }),
+    kind: error.kind,
+    cause: error.cause,
     ...saidIn(error),
   };
   if (error instanceof AbortedError) return new AbortedError(message, facts);

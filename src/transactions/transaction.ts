@@ -173,10 +173,7 @@ export class OpenTransaction {
   giveUp(how: "late" | "aborted" | "closed"): HoldfastError {
     const { endpoint } = this.connection;
     this.connection.lose();
-    const facts: ErrorFacts = {
-      attempts: 1,
-      ...(endpoint === undefined ? {} : { endpoint: endpoint.id }),
-    };
+    const facts: ErrorFacts = { attempts: 1, endpoint: endpoint?.id };
     switch (how) {
       case "late":
         return tooLate(this.connection.terms.timeoutMs, facts);

@@ -44,14 +44,9 @@ export function isSqlFragment(value: unknown): value is SqlFragment {
 /** The method by which the promise of a `db.sql` becomes a fragment. Two copies of the package share it. */
 export const NEST: unique symbol = Symbol.for("holdfast.nest");
 
-export interface Nestable {
-  /** Keeps the statement from running alone, and returns it. `undefined`: it has started already. */
-  [NEST]?: () => SqlFragment | undefined;
-}
-
-/** The fragment of a `db.sql` that has not started, and now never will. Any other value stays as it is. */
+/** The fragment of a `db.sql`, which then does not run alone. Any other value stays as it is. */
 export function nested<T>(value: T): T | SqlFragment {
-  return (value as Nestable | undefined)?.[NEST]?.() ?? value;
+  return (value as { [NEST]?: () => SqlFragment } | undefined)?.[NEST]?.() ?? value;
 }
 
 /** A list of `db.sql` stands for their texts one after the other, as in postgres.js. */
@@ -60,8 +55,7 @@ function nestedList(list: readonly unknown[]): unknown {
     if (typeof one !== "object" || one === null || !(NEST in one)) continue;
     const all = list.map(nested);
     // A list with other values is refused when it is sent.
-    const isText = all.every((part) => isSqlFragment(part) || part instanceof Promise);
-    return isText ? fragment(["", ...all.map(() => " ")], all) : all;
+    return all.every(isSqlFragment) ? fragment(["", ...all.map(() => " ")], all) : all;
   }
   return list;
 }
@@ -188,8 +182,6 @@ export function render(
       }
       const { rewrite }: RewritableFragment = value;
       open.push({ of: rewrite?.({ dialect, textBefore: text, isOverLimit }) ?? value, next: 0 });
-    } else if ((value as Nestable | undefined)?.[NEST] !== undefined) {
-      throw new UsageError(HAS_RUN, { executed: "unknown" });
     } else {
       params.push(value);
       if (dialect === "mysql") text += "?";
@@ -203,10 +195,6 @@ export function render(
   }
   return { text, params };
 }
-
-const HAS_RUN =
-  "A nested sql`…` has already run alone, and may have changed data. The statement around it was not sent. " +
-  'Nest it before the next await, or make it with `sql` of import { sql } from "holdfast", which never runs';
 
 /** The deepest nesting. It is enough for any list that is built in a loop. */
 const MAX_DEPTH = 100_000;

@@ -1,6 +1,7 @@
 /** Each call is sent with the credentials of its own caller. */
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import { Readable } from "node:stream";
 import { sql } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
@@ -131,17 +132,18 @@ describe.skipIf(missing)(`authToken ${missing ?? ""}`, () => {
       () => db.transaction((tx) => tx.query(READ)),
       () => db.transaction((tx) => tx.query(`select 1; ${READ}`)),
       () => db.query(`${READ}; commit; ${READ}`),
-      async () => ({ rows: await Array.fromAsync(db.stream(READ)) }),
+      async () => ({ rows: await Readable.from(db.stream(READ)).toArray() }),
       () =>
         db.reserve(async (connection) => {
           await connection.query("set a.b = 'WHO'");
           return await connection.query("select current_setting($1) as who", ["a.b"]);
         }),
       async () => {
-        const { promise, resolve } = Promise.withResolvers<string>();
-        await using _ = await db.listen("notes", resolve);
+        const heard: string[] = [];
+        await using _ = await db.listen("notes", (who) => void heard.push(who));
         await db.transaction((tx) => tx.query("notify notes, 'WHO'"));
-        return { rows: [{ who: await promise }] };
+        await expect.poll(() => heard, { timeout: 30_000 }).toHaveLength(1);
+        return { rows: [{ who: heard[0] }] };
       },
     ];
     // The second time, the test for a pooler opens no session.
