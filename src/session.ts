@@ -41,7 +41,7 @@ import {
 } from "./options/statement.ts";
 import { deferCall, deferStatement } from "./sessions/deferred-call.ts";
 import { nested, template } from "./statement/tag/fragment.ts";
-import { planFor } from "./statement/statement-cache.ts";
+import { type Plan, planFor } from "./statement/statement-cache.ts";
 import type { TransferHost } from "./streaming/host.ts";
 import type { StreamOptions } from "./streaming/options.ts";
 import { readStatement } from "./dispatch/statement-call.ts";
@@ -416,7 +416,7 @@ export class Session implements AsyncDisposable {
   /** Not async, which would cost every query another promise. Errors of `makeCall` become rejections. */
   #run<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {
     if (this.#client.deferredCalls > 0) return deferCall(this.#client, () => this.#run(makeCall));
-    if (this.#isReady()) return this.#runNow<R>(makeCall);
+    if (this.#bookmarks?.isReady !== false) return this.#runNow<R>(makeCall);
     return (async () => {
       const call = await this.#ready(makeCall);
       return await this.#runNow<R>(() => call);
@@ -466,9 +466,9 @@ export class Session implements AsyncDisposable {
       if (executed === "no" && isDuplicate(error)) this.#reads.written(false);
       throw error;
     } finally {
-      if (executed !== "no" && (call === undefined || this.#writes(call))) {
-        this.#reads.written(executed === "unknown");
-      }
+      const hasWritten = executed !== "no" &&
+        (!call || (call.intent ?? this.planOf(call.text).classification.intent) !== "read");
+      if (hasWritten) this.#reads.written(executed === "unknown");
     }
   }
 
@@ -492,8 +492,8 @@ export class Session implements AsyncDisposable {
     });
   }
 
-  #writes(call: Call): boolean {
-    const { plans, dialect } = this.#client;
-    return (call.intent ?? planFor(plans, call.text, dialect).classification.intent) !== "read";
+  /** @internal What a text does. `holdfast/kysely` and `holdfast/hono` choose by it how to run the text. */
+  planOf(text: string): Plan {
+    return planFor(this.#client.plans, text, this.#client.dialect);
   }
 }

@@ -16,7 +16,6 @@ import {
   type Session,
   UsageError,
 } from "../../mod.ts";
-import { planFor } from "../../src/statement/statement-cache.ts";
 import { stream } from "../../src/streaming/stream.ts";
 import type { PgTypes } from "../postgres/types/pg-values.ts";
 import {
@@ -94,8 +93,7 @@ export class HoldfastConnection implements DatabaseConnection {
 
   /** Whether later statements may need the same connection as this statement, for example because it takes a lock. */
   #needsSession(session: Session, text: string): boolean {
-    const { plans, dialect } = session.internals.client;
-    return CONNECTION_ID_CALL.test(text) || planFor(plans, text, dialect).loss !== undefined;
+    return CONNECTION_ID_CALL.test(text) || session.planOf(text).loss !== undefined;
   }
 
   /**

@@ -6,8 +6,6 @@
  */
 
 import { isHoldfastError, type QueryOptions, type Session } from "../../../mod.ts";
-import { tokenFor } from "../../../src/options/tokens.ts";
-import { planFor } from "../../../src/statement/statement-cache.ts";
 import type { QueryBody } from "../../wire/statement.ts";
 import { type Caller, hasScope } from "../access/scope.ts";
 import type { HttpApi } from "../http-api.ts";
@@ -41,15 +39,14 @@ export function rowSourcesOf(query: SourceQuery, caller: Caller): RowSource[] {
   const checked = hasScope(caller, "write") ? undefined : refuseWrite(statement, api.db.dialect);
   if (api.db.dialect !== "postgres" || EXPLAIN_OR_SHOW.test(statement)) return [];
   if (checked !== undefined || isPlainQuery(api, statement)) return [readSource(query, checked)];
-  const { client, defaults, reads } = session.internals;
-  const { statements, queryType, intent } =
-    planFor(client.plans, statement, "postgres").classification;
+  const { client, reads } = session.internals;
+  const { statements, queryType, intent } = session.planOf(statement).classification;
   const hasRows = statements === 1 &&
     (queryType === "select" ||
       /^(?:insert|update|delete|merge)$/.test(queryType) && /\breturning\b/i.test(statement));
   // A stream has no token and no retry of its commit. Over HTTP it would need a WebSocket, and the password.
-  const mayStream = options.idempotent !== true &&
-    tokenFor(client, options, defaults) === undefined &&
+  const hasToken = options.idempotencyKey !== undefined || client.settings.tokens.exactlyOnce;
+  const mayStream = options.idempotent !== true && !hasToken &&
     [...client.endpoints.values()].every(({ connector }) => connector.transport === "socket");
   if (!hasRows || !mayStream) return [];
   // As with `db.query`, a read with an unknown function goes to a replica, which refuses it if it writes.
