@@ -44,12 +44,12 @@ export function serve<B = undefined>(
     path,
     operationId: operationIdOf(method, path),
     summary,
-    ...(description === undefined ? undefined : { description }),
+    ...(description && { description }),
     security: scope === "nothing" ? [] : [{ token: scope === "token" ? [] : [scope] }],
     request: {
-      ...(params === undefined ? undefined : { params }),
-      ...(query === undefined ? undefined : { query }),
-      ...(body === undefined ? undefined : {
+      ...(params && { params }),
+      ...(query && { query }),
+      ...(body && {
         body: {
           required: !body.safeParse({}).success,
           content: { "application/json": { schema: body } },

@@ -115,7 +115,7 @@ const MAX_UNSENT_ROWS = 1_000;
  * response begins, and has the status and the bookmark header of an ordinary call.
  */
 async function pushStream(
-  { api, body, setBookmark, bookmark }: NdjsonQuery,
+  { api, session, body, setBookmark, bookmark }: NdjsonQuery,
   source: RowSource,
   push: Push,
   disconnected: AbortSignal,
@@ -132,6 +132,8 @@ async function pushStream(
   const onStop = (reason: unknown): void => stop.abort(reason);
   disconnected.addEventListener("abort", () => stop.abort());
   let out = new JsonBuffer(), rows = 0, servedBy = "", hasBegun = false;
+  // Until the response has a body, only the request's signal tells of a disconnect.
+  session.defaults.signal?.addEventListener("abort", () => hasBegun || stop.abort());
   const onOpen = (first: Result): void => {
     out = new JsonBuffer().write(line({ fields: first.fields }));
     servedBy = first.servedBy;

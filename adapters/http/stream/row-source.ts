@@ -94,6 +94,6 @@ function writeSource({ session, body, options }: SourceQuery, readOnly: boolean)
     // An ordinary call is retried after these errors, and may leave session state that a transaction may not.
     mayRunAgain: (error) =>
       isHoldfastError(error) && error.executed === "no" &&
-      (error.code === "USAGE" || /^(?:readOnly|conflict|disconnected)$/.test(error.kind ?? "")),
+      (error.code === "USAGE" || error.code === "CONFLICT" || error.kind === "readOnly"),
   };
 }

@@ -43,7 +43,11 @@ describe.skipIf(missing)(`NDJSON with a write token ${missing ?? ""}`, () => {
       });
       afterAll(() => db.close());
 
-      async function send(body: object, limits: HttpApiOptions["limits"] = {}): Promise<Response> {
+      async function send(
+        body: object,
+        limits: HttpApiOptions["limits"] = {},
+        signal: AbortSignal | null = null,
+      ): Promise<Response> {
         const { tokens, entries } = await createTokens();
         const options = {
           tokens: entries,
@@ -57,6 +61,7 @@ describe.skipIf(missing)(`NDJSON with a write token ${missing ?? ""}`, () => {
             "holdfast-bookmark": "",
           },
           body: JSON.stringify(body),
+          signal,
         });
       }
       const lastOf = async (response: Response): Promise<unknown> =>
@@ -138,6 +143,18 @@ describe.skipIf(missing)(`NDJSON with a write token ${missing ?? ""}`, () => {
           });
         },
       );
+
+      test("a caller who leaves before the first line cancels the statement", async () => {
+        const caller = new AbortController();
+        const sent = send({ statement: "select logged(1, 1), pg_sleep(600)" }, {}, caller.signal);
+        const SLEEPING = "select from pg_stat_activity where wait_event = 'PgSleep'";
+        await until(async () => (await cluster.primary.query(SLEEPING)).length > 0, {
+          what: "the statement",
+        });
+        caller.abort();
+        expect((await sent).ok).toBe(false);
+        expect(await stored()).toBe(0);
+      });
 
       test("a slow statement ends at timeoutMs", async () => {
         const statement = "select logged(1, 1), pg_sleep(60)";
