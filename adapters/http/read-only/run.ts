@@ -111,7 +111,8 @@ export async function rolledBack(
   }
 }
 
-function optionsOf(
+/** The options of a read-only transaction. */
+export function optionsOf(
   { isolation, deferrable, timeoutMs, readPreference, signal }: ReadOnlyRequestOptions,
 ): TransactionOptions {
   // An option that is `undefined` has its default.

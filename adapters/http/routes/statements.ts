@@ -59,22 +59,21 @@ async function handleStatement(
   const run = { api, caller, session, values: formatOf(call.body) };
   const body = { ...call.body, ...(await readParameters(run, [call.body]))[0] };
   const options = optionsOf(body, api.limits.timeoutMs);
-  const whole = (maxResultBytes: number) => {
-    const own = { ...run, api: { ...api, limits: { ...api.limits, maxResultBytes } } };
-    return withBookmark(c, session, runOne(own, body, options, method));
-  };
+  const whole = (own: HttpApi) =>
+    withBookmark(c, session, runOne({ ...run, api: own }, body, options, method));
   if (method === "query" && acceptsNdjson(c)) {
+    const setBookmark = () => setBookmarkHeader(c, session);
+    const streamed = optionsOf(body, api.limits.streamMs);
     return await ndjsonResponse(call, {
       api,
       session,
       body,
-      options: optionsOf(body, api.limits.streamMs),
+      options: streamed,
       whole,
-      setBookmark: () => setBookmarkHeader(c, session),
-      bookmark: () => bookmarkFor(c, session),
+      setBookmark,
     });
   }
-  const { result, limit } = await withBookmark(c, session, runOne(run, body, options, method));
+  const { result, limit } = await whole(api);
   const [described = result] = await withArrayTypes(run, [result]);
   return jsonResponse(api, call, limit.body(described));
 }
@@ -98,16 +97,16 @@ export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Pr
   return session.withDefaults({ ...session.defaults, isolate });
 }
 
-/** Getting a bookmark may cost a query on the primary, so the caller opts in by the bookmark header, which may be empty. */
-async function bookmarkFor(c: RouteContext, session: Session): Promise<string | undefined> {
+/**
+ * Returns the session's bookmark, and adds it to a response that has not begun. Getting a bookmark may cost a query on the
+ * primary, so the caller must opt in by sending the bookmark header, which may be empty.
+ */
+async function setBookmarkHeader(c: RouteContext, session: Session): Promise<string | undefined> {
   if (c.req.header(BOOKMARK_HEADER) === undefined) return undefined;
   // The statement has already succeeded, so a failure to get the bookmark must not fail the request.
-  return await session.bookmarkIfAvailable().catch(() => undefined);
-}
-
-async function setBookmarkHeader(c: RouteContext, session: Session): Promise<void> {
-  const bookmark = await bookmarkFor(c, session);
-  if (bookmark !== undefined) c.header(BOOKMARK_HEADER, bookmark);
+  const bookmark = await session.bookmarkIfAvailable().catch(() => undefined);
+  if (bookmark !== undefined && !c.finalized) c.header(BOOKMARK_HEADER, bookmark);
+  return bookmark;
 }
 
 /** Awaits statements, and sets the bookmark if they took effect. They may have, although their result is refused. */

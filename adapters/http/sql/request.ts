@@ -63,7 +63,7 @@ export function batchOptionsOf(headers: Headers): SqlBatchOptions {
   const readOnly = isTrue(headers, "Neon-Batch-Read-Only");
   return {
     readOnly,
-    ...(isolation === undefined ? {} : { isolation }),
+    ...(isolation && { isolation }),
     // PostgreSQL ignores DEFERRABLE unless the transaction is serializable and read-only.
     deferrable: isTrue(headers, "Neon-Batch-Deferrable") && readOnly &&
       isolation === "serializable",

@@ -27,10 +27,9 @@ export function acceptsNdjson(c: RouteContext): boolean {
 /** How the query of an NDJSON request runs. */
 export interface NdjsonQuery extends SourceQuery {
   /** Loads the whole result, for a statement that cannot be streamed, and sets the bookmark. */
-  readonly whole: (maxResultBytes: number) => Promise<LimitedResult>;
-  readonly setBookmark: () => Promise<void>;
-  /** The session's bookmark, if the caller has asked for it. */
-  readonly bookmark: () => Promise<string | undefined>;
+  readonly whole: (api: HttpApi) => Promise<LimitedResult>;
+  /** Also returns the bookmark, if the caller has asked for it. */
+  readonly setBookmark: () => Promise<string | undefined>;
 }
 
 /** What is held at once, a row of a stream or a whole result, may be this large even if `maxResultBytes` is less (our choice). */
@@ -60,9 +59,12 @@ export async function ndjsonResponse(
   };
   const writeLines = async (push: Push, signal: AbortSignal): Promise<void> => {
     for (const source of sources) if (await pushStream(query, source, push, signal)) return;
-    const { maxResultBytes, maxStreamBytes = Infinity } = api.limits;
-    const maxBytes = Math.max(maxResultBytes, Math.min(maxStreamBytes, MAX_HELD_BYTES));
-    await pushWhole(await query.whole(maxBytes), push);
+    const { limits } = api, { maxStreamBytes = Infinity } = limits;
+    const maxResultBytes = Math.max(
+      limits.maxResultBytes,
+      Math.min(maxStreamBytes, MAX_HELD_BYTES),
+    );
+    await pushWhole(await query.whole({ ...api, limits: { ...limits, maxResultBytes } }), push);
   };
   const readable = await openBody({ write, errorChunk });
   return c.body(readable, 200, { "Content-Type": TYPE, "X-Accel-Buffering": "no" });
@@ -84,11 +86,7 @@ function rejectIfBlockingPool({ db }: HttpApi, sent: Promise<void>): Promise<voi
         ),
       );
     }, MAX_STALL_MS);
-    const settle = (then: () => void): void => {
-      clearInterval(timer);
-      then();
-    };
-    sent.then(() => settle(resolve), (error: Error) => settle(() => reject(error)));
+    sent.finally(() => clearInterval(timer)).then(resolve, reject);
   });
 }
 
@@ -115,7 +113,7 @@ const MAX_UNSENT_ROWS = 1_000;
  * response begins, and has the status and the bookmark header of an ordinary call.
  */
 async function pushStream(
-  { api, session, body, setBookmark, bookmark }: NdjsonQuery,
+  { api, session, body, setBookmark }: NdjsonQuery,
   source: RowSource,
   push: Push,
   disconnected: AbortSignal,
@@ -152,17 +150,15 @@ async function pushStream(
   // Before the stream, which may hold the only connection.
   if (!mayWrite) await setBookmark();
   try {
-    const raw = body.raw === true;
-    await source.run({ raw, signal, limit, index: 0, onOpen, onStop, executed }, onRow);
+    await source.run({ signal, limit, index: 0, onOpen, onStop, executed }, onRow);
   } catch (error) {
     if (!hasBegun && source.mayRunAgain(error)) return false;
     if (hasBegun) await pushAll(out, push);
     const mayBeCommitted = mayWrite && isHoldfastError(error) && error.executed !== "no";
     throw signal.aborted && !mayBeCommitted ? signal.reason : error;
   }
-  if (mayWrite && !hasBegun) await setBookmark();
-  const late = mayWrite && hasBegun ? await bookmark() : undefined;
-  await pushAll(out.write(line({ done: true, rows, servedBy, bookmark: late })), push);
+  const bookmark = mayWrite ? await setBookmark() : undefined;
+  await pushAll(out.write(line({ done: true, rows, servedBy, bookmark })), push);
   return true;
 }
 

@@ -11,7 +11,7 @@ import { type Caller, hasScope } from "../access/scope.ts";
 import type { HttpApi } from "../http-api.ts";
 import { EXPLAIN_OR_SHOW, keepReadOnly, streamRows, type StreamTerms } from "../read-only/read.ts";
 import { refuseWrite } from "../read-only/refuse.ts";
-import { isNoSessionError, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
+import { isNoSessionError, optionsOf, rolledBack, withAdvisoryUnlock } from "../read-only/run.ts";
 import type { JsonBuffer } from "../results/json-buffer.ts";
 import { isPlainQuery } from "../results/run-statements.ts";
 
@@ -62,10 +62,11 @@ function readSource(
 ): RowSource {
   const run: RowSource["run"] = async (terms, onRow) => {
     let hasRows = false, failure: Error | undefined;
-    await rolledBack(session, { ...options, ...terms }, async (tx) => {
+    const own = { ...options, ...terms };
+    await rolledBack(session, own, async (tx) => {
       const read = async (): Promise<void> => {
         await keepReadOnly(tx, body);
-        await streamRows(tx, body, terms, (row) => (hasRows = true, onRow(row)));
+        await streamRows(tx, body, own, (row) => (hasRows = true, onRow(row)));
       };
       await (checked ? withAdvisoryUnlock(tx, checked.callsUnknown === true, read) : read())
         .catch((error: Error) => {
@@ -82,15 +83,15 @@ function readSource(
 }
 
 function writeSource({ session, body, options }: SourceQuery, readOnly: boolean): RowSource {
-  const { readPreference, timeoutMs = Infinity } = options;
-  const where = readOnly && { readOnly, ...(readPreference && { readPreference }) };
   return {
     mayWrite: true,
-    run: (terms, onRow) =>
-      session.transaction(
-        (tx) => streamRows(tx, body, terms, onRow),
-        { ...where, timeoutMs, signal: terms.signal },
-      ),
+    run: (terms, onRow) => {
+      const own = { ...options, ...terms };
+      return session.transaction((tx) => streamRows(tx, body, own, onRow), {
+        ...optionsOf(own),
+        readOnly,
+      });
+    },
     // An ordinary call is retried after these errors, and may leave session state that a transaction may not.
     mayRunAgain: (error) =>
       isHoldfastError(error) && error.executed === "no" &&

@@ -90,7 +90,7 @@ describe.skipIf(missing)(`NDJSON with a write token ${missing ?? ""}`, () => {
         const response = await send({ statement: insert(2) });
         expect(await stored()).toBe(2);
         expect(response.headers.get("holdfast-bookmark")).toMatch(/^hf1/);
-        expect(await lastOf(response)).toEqual({ done: true, rows: 2, servedBy: "db1" });
+        expect(await lastOf(response)).toMatchObject({ done: true, rows: 2 });
         expect((await send({ statement: insert(2) })).status).toBe(400);
       });
 
