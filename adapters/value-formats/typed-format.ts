@@ -22,6 +22,9 @@ import { packColumn } from "../../src/model/packed-column.ts";
 import { bytesOfHex, isHexText } from "../wire/hex.ts";
 import { parseJson } from "../wire/exact-json.ts";
 
+/** A text with what a JSON column gets instead. */
+type Both = string & { readonly document: string };
+
 /** The format of a request with `typed`. */
 export const TYPED_FORMAT: ValueFormat = {
   name: "typed",
@@ -37,11 +40,16 @@ export const TYPED_FORMAT: ValueFormat = {
 /** The value of a `TypedParameter`. Throws if it is malformed. */
 export function readTyped(given: unknown): unknown {
   if (!Array.isArray(given)) return given;
-  const [kind, content] = given as unknown[];
+  const [kind, content, document] = given as unknown[];
   if (kind === "column" && Array.isArray(content)) return packColumn(content.map(readTyped));
   if (kind === "bytes" && isHexText(content)) return bytesOfHex(content);
   if (typeof content === "string") {
-    if (kind === "array") return JSON.parse(content);
+    if (kind === "array") {
+      const value: unknown = JSON.parse(content);
+      if (typeof value !== "string" || typeof document !== "string") return value;
+      // To everything but `inputText` this is the text.
+      return Object.assign(new String(value), { document });
+    }
     // Parsing takes more than linear time, and only 64 bits have a type of their own.
     if (kind === "bigint") return content.length > 20 ? content : BigInt(content);
     if (kind === "date") return new Date(content);
@@ -54,6 +62,9 @@ export function readTyped(given: unknown): unknown {
 const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
 
 function inputText(value: unknown, type: number): string {
+  if (value instanceof String) {
+    return isJson(type) ? (value as Both).document : inputText(String(value), type);
+  }
   if (typeof value === "number" && DAY.test(`${value}`)) return `${value}`;
   const isForCodec = DATE_TYPES.includes(type) || (isJson(type) && !isJsonText(value));
   return String(isForCodec ? BUILT_IN.get(type)?.encode?.(value) : parameterText(value));

@@ -4,10 +4,11 @@
  * @module
  */
 
-import { jsonOf } from "../../../src/model/parameter-rule.ts";
+import { hasMethod, jsonOf } from "../../../src/model/parameter-rule.ts";
 import type { BoundText } from "../../../src/model/transaction.ts";
 import { wordsIn } from "../../../src/statement/lexer.ts";
 import { usedOnce } from "../../postgres/connection/sql/untyped-statement.ts";
+import { documentText } from "../../postgres/types/codecs.ts";
 import { isDate } from "../../postgres/types/is-date.ts";
 import { bytesIn, parameterText } from "../../postgres/types/value-text.ts";
 import type { TypedParameter } from "../../wire/typed-values.ts";
@@ -31,6 +32,7 @@ export function typedParameters(
     }
     if (Array.isArray(value)) return arrayParameter(value, text);
     if (bytesIn(value) !== undefined) return ["bytes", text];
+    if (hasMethod(value, "toPostgres") && !isDate(value)) return withDocument(value, text);
     // Elsewhere these stay undeclared, because a declared type is refused in places where its text is accepted.
     if (typeof value === "boolean" && needsType(i)) return value;
     if (typeof value === "bigint" && needsType(i)) return ["bigint", text];
@@ -42,10 +44,22 @@ export function typedParameters(
 function arrayParameter(array: readonly unknown[], text: string): TypedParameter {
   try {
     const json = jsonOf(array);
-    return parameterText(JSON.parse(json)) === text ? ["array", json] : text;
+    if (parameterText(JSON.parse(json)) === text) return ["array", json];
   } catch {
-    return text;
+    // It may still suit an array type.
   }
+  return withDocument(array, text);
+}
+
+/** Both forms of a value whose text is not its JSON. Without JSON the second is empty, which a JSON column refuses. */
+function withDocument(value: unknown, text: string): TypedParameter {
+  let document = "";
+  try {
+    document = documentText(value) ?? "";
+  } catch {
+    // Its text suits the other types.
+  }
+  return document === text ? text : ["array", JSON.stringify(text), document];
 }
 
 /** Functions that take any type. */

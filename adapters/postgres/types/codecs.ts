@@ -48,7 +48,7 @@ const DOCUMENT: Codec = { decodeText: parseDocument, encode: documentText };
  * `toPostgres()` is usually meant for another type, and returns `(1,2)` or `12.50`. It counts only if it returns NULL, a JSON
  * object or array, or a scalar that is all that the object holds.
  */
-function documentText(value: unknown): string | null {
+export function documentText(value: unknown): string | null {
   if (!hasMethod(value, "toPostgres") || hasMethod(value, "toJSON")) return jsonOf(value);
   const text = ownText(value);
   try {

@@ -166,6 +166,7 @@ function storedValue({ name, typedNull, values }: Column): SqlFragment {
 }
 
 function stringifiesAsNull(value: unknown): boolean {
+  if (typeof value === "number" || value instanceof Number) return !Number.isFinite(Number(value));
   if (hasMethod(value, "toJSON")) return takesColumnType(value) && value.toJSON() === null;
   return hasMethod(value, "toPostgres") && value.toPostgres(String) === "null";
 }

@@ -192,6 +192,11 @@ describe.skipIf(whyNoCluster())("values", () => {
             );
           }
         }
+        // Neon's API does not report the types of parameters.
+        for (const store of name === "neon" || value instanceof Date ? [] : stores) {
+          expect(await store(db, "json", [1, value])).toBe(JSON.stringify([1, value]));
+          if (typeof value === "number") expect(await store(db, "json", value)).toBe("null");
+        }
         // A Date by itself is declared as a timestamp.
         for (
           const whole of knowsTypes && !(value instanceof Date) ? [value, [1, value]] : [[1, value]]
@@ -277,7 +282,7 @@ describe.skipIf(whyNoCluster())("values", () => {
       },
     );
 
-    if (!knowsTypes) return;
+    if (name === "neon") return;
 
     test("toPostgres() gives a JSON column its value only if it returns that document", async () => {
       const cases: [fields: object, text: string, stored: string][] = [
@@ -294,6 +299,13 @@ describe.skipIf(whyNoCluster())("values", () => {
         }
       }
     });
+
+    test("an array that JSON cannot hold is refused for a JSON column, and sent for an array", async () => {
+      await expect(STORES.query(db, "json", [1n])).rejects.toMatchObject({ executed: "no" });
+      expect(await STORES.query(db, "scores", [1n])).toBe("{1}");
+    });
+
+    if (!knowsTypes) return;
 
     test(
       "a date text of JavaScript is the instant that JavaScript reads",
