@@ -111,7 +111,7 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
       },
     );
 
-    test.each([1205, 3572, 1021, 1037, 1038, 1041, 1114])(
+    test.each([3572, 1021, 1037, 1038, 1041, 1114])(
       "errno %i is not retried, and opens no circuit",
       async (errno) => {
         ground.double.fault(vitessError(ofMysql(errno, "it failed"), /into t /));
@@ -125,6 +125,15 @@ describe.skipIf(missing)(`Vitess ${missing ?? ""}`, () => {
         }
         expect(sent(INSERT)).toBe(9);
         expect(db.stats().endpoints[0]?.circuit).toBe("closed");
+      },
+    );
+
+    test.each(WRITES.slice(0, 3))(
+      "%s is retried after a lock wait timeout, and committed once",
+      async (_, write) => {
+        ground.double.fault({ ...vitessError(ofMysql(1205, "it failed"), /into t /), times: 2 });
+        await write(db);
+        expect(await kept()).toEqual([1]);
       },
     );
   });

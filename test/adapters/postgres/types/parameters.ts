@@ -84,12 +84,6 @@ export const DIFFERENCES: readonly Difference[] = [
     holds: (value, column) => typeof value === "string" && /^(?:date|timestamp)/.test(column),
   },
   {
-    what: "A number that JSON lacks",
-    because: "`null` is another value",
-    example: ["NaN", "jsonb"],
-    holds: (value, column) => Number.isNaN(value) && column.startsWith("json"),
-  },
-  {
     what: "A whole number beyond 64 bits",
     because: "a `numeric` holds it",
     example: ["2n ** 64n", "numeric"],
