@@ -87,7 +87,7 @@ export function holdfastMiddleware(
       ...chosen,
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
-      ...(readPreference && { readPreference }),
+      ...(readPreference === undefined ? undefined : { readPreference }),
     }, carried);
     const session = scope ? adopt(opened) : opened;
     c.set("db", session);

@@ -23,7 +23,7 @@ import { bytesOfHex, isHexText } from "../wire/hex.ts";
 import { parseJson } from "../wire/exact-json.ts";
 
 /** A text with what a JSON column gets instead. */
-type Both = string & { readonly document: string };
+type TextWithDocument = string & { readonly document: string };
 
 /** The format of a request with `typed`. */
 export const TYPED_FORMAT: ValueFormat = {
@@ -63,7 +63,7 @@ const DAY = /^(?:19|20)\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])$/;
 
 function inputText(value: unknown, type: number): string {
   if (value instanceof String) {
-    return isJson(type) ? (value as Both).document : inputText(String(value), type);
+    return isJson(type) ? (value as TextWithDocument).document : inputText(String(value), type);
   }
   if (typeof value === "number" && DAY.test(`${value}`)) return `${value}`;
   const isForCodec = DATE_TYPES.includes(type) || (isJson(type) && !isJsonText(value));
