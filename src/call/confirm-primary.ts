@@ -20,6 +20,7 @@ import {
   rivalsOf,
 } from "../topology/rules/confirmation.ts";
 import { CONFIRMED_MS } from "../topology/rules/primary-contest.ts";
+import { explainDispute } from "../topology/rules/rejoin-status.ts";
 import { aborted } from "./attempt-failures.ts";
 import { planRoleCheck, stillToAsk, withdrawPresumption } from "./check-role.ts";
 import { unsent } from "./local-failure.ts";
@@ -53,18 +54,32 @@ export function awaitConfirmation(
     verify(one, operation, "it has not told its role")
   );
   if (asked?.length) return Promise.all(asked).then(() => {});
-  if (now < confirmation.renewAt && confirmation.topology === scope.client.topology) {
-    return undefined;
-  }
-  if (endpoint.member.role !== "primary") return undefined;
-  const writes = operation.work === "write" || operation.safety === "write" ||
-    pinnedConnection?.needsPrimary === true;
+  const { topology } = scope.client;
+  const isConfirmed = now < confirmation.renewAt && confirmation.topology === topology;
+  if (isConfirmed && topology.disputed === undefined) return undefined;
   // No call overtakes a write that waits.
-  const mustWait = confirmation.round?.holdsCalls === true ||
-    (writes && !checkAndRenew(scope, endpoint, now));
+  const mustWait = !isConfirmed && endpoint.member.role === "primary" &&
+    (confirmation.round?.holdsCalls === true ||
+      (writes(operation) && !checkAndRenew(scope, endpoint, now)));
   // A transaction may begin with the login: it waits before it uses an answer (`transactions/steps.ts`).
-  if (!mustWait || pinnedConnection?.onLogin !== undefined) return undefined;
-  return confirmation.round && join(confirmation.round, endpoint, operation);
+  if (mustWait && pinnedConnection?.onLogin !== undefined) return undefined;
+  if (mustWait) return confirmation.round && join(confirmation.round, endpoint, operation);
+  const refusal = refusalOf(operation);
+  if (refusal === undefined) return undefined;
+  operation.attempts ||= 1;
+  operation.endpoint = endpoint;
+  return Promise.reject(refusal);
+}
+
+function writes({ work, safety, pinnedConnection }: Operation): boolean {
+  return work === "write" || safety === "write" || pinnedConnection?.needsPrimary === true;
+}
+
+function refusalOf(operation: Operation): Error | undefined {
+  const { disputed } = operation.scope.client.topology;
+  return disputed && writes(operation)
+    ? unsent("misconfigured", explainDispute(disputed))
+    : undefined;
 }
 
 /** Probes an endpoint whose role is in doubt. If that fails the check, the attempt brings the error. */
@@ -128,7 +143,9 @@ function join(
     void pool.growTowards(scope.connectionBudget ? round.waiting.size + 1 : 1, "first need");
   }
   return new Promise((resolve, reject) => {
-    const end = (error = scope.over ? closedUnderway(operation) as Error : undefined): void => {
+    const end = (
+      error = scope.over ? closedUnderway(operation) as Error : refusalOf(operation),
+    ): void => {
       timer.cancel();
       round.waiting.delete(end);
       if (signal !== undefined) pool.abortListeners.delete(signal, listener);

@@ -22,12 +22,13 @@ export function splitHosts(config: ConfiguredEndpoint, isAlone: boolean): Config
   const isFree = hosts.wanted === "preferStandby" && isAlone;
   const wanted = hosts.wanted !== "preferStandby" ? hosts.wanted : isFree ? undefined : "standby";
   const reader = wanted === "standby" ? { role: "replica", access: "readOnly" } as const : {};
-  return [...hosts.each.keys()].map((name, i) => {
+  const { each, needsWrites } = hosts;
+  return [...each.keys()].map((name, i) => {
     const named = hostId(endpoint.id, name);
     const id = named.length > MAX_ID_LENGTH ? hostId(endpoint.id, String(i + 1)) : named;
     return {
       ...config,
-      endpoint: { ...endpoint, ...reader, id, host: { of: endpoint, name, wanted } },
+      endpoint: { ...endpoint, ...reader, id, host: { of: endpoint, name, wanted, needsWrites } },
       connector: toHost(connector, name),
     };
   });

@@ -12,6 +12,11 @@ import { changePrimary as failover } from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
 import { show } from "../ports/inspector.ts";
+import { wait } from "../async/wait.ts";
+import { probe } from "../health/probes/probe.ts";
+import { isUnasked } from "../topology/first-round.ts";
+import { runningPrimaries } from "../topology/rules/members.ts";
+import { RECENT_MS } from "../topology/rules/primary-contest.ts";
 import type { ClientState } from "../client/client-state.ts";
 
 /**
@@ -34,14 +39,22 @@ export async function changePrimary(
   }
   const source = endpointOf(client, from);
   const primary = client.topology.members.find(({ role }) => role === "primary")?.endpoint.id;
-  if (primary !== undefined && declaredId(primary) !== from) {
-    throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
-  }
   return await inScope(client, async (scope) => {
-    const report = await failover(scope, source, target, timeoutMs);
-    // Other processes see a promotion in the database itself. If only the roles were switched, they learn it
-    // from the store.
-    if (!report.promoted) await publish(client, { type: "failover", from, to });
+    // A new isolate does not know yet that both are primaries.
+    if (isUnasked(target)) {
+      const probes = Promise.all([probe(scope, source), probe(scope, target)]);
+      await wait(scope, undefined, RECENT_MS, probes);
+    }
+    const { topology } = client;
+    const areBoth = [source, target].every(({ member }) =>
+      runningPrimaries(topology).includes(member)
+    );
+    if (primary !== undefined && declaredId(primary) !== from && !areBoth) {
+      throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
+    }
+    const report = await failover(scope, source, target, timeoutMs, areBoth);
+    // Other processes see a promotion in the database itself. They learn any other choice from the store.
+    if (!report.promoted || areBoth) await publish(client, { type: "failover", from, to });
     return { ...report, from, to };
   });
 }

@@ -26,11 +26,11 @@ export function promotionPlan(
   from: FailoverEndpoint,
   to: FailoverEndpoint,
   terms: FailoverTerms,
+  promotes: boolean = to.member.endpoint.promotable && to.member.endpoint.access !== "readOnly",
 ): FailoverPlan {
   const { client } = scope;
   const { clock } = client.runtime;
   const deadlineAt = terms.startedAt + terms.timeoutMs;
-  const promotes = to.member.endpoint.promotable && to.member.endpoint.access !== "readOnly";
   const cancels: CancelSet = new Set();
   let { whyNotYet } = terms;
   return { from, to, terms, promotes, run };

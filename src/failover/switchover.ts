@@ -22,21 +22,30 @@ import { emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.t
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
 
-/** Makes `to` the primary. Rejects with a `FailoverError`. */
+/** Makes `to` the primary. `areBoth`: the two already run as primaries. Rejects with a `FailoverError`. */
 export async function changePrimary(
   scope: FailoverScope,
   from: FailoverEndpoint,
   to: FailoverEndpoint,
   timeoutMs: number = FAILOVER_TIMEOUT_MS,
+  areBoth = false,
 ): Promise<FailoverReport> {
   const { client } = scope;
   const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
+  const switchRoles = (): Promise<FailoverReport> =>
+    runFailover(client, promotionPlan(scope, from, to, terms, false));
+  const isNewer = (to.member.generation ?? 0) > (from.member.generation ?? 0);
+  if (areBoth && (to.member.role === "primary" || (client.topology.disputed && !isNewer))) {
+    return await switchRoles();
+  }
   if (!isReplicated(client, from) || !isReplicated(client, to) || !to.member.endpoint.promotable) {
     return await runFailover(client, promotionPlan(scope, from, to, terms));
   }
   const sessions = new ServerSessions(client, from, to);
   try {
     await sessions.queryAll();
+    // The choice needs no rights, only repointing the replicas does.
+    if (areBoth && isNewer && sessions.of(to.id)?.failure !== undefined) return await switchRoles();
     refuseIfUnable(sessions, to);
     // The person confirms a server that is a primary already, even if no replica follows it.
     const isPromoted = sessions.of(to.id)?.view?.role === "primary";

@@ -20,6 +20,8 @@ export interface RoleReport {
   readonly refusesWrites?: boolean;
   /** @internal On a primary: the same by a setting of the database or the role, as of this session's login. */
   readonly isReadOnly?: boolean;
+  /** @internal On a primary whose server or database is in read-only mode: for how long at least. */
+  readonly readOnlyMs?: number;
   /** @internal On a primary: whether it has a subscription of logical replication, enabled or not. */
   readonly isSubscriber?: boolean;
   /**
@@ -38,7 +40,7 @@ export interface RoleReport {
   readonly replayedTimeline?: number;
   /** On a replica: the `position` up to which it has received changes, of whichever primary. */
   readonly receivedPosition?: number;
-  /** On a replica: the `position` up to which it has applied changes, its own as a former primary too. */
+  /** The `position` up to which it has replayed changes since its start, its own as a former primary too. */
   readonly replayedPosition?: number;
   /** On a replica: whether it receives changes at present. */
   readonly receiving?: boolean;
@@ -60,6 +62,12 @@ export interface RoleReport {
   readonly forkedAt?: number;
   /** @internal On a primary: it has followed another primary since its start. */
   readonly hasStreamed?: boolean;
+  /** @internal On a primary: whether it has changed a row itself, and not only replayed changes. */
+  readonly hasWritten?: boolean;
+  /** @internal On a primary: the `position` of its last checkpoint. */
+  readonly checkpointPosition?: number;
+  /** @internal On a primary: when this run of the server began, by the clock of `reportedAt`. */
+  readonly startedAt?: number;
   /** The time of this report by the server's clock, in milliseconds since 1970. */
   readonly reportedAt?: number;
 }

@@ -85,8 +85,8 @@ export interface PrimaryClaim {
   readonly hadMore: boolean;
   /** @internal It was the primary and took writes, and then another server got that role. */
   readonly isReplaced?: boolean;
-  /** @internal It was in read-only mode then. */
-  readonly wasFenced?: boolean;
+  /** @internal By the id of an older primary: whether this one was chosen when both ran. */
+  readonly wins?: Readonly<Record<string, boolean>>;
 }
 
 /** An unanswered probe: the server did not answer when it was last asked. */
@@ -106,6 +106,8 @@ export interface Trend {
   readonly servers: readonly string[];
   /** @internal When the latest of them first answered in place of another. */
   readonly restartedAt?: number | undefined;
+  /** @internal Since when the server or the database is known to be in read-only mode. */
+  readonly readOnlySince?: number | undefined;
   /** Whether its address leads to several servers at a time, as a load balancer's does. */
   readonly isBalanced: boolean;
   /** Whether the next connection may lead to a primary: the last one did, or one of its several servers is one. */
@@ -132,12 +134,14 @@ export interface LastPrimary extends LastRoleReport {
   readonly writableAt: number;
 }
 
-/** The primary got its role only because no other one answered. */
+/** The primary got its role only because that of another cluster took no writes. */
 export interface StandIn {
   readonly id: string;
   readonly since: number;
   /** The primary before it; `undefined`: this process has seen none. */
   readonly former: LastPrimary | undefined;
+  /** @internal That one was in read-only mode; otherwise it did not answer. */
+  readonly isCutover?: boolean;
 }
 
 /** One endpoint with its present role and state. */
@@ -192,6 +196,12 @@ export interface Topology {
   /** Since when no primary answers. Absent: one does, or has not been asked yet. */
   readonly vacantSince?: number | undefined;
   readonly standIn?: StandIn | undefined;
+  /** @internal The last change of the primary by an operator or a failover. */
+  readonly assignment?:
+    | { readonly from: string; readonly to: string; readonly at: number }
+    | undefined;
+  /** @internal The ids of running primaries between which the facts do not decide. Writes are refused meanwhile. */
+  readonly disputed?: readonly string[] | undefined;
   /** The epoch before it fell: replicas of the generations up to it have changes that the primary lacks. */
   readonly abandonedEpoch?: number | undefined;
   /** When the claims that were held in the first round of probes had been applied; `Infinity`: they are just now. */

@@ -399,6 +399,8 @@ export interface SeveralHosts {
   readonly hosts?: {
     /** The kind of server that is asked for; `undefined`: any, and rather the primary. */
     readonly wanted: "primary" | "standby" | "preferStandby" | undefined;
+    /** @internal Whether a host in read-only mode is unsuitable. */
+    readonly needsWrites?: boolean;
     /** The `connect` to each host, by a name without secrets, in the order of preference. */
     readonly each: ReadonlyMap<string, Connector["connect"]>;
   };

@@ -26,15 +26,17 @@ export const PRIMARY_TIMELINE =
 /** The newest timeline in the names of the WAL files. Reads the WAL directory. */
 export const NEWEST_FILE = `select max(('x' || substr(name, 1, 8))::bit(32)::int)
   from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`;
+const DATABASE = "(select oid from pg_database where datname = current_database())";
 /**
- * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, or
- * for the `login` (its database or role). A session's own setting does not count.
- * `pg_show_all_settings()` is scanned for the setting's source
- * only if the setting is on.
+ * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, for
+ * the `database`, or otherwise for the `login`. A session's own setting does not count. A session keeps the database's
+ * setting after it was reset, so the catalog is asked too. Nothing is scanned unless the setting is on.
  */
 const REFUSES_WRITES =
   `case when not standby and current_setting('default_transaction_read_only') = 'on' then (
     select case when source in ('configuration file', 'command line') then 'server'
+      when source = 'database' and exists (select from pg_db_role_setting where setrole = 0
+        and setdatabase = ${DATABASE} and setconfig::text ~* 'read_only=(on|[ty1])') then 'database'
       when source in ('global', 'database', 'user', 'database user') then 'login' end
     from pg_show_all_settings() where name = 'default_transaction_read_only'
   ) end`;
@@ -50,8 +52,7 @@ const RECEIVING = `case when standby then exists (select ${RECEIVER}) end`;
  * privilege.
  */
 const RECEIVED_POSITION = "coalesce(pg_last_wal_receive_lsn() - '0/0'::pg_lsn, 0)::text";
-const REPLAYED_POSITION =
-  "case when standby then (pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text end";
+const REPLAYED_POSITION = "(pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text";
 /** The timeline of a standby without a WAL receiver, from its WAL files. */
 const WAL_FILE_TIMELINE =
   `case when standby and not exists (select ${RECEIVER}) then (${NEWEST_FILE}) end`;
@@ -81,6 +82,19 @@ const WRITTEN = "case when not standby then (pg_current_wal_flush_lsn() - '0/0':
 const FORKED = `case when not standby and
     (pg_last_wal_receive_lsn() is not null or pg_last_xact_replay_timestamp() is not null)
     then (pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text end`;
+/**
+ * Whether a primary has changed rows itself: replay counts none, and a crash resets the counters. Before PostgreSQL 15
+ * the question would wait for the statistics collector.
+ */
+const HAS_WRITTEN = `case when not standby and current_setting('server_version_num')::int >= 150000
+    and current_setting('track_counts') = 'on' then (
+    select pg_stat_get_db_tuples_inserted(oid) + pg_stat_get_db_tuples_updated(oid) + pg_stat_get_db_tuples_deleted(oid) > 0
+    from pg_database where datname = current_database()
+  ) end`;
+/** The time of the last checkpoint, if no transaction has written since. ALTER DATABASE would be one. */
+const UNCHANGED_SINCE =
+  `(select extract(epoch from checkpoint_time) * 1000 from pg_control_checkpoint()
+    where age(split_part(next_xid, ':', 2)::xid) = 0)`;
 
 const NOW = "extract(epoch from clock_timestamp()) * 1000";
 
@@ -104,6 +118,10 @@ const ROLE_PARTS = {
   receivedPosition: RECEIVED_POSITION,
   replayedPosition: REPLAYED_POSITION,
   subscribes: "exists (select from pg_subscription)",
+  hasWritten: HAS_WRITTEN,
+  checkpoint: "(select (checkpoint_lsn - '0/0'::pg_lsn)::text from pg_control_checkpoint())",
+  reloadedAt: "extract(epoch from pg_conf_load_time()) * 1000",
+  unchangedSince: UNCHANGED_SINCE,
 } as const;
 
 /** With those of a full check. */
@@ -278,14 +296,19 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
     ...numericField("transactions", reported.transactions),
     ...numericField("replicatedAt", reported.replicatedAt),
     ...numericField("reportedAt", reported.reportedAt),
+    ...numericField("replayedPosition", reported.replayedPosition),
   };
   if (recovering !== true) {
+    const { hasWritten, replayedPosition, forkedAt } = reported;
+    const hasCrashed = typeof replayedPosition === "string" && typeof forkedAt !== "string";
     return {
       role: "primary",
       ...identity,
       ...numericField("generation", reported.generation),
-      ...(reported.refuses === "server" ? { refusesWrites: true } : {}),
-      ...(reported.refuses === "login" ? { isReadOnly: true } : {}),
+      ...readOnlyMode(reported),
+      ...(typeof hasWritten === "boolean" && !hasCrashed ? { hasWritten } : {}),
+      ...numericField("startedAt", Number(identity.server) * 1_000),
+      ...numericField("checkpointPosition", reported.checkpoint),
       ...(typeof reported.subscribes === "boolean" ? { isSubscriber: reported.subscribes } : {}),
       ...numericField("followers", reported.followers),
       ...numericField("position", reported.position),
@@ -302,9 +325,18 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
       Math.max(Number(reported.replayed ?? 0), Number(reported.flushed ?? 0)) || undefined,
     ),
     ...numericField("receivedPosition", reported.receivedPosition),
-    ...numericField("replayedPosition", reported.replayedPosition),
     ...(typeof reported.receiving === "boolean" ? { receiving: reported.receiving } : {}),
   };
+}
+
+function readOnlyMode(
+  { refuses, reportedAt, reloadedAt, unchangedSince }: Reported,
+): Partial<RoleReport> {
+  const since = refuses === "server" ? reloadedAt : unchangedSince;
+  const readOnlyMs = Number(reportedAt) - Number(since ?? reportedAt) || 0;
+  if (refuses === "server") return { refusesWrites: true, readOnlyMs };
+  if (refuses === "database") return { isReadOnly: true, readOnlyMs };
+  return refuses === "login" ? { isReadOnly: true } : {};
 }
 
 function numericField<Name extends keyof RoleReport>(

@@ -19,6 +19,7 @@ import { TransactionBlocks } from "./transaction-blocks.ts";
  */
 const FUNCTIONS = [
   "pg_backend_pid",
+  "pg_conf_load_time",
   "pg_control_checkpoint",
   "pg_control_recovery",
   "pg_control_system",
@@ -37,6 +38,9 @@ const FUNCTIONS = [
   "pg_stat_get_activity",
   "pg_stat_get_backend_dbid",
   "pg_stat_get_backend_idset",
+  "pg_stat_get_db_tuples_deleted",
+  "pg_stat_get_db_tuples_inserted",
+  "pg_stat_get_db_tuples_updated",
   "pg_stat_get_wal_receiver",
   "pg_stat_get_wal_senders",
   "pg_walfile_name",

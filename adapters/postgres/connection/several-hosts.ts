@@ -44,7 +44,8 @@ export function toHosts(
   const [wanted, kind] = type === undefined || type === "any" ? [] : KINDS[type];
   const each = new Map(hosts.map(([name, one]) => [name, kind ? toFirstOf([one], kind) : one]));
   if (each.size === 1 || type === "any") return connect;
-  return Object.assign(connect, { hosts: { wanted, each } } satisfies SeveralHosts);
+  const needsWrites = type === "read-write";
+  return Object.assign(connect, { hosts: { wanted, each, needsWrites } } satisfies SeveralHosts);
 }
 
 /** How long a failed host is tried last, so that it does not delay every new connection. */

@@ -267,9 +267,11 @@ function noteWriteRefusal(
   const now = client.runtime.clock.now();
   const isKnown = now - endpoint.shared.probedAt < REFUSAL_VALID_MS;
   const since = isKnown ? endpoint.refusesWritesSince : undefined;
-  endpoint.refusesWritesSince = found.alive && found.report?.refusesWrites === true
-    ? since ?? now
-    : undefined;
+  const report = found.alive ? found.report : undefined;
+  // A database's own read-only mode is only worth a wait if it may be a cutover.
+  const isRefusing = report?.refusesWrites === true || (report?.readOnlyMs !== undefined &&
+    client.topology.members.some(({ role, claim }) => isBarred(role) && claim !== undefined));
+  endpoint.refusesWritesSince = isRefusing ? since ?? now : undefined;
 }
 
 /**

@@ -1,15 +1,14 @@
 /**
  * A declared, listed, remembered or stored role is a hint with an age: a write needs a primary whose rivals were asked
  * within `CONFIRMED_MS`, by this client or by another one that told the store. Pure; `call/confirm-primary.ts` asks, and
- * `primary-contest.ts` decides if a rival claims the role.
+ * `choose-primary.ts` decides if a rival claims the role.
  *
  * @module
  */
 
 import type { Member, Topology } from "../../model/topology.ts";
 import { undecidedBy } from "./primary-claims.ts";
-import { CONFIRMED_MS } from "./primary-contest.ts";
-import { BRIEF_MS } from "./sole-primary.ts";
+import { BRIEF_MS, CONFIRMED_MS } from "./primary-contest.ts";
 
 /** A write renews a confirmation of this age, and does not wait for that. */
 export const RENEW_MS: number = CONFIRMED_MS / 2;

@@ -17,7 +17,7 @@ import {
   writersOf,
 } from "./members.ts";
 import { makePrimary } from "./primary-claims.ts";
-import { areSeenTogether, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
+import { BRIEF_MS, HEADER_BYTES, IDLE_BYTES } from "./primary-contest.ts";
 import { isForeign } from "./system-identifier.ts";
 
 /** A write that began this long after the last replicated commit was not merely open (our choice). */
@@ -46,10 +46,7 @@ function withReplaced(topology: Topology, next: LastPrimary | undefined): Topolo
   return updateMember(
     topology,
     last.id,
-    (m) => ({
-      ...m,
-      claim: m.claim && { ...m.claim, isReplaced: true, wasFenced: isInReadOnlyMode(last.report) },
-    }),
+    (m) => ({ ...m, claim: m.claim && { ...m.claim, isReplaced: true } }),
   );
 }
 
@@ -147,7 +144,9 @@ function metTogether(topology: Topology, now: number): readonly Member[] {
   const primary = findMember(topology, topology.lastPrimary?.id ?? "");
   if (primary?.role !== "primary") return [];
   return topology.members.filter((m) =>
-    m.role === "outdated" && areSeenTogether(m, primary, now) &&
+    m.role === "outdated" && [m, primary].every(({ claim }) =>
+      claim?.wasReplica === false && now - claim.since < BRIEF_MS
+    ) &&
     !isSameServer(m.said?.report, primary.said?.report)
   );
 }

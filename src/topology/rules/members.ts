@@ -30,6 +30,29 @@ export function writersOf({ members }: Topology): readonly Member[] {
   return writers.length > 0 ? writers : staying;
 }
 
+/** The primary and the other servers of its cluster that answer as primaries; none while it does not answer itself. */
+export function runningPrimaries({ members }: Topology): readonly Member[] {
+  const all = members.filter(({ role, claim, absence, draining, endpoint }) =>
+    (role === "primary" || role === "outdated") && claim !== undefined && absence === undefined &&
+    !draining && endpoint.access === "readWrite"
+  );
+  const primary = all.find(({ role }) => role === "primary");
+  // Of several addresses of one server, only one counts.
+  return primary === undefined
+    ? []
+    : all.filter((m) =>
+      ([primary, ...all].find((one) => isSameServer(reportOf(one), reportOf(m))) ?? m) === m
+    );
+}
+
+export function reportOf({ said }: Member): RoleReport {
+  return said?.report ?? { role: "replica" };
+}
+
+export function transactionsOf({ said }: Member): number {
+  return said?.report.transactions ?? 0;
+}
+
 /** The member as a replica that never was a primary: its address leads to other servers too. */
 export function asPlainReplica(member: Member): Member {
   return { ...member, role: "replica", generation: undefined, claim: undefined };

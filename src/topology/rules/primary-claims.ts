@@ -7,11 +7,13 @@
 
 import { isBarred } from "../../model/role-event.ts";
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
+import { choosePrimary } from "./choose-primary.ts";
 import {
-  areSeenTogether,
+  type Contest,
   contestOf,
-  decideContest,
-  takesOver,
+  followersLead,
+  hasEvidence,
+  lacksAny,
   unanswered,
 } from "./primary-contest.ts";
 import { isBehind } from "./lineage.ts";
@@ -21,6 +23,7 @@ import {
   findMember,
   isSame,
   isSameServer,
+  runningPrimaries,
   updateMember,
 } from "./members.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
@@ -56,7 +59,7 @@ export function decideClaims(topology: Topology, now: number): Topology {
 function decideFirst(topology: Topology, now: number): Topology {
   for (const member of topology.members) {
     const leader = presentPrimary(topology, member);
-    if (isOlderGenerationRight(topology, member, leader, now)) {
+    if (leader === undefined && isOlderGenerationRight(topology, member, now)) {
       return startEpoch(topology, { ...member, role: "primary" });
     }
     const { id } = member.endpoint;
@@ -66,13 +69,26 @@ function decideFirst(topology: Topology, now: number): Topology {
     }
     if (isOlderClaim(topology, member, leader)) continue;
     if (!isClaimant(topology, member, leader) || !mayTakeWrites(topology, member)) continue;
-    const ruling = decideContest(contestOf(topology, member, leader), now);
-    if (ruling === "newer") return startEpoch(topology, { ...member, role: "primary" });
-    if (ruling === "older" && member.role !== "outdated") {
+    const contest = contestOf(topology, member, leader);
+    if (unanswered(contest).length > 0) continue;
+    if (isAccepted(contest)) return startEpoch(topology, { ...member, role: "primary" });
+    if (member.role !== "outdated") {
       return updateMember(topology, id, (m) => ({ ...m, role: "outdated" }));
     }
   }
   return topology;
+}
+
+/** Whether a new claim gets the role. If not, and the primary stays silent, `sole-primary.ts` decides for how long. */
+function isAccepted(contest: Contest): boolean {
+  const { newer, older } = contest;
+  if (newer.generation === older?.generation) return false;
+  if (!hasEvidence(newer)) return true;
+  if (older?.claim !== undefined && older.absence === undefined) {
+    return choosePrimary({ ...contest, older }) === newer;
+  }
+  const lead = followersLead(contest);
+  return lead === 0 ? !lacksAny(contest) : lead > 0;
 }
 
 function isOlderClaim(topology: Topology, { claim }: Member, leader: Member | undefined): boolean {
@@ -80,17 +96,8 @@ function isOlderClaim(topology: Topology, { claim }: Member, leader: Member | un
   return claim !== undefined && claim.generation < newest;
 }
 
-/**
- * Whether the epoch came from a restored backup, so that this older generation is right. Either
- * both were met together and the contest decides for this one; or no endpoint has data of the epoch
- * any more, and replicas follow this one.
- */
-function isOlderGenerationRight(
-  topology: Topology,
-  member: Member,
-  leader: Member | undefined,
-  now: number,
-): boolean {
+/** Whether the epoch came from a restored backup: no endpoint has its data any more, and replicas follow this older one. */
+function isOlderGenerationRight(topology: Topology, member: Member, now: number): boolean {
   const { endpoint, draining, generation, role, said } = member;
   if (draining || endpoint.access !== "readWrite") return false;
   if (role !== "outdated" || said?.report.role !== "primary" || generation === undefined) {
@@ -99,11 +106,6 @@ function isOlderGenerationRight(
   // Only its present report counts: the server may be gone, and its replicas with it.
   if (said.at !== now || said.report.followers === undefined) return false;
   if (topology.generations !== true || generation >= topology.epoch) return false;
-  if (leader !== undefined) {
-    const contest = contestOf(topology, leader, member);
-    return leader.absence === undefined && areSeenTogether(leader, member, now) &&
-      !takesOver(contest) && decideContest(contest, now) === "older";
-  }
   const others = topology.members.filter((m) => m !== member && m.role !== "foreign");
   const words = others.map((m) => m.said?.report);
   if (words.some((word) => (word?.timeline ?? word?.generation ?? 0) > generation)) return false;
@@ -153,8 +155,11 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
 export function undecidedBy(topology: Topology, id: string): readonly string[] {
   const member = findMember(topology, id);
   const leader = member && presentPrimary(topology, member);
-  if (member === undefined || !isClaimant(topology, member, leader)) return [];
-  return unanswered(contestOf(topology, member, leader))
+  if (member === undefined) return [];
+  const contest = contestOf(topology, member, leader);
+  const isRival = member.role === "outdated" && runningPrimaries(topology).includes(member);
+  const isNew = isClaimant(topology, member, leader);
+  return (isNew || isRival ? unanswered(contest) : []).filter((m) => isNew || m === leader)
     .map(({ endpoint }) => endpoint.id);
 }
 

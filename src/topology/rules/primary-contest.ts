@@ -1,34 +1,15 @@
 /**
- * Decides a split brain: which of two servers that claim to be the primary is the right one. Pure,
- * and only used where there are two.
- *
- * A newer generation alone proves nothing: a restored backup has one, and so has a replica that was
- * promoted for a look at its data. These rules decide, in this order:
- *
- * 1. More replicas follow it, by their own reports; if none reports which server it follows, by the
- *    reports of the two.
- * 2. The newer one has every transaction that the rest is known to have. If the older one was gone
- *    before the newer one appeared, the last second does not count: asynchronous replication loses
- *    that much.
- * 3. Else it is the older one. If that does not answer, `sole-primary.ts` decides for how long.
- *
- * Of two with one generation the older one stays, unless it refuses all writes, and the newer one
- * takes them and lacks nothing.
- *
- * A client that has just met both has no past to compare with. Instead of rules 2 and 3 it takes
- * the newer generation, as does a client that has missed the promotion: stray writes must not make
- * an old primary win. More transactions decide within a generation, and against a known backup. A
- * newer one with far more of them wins although replicas follow the other: they may not have been
- * repointed after a failover.
+ * The evidence about a server that claims the primary's role: who has to answer first, whom the replicas follow, and
+ * whether it lacks transactions. `choose-primary.ts` weighs it while the primary answers, `primary-claims.ts` otherwise.
  *
  * @module
  */
 
 import type { Member, Topology } from "../../model/topology.ts";
-import { isInReadOnlyMode, isSameServer } from "./members.ts";
+import { transactionsOf } from "./members.ts";
 
 /** Two servers that claim to be the primary. */
-export interface Contest {
+export interface Contest extends Pick<Topology, "assignment"> {
   readonly newer: Member;
   /** `undefined`: no other endpoint is believed to be the primary, but replicas may know one. */
   readonly older: Member | undefined;
@@ -38,16 +19,8 @@ export interface Contest {
 
 /** For how long the answers of its rivals confirm a primary (our choice): no platform fails over much faster. */
 export const CONFIRMED_MS = 5_000;
-/**
- * Two primaries first seen within this time were met together: it is not known when either was
- * promoted (our choice: a probe interval).
- */
-const TOGETHER_MS = 10_000;
-/**
- * More transactions than an idle server has by itself (our choice): autovacuum makes some, and so
- * does a user who reads its data.
- */
-export const FAR_MORE = 100;
+/** A restart, a switchover or a moment of read-only mode is usually over within this time (our choice). */
+export const BRIEF_MS = 10_000;
 /**
  * An idle primary still writes: checkpoints, pages that were only read (Patroni's
  * `maximum_lag_on_failover`).
@@ -71,7 +44,7 @@ export const RECENT_MS = 1_000;
 
 /** The contest between a server that claims to be the primary and the rest. */
 export function contestOf(
-  { members, firstRoundUntil }: Topology,
+  { members, firstRoundUntil, assignment }: Topology,
   newer: Member,
   older?: Member,
 ): Contest {
@@ -79,27 +52,7 @@ export function contestOf(
     const isOther = m.endpoint.id !== newer.endpoint.id && m.endpoint.id !== older?.endpoint.id;
     return isOther && m.said?.report.role === "replica" && m.role !== "foreign";
   });
-  return { newer, older, replicas, firstRoundUntil };
-}
-
-/** Which one is the primary; `undefined`: an endpoint is still {@link unanswered}. */
-export function decideContest(contest: Contest, now: number): "newer" | "older" | undefined {
-  const { newer, older } = contest;
-  const isSame = older !== undefined && newer.generation === older.generation;
-  if (!hasEvidence(newer)) return isSame ? "older" : "newer";
-  if (unanswered(contest).length > 0) return undefined;
-  if (isRightful(contest)) return "newer";
-  const lead = followersLead(contest, isSame);
-  if (older !== undefined && areSeenTogether(newer, older, now)) {
-    const more = transactionsLead(contest);
-    if (lead < 0) return !isSame && more > FAR_MORE ? "newer" : "older";
-    return lead > 0 || more > 0 || (!isSame && (more === 0 || !isRestored(newer)))
-      ? "newer"
-      : "older";
-  }
-  if (isSame) return "older";
-  if (lead !== 0) return lead > 0 ? "newer" : "older";
-  return lacksAny(contest) && !mayBeStray(contest) ? "older" : "newer";
+  return { newer, older, replicas, firstRoundUntil, assignment };
 }
 
 /** The endpoints that have to answer first: their earlier reports are what is in question. */
@@ -113,54 +66,14 @@ export function unanswered(contest: Contest): readonly Member[] {
   // Without a rival, a replica that may not tell its timeline cannot outweigh a follower.
   const isFollowed = older?.said === undefined && (newer.said?.report.followers ?? 0) > 0;
   const voters = replicas.filter(({ said }) => !isFollowed || said?.report.timeline !== undefined);
+  // Two servers' transactions can only be compared at about the same time.
+  const comparedAt = Math.max(since, (newer.said?.at ?? 0) - RECENT_MS);
   return [
-    ...(older !== undefined && (isOutOfDate(older, since) || since - missedAt > RECENT_MS)
+    ...(older !== undefined && (isOutOfDate(older, comparedAt) || since - missedAt > RECENT_MS)
       ? [older]
       : []),
     ...voters.filter((one) => isOutOfDate(one, changedAt) && mayFollowOlder(one, newer, older)),
   ];
-}
-
-/**
- * Whether, of two with one generation, only the newer one takes writes, and it has all that the
- * older one has.
- */
-export function isRightful(contest: Contest): boolean {
-  const { newer, older } = contest;
-  if (older === undefined || newer.generation !== older.generation) return false;
-  return takesOver(contest) && !lacksAny(contest);
-}
-
-/**
- * Whether the newer one gets the writes because the older one is in read-only mode. A full disk or a
- * switchover to a replica must not send them to a replaced primary, a backup or a subscriber.
- */
-export function takesOver(contest: Contest): boolean {
-  const { newer, older, replicas } = contest;
-  const [own, other] = [newer.said?.report, older?.said?.report];
-  if (!isInReadOnlyMode(other) || isInReadOnlyMode(own) || isSameServer(own, other)) return false;
-  if (newer.claim?.isReplaced === true) return false;
-  if (own?.system !== other?.system) {
-    return own?.isSubscriber !== true && (replicas.length === 0 || (own?.followers ?? 0) > 0);
-  }
-  const lead = (newer.generation ?? 0) - (older?.generation ?? 0);
-  if (lead < 0) return false;
-  const isInDoubt = replicas.length > 0 || isRestored(newer) || newer.claim?.wasReplica === true;
-  return !isInDoubt || !lacksAny(contest);
-}
-
-/**
- * Whether two were first seen as primaries, and so recently that neither is known to have been in
- * use before the other.
- */
-export function areSeenTogether(
-  { claim: one }: Member,
-  { claim: other }: Member,
-  now: number,
-): boolean {
-  if (one === undefined || other === undefined || one.wasReplica || other.wasReplica) return false;
-  if (one.wasFenced === true || other.wasFenced === true) return false;
-  return now - Math.min(one.since, other.since) < TOGETHER_MS;
 }
 
 /** How many transactions the newer one is known to lack; 0: none, or it is not known. */
@@ -170,7 +83,7 @@ export function missingTransactions({ newer, older, replicas }: Contest): number
 }
 
 /** Whether its report contains anything that could speak for or against it. */
-function hasEvidence({ said }: Member): boolean {
+export function hasEvidence({ said }: Member): boolean {
   return said?.report.followers !== undefined || said?.report.transactions !== undefined;
 }
 
@@ -179,7 +92,8 @@ function isOutOfDate({ absence, said }: Member, at: number): boolean {
 }
 
 /** Positive: more replicas follow the newer one. */
-function followersLead({ newer, older, replicas }: Contest, isSame: boolean): number {
+export function followersLead({ newer, older, replicas }: Contest): number {
+  const isSame = newer.generation === older?.generation;
   // Of one generation, a replica's report does not show which of the two it follows.
   const present = isSame ? [] : replicas.filter(({ absence }) => absence === undefined);
   // There may be another server of its generation that has not reported yet.
@@ -195,38 +109,10 @@ function followersLead({ newer, older, replicas }: Contest, isSame: boolean): nu
 }
 
 /**
- * Positive: the newer one has more transactions than all that are known to have the older one's
- * data.
+ * Whether the newer one lacks a transaction that the rest is known to have. If the older one was gone before the newer one
+ * appeared, the last second does not count: asynchronous replication loses that much.
  */
-function transactionsLead({ newer, older, replicas }: Contest): number {
-  const others = [
-    ...(older ? [older] : []),
-    ...replicas.filter((one) => isOfOlder(one, newer, older)),
-  ];
-  const most = Math.max(0, ...others.map(transactionsOf));
-  return most === 0 ? 1 : transactionsOf(newer) - most;
-}
-
-/**
- * Whether all that only the older one has may have been written after a failover that this client missed: it was not
- * looking, or the older one was restarted meanwhile.
- */
-function mayBeStray({ newer, older }: Contest): boolean {
-  const { claim, role } = newer;
-  if (role === "outdated" || isRestored(newer)) return false;
-  if (claim === undefined || claim.hadMore) return false;
-  if (older?.trend === undefined || older.absence !== undefined) return false;
-  const { restartedAt = -Infinity } = older.trend;
-  const { since, replicaAt = -Infinity } = claim;
-  return since - replicaAt > CONFIRMED_MS || restartedAt > replicaAt;
-}
-
-/** Whether it has left recovery without having followed a primary, as a backup does. */
-function isRestored({ said }: Member): boolean {
-  return said?.report.forkedAt !== undefined && said.report.hasStreamed !== true;
-}
-
-function lacksAny(contest: Contest): boolean {
+export function lacksAny(contest: Contest): boolean {
   const { newer, older, replicas } = contest;
   const { since = 0, forkedAt, hadMore } = newer.claim ?? {};
   const wasGone = older?.said === undefined ||
@@ -261,10 +147,6 @@ function hasMore(
 function missingBeside({ claim }: Member, others: readonly Member[]): number {
   const has = claim?.transactions ?? Infinity;
   return Math.max(0, ...others.map((one) => transactionsOf(one) - has));
-}
-
-export function transactionsOf({ said }: Member): number {
-  return said?.report.transactions ?? 0;
 }
 
 function followsOlder(replica: Member, newer: Member, older: Member | undefined): boolean {

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { declaredId } from "../../model/endpoint.ts";
 import { isBarred, type ReturnState } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
@@ -73,7 +74,8 @@ function statusOf(
   }
   if (report.role === "primary") {
     const leader = primaryOf(topology);
-    const about = `${member.generation} ${leader?.endpoint.id} ${leader?.absence === undefined}`;
+    const about = `${member.generation} ${leader?.endpoint.id} ${!leader?.absence} ${!topology
+      .disputed}`;
     return { state: "stillPrimary", because: stillPrimary(topology, member), about };
   }
   const { receiving, receivedPosition } = report;
@@ -139,7 +141,7 @@ export function secondPrimaries(topology: Topology): readonly Member[] {
     }
     if (generation === undefined || said.report.refusesWrites === true) return false;
     const [one, other] = [claim?.forkedAt, leader?.claim?.forkedAt];
-    return generation !== leader?.generation ||
+    return generation !== leader?.generation || topology.disputed !== undefined ||
       (one !== undefined && other !== undefined && one !== other);
   });
 }
@@ -149,7 +151,8 @@ export function secondPrimaries(topology: Topology): readonly Member[] {
  * `hot_standby=off` keeps other applications from reading its unacknowledged rows.
  */
 export function stillPrimary(topology: Topology, member: Member): string {
-  const { epoch, generations } = topology;
+  const { epoch, generations, disputed } = topology;
+  if (disputed !== undefined) return explainDispute(disputed);
   const { generation } = member;
   const leader = primaryOf(topology);
   const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
@@ -171,6 +174,18 @@ export function stillPrimary(topology: Topology, member: Member): string {
     : "";
   return `${claim}. Nothing is sent there. ${saved}Stop it, so that no other client writes to it either, and start it as a ` +
     `replica of ${other}: with standby.signal, and with hot_standby=off until it streams`;
+}
+
+/** Why writes are refused, and what ends that. One host of an endpoint cannot be named in a failover. */
+export function explainDispute(ids: readonly string[]): string {
+  const [one, other] = ids.map(declaredId);
+  const orCommand = one === other
+    ? ""
+    : `, or call db.failover("${other}", "${one}") to keep "${one}", db.failover("${one}", "${other}") to keep "${other}"`;
+  return `"${
+    ids.join('" and "')
+  }" each run as a primary, and nothing shows which is the right one, so writes are ` +
+    `refused. Stop the wrong server (pg_ctl stop)${orCommand}`;
 }
 
 /** The words for a claim with a newer timeline and no other evidence. */

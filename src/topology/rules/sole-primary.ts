@@ -1,6 +1,6 @@
 /**
  * The platform decides who is the primary: a server that is the only living primary is followed,
- * whatever its history. A pure part of `topology.ts`; `primary-contest.ts` chooses between living
+ * whatever its history. A pure part of `topology.ts`; `choose-primary.ts` chooses between living
  * rivals.
  *
  * What is known of the server decides how long the former primary may still come back:
@@ -9,23 +9,17 @@
  *   cluster at the primary's own address.
  * - An older timeline at the primary's own address is followed once the address has settled.
  * - Any other one (an old primary, a restored backup, another cluster) has to wait, and is not
- *   followed as long as a replica receives changes from the primary. It is a stand-in then: for a
- *   while the former primary can take the role back.
+ *   followed as long as a replica receives changes from the primary. Another cluster is a stand-in
+ *   then: for a while the former primary can take the role back.
  *
  * @module
  */
 
 import { generationOf, type Member, type Topology } from "../../model/topology.ts";
-import type { RoleReport } from "../../model/role-report.ts";
+import { choosePrimary } from "./choose-primary.ts";
 import { adoptHistory } from "./history.ts";
-import { isInReadOnlyMode, isSameServer, writersOf } from "./members.ts";
-import {
-  CONFIRMED_MS,
-  contestOf,
-  RECENT_MS,
-  takesOver,
-  transactionsOf,
-} from "./primary-contest.ts";
+import { isInReadOnlyMode, isSameServer, reportOf, transactionsOf, writersOf } from "./members.ts";
+import { BRIEF_MS, CONFIRMED_MS, contestOf, RECENT_MS } from "./primary-contest.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
 /** The options that decide whether, and how soon, the only living primary is followed. */
@@ -34,10 +28,13 @@ export interface PrimaryPolicy {
   readonly onHistoryChange: "follow" | "refuse";
 }
 
+/** Whether lasting read-only mode may move the writes to a server that lacks some. */
+export function mayCutOver({ failover, onHistoryChange }: PrimaryPolicy): boolean {
+  return onHistoryChange === "follow" && failover === "manual";
+}
+
 /** An address that moves may lead to the old server and the new one in turn (our choice). */
 export const SETTLE_MS = 2_000;
-/** A primary that is restarted, or a switchover, is usually back within this time (our choice). */
-export const BRIEF_MS = 10_000;
 /**
  * While the platform can still promote a replica that has more: Patroni does after its `ttl` and
  * `loop_wait`, 30 and 10 s.
@@ -57,15 +54,18 @@ export function followSolePrimary(
   const writers = writersOf(topology);
   const claimants = writers.filter(isUnusedPrimary);
   if (claimants.length === 0) return topology;
+  const { lastPrimary: former } = topology;
   const primaries = writers.filter(({ role }) => role === "primary");
   const leader = primaries.find(({ absence }) => absence === undefined);
   if (leader !== undefined) {
-    const mayFollow = policy.onHistoryChange === "follow" && policy.failover === "manual";
     const next = claimants.find((m) =>
-      replacesStandIn(topology, m, leader, now) ||
-      (mayFollow && replacesFenced(topology, m, leader, now))
+      m.role === "foreign" && !isInReadOnlyMode(reportOf(m)) &&
+      (isBack(topology, m, leader, now) ||
+        (mayCutOver(policy) && replacesFenced(topology, m, leader, now)))
     );
-    return next === undefined ? topology : adoptHistory(topology, next, undefined);
+    if (next === undefined) return topology;
+    const standIn = { id: next.endpoint.id, since: now, former, isCutover: true };
+    return adoptHistory(topology, next, isInReadOnlyMode(reportOf(leader)) ? standIn : undefined);
   }
   const [best] = claimants.filter((m) => mayTakeWrites(topology, m)).toSorted((one, other) =>
     rankOf(topology, other) - rankOf(topology, one) || transactionsOf(other) - transactionsOf(one)
@@ -75,9 +75,9 @@ export function followSolePrimary(
   if (!hasWaited(topology, best, primaries, waitMs) || isPrimaryStreaming(topology, best, now)) {
     return topology;
   }
-  const { lastPrimary: former } = topology;
-  const isChosen = best.role !== "foreign" && rankOf(topology, best) >= OWN_ADDRESS;
-  const standIn = isChosen ? undefined : { id: best.endpoint.id, since: now, former };
+  const standIn = best.role === "foreign"
+    ? { id: best.endpoint.id, since: now, former }
+    : undefined;
   return adoptHistory(topology, best, standIn);
 }
 
@@ -178,44 +178,35 @@ function isPrimaryStreaming(topology: Topology, member: Member, now: number): bo
   });
 }
 
-/** Whether the former primary is back, or its replica was promoted, and is the better one. */
-function replacesStandIn(
-  { standIn }: Topology,
+/** Whether the cluster that was left takes writes again. A new client would choose it, so all agree. */
+function isBack(
+  { standIn, members }: Topology,
   member: Member,
   leader: Member,
   now: number,
 ): boolean {
-  if (standIn?.id !== leader.endpoint.id || now - standIn.since > STAND_IN_MS) return false;
-  const { former, since } = standIn;
-  const [own, other] = [reportOf(member), reportOf(leader)];
-  if (member.said?.at !== now || own.refusesWrites === true || isSameServer(own, other)) {
+  if (member.said?.at !== now) return false;
+  if (standIn?.id !== leader.endpoint.id || standIn.former?.report.system !== member.system) {
     return false;
   }
-  if (own.system !== (former?.report ?? other).system) return false;
-  if (former !== undefined && former.id !== member.endpoint.id && !isPromoted(member, since)) {
-    return false;
+  if (standIn.isCutover) {
+    return member.endpoint.role === "primary" || members.indexOf(member) < members.indexOf(leader);
   }
-  // A process that meets both chooses the same way, so all agree.
-  const lead = (own.followers ?? 0) - (other.followers ?? 0);
-  if (lead !== 0) return lead > 0;
-  return own.system !== other.system || transactionsOf(member) > transactionsOf(leader);
+  return now - standIn.since <= STAND_IN_MS &&
+    (reportOf(member).followers ?? 0) >= (reportOf(leader).followers ?? 0);
 }
 
-/** Whether the primary is in read-only mode, and this server was promoted since, or takes writes in its place. */
+/** Whether the primary is in read-only mode, and this other cluster takes the writes in its place. */
 function replacesFenced(topology: Topology, member: Member, leader: Member, now: number): boolean {
-  const { lastPrimary, members, epoch } = topology;
-  if (!lastPrimary || !isInReadOnlyMode(lastPrimary.report) || isInReadOnlyMode(reportOf(member))) {
-    return false;
-  }
-  if (rankOf(topology, member) === PROMOTED && (member.generation ?? 0) > epoch) {
-    return lastPrimary.at >= (member.claim?.since ?? Infinity);
-  }
-  const isCurrent = now - lastPrimary.at <= RECENT_MS &&
+  const isCurrent = now - (leader.said?.at ?? 0) <= RECENT_MS &&
     now - (member.said?.at ?? 0) <= CONFIRMED_MS &&
-    members.every((m) => (m.said ?? m.absence) !== undefined || m.endpoint.access === "readOnly");
+    topology.members.every((m) =>
+      (m.said ?? m.absence) !== undefined || m.endpoint.access === "readOnly"
+    );
   const isListed = member.endpoint.isListed === true && reportOf(member).isSubscriber === false;
+  const rivals = { ...contestOf(topology, member, leader), older: leader };
   return isCurrent && (isListed || mayTakeWrites(topology, member)) &&
-    takesOver(contestOf(topology, member, leader));
+    choosePrimary(rivals) === member;
 }
 
 /** The replicas of the present database that answer. */
@@ -223,8 +214,4 @@ function replicasOf({ members }: Topology): readonly Member[] {
   return members.filter(({ role, said, absence }) =>
     role !== "foreign" && absence === undefined && said?.report.role === "replica"
   );
-}
-
-function reportOf({ said }: Member): RoleReport {
-  return said?.report ?? { role: "replica" };
 }

@@ -17,14 +17,13 @@
  * - **An operator** (`assigned`) makes a primary until the database contradicts: the endpoint
  *   refuses a write or reports that it is a replica, or another endpoint has a higher generation.
  *
- * If an inspected endpoint claims to be the primary, its generation decides. The epoch is the
- * highest one so far:
+ * Between primaries that answer, `choose-primary.ts` has the last word. Before that a claim is judged by its generation.
+ * The epoch is the primary's:
  *
  * 1. Lower than the epoch: an old primary that came back. It is `outdated` and gets no calls, not
  *    even reads, until it follows the primary (`lineage.ts`) or has a higher generation.
- * 2. Higher than the epoch: it becomes the primary if `primary-contest.ts` decides for it. Then the
- *    one before is `outdated` and the epoch rises; else the newcomer is `outdated`. Nothing changes
- *    before the endpoints on which that decision depends have answered.
+ * 2. Higher than the epoch: `primary-claims.ts` decides, once the endpoints on which that depends have answered. The
+ *    loser is `outdated`.
  * 3. Equal to the epoch, or no generation, and no other endpoint is believed to be the primary: it
  *    is the primary.
  * 4. The same, but another endpoint is. That one stays and the newcomer is `outdated`, unless the
@@ -48,13 +47,7 @@ import { isBarred } from "../../model/role-event.ts";
 import type { Member, PrimaryClaim, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
-import {
-  areSeenTogether,
-  contestOf,
-  decideContest,
-  isRightful,
-  takesOver,
-} from "./primary-contest.ts";
+import { decideRunning } from "./running-primaries.ts";
 import { asReplica, newestOf } from "./lineage.ts";
 import {
   isForeign,
@@ -66,7 +59,7 @@ import {
 import { areRivals, asPlainReplica, findMember, isSameServer, updateMember } from "./members.ts";
 import { asFurtherAddress, isFurtherAddress } from "./further-address.ts";
 import { isAbandoned, withLastPrimary } from "./history.ts";
-import { followSolePrimary, type PrimaryPolicy } from "./sole-primary.ts";
+import { followSolePrimary, mayCutOver, type PrimaryPolicy } from "./sole-primary.ts";
 import { nextTrend } from "./trend.ts";
 
 const PLATFORM_DECIDES: PrimaryPolicy = { failover: "manual", onHistoryChange: "follow" };
@@ -116,10 +109,12 @@ export function stepTopology(
   if (lone !== undefined) return withLastPrimary(lone, now);
   const applied = applyEvent(topology, event, now);
   if (applied === topology) return topology;
-  const noted = withLastPrimary(applied, now);
+  const settle = (next: Topology): Topology =>
+    withLastPrimary(decideRunning(next, mayCutOver(policy), now), now);
+  const noted = settle(applied);
   if (event.type !== "reported" && event.type !== "missed") return noted;
   const followed = followSolePrimary(noted, policy, now);
-  if (followed !== noted) return withLastPrimary(decideClaims(followed, now), now);
+  if (followed !== noted) return settle(decideClaims(followed, now));
   return policy.onHistoryChange === "follow" ? withReplicasOnly(noted) : noted;
 }
 
@@ -196,7 +191,7 @@ function applyReport(topology: Topology, id: string, said: RoleReport, now: numb
   if (!mayTakeWrites(topology, heard)) {
     return updateMember(topology, id, () => ({ ...heard, role: "replica" }));
   }
-  return applyClaim(topology, member, { ...heard, appointed: undefined }, now);
+  return applyClaim(topology, member, { ...heard, appointed: undefined });
 }
 
 /** The member with what it has reported, before its role is decided. */
@@ -227,7 +222,7 @@ function applyReplicaReport(
 }
 
 /** Applies an endpoint's claim to be the primary; `heard` is `member` with the report in it. */
-function applyClaim(topology: Topology, member: Member, heard: Member, now: number): Topology {
+function applyClaim(topology: Topology, member: Member, heard: Member): Topology {
   const { id } = member.endpoint;
   const report = heard.said?.report;
   const generation = report?.generation;
@@ -242,7 +237,7 @@ function applyClaim(topology: Topology, member: Member, heard: Member, now: numb
     (isCurrent(topology, generation) && (isItself || rival !== undefined))
   ) {
     const isBarred = rival !== undefined && keepsPrimary(rival, member, generation) &&
-      !isSameServer(rival.said?.report, report) && !winsContest(topology, heard, rival, now);
+      !isSameServer(rival.said?.report, report);
     if (isBarred) return updateMember(topology, id, () => outdated);
     return makePrimary(topology, accepted, (m) => areRivals(m, member));
   }
@@ -278,19 +273,6 @@ function claimOf(
   };
 }
 
-/**
- * Of two primaries of one generation, the one known first stays. The other wins only if the contest
- * decides for it, and if both were met together or it is the only one that takes writes.
- */
-function winsContest(topology: Topology, newcomer: Member, rival: Member, now: number): boolean {
-  if (newcomer.generation === undefined || takesOver(contestOf(topology, rival, newcomer))) {
-    return false;
-  }
-  const contest = contestOf(topology, newcomer, rival);
-  return (areSeenTogether(newcomer, rival, now) || isRightful(contest)) &&
-    decideContest(contest, now) === "newer";
-}
-
 /** Whether the present primary stays although `newcomer` claims the epoch's generation, or none. */
 function keepsPrimary(rival: Member, newcomer: Member, generation: number | undefined): boolean {
   if (rival.draining || rival.confirmedAt === undefined) return false;
@@ -308,7 +290,8 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
   const primary: Member = known
     ? target
     : { ...target, role: "primary", confirmedAt: now, appointed: true };
-  return makePrimary(topology, primary, (m) => m.endpoint.id === from || areRivals(m, target));
+  const assigned = { ...topology, assignment: { from, to, at: now } };
+  return makePrimary(assigned, primary, (m) => m.endpoint.id === from || areRivals(m, target));
 }
 
 /**

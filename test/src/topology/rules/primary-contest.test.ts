@@ -159,6 +159,7 @@ describe("a real failover", () => {
       forgotten,
       [70, "b", { ...promoted(2, 500), followers: 1 }],
       [70, "c", replica(2, 500)],
+      [70, "a", primary(1, 700)],
     );
     expect(roles(told)).toEqual({ a: "outdated", b: "primary", c: "replica" });
   });

@@ -1,0 +1,183 @@
+/**
+ * Which of two running primaries takes the writes: the table under "Split brain" in `docs/failover.md`.
+ *
+ * The servers' reports decide, so that all clients agree. What a client has seen earlier never leads it to another server
+ * than they do: it settles what they leave open, and it stops the writes where it contradicts them.
+ *
+ * @module
+ */
+
+import type { Member } from "../../model/topology.ts";
+import { isInReadOnlyMode, reportOf, transactionsOf } from "./members.ts";
+import {
+  BRIEF_MS,
+  CONFIRMED_MS,
+  type Contest,
+  followersLead,
+  hasEvidence,
+  IDLE_BYTES,
+  lacksAny,
+  RECENT_MS,
+} from "./primary-contest.ts";
+
+/** Both answer. `older` has the older timeline, or else is listed first; of two clusters it is the one in use. */
+export interface Rivals extends Contest {
+  readonly older: Member;
+  /** Whether the options let lasting read-only mode move the writes. */
+  readonly mayCutOver?: boolean;
+}
+
+/** More transactions than autovacuum makes, or than were under way when a server froze (our choice). */
+export const FAR_MORE = 100;
+/** The WAL of a server without writes: checkpoints of 120 bytes, and lists of running transactions of 56. */
+const UNWRITTEN_BYTES = 1_024;
+
+/** The server that takes the writes; `undefined`: the facts do not decide. */
+export function choosePrimary(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  if (older.system !== newer.system) return isCutover(rivals, older, newer) ? newer : older;
+  const isSame = older.generation === newer.generation;
+  if (!hasEvidence(newer)) return isSame && older.role === "primary" ? older : newer;
+  const chosen = chosenByOperator(rivals);
+  if (chosen !== undefined) return chosen;
+  if (isSame && isCutover(rivals, newer, older)) return older;
+  if (isCutover(rivals, older, newer) || followersLead(rivals) > 0) return newer;
+  const [reported, remembered] = [chosenByReports(rivals), chosenEarlier(rivals)];
+  if (reported !== undefined && !losesWrites(rivals, reported, remembered)) return reported;
+  // Without start times no later report could decide.
+  if (reportOf(older).startedAt === undefined) {
+    return reported === older ? newer : remembered ?? older;
+  }
+  return reported === undefined && stillHolds(rivals, remembered) ? remembered : undefined;
+}
+
+function chosenByReports(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  const lead = leadOf(rivals);
+  const isFollowed = followersLead(rivals) < 0;
+  if (older.generation === newer.generation) {
+    if (isFollowed || lead >= 0) return older;
+    const isForkedLater = (reportOf(newer).forkedAt ?? 0) > (reportOf(older).forkedAt ?? 0);
+    return isForkedLater || !hasRunSinceFork(rivals) ? newer : undefined;
+  }
+  if (isRestored(newer) && lead > 0) return older;
+  if (isFenced(older, newer) && lead < 0) return newer;
+  const chosen = chosenByHistory(rivals);
+  if (!isFollowed) return chosen;
+  // Replicas that nobody has repointed return to an old primary.
+  if (chosen !== newer || lead > FAR_MORE) return older;
+  return lead < -FAR_MORE && !hasRunSinceFork(rivals) ? newer : undefined;
+}
+
+/** A server that was frozen shows no break in its run, only that it has written nothing since. */
+function chosenByHistory(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  const { position = Infinity, checkpointPosition = 0, replayedPosition } = reportOf(older);
+  const { forkedAt = 0, hasWritten } = reportOf(newer);
+  if (!hasRunSinceFork(rivals)) {
+    // It may have stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint.
+    const hasOutlivedFork = replayedPosition === undefined
+      ? checkpointPosition > forkedAt
+      : replayedPosition - forkedAt > IDLE_BYTES;
+    return hasOutlivedFork && isAhead(rivals) ? undefined : newer;
+  }
+  if (isAhead(rivals)) return isFenced(older, newer) ? undefined : older;
+  const isInUse = leadOf(rivals) < 0 || (leadOf(rivals) === 0 && hasWritten === true);
+  return isInUse && position - forkedAt <= UNWRITTEN_BYTES ? newer : undefined;
+}
+
+/** A command holds for the two servers that it names, unless it is older than the fork or the chosen server's start. */
+function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefined {
+  if (assignment === undefined) return undefined;
+  const [from, to] = older.endpoint.id === assignment.to ? [newer, older] : [older, newer];
+  const isValid = [newer, to].every((member) => {
+    const ageMs = (reportOf(member).reportedAt ?? NaN) - earliestFork(member);
+    const since = Number.isNaN(ageMs) ? newer.claim?.since : (member.said?.at ?? 0) - ageMs;
+    return assignment.at >= (since ?? 0);
+  });
+  const isNamed = from.endpoint.id === assignment.from && to.endpoint.id === assignment.to;
+  return isNamed && isValid ? to : undefined;
+}
+
+/** Whether `from` was put into read-only mode so that `to` takes over. A full disk must not move the writes to a copy. */
+function isCutover({ replicas, mayCutOver }: Rivals, from: Member, to: Member): boolean {
+  if (!isFenced(from, to)) return false;
+  const isLasting = (from.said?.at ?? 0) - (from.trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
+    from.endpoint.host?.needsWrites === true;
+  const { isSubscriber, followers = 0, forkedAt } = reportOf(to);
+  if (from.system !== to.system) {
+    return isLasting && isSubscriber !== true && (replicas.length === 0 || followers > 0);
+  }
+  const lead = transactionsOf(from) - transactionsOf(to);
+  // A promoted replica counts on from its primary's transactions. A copy that is filled in another way does not.
+  const isComparable = forkedAt !== undefined || to.claim?.wasReplica === true ||
+    replicas.length > 0;
+  return lead === 0 || (isLasting && (lead < 0 || (mayCutOver === true && !isComparable)));
+}
+
+/** The winner that this client remembers, or else the one that it saw take writes at the promotion. */
+function chosenEarlier({ older, newer }: Rivals): Member | undefined {
+  const { wins, since = 0, replicaAt = -Infinity, hadMore } = newer.claim ?? {};
+  const hasWon = wins?.[older.endpoint.id];
+  if (hasWon !== undefined) return hasWon ? newer : older;
+  if (since - replicaAt > CONFIRMED_MS && hadMore !== true && !isRestored(newer)) return undefined;
+  const { steadySince = Infinity, restartedAt = -Infinity } = older.trend ?? {};
+  if (Math.max(steadySince - RECENT_MS, restartedAt) <= replicaAt) {
+    return isFenced(older, newer) && !isRestored(newer) ? newer : older;
+  }
+  return older.claim?.isReplaced === true ? newer : undefined;
+}
+
+/** The winner to remember. A server that has merely had no writes yet has not lost for good. */
+export function lastingWinner(rivals: Rivals): Member | undefined {
+  const { older, newer } = rivals;
+  const chosen = choosePrimary(rivals);
+  const isProven = chosen === older || !hasRunSinceFork(rivals) || followersLead(rivals) > 0;
+  return (isProven ? chosen : undefined) ?? chosenEarlier(rivals) ??
+    (isFenced(older, newer) ? chosen : undefined);
+}
+
+/** Whether no client can have had reason to choose the other server since. */
+function stillHolds(rivals: Rivals, remembered: Member | undefined): boolean {
+  const { older, newer } = rivals;
+  if (remembered === newer) return !isAhead(rivals) || isFenced(older, newer);
+  return isAhead(rivals) || (older.trend?.restartedAt ?? -Infinity) < (newer.claim?.since ?? 0);
+}
+
+/** Whether this client knows of acknowledged writes that a change to `chosen` would give up. */
+function losesWrites(rivals: Rivals, chosen: Member, remembered: Member | undefined): boolean {
+  const { older } = rivals;
+  if (chosen.role === "primary" || chosen === remembered) return false;
+  if (chosen === older) return remembered !== undefined || older.claim?.isReplaced === true;
+  return remembered === older && lacksAny(rivals);
+}
+
+/** How many more transactions the older one has. */
+function leadOf({ older, newer }: Rivals): number {
+  return transactionsOf(older) - transactionsOf(newer);
+}
+
+/** Whether the older one has gone on taking writes, and the newer one has taken none or far fewer. */
+function isAhead(rivals: Rivals): boolean {
+  const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(rivals.newer);
+  return leadOf(rivals) > (hasWritten ?? position - forkedAt > UNWRITTEN_BYTES ? FAR_MORE : 0);
+}
+
+function hasRunSinceFork({ older, newer }: Rivals): boolean {
+  return (reportOf(older).startedAt ?? NaN) < earliestFork(newer);
+}
+
+/** PostgreSQL does not tell when it was promoted: after its start, and after the last commit that it replayed. */
+function earliestFork(member: Member): number {
+  const { startedAt = NaN, replicatedAt = -Infinity } = reportOf(member);
+  return Math.max(startedAt, replicatedAt);
+}
+
+function isFenced(one: Member, other: Member): boolean {
+  return isInReadOnlyMode(reportOf(one)) && !isInReadOnlyMode(reportOf(other));
+}
+
+/** Whether it has left recovery without having followed a primary, as a backup does. */
+function isRestored(member: Member): boolean {
+  return reportOf(member).forkedAt !== undefined && reportOf(member).hasStreamed !== true;
+}
