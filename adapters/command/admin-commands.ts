@@ -97,6 +97,9 @@ function findEndpoint({ endpoints }: StatsResponse, id: string): EndpointStats {
 /** Describes the switchover or failover, and its risk of data loss, for the confirmation prompt. */
 export function planOf(from: EndpointStats, to: EndpointStats): string {
   const [old, next] = [escapeControls(from.id), escapeControls(to.id)];
+  if (from.health === "alive" && [from.role, to.role].includes("outdated")) {
+    return `${old} and ${next} have different histories. ${next} gets the writes, and rows that only ${old} has are lost.`;
+  }
   if (from.health === "alive" && from.role === "primary") {
     return `${old} is up, so this is a switchover. ${old} stops accepting writes, then ${next} catches up and becomes the ` +
       "primary. Writes wait meanwhile, and none is lost.";

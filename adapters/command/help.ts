@@ -25,7 +25,7 @@ Checks PostgreSQL databases, or monitors and controls a client through its HTTP 
   --url <url>              the HTTP API, such as https://db.example.com/db; or HOLDFAST_URL.
                            Redirects are not followed
   --token-file <path>      a file with the token; or HOLDFAST_TOKEN. Never pass it as an argument
-  --from <id>              failover: the old primary, if holdfast no longer knows it
+  --from <id>              failover: the old primary, if it is unknown or there are two
   --yes                    failover: skip the confirmation prompt
   --processes <number>     doctor: the number of application processes
   --pool <number>          doctor: connections per process (pool.max); default 10

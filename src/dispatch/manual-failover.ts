@@ -12,6 +12,7 @@ import { changePrimary as failover } from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
 import { show } from "../ports/inspector.ts";
+import { awaitContest } from "../failover/waiting/find-primary.ts";
 import { wait } from "../async/wait.ts";
 import { probe } from "../health/probes/probe.ts";
 import { isUnasked } from "../topology/first-round.ts";
@@ -43,7 +44,7 @@ export async function changePrimary(
     // A new isolate does not know yet that both are primaries.
     if (isUnasked(target)) {
       const probes = Promise.all([probe(scope, source), probe(scope, target)]);
-      await wait(scope, undefined, RECENT_MS, probes);
+      await wait(scope, undefined, RECENT_MS, probes.then(() => awaitContest(scope)));
     }
     const { topology } = client;
     const areBoth = [source, target].every(({ member }) =>

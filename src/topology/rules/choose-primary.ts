@@ -29,8 +29,10 @@ export interface Rivals extends Contest {
 
 /** More transactions than autovacuum makes, or than were under way when a server froze (our choice). */
 export const FAR_MORE = 100;
-/** The WAL of a server without writes: checkpoints of 120 bytes, and lists of running transactions of 56. */
-const UNWRITTEN_BYTES = 1_024;
+/** The WAL of a promotion: its own record, a checkpoint of 120 bytes, and lists of running transactions of 56 each. */
+const PROMOTION_BYTES = 512;
+/** That of a thawed server: a checkpoint too, and a statement or two that were under way. */
+const THAWED_BYTES = 2 * PROMOTION_BYTES;
 
 /** The server that takes the writes; `undefined`: the facts do not decide. */
 export function choosePrimary(rivals: Rivals): Member | undefined {
@@ -65,7 +67,8 @@ function chosenByReports(rivals: Rivals): Member | undefined {
   const chosen = chosenByHistory(rivals);
   if (!isFollowed) return chosen;
   // Replicas that nobody has repointed return to an old primary.
-  if (chosen !== newer || lead > FAR_MORE) return older;
+  const isInDoubt = chosen === newer || (lead < 0 && reportOf(newer).forkedAt === undefined);
+  if (!isInDoubt || lead > FAR_MORE) return older;
   return lead < -FAR_MORE && !hasRunSinceFork(rivals) ? newer : undefined;
 }
 
@@ -73,7 +76,7 @@ function chosenByReports(rivals: Rivals): Member | undefined {
 function chosenByHistory(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
   const { position = Infinity, checkpointPosition = 0, replayedPosition } = reportOf(older);
-  const { forkedAt = 0, hasWritten } = reportOf(newer);
+  const { forkedAt = 0 } = reportOf(newer);
   if (!hasRunSinceFork(rivals)) {
     // It may have stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint.
     const hasOutlivedFork = replayedPosition === undefined
@@ -82,8 +85,7 @@ function chosenByHistory(rivals: Rivals): Member | undefined {
     return hasOutlivedFork && isAhead(rivals) ? undefined : newer;
   }
   if (isAhead(rivals)) return isFenced(older, newer) ? undefined : older;
-  const isInUse = leadOf(rivals) < 0 || (leadOf(rivals) === 0 && hasWritten === true);
-  return isInUse && position - forkedAt <= UNWRITTEN_BYTES ? newer : undefined;
+  return leadOf(rivals) < 0 && position - forkedAt <= THAWED_BYTES ? newer : undefined;
 }
 
 /** A command holds for the two servers that it names, unless it is older than the fork or the chosen server's start. */
@@ -104,13 +106,14 @@ function isCutover({ replicas, mayCutOver }: Rivals, from: Member, to: Member): 
   if (!isFenced(from, to)) return false;
   const isLasting = (from.said?.at ?? 0) - (from.trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
     from.endpoint.host?.needsWrites === true;
-  const { isSubscriber, followers = 0, forkedAt } = reportOf(to);
+  const { isSubscriber, followers = 0, forkedAt, hasWritten } = reportOf(to);
   if (from.system !== to.system) {
     return isLasting && isSubscriber !== true && (replicas.length === 0 || followers > 0);
   }
   const lead = transactionsOf(from) - transactionsOf(to);
   // A promoted replica counts on from its primary's transactions. A copy that is filled in another way does not.
-  const isComparable = forkedAt !== undefined || to.claim?.wasReplica === true ||
+  const isComparable = forkedAt !== undefined || hasWritten === false ||
+    to.claim?.wasReplica === true ||
     replicas.length > 0;
   return lead === 0 || (isLasting && (lead < 0 || (mayCutOver === true && !isComparable)));
 }
@@ -157,10 +160,12 @@ function leadOf({ older, newer }: Rivals): number {
   return transactionsOf(older) - transactionsOf(newer);
 }
 
-/** Whether the older one has gone on taking writes, and the newer one has taken none or far fewer. */
+/** Whether the older one has gone on taking writes. Beside a newer one in use, a few may be from before a freeze. */
 function isAhead(rivals: Rivals): boolean {
   const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(rivals.newer);
-  return leadOf(rivals) > (hasWritten ?? position - forkedAt > UNWRITTEN_BYTES ? FAR_MORE : 0);
+  // A former primary, or a copy of a stopped one, has kept its counters of rows.
+  const isInUse = hasWritten !== false && position - forkedAt > PROMOTION_BYTES;
+  return leadOf(rivals) > (isInUse && hasRunSinceFork(rivals) ? FAR_MORE : 0);
 }
 
 function hasRunSinceFork({ older, newer }: Rivals): boolean {

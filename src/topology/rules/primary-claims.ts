@@ -63,8 +63,11 @@ function decideFirst(topology: Topology, now: number): Topology {
       return startEpoch(topology, { ...member, role: "primary" });
     }
     const { id } = member.endpoint;
-    // A claim that had to wait for the declared primary may be older than that one's.
-    if (member.role === "replica" && isOlderClaim(topology, member, leader)) {
+    // While a claim waited, another server of that generation or a newer one may have got the role.
+    const isLate = isOlderClaim(topology, member, leader) ||
+      (leader?.role === "primary" && isCurrent(topology, member.claim?.generation) &&
+        !isSameServer(member.said?.report, leader.said?.report));
+    if ((member.role === "replica" || member.role === "unknown") && isLate) {
       return updateMember(topology, id, (m) => ({ ...m, role: "outdated" }));
     }
     if (isOlderClaim(topology, member, leader)) continue;

@@ -5,6 +5,8 @@ import { INSERT, type Node, type Platform } from "./platform.ts";
 
 /** The WAL of a small transaction, and of a checkpoint. */
 const [COMMIT_BYTES, CHECKPOINT_BYTES] = [200, 120];
+/** The first change after a promotion logs a whole page. */
+const PAGE_BYTES = 8_192;
 
 export class Server {
   readonly node: Node;
@@ -42,7 +44,7 @@ export class Server {
   write(count: number): void {
     if (!this.isUp || this.#upstream || this.#readOnlyAt !== undefined) return;
     this.#log = [...this.#log, ...Array<Server>(count).fill(this)];
-    this.#position += count * COMMIT_BYTES;
+    this.#position += count * COMMIT_BYTES + (this.#hasWritten ? 0 : PAGE_BYTES);
     this.#hasWritten = true;
     this.#replicate();
   }

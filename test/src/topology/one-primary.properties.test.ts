@@ -54,7 +54,8 @@ test.each([2, 3])(
         const clients: Holdfast[] = [];
         for (const { event, server, pauseMs, starts, sleepers } of steps) {
           EVENTS[event](servers[server % count] as Server);
-          await p.clock.advance(pauseMs);
+          // A scripted server does not answer the connects that began while it was frozen.
+          await p.clock.advance(pauseMs + (event === "resume" || event === "restart" ? 6_000 : 0));
           if (starts !== "none") {
             clients.push(
               p.create(endpoints(starts !== "undeclared"), options[starts]),

@@ -32,46 +32,59 @@ describe.each(CASES)(
       const endpoints = [{ id: "blue", connector: blue }, { id: "green", connector: green }];
       const options = hasStore ? { store: new StagedStore(p.clock) } : {};
       const create = () => p.create(isReversed ? endpoints.toReversed() : endpoints, options);
-      const fence = (fenced: Node): void => {
-        for (const node of [blue, green]) node.facts[mode] = node === fenced;
+      const fence = (fenced?: Node, readOnlyMs = 0): void => {
+        for (const { facts } of [blue, green]) {
+          facts[mode] = false;
+          delete facts.readOnlyMs;
+        }
+        Object.assign(fenced?.facts ?? {}, { [mode]: true, readOnlyMs });
       };
       return { p, blue, green, create, fence };
     }
 
-    test.each(Object.entries(GREEN))(
-      "%s gets the writes, and the replaced primary none",
-      async (_, kind) => {
-        const { p, blue, green, create, fence } = pair(kind);
-        fence(green);
-        const running = create();
-        expect((await p.write(running, 2_000)).by).toBe("blue");
-        await p.clock.advance(60_000);
-        expect((await p.write(running, 2_000)).by).toBe("blue");
-        fence(blue);
-        for (const db of [create(), running, create()]) {
-          expect((await p.write(db, 2_000)).by).toBe("green");
-          await p.clock.runUntil(db.discover());
-          expect((await p.write(db, 2_000)).by).toBe("green");
-        }
-        await p.clock.advance(60_000);
-        const before = writesOn(blue);
-        fence(green);
-        expect((await p.write(running)).by).toBe("QUERY");
-        expect(writesOn(blue)).toBe(before);
-      },
-    );
-
-    test("a primary that has just been replaced does not win by its transactions", async () => {
-      const { p, blue, green, create, fence } = pair({});
-      fence(green);
-      const db = create();
-      await p.write(db);
+    test.each(Object.entries(GREEN))("%s gets the writes in a lasting cutover", async (_, kind) => {
+      const { p, blue, green, create, fence } = pair(kind);
+      fence(green, 60_000);
+      const running = create();
+      expect((await p.write(running, 2_000)).by).toBe("blue");
+      await p.clock.advance(60_000);
+      expect((await p.write(running, 2_000)).by).toBe("blue");
       fence(blue);
-      expect((await p.write(db)).by).toBe("green");
-      blue.facts[mode] = false;
-      await p.clock.runUntil(db.discover());
-      expect((await p.write(db)).by).toBe("green");
+      for (const db of [running, create(), running]) expect((await p.write(db)).by).toBe("green");
+      fence(blue, 60_000);
+      expect((await p.write(create(), 2_000)).by).toBe("green");
     });
+
+    if (!isReversed) {
+      test.each(Object.entries(GREEN))(
+        "%s gets no write in moments of read-only mode",
+        async (_, kind) => {
+          const { p, blue, green, create, fence } = pair(kind);
+          const running = create();
+          for (let moment = 0; moment < 5; moment++) {
+            expect((await p.write(running)).by).toBe("blue");
+            fence(blue);
+            p.clock.after(3_000, () => fence());
+            await p.clock.runUntil(
+              Promise.allSettled([running, create()].map((db) => db.query(INSERT))),
+            );
+            await p.clock.advance(4_000);
+          }
+          expect(writesOn(green)).toBe(0);
+        },
+      );
+
+      test("when the first cluster takes writes again, old and new clients use it", async () => {
+        const { p, blue, create, fence } = pair({ system: "2" });
+        const running = create();
+        await p.write(running);
+        fence(blue, 60_000);
+        expect((await p.write(running)).by).toBe("green");
+        fence();
+        await p.clock.advance(5_100);
+        for (const db of [create(), running]) expect((await p.write(db)).by).toBe("blue");
+      });
+    }
 
     test("a fresh client sends no write to an older timeline", async () => {
       const { p, blue, green, create, fence } = pair({ generation: 2 });
@@ -90,3 +103,14 @@ describe.each(CASES)(
     });
   },
 );
+
+test("a read-only role moves nothing to another cluster", async () => {
+  const p = new Platform();
+  const [own, other] = [
+    p.node("primary", { isReadOnly: true }),
+    p.node("primary", { system: "2" }),
+  ];
+  const db = await p.open([{ id: "own", connector: own }, { id: "other", connector: other }]);
+  await p.clock.advance(60_000);
+  expect(db.stats().primary).toBe("own");
+});

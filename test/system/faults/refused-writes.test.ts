@@ -262,7 +262,10 @@ describe.skipIf(missing)(`writes that are refused ${missing ?? ""}`, () => {
     await using listed = connectTo(urls, { buffer: { windowMs: 0 } });
     await expect(write(listed)).rejects.toMatchObject({ sqlState: "25006" });
     await green.primary.query("drop subscription s");
-    await listed.discover();
+    await until(() => listed.discover().then(() => listed.stats().primary === "db2"), {
+      what: "read-only mode to have lasted",
+      timeoutMs: 25_000,
+    });
     expect(await write(listed)).toBe("db2");
     await using declared = open(urls, { buffer: { windowMs: 0 } });
     await expect(write(declared)).rejects.toMatchObject({ sqlState: "25006" });

@@ -80,9 +80,9 @@ test.skipIf(missing).each([2, 1])(
     for (const follower of cluster.replicas.slice(0, -1)) await follower.waitStreamingFrom(primary);
     await using fresh = open(cluster, []);
     await fresh.discover();
-    // Without a replica that follows the primary, a new client takes this for a failover.
+    // Without a replica that follows the primary, a new client cannot tell this from a failover.
     if (replicas > 1) await write(fresh);
-    else expect(fresh.stats().primary).toBe(restored.name);
+    else await expect(write(fresh)).rejects.toThrow(/each run as a primary/);
     const count = "select count(*)::int as rows from t where id >= 0";
     expect(await primary.query(count)).toEqual([{ rows: written }]);
     expect(await restored.query("select 1 from t where id < 0")).toEqual([]);

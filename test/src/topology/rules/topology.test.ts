@@ -223,9 +223,9 @@ describe("stepTopology() with a failover command", () => {
     expect(stepTopology(start, { ...switched, to: "nobody" }, 1)).toBe(start);
   });
 
-  test("changes nothing if the target is already the primary", () => {
+  test("changes no role if the target is already the primary", () => {
     const now = after(declared, claims("b", 2));
-    expect(stepTopology(now, switched, 9)).toBe(now);
+    expect(stepTopology(now, switched, 9).members).toBe(now.members);
   });
 });
 

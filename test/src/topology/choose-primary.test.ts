@@ -1,0 +1,106 @@
+/** The rows of the table of two primaries, for a client that has watched everything and for a new one. */
+
+import { describe, expect, test } from "vitest";
+import { errorOf } from "../../support/stage/mod.ts";
+import { StagedStore } from "../../support/stage/shared.ts";
+import { replicated, type Server } from "./history.ts";
+import { INSERT, Platform, writesOn } from "./platform.ts";
+
+const REFUSED = "UNAVAILABLE";
+
+type Action = "promote" | "stop" | "crash" | "freeze" | "resume" | "lead" | "toggleReadOnly";
+
+/** Plays steps such as `b promote` or `a 20`, which makes 20 transactions. */
+async function play(history: string, count = 2, hasStore = false) {
+  const p = new Platform();
+  const { servers, endpoints } = replicated(p, count);
+  const options = hasStore ? { store: new StagedStore(p.clock) } : {};
+  const watching = await p.open(endpoints(), { ...options, probe: { intervalMs: 1_000 } });
+  for (const step of `a 1, ${history}`.split(", ")) {
+    const [id = "", action] = step.split(" ");
+    const server = servers["abc".indexOf(id)] as Server;
+    if (Number(action) > 0) server.write(Number(action));
+    else server[action as Action]();
+    await p.clock.advance(6_000);
+  }
+  await p.clock.advance(20_000);
+  return { p, servers, watching, create: () => p.create(endpoints(), options) };
+}
+
+test.each([
+  ["b promote, a 1", 2, "a", "a"],
+  ["b promote, a 300, b 5", 2, "a", "a"],
+  ["b promote, a 5, b stop, b resume", 2, "a", "a"],
+  ["b promote", 2, REFUSED, "a"],
+  ["b promote, a 20, b 900", 2, REFUSED, "a"],
+  ["b promote, a 20, a stop, a resume", 2, REFUSED, "a"],
+  ["b promote, a 20, a crash, a resume", 2, "b", REFUSED],
+  ["b promote, a 20, a toggleReadOnly", 2, REFUSED, "QUERY"],
+  ["a toggleReadOnly, b promote", 2, "b", "b"],
+  ["a stop, b promote, a resume, a 300", 2, "b", "b"],
+  ["a crash, b promote, a resume, a 300", 2, "b", "b"],
+  ["a crash, b promote, b 5, a resume, b stop, b resume", 2, REFUSED, "b"],
+  ["a freeze, b promote, b 5, a resume, a 1", 2, "b", "b"],
+  ["a freeze, b promote, b 5, a resume, a 50", 2, REFUSED, "b"],
+  ["b promote", 3, "a", "a"],
+  ["b promote, a 20, b 900", 3, "a", "a"],
+  ["b promote, b lead, a 300", 3, "b", "b"],
+  ["a stop, b promote, b 300, a resume", 3, "b", "b"],
+  ["a stop, b promote, b 5, a resume", 3, REFUSED, "b"],
+  ["b promote, c promote, a 1", 3, "a", "a"],
+])(
+  "after %s (%i servers) a new client gets %s, a watching one %s",
+  async (history, count, ...expected) => {
+    const { p, watching, create } = await play(history, count);
+    expect([(await p.write(create())).by, (await p.write(watching)).by]).toEqual(expected);
+  },
+);
+
+describe("where the facts do not decide", () => {
+  const BOTH_WRITTEN = "b promote, a 20, b 900";
+
+  test("every kind of write is refused with both names and the command, and reads go on", async () => {
+    const { p, servers, create } = await play(BOTH_WRITTEN);
+    const db = create();
+    for (
+      const write of [
+        () => db.transaction((tx) => tx.query(INSERT)),
+        () => db.query(INSERT),
+        () => db.batch([INSERT]),
+        () => db.reserve((connection) => connection.query(INSERT)),
+      ]
+    ) {
+      expect(await errorOf(p, write())).toMatchObject({
+        code: REFUSED,
+        executed: "no",
+        message: expect.stringMatching(/"a" and "b".*db\.failover\("b", "a"\)/),
+      });
+    }
+    expect(servers.map(({ node }) => writesOn(node))).toEqual([0, 0]);
+    expect((await p.clock.runUntil(db.query("select 1"))).servedBy).toBe("a");
+  });
+
+  test.each([["a", "b"], ["b", "a"]])(
+    "failover(%s, %s) in a new client settles it for all",
+    async (from, to) => {
+      const { p, watching, create } = await play(BOTH_WRITTEN, 2, true);
+      const [refused, operator] = [create(), create()];
+      expect((await p.write(refused)).by).toBe(REFUSED);
+      await p.clock.runUntil(operator.failover(from, to));
+      await p.clock.advance(60_000);
+      for (const db of [create(), refused, operator, watching]) {
+        expect((await p.write(db)).by)
+          .toBe(to);
+      }
+    },
+  );
+
+  test.each([[0, "b"], [1, "a"]])("stopping server %i settles it", async (stopped, by) => {
+    const { p, servers, create } = await play(BOTH_WRITTEN);
+    const db = create();
+    await p.write(db);
+    servers[stopped]?.stop();
+    await p.clock.advance(5_100);
+    expect((await p.write(db)).by).toBe(by);
+  });
+});
