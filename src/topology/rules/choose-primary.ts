@@ -63,8 +63,9 @@ function chosenByReports(rivals: Rivals): Member | undefined {
     return isForkedLater || !hasRunSinceFork(rivals) ? newer : undefined;
   }
   if (isRestored(newer) && lead > 0) return older;
-  if (isFenced(older, newer) && lead < 0) return newer;
   const chosen = chosenByHistory(rivals);
+  const isLeft = chosen === newer || !isFollowed || isLasting(older);
+  if (isFenced(older, newer) && lead < 0 && isLeft) return newer;
   if (!isFollowed) return chosen;
   // Replicas that nobody has repointed return to an old primary.
   const isInDoubt = chosen === newer || (lead < 0 && reportOf(newer).forkedAt === undefined);
@@ -76,7 +77,7 @@ function chosenByReports(rivals: Rivals): Member | undefined {
 function chosenByHistory(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
   const { position = Infinity, checkpointPosition = 0, replayedPosition } = reportOf(older);
-  const { forkedAt = 0 } = reportOf(newer);
+  const { forkedAt = 0, hasWritten } = reportOf(newer);
   if (!hasRunSinceFork(rivals)) {
     // It may have stopped only after the fork. Crash recovery ends where it stopped, and a shutdown leaves a checkpoint.
     const hasOutlivedFork = replayedPosition === undefined
@@ -85,7 +86,9 @@ function chosenByHistory(rivals: Rivals): Member | undefined {
     return hasOutlivedFork && isAhead(rivals) ? undefined : newer;
   }
   if (isAhead(rivals)) return isFenced(older, newer) ? undefined : older;
-  return leadOf(rivals) < 0 && position - forkedAt <= THAWED_BYTES ? newer : undefined;
+  const hasTakenOver = leadOf(rivals) < 0 ||
+    (leadOf(rivals) === 0 && hasWritten === true && isInUse(newer));
+  return hasTakenOver && position - forkedAt <= THAWED_BYTES ? newer : undefined;
 }
 
 /** A command holds for the two servers that it names, unless it is older than the fork or the chosen server's start. */
@@ -104,18 +107,23 @@ function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefi
 /** Whether `from` was put into read-only mode so that `to` takes over. A full disk must not move the writes to a copy. */
 function isCutover({ replicas, mayCutOver }: Rivals, from: Member, to: Member): boolean {
   if (!isFenced(from, to)) return false;
-  const isLasting = (from.said?.at ?? 0) - (from.trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
-    from.endpoint.host?.needsWrites === true;
   const { isSubscriber, followers = 0, forkedAt, hasWritten } = reportOf(to);
   if (from.system !== to.system) {
-    return isLasting && isSubscriber !== true && (replicas.length === 0 || followers > 0);
+    return isLasting(from) && isSubscriber !== true && (replicas.length === 0 || followers > 0);
   }
   const lead = transactionsOf(from) - transactionsOf(to);
+  if (lead === 0) return true;
   // A promoted replica counts on from its primary's transactions. A copy that is filled in another way does not.
-  const isComparable = forkedAt !== undefined || hasWritten === false ||
-    to.claim?.wasReplica === true ||
-    replicas.length > 0;
-  return lead === 0 || (isLasting && (lead < 0 || (mayCutOver === true && !isComparable)));
+  const isPromoted = forkedAt !== undefined || hasWritten === false ||
+    to.claim?.wasReplica === true;
+  return isLasting(from) && !isPromoted &&
+    (lead < 0 || (mayCutOver === true && replicas.length === 0));
+}
+
+/** Whether its read-only mode is more than a moment, or the URL asks for a writable host. */
+function isLasting({ said, trend, endpoint }: Member): boolean {
+  return (said?.at ?? 0) - (trend?.readOnlySince ?? Infinity) >= BRIEF_MS ||
+    endpoint.host?.needsWrites === true;
 }
 
 /** The winner that this client remembers, or else the one that it saw take writes at the promotion. */
@@ -149,10 +157,11 @@ function stillHolds(rivals: Rivals, remembered: Member | undefined): boolean {
 
 /** Whether this client knows of acknowledged writes that a change to `chosen` would give up. */
 function losesWrites(rivals: Rivals, chosen: Member, remembered: Member | undefined): boolean {
-  const { older } = rivals;
+  const { older, newer } = rivals;
   if (chosen.role === "primary" || chosen === remembered) return false;
   if (chosen === older) return remembered !== undefined || older.claim?.isReplaced === true;
-  return remembered === older && lacksAny(rivals);
+  return remembered === older &&
+    (lacksAny(rivals) || (older.load.wroteAt ?? 0) > (newer.claim?.since ?? 0));
 }
 
 /** How many more transactions the older one has. */
@@ -162,10 +171,13 @@ function leadOf({ older, newer }: Rivals): number {
 
 /** Whether the older one has gone on taking writes. Beside a newer one in use, a few may be from before a freeze. */
 function isAhead(rivals: Rivals): boolean {
-  const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(rivals.newer);
-  // A former primary, or a copy of a stopped one, has kept its counters of rows.
-  const isInUse = hasWritten !== false && position - forkedAt > PROMOTION_BYTES;
-  return leadOf(rivals) > (isInUse && hasRunSinceFork(rivals) ? FAR_MORE : 0);
+  return leadOf(rivals) > (isInUse(rivals.newer) && hasRunSinceFork(rivals) ? FAR_MORE : 0);
+}
+
+/** Whether it may have taken a write. A former primary, or a copy of a stopped one, has kept its counters of rows. */
+function isInUse(member: Member): boolean {
+  const { hasWritten, position = Infinity, forkedAt = 0 } = reportOf(member);
+  return hasWritten !== false && position - forkedAt > PROMOTION_BYTES;
 }
 
 function hasRunSinceFork({ older, newer }: Rivals): boolean {

@@ -140,7 +140,7 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
     m.endpoint.id !== claimant.endpoint.id && m.endpoint.access === "readWrite" && !m.draining
   );
   return others.find(({ role }) => role === "primary") ??
-    // A write refused by a read-only session alone does not end a primary's role.
+    // A handshake alone does not end a primary's claim.
     others.find((m) =>
       m.said?.report.role === "primary" && !isBarred(m.role) && isCurrent(topology, m.generation)
     ) ??

@@ -9,13 +9,10 @@
  * - **A handshake** (`applyHandshake`) has no generation. "Replica" is believed at once: that can only take
  *   writes away. "Primary" changes no role, because an old primary that came back reports it too:
  *   an inspection has to follow.
- * - **A refused write** (`applyRefusedWrite`) shows that the endpoint is not the primary just now. A
- *   read-only session of the caller's own looks the same; then the next inspection corrects the
- *   role.
  * - **Other processes** (`hinted`) report a role that this process has not heard from the endpoint
  *   itself: it counts as a declared one.
  * - **An operator** (`assigned`) makes a primary until the database contradicts: the endpoint
- *   refuses a write or reports that it is a replica, or another endpoint has a higher generation.
+ *   reports that it is a replica, or another endpoint has a higher generation.
  *
  * Between primaries that answer, `choose-primary.ts` has the last word. Before that a claim is judged by its generation.
  * The epoch is the primary's:
@@ -43,7 +40,6 @@
  */
 
 import type { Role } from "../../model/endpoint.ts";
-import { isBarred } from "../../model/role-event.ts";
 import type { Member, PrimaryClaim, Topology } from "../../model/topology.ts";
 import type { RoleReport } from "../../model/role-report.ts";
 import { decideClaims, isCurrent, makePrimary, startEpoch } from "./primary-claims.ts";
@@ -56,7 +52,14 @@ import {
   withReplicasOnly,
   withSystem,
 } from "./system-identifier.ts";
-import { areRivals, asPlainReplica, findMember, isSameServer, updateMember } from "./members.ts";
+import {
+  areRivals,
+  asPlainReplica,
+  findMember,
+  isAlike,
+  isSameServer,
+  updateMember,
+} from "./members.ts";
 import { asFurtherAddress, isFurtherAddress } from "./further-address.ts";
 import { isAbandoned, withLastPrimary } from "./history.ts";
 import { followSolePrimary, mayCutOver, type PrimaryPolicy } from "./sole-primary.ts";
@@ -80,8 +83,6 @@ export type TopologyEvent =
   }
   /** A handshake or a status message reported a role. */
   | { readonly type: "told"; readonly id: string; readonly role: Role }
-  /** The endpoint refused a write because it is read-only (SQLSTATE 25006, MySQL 1290). */
-  | { readonly type: "refused"; readonly id: string }
   /**
    * Other processes report its role: worth as much as a declaration. `unknown`: they contradict
    * each other.
@@ -153,8 +154,6 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
       );
     case "told":
       return updateMember(topology, event.id, (m) => applyHandshake(topology, m, event.role, now));
-    case "refused":
-      return updateMember(topology, event.id, (m) => applyRefusedWrite(m, now));
     case "hinted":
       return applyHint(topology, event.id, event.role);
     case "assigned":
@@ -290,7 +289,10 @@ function applyAssignment(topology: Topology, from: string, to: string, now: numb
   const primary: Member = known
     ? target
     : { ...target, role: "primary", confirmedAt: now, appointed: true };
-  const assigned = { ...topology, assignment: { from, to, at: now } };
+  const assignment = { from, to, at: now };
+  const assigned = isAlike(topology.assignment, assignment)
+    ? topology
+    : { ...topology, assignment };
   return makePrimary(assigned, primary, (m) => m.endpoint.id === from || areRivals(m, target));
 }
 
@@ -336,12 +338,6 @@ function markAbsent(
   // Calls may have been answered between two probes.
   const since = absence === undefined || answeredAt > absence.at ? now : absence.since;
   return { ...member, absence: { since, at: now, position } };
-}
-
-function applyRefusedWrite(member: Member, now: number): Member {
-  // An outdated primary that a read-only setting fences still holds old rows: it is no replica.
-  if (member.role === "replica" || isBarred(member.role)) return member;
-  return { ...member, role: "replica", confirmedAt: now };
 }
 
 function add(topology: Topology, member: Member): Topology {

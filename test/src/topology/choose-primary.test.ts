@@ -42,6 +42,7 @@ test.each([
   ["a crash, b promote, b 5, a resume, b stop, b resume", 2, REFUSED, "b"],
   ["a freeze, b promote, b 5, a resume, a 1", 2, "b", "b"],
   ["a freeze, b promote, b 5, a resume, a 50", 2, REFUSED, "b"],
+  ["a freeze, b promote, b 1, a resume, a 1", 2, "b", "b"],
   ["b promote", 3, "a", "a"],
   ["b promote, a 20, b 900", 3, "a", "a"],
   ["b promote, b lead, a 300", 3, "b", "b"],

@@ -34,13 +34,18 @@ const anyStep = fc.record({
   sleepers: fc.oneof(fc.constant(0), fc.nat(4_095), fc.constant(4_095)),
 });
 
+/** The third step promotes a replica, so that most histories have two primaries. */
+const anyHistory = fc.array(anyStep, { minLength: 3, maxLength: 12, size: "max" }).map((steps) =>
+  steps.map((step, i) => i === 2 ? { ...step, event: "promote" as const, server: 1 } : step)
+);
+
 test.each([2, 3])(
   "clients never write to different ones of %i servers",
   { timeout: 600_000 },
   async (count) => {
     let besideRival = 0;
     const property = fc.asyncProperty(
-      fc.array(anyStep, { maxLength: 12, size: "max" }),
+      anyHistory,
       async (steps) => {
         const p = new Platform();
         const { servers, endpoints } = replicated(p, count);

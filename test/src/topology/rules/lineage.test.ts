@@ -141,7 +141,6 @@ describe("a server with another system identifier", () => {
       const event of [
         { type: "assigned", from: "a", to: "b" },
         { type: "told", id: "b", role: "replica" },
-        { type: "refused", id: "b" },
       ] as const
     ) expect(roles(stepTopology(strange, event, 6))["b"]).toBe("foreign");
     expect(roles(stepTopology(strange, replica("b", 1, { system: "X" }), 7))["b"]).toBe("replica");

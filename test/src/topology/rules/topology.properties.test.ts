@@ -29,7 +29,6 @@ const anyEvent: fc.Arbitrary<TopologyEvent> = fc.oneof(
     arbitrary: fc.record({ type: fc.constant("reported"), id: anyId, report: anyReport }),
   },
   { weight: 2, arbitrary: fc.record({ type: fc.constant("told"), id: anyId, role: anyRole }) },
-  fc.record({ type: fc.constant("refused"), id: anyId }),
   fc.record({ type: fc.constant("assigned"), from: anyId, to: anyId }),
   fc.record({ type: fc.constant("draining"), id: anyId }),
   fc.record({ type: fc.constant("removed"), id: anyId }),
@@ -268,7 +267,7 @@ test("a lone endpoint gets the role that it would get beside one without a say",
   }, { requiredKeys: ["role"] });
   const earlier: fc.Arbitrary<TopologyEvent> = fc.oneof(
     fc.record({ type: fc.constantFrom("told", "hinted"), id, role: anyRole }),
-    fc.record({ type: fc.constantFrom("refused", "missed", "draining"), id }),
+    fc.record({ type: fc.constantFrom("missed", "draining"), id }),
     fc.record({ type: fc.constant("assigned"), from: id, to: id }),
   );
   const facts = fc.record({

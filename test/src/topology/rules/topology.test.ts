@@ -172,23 +172,6 @@ describe("stepTopology() with a role from a handshake", () => {
   });
 });
 
-describe("stepTopology() with a write refused as read-only", () => {
-  test("marks the primary as a replica", () => {
-    expect(roles(after(declared, { type: "refused", id: "a" }))["a"]).toBe("replica");
-  });
-
-  test("restores the primary at the next role check if only the session was read-only", () => {
-    const refused = after(declared, claims("a", 1), { type: "refused", id: "a" }, claims("a", 1));
-    expect(roles(refused)["a"]).toBe("primary");
-  });
-
-  test("does not change a replica or an outdated old primary", () => {
-    const moved = after(declared, claims("a", 1), claims("b", 2));
-    expect(stepTopology(moved, { type: "refused", id: "a" }, 9)).toBe(moved);
-    expect(stepTopology(moved, { type: "refused", id: "c" }, 9)).toBe(moved);
-  });
-});
-
 describe("stepTopology() with a failover command", () => {
   const switched: TopologyEvent = { type: "assigned", from: "a", to: "b" };
 
@@ -197,9 +180,8 @@ describe("stepTopology() with a failover command", () => {
     expect(roles(now)).toEqual({ a: "outdated", b: "primary", c: "replica" });
   });
 
-  test("reverts if the target refuses writes and the old primary claims the role", () => {
-    const refused: TopologyEvent = { type: "refused", id: "b" };
-    const now = after(declared, claims("a", 1), switched, refused, claims("a", 1));
+  test("reverts if the target is a replica and the old primary claims the role", () => {
+    const now = after(declared, claims("a", 1), switched, follows("b"), claims("a", 1));
     expect(roles(now)).toEqual({ a: "primary", b: "replica", c: "replica" });
   });
 
