@@ -157,11 +157,10 @@ function stillHolds(rivals: Rivals, remembered: Member | undefined): boolean {
 
 /** Whether this client knows of acknowledged writes that a change to `chosen` would give up. */
 function losesWrites(rivals: Rivals, chosen: Member, remembered: Member | undefined): boolean {
-  const { older, newer } = rivals;
+  const { older } = rivals;
   if (chosen.role === "primary" || chosen === remembered) return false;
   if (chosen === older) return remembered !== undefined || older.claim?.isReplaced === true;
-  return remembered === older &&
-    (lacksAny(rivals) || (older.load.wroteAt ?? 0) > (newer.claim?.since ?? 0));
+  return remembered === older && lacksAny(rivals);
 }
 
 /** How many more transactions the older one has. */

@@ -81,8 +81,9 @@ export function awaitedReports(
     role !== "primary" && said?.report.role === "primary" && absence === undefined
   );
   const { said, absence, endpoint } = primary.member;
-  const isNeeded = said === undefined && absence === undefined &&
-    (claimants.length > 0 || missingTimeline(rivals) > 1);
+  const isNeeded = claimants.length > 0
+    ? said === undefined || absence !== undefined
+    : said === undefined && absence === undefined && missingTimeline(rivals) > 1;
   return isNeeded ? [endpoint.id] : claimants.flatMap((m) => undecidedBy(topology, m.endpoint.id));
 }
 

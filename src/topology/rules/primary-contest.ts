@@ -120,7 +120,8 @@ export function lacksAny(contest: Contest): boolean {
   const underwayMs = wasGone ? UNDERWAY_MS : 0;
   if (hadMore || replicas.some((one) => hasMore(one, { newer, older, underwayMs }))) return true;
   if (older?.said === undefined) return false;
-  const { absence, said } = older;
+  const { absence, said, load } = older;
+  if (!wasGone && (load.wroteAt ?? 0) > since) return true;
   const has = forkedAt ?? newer.said?.report.position ?? Infinity;
   if (wasGone && absence?.position !== undefined && has !== Infinity) {
     return absence.position - has > HEADER_BYTES;

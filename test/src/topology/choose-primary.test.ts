@@ -57,6 +57,20 @@ test.each([
   },
 );
 
+test("a primary that was silent is compared with its rival again before it gets a write", async () => {
+  const p = new Platform();
+  const { servers: [a, b], endpoints } = replicated(p, 2);
+  b.promote();
+  a.write(1);
+  const db = await p.open(endpoints(), { probe: { intervalMs: 0 } });
+  a.crash();
+  await p.clock.runUntil(db.discover());
+  await p.clock.advance(30_000);
+  b.write(50);
+  a.resume();
+  expect((await p.write(db)).by).toBe(REFUSED);
+});
+
 describe("where the facts do not decide", () => {
   const BOTH_WRITTEN = "b promote, a 20, b 900";
 
