@@ -17,9 +17,9 @@ import {
 import { type Choice, chooseCandidate } from "./candidates.ts";
 import { probe } from "../health/probes/probe.ts";
 import { isReplicated } from "./server-sessions.ts";
-import { otherPrimaries, whyNotReplaced } from "./failover-preconditions.ts";
+import { otherPrimaries, whyNeverPromoted, whyNotReplaced } from "./failover-preconditions.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { AUTOMATIC_TIMEOUT_MS, emitFailover, runFailover } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, emitFailover, messageOf, runFailover } from "./run-failover.ts";
 import { isMonitored } from "../health/probes/is-monitored.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
@@ -92,15 +92,15 @@ async function attempt(
   own: PromotionAttempts,
 ): Promise<Choice | undefined> {
   const whyNotYet = (): string | undefined => {
-    if (endpoint.promotionAttempts !== own) return `Endpoint "${endpoint.id}" was alive meanwhile`;
+    if (endpoint.promotionAttempts !== own) return `Endpoint "${endpoint.id}" answers again`;
     return whyNot(client, endpoint);
   };
   const choice = await chooseCandidate(client, endpoint, () => whyNotYet() === undefined);
   if (choice === undefined) return undefined;
-  const { to, because } = choice;
+  const { to, because = whyNeverPromoted(client) } = choice;
   if (because !== undefined) {
     emitFailover(client, endpoint.id, to.id, { phase: "failed", promoted: false, because });
-    return choice;
+    return { to, because };
   }
   if (whyNotYet() !== undefined || client.runningFailover !== undefined) return undefined;
   try {
@@ -109,20 +109,16 @@ async function attempt(
     await runFailover(client, promotionPlan(client.scope, endpoint, to, terms));
     return undefined;
   } catch (error) {
-    return { to, because: error instanceof Error ? error.message : String(error) };
+    return { to, because: messageOf(error) };
   }
 }
 
 /** What speaks against a failover, as far as is known without a query. */
 function whyNot(client: FailoverClient, endpoint: FailoverEndpoint): string | undefined {
-  const because = whyNotReplaced(client, endpoint);
-  if (because !== undefined) return because;
-  if (isLoginError(endpoint.lastError)) return `Endpoint "${endpoint.id}" only refuses the login`;
+  const { id, health, lastError } = endpoint;
   // One answer does not make the endpoint healthy, but a primary that just answered is not replaced.
-  if (endpoint.health.state !== "down" || endpoint.health.successes > 0) {
-    return `Endpoint "${endpoint.id}" answers again`;
-  }
-  return undefined;
+  const answers = isLoginError(lastError) || health.state !== "down" || health.successes > 0;
+  return answers ? `Endpoint "${id}" answers again` : whyNotReplaced(client, endpoint);
 }
 
 /** Probes other primaries that have no regular health checks: they would count as alive for ever. */

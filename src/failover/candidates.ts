@@ -6,6 +6,7 @@
  */
 
 import { probe } from "../health/probes/probe.ts";
+import { stillReceives } from "./rules/detect-primary-failure.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
@@ -57,7 +58,7 @@ export async function chooseCandidate(
     if ((old !== false && old.alive) || !isWanted()) return undefined;
     const hearing: Positions = { now, first, round };
     const moving = findMoving(hearing);
-    if (moving !== undefined) return stillWrites(from, moving);
+    if (moving !== undefined) return { to: moving, because: stillReceives(moving.id) };
     const living = [...now.keys()].filter((endpoint) => {
       return now.get(endpoint) !== "dead" && mayBecomePrimary(client, endpoint);
     });
@@ -66,7 +67,9 @@ export async function chooseCandidate(
     vague = findWithoutPosition(living, hearing);
     if (vague === undefined) return { to: mostAdvanced(living, hearing) };
   }
-  return vague && tellsNothing(vague);
+  if (vague === undefined) return undefined;
+  const because = `endpoint "${vague.id}" lives, but did not report its replication position`;
+  return { to: vague, because };
 }
 
 /** Probes all replicas, including those that may not be promoted: they too show whether the primary still writes. */
@@ -148,17 +151,4 @@ function mostAdvanced(living: readonly FailoverEndpoint[], { now }: Positions): 
     best,
     endpoint,
   ) => (positionOf(endpoint) > positionOf(best) ? endpoint : best));
-}
-
-function stillWrites(from: FailoverEndpoint, about: FailoverEndpoint): Choice {
-  const because =
-    `endpoint "${about.id}" still receives changes: "${from.id}" seems to be alive, ` +
-    "and only unreachable from here";
-  return { to: about, because };
-}
-
-function tellsNothing(about: FailoverEndpoint): Choice {
-  const because =
-    `endpoint "${about.id}" lives, but did not report its replication position: without it no replica is chosen`;
-  return { to: about, because };
 }

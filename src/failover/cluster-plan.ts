@@ -14,6 +14,7 @@ import {
   adoptNewPrimary,
   type FailoverPlan,
   type FailoverTerms,
+  messageOf,
   type PlanResult,
   POLL_MS,
 } from "./run-failover.ts";
@@ -32,17 +33,12 @@ const REFUSED_MS = 1_000;
 /** After so many refusals by servers in a row the failover fails. */
 const MAX_REFUSALS = 3;
 
-export interface ClusterPlan extends FailoverPlan {
-  /** Whether all replicas follow the new primary; if not, `reconcile-cluster.ts` does the rest. */
-  isInOrder: boolean;
-}
-
 /** The plan begins with the answers that `sessions` already hold. `decide`: the rules of a failover, or of a switchover. */
 export function clusterPlan(
   sessions: ServerSessions,
   decide: (state: FailoverState) => FailoverStep,
   terms: FailoverTerms,
-): ClusterPlan {
+): FailoverPlan {
   const { client, from, to } = sessions;
   const { failoverMemory, runtime: { clock, random } } = client;
   const deadlineAt = terms.startedAt + terms.timeoutMs;
@@ -56,8 +52,7 @@ export function clusterPlan(
   let waitsSince: number | undefined;
   /** When a replica was last pointed at a primary. */
   let toldAt = -Infinity;
-  const plan = { from, to, terms, promotes: true, isInOrder: false, run };
-  return plan;
+  return { from, to, terms, promotes: true, run };
 
   async function run(admitCalls: () => void): Promise<PlanResult> {
     const pausedAt = clock.now();
@@ -88,7 +83,7 @@ export function clusterPlan(
     let primary: NewPrimary | undefined;
     let refusedSince: number | undefined;
     for (let rounds = 0;; rounds++) {
-      if (client.over || client.closed) throw failed("The holdfast is being closed");
+      if (client.over || client.closed) throw failed("The client is closed");
       if (clock.now() >= deadlineAt) throw failed(`The failover timed out: ${last}`);
       // The caller has queried all servers for the first round. That round can only take locks, and then all are queried again.
       await Promise.all([rounds > 0 && sessions.queryAll(), lease.renew()]);
@@ -97,7 +92,6 @@ export function clusterPlan(
       primary ??= adopt(state, step, admitCalls);
       // If another process promoted the new primary, it does the rest, or `reconcile-cluster.ts` does.
       if (primary !== undefined && (!hasPromoted || step.do === "done" || step.do === "refuse")) {
-        plan.isInOrder = hasPromoted && step.do === "done";
         sessions.of(primary.id)?.handOver();
         return primary;
       }
@@ -154,9 +148,7 @@ export function clusterPlan(
       // A broken connection is no refusal: the next round shows which servers are left. An error that is no `Failure`
       // comes from the promote hook.
       const isRefusal = !(thrown instanceof Failure) || thrown.connection === "usable";
-      if (isRefusal && ++refusals >= MAX_REFUSALS) {
-        throw failed(thrown instanceof Error ? thrown.message : String(thrown));
-      }
+      if (isRefusal && ++refusals >= MAX_REFUSALS) throw failed(messageOf(thrown));
       await wait(client, undefined, POLL_MS);
     }
   }
@@ -170,9 +162,9 @@ export function clusterPlan(
     const server = newPrimaryIn(state);
     const endpoint = server && client.endpoints.get(server.id);
     if (server === undefined || endpoint === undefined) return undefined;
-    const { id, view: { system, timeline: generation, synchronous, synchronousNames } } = server;
+    const { id, view: { system, timeline: generation } } = server;
     if (failoverMemory.confirmedPrimary !== id) failoverMemory.confirmedPrimary = undefined;
-    failoverMemory.lastPrimary = { id, system, synchronous, synchronousNames };
+    sessions.remember(id);
     adoptNewPrimary(client, from, endpoint, {
       role: "primary",
       ...(generation === undefined ? {} : { generation }),

@@ -30,7 +30,6 @@ export function describeStep(step: FailoverStep): string {
     case "done":
       return `${step.primary} is the primary`;
     case "yield":
-      return step.because;
     case "refuse":
       return step.because;
     default:

@@ -33,7 +33,7 @@ import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { clusterPlan } from "./cluster-plan.ts";
-import { AUTOMATIC_TIMEOUT_MS, reportOnce, runFailover } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, messageOf, reportOnce, runFailover } from "./run-failover.ts";
 
 /** Between two rounds of queries: short at first, as a dead server shows within milliseconds. */
 const POLL_MS = 10;
@@ -100,8 +100,7 @@ function scheduleNext(
 async function failOver(sessions: ServerSessions): Promise<string | undefined> {
   const { client, from } = sessions;
   try {
-    const found = await detectFailure(sessions);
-    if (!found.dead) return found.because;
+    if (!(await isDead(sessions))) return undefined;
     const plan = clusterPlan(sessions, nextFailoverStep, {
       startedAt: client.runtime.clock.now(),
       timeoutMs: AUTOMATIC_TIMEOUT_MS,
@@ -110,20 +109,17 @@ async function failOver(sessions: ServerSessions): Promise<string | undefined> {
     await runFailover(client, plan);
     await wakeReplicas(sessions);
     // If all is in order, further queries would only delay the writes that have waited.
-    if (!plan.isInOrder) void reconcile(client);
+    if (nextFailoverStep(sessions.state(0)).do !== "done") void reconcile(client);
     return undefined;
   } catch (error) {
     // Probes have found a new primary meanwhile: that is no failure.
     if (from.member.role !== "primary") return undefined;
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }
 
-/** The result of an investigation. Neither dead nor a reason: the primary is alive, or there is nothing to do. */
-type Finding = { readonly dead: true } | { readonly dead: false; readonly because?: string };
-
-/** Queries all servers until it is clear whether the primary is dead. Never rejects. */
-async function detectFailure(sessions: ServerSessions): Promise<Finding> {
+/** Queries all servers until it is clear whether the primary is to be replaced. Rejects with what stands in the way. */
+async function isDead(sessions: ServerSessions): Promise<boolean> {
   const { client, from } = sessions;
   const { clock } = client.runtime;
   const { failoverAfterMs } = client.settings.recovery;
@@ -135,42 +131,26 @@ async function detectFailure(sessions: ServerSessions): Promise<Finding> {
     const askedAt = clock.now();
     await sessions.queryAll();
     const because = whyNotReplaced(client, from);
-    if (because !== undefined || client.runningFailover !== undefined) return { dead: false };
+    if (because !== undefined || client.runningFailover !== undefined) return false;
     // Another process has failed over already: a search finds the new primary.
     if (newPrimaryIn(sessions.state(epoch)) !== undefined) {
       await searchPrimary(client.scope);
-      return { dead: false };
+      return false;
     }
     investigation = stepInvestigation(investigation, observe(sessions, askedAt), clock.now());
     const { finding } = investigation;
-    switch (finding.is) {
-      case "alive":
-        return { dead: false };
-      case "doubtful":
-        return { dead: false, because: whyRefused(sessions, epoch) ?? finding.because };
-      case "dead":
-        deadSince ??= clock.now();
-        if (clock.now() - deadSince >= failoverAfterMs) {
-          // If the plan refuses its first step, no failover begins, and no call waits for one.
-          const refused = whyRefused(sessions, epoch);
-          return refused === undefined ? { dead: true } : { dead: false, because: refused };
-        }
-        break;
-      case "open":
-        deadSince = undefined;
-        break;
-      default:
-        return finding satisfies never;
+    if (finding.is === "alive") return false;
+    deadSince = finding.is === "dead" ? deadSince ?? clock.now() : undefined;
+    if (finding.is === "doubtful" || clock.now() - (deadSince ?? Infinity) >= failoverAfterMs) {
+      // If the plan refuses its first step, no failover begins, and no call waits for one.
+      const first = nextFailoverStep(sessions.state(epoch));
+      if (first.do === "refuse") throw new Error(first.because);
+      if (finding.is === "doubtful") throw new Error(finding.because);
+      return true;
     }
     const delayMs = clock.now() - beganAt < HURRY_MS ? POLL_MS : SLOW_POLL_MS;
-    if ((await wait(client, undefined, delayMs)) === "closed") return { dead: false };
+    if ((await wait(client, undefined, delayMs)) === "closed") return false;
   }
-}
-
-/** Why a failover could not take its first step, with the names of missing servers; `undefined`: it could. */
-function whyRefused(sessions: ServerSessions, epoch: number): string | undefined {
-  const first = nextFailoverStep(sessions.state(epoch));
-  return first.do === "refuse" ? first.because : undefined;
 }
 
 function observe(sessions: ServerSessions, askedAt: number): Observations {

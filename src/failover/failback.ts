@@ -7,7 +7,7 @@
 import { declaredId } from "../model/endpoint.ts";
 import { UsageError } from "../errors.ts";
 import { changePrimary } from "./switchover.ts";
-import { isProber } from "../sharing/monitor-lease.ts";
+import { actsForAll } from "./failover-preconditions.ts";
 import { isReplicated } from "./server-sessions.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
@@ -54,29 +54,23 @@ export function watchFailback(client: FailoverClient): void {
 function consider(client: FailoverClient, home: FailoverEndpoint): void {
   const { failoverMemory, settings, runtime: { clock } } = client;
   const primary = [...client.endpoints.values()].find(({ member }) => member.role === "primary");
-  if (primary === undefined || primary === home || !isFit(client, home)) {
+  if (primary === undefined || primary === home || !isFit(home)) {
     failoverMemory.healthyReplicaSince = undefined;
     return;
   }
   const now = clock.now();
   failoverMemory.healthyReplicaSince ??= now;
   if (now - failoverMemory.healthyReplicaSince < settings.recovery.failbackAfterMs) return;
-  if (client.runningFailover !== undefined || !isOurs(client) || !isReplicated(client, primary)) {
-    return;
-  }
+  if (client.runningFailover !== undefined || failoverMemory.isFailingBack) return;
+  if (!actsForAll(client) || !isReplicated(client, primary)) return;
   // One failback per hold-down, also if it fails: an event reports that.
   failoverMemory.healthyReplicaSince = now;
-  void changePrimary(client.scope, primary, home).catch(() => {});
+  failoverMemory.isFailingBack = true;
+  void changePrimary(client.scope, primary, home).catch(() => {})
+    .finally(() => failoverMemory.isFailingBack = false);
 }
 
-function isFit(
-  client: FailoverClient,
-  { id, member, health, circuit, connector }: FailoverEndpoint,
-): boolean {
+function isFit({ member, health, circuit, connector }: FailoverEndpoint): boolean {
   return member.role === "replica" && health.state === "alive" && circuit.phase === "closed" &&
-    member.endpoint.promotable && connector.followAt !== undefined && client.endpoints.has(id);
-}
-
-function isOurs(client: FailoverClient): boolean {
-  return client.sharedState === undefined || isProber(client, client.sharedState);
+    member.endpoint.promotable && connector.followAt !== undefined;
 }

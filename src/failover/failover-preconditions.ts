@@ -6,6 +6,7 @@
 
 import { hasLivingHost } from "../health/hosts.ts";
 import { generationOf } from "../model/topology.ts";
+import { isProber } from "../sharing/monitor-lease.ts";
 import { isReplicated } from "./server-sessions.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -16,19 +17,29 @@ export function whyNotReplaced(
   endpoint: HealthEndpoint,
 ): string | undefined {
   const { role, draining, endpoint: declared } = endpoint.member;
-  if (client.closed || draining || client.endpoints.get(endpoint.id) !== endpoint) {
-    return "The client is being closed";
-  }
-  if (role !== "primary") return `Endpoint "${endpoint.id}" is not the primary any more`;
+  const isGone = client.closed || draining || client.endpoints.get(endpoint.id) !== endpoint;
   // A further address of a primary may be unreachable while the server behind it is well.
-  if (declared.access !== "readWrite") return `Endpoint "${endpoint.id}" is only a further address`;
+  if (isGone || role !== "primary" || declared.access !== "readWrite") {
+    return `Endpoint "${endpoint.id}" is not the primary any more`;
+  }
   if (endpoint.circuit.phase === "isolated") {
     return `Endpoint "${endpoint.id}" was isolated by an operator`;
   }
   // Which of an endpoint's hosts is promoted is the platform's decision.
-  if (hasLivingHost(client, endpoint)) return `Endpoint "${endpoint.id}" has another host`;
+  if (hasLivingHost(client, endpoint)) return `Endpoint "${endpoint.id}" answers again`;
   const rival = otherPrimaries(client, endpoint)[0];
   return rival && `Endpoint "${rival.id}", which is a primary too, is not down`;
+}
+
+/** Why a primary whose replicas cannot be repointed is never replaced; `undefined`: it may be. */
+export function whyNeverPromoted({ settings, endpoints }: FailoverClient): string | undefined {
+  if (settings.recovery.synchronous === 0 || endpoints.size === 1) return undefined;
+  return "with recovery.synchronous, automatic failover needs directUrl or followAt: set it, or call failover(from, to)";
+}
+
+/** Whether this process does the regular work for all that share its store. */
+export function actsForAll(client: FailoverClient): boolean {
+  return client.sharedState === undefined || isProber(client, client.sharedState);
 }
 
 /** Other endpoints that are the primary, or a further address of it, and not known to be down. */

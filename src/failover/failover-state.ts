@@ -5,52 +5,44 @@
  */
 
 import type { HealthEndpoint, SlowPrimaryWatch } from "../health/state.ts";
+import type { KnownPrimary } from "./rules/state.ts";
 
-/** What the primary reported of itself while it was alive. */
-export interface KnownPrimary {
-  readonly id: string;
-  readonly system: string | undefined;
-  readonly synchronous: number;
-  readonly synchronousNames: readonly string[];
-}
-
-/** Plain data, except for `doubt`. */
+/** Plain data, except for `slowPrimaryWatch`. */
 export interface FailoverMemory {
   /** The primary under investigation by `detect-primary-failure.ts`. */
-  investigated: HealthEndpoint | undefined;
+  investigated?: HealthEndpoint | undefined;
   /** When the next investigation may begin, and how many have ended without a failover. */
   nextInvestigationAt: number;
   postponed: number;
   /** The last reported reason for no failover: the same reason is not reported twice. */
-  lastReportedReason: string | undefined;
-  lastPrimary: KnownPrimary | undefined;
+  lastReportedReason?: string | undefined;
+  lastPrimary?: KnownPrimary | undefined;
   /** A primary that a person confirmed although no replica follows it. */
-  confirmedPrimary: string | undefined;
+  confirmedPrimary?: string | undefined;
   /** The standby name of each endpoint: a dead server cannot be asked for its name any more. */
   readonly standbyNames: Map<string, string>;
   /** The last call of the promote hook: a failover that goes on with the same replica does not repeat it at once. */
-  lastPromoteCall: { readonly to: string; readonly epoch: number; readonly at: number } | undefined;
+  lastPromoteCall?: { readonly to: string; readonly epoch: number; readonly at: number };
   /** When the cluster's reconciliation last began, and whether it is under way. */
   reconciledAt: number;
   isReconciling: boolean;
+  /** How many in a row have not brought `recovery.synchronous` into force. */
+  failedAttempts: number;
+  /** Whether an automatic failback is under way. */
+  isFailingBack?: boolean;
   /** Since when the declared primary has been a healthy replica. */
-  healthyReplicaSince: number | undefined;
+  healthyReplicaSince?: number | undefined;
   slowPrimaryWatch: SlowPrimaryWatch | undefined;
 }
 
 export function createFailoverMemory(): FailoverMemory {
   return {
-    investigated: undefined,
     nextInvestigationAt: -Infinity,
     postponed: 0,
-    lastReportedReason: undefined,
-    lastPrimary: undefined,
-    confirmedPrimary: undefined,
     standbyNames: new Map(),
-    lastPromoteCall: undefined,
     reconciledAt: -Infinity,
     isReconciling: false,
-    healthyReplicaSince: undefined,
+    failedAttempts: 0,
     slowPrimaryWatch: undefined,
   };
 }

@@ -10,14 +10,18 @@
 
 import { whyQuorumImpossible } from "./rules/missing-standbys.ts";
 import { nextReconciliationStep } from "./rules/reconcile-cluster.ts";
+import { describeStep } from "./describe-step.ts";
+import { actsForAll, whyNeverPromoted } from "./failover-preconditions.ts";
+import { planProbes } from "../health/probes/monitor.ts";
+import { backoffMs } from "../time/backoff.ts";
+import { PROBE_NUMBERS } from "../model/generated/defaults.ts";
 import { generationOf } from "../model/topology.ts";
-import { isProber } from "../sharing/monitor-lease.ts";
 import { isReplicated, ServerSessions } from "./server-sessions.ts";
 import { searchPrimary } from "./waiting/find-primary.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { AUTOMATIC_TIMEOUT_MS, reportOnce } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, messageOf, reportOnce } from "./run-failover.ts";
 
 /** Between two rounds of queries. */
 const POLL_MS = 20;
@@ -34,9 +38,9 @@ export function startReconciling(client: FailoverClient): void {
     const answers = ok || failed === "transaction";
     if (!answers || endpoint?.member.role !== "primary") return;
     const now = client.runtime.clock.now();
-    const isDue = client.failoverMemory.lastPrimary?.id !== id ||
-      now - client.failoverMemory.reconciledAt >= client.settings.probe.intervalMs / 2;
-    if (isDue && mayReconcile(client, endpoint)) void reconcile(client);
+    const isDue = now - client.failoverMemory.reconciledAt >= client.settings.probe.intervalMs / 2;
+    // Every process that may have to fail over needs the primary's own report.
+    if (!isSettled(client, id) || (isDue && actsForAll(client))) void reconcile(client);
   });
   client.bus.on("role", ({ endpoint: id, to }) => {
     if (to === "primary") void queryNewPrimary(client, id);
@@ -45,55 +49,79 @@ export function startReconciling(client: FailoverClient): void {
 
 /** Queries a primary that another system promoted: without its list of standbys this process could not fail over from it. */
 async function queryNewPrimary(client: FailoverClient, id: string): Promise<void> {
-  const how = await wait(client, undefined, SETTLED_MS * (1 + client.runtime.random()));
-  if (how !== "closed" && client.failoverMemory.lastPrimary?.id !== id) await reconcile(client);
+  const isFirst = client.failoverMemory.lastPrimary === undefined;
+  const pauseMs = isFirst ? 0 : SETTLED_MS * (1 + client.runtime.random());
+  const how = await wait(client, undefined, pauseMs);
+  if (how !== "closed" && !isSettled(client, id)) await reconcile(client);
 }
 
-/** Whether this process reconciles the cluster. */
-function mayReconcile(client: FailoverClient, primary: HealthEndpoint): boolean {
-  return client.sharedState === undefined || isProber(client, client.sharedState) ||
-    // Every process that may have to fail over needs the primary's own report.
-    client.failoverMemory.lastPrimary?.id !== primary.id;
+/** Whether the primary has reported itself, and `recovery.synchronous` is in force and recorded on a replica. */
+function isSettled({ failoverMemory: { lastPrimary } }: FailoverClient, id: string): boolean {
+  return lastPrimary?.id === id && lastPrimary.isRecorded === true;
+}
+
+/** Asks for an early health check, and with it the next reconciliation: until then commits are not protected. */
+function retrySoon(client: FailoverClient, { id, probes }: HealthEndpoint): void {
+  const { failoverMemory, runtime: { clock, random } } = client;
+  const failures = ++failoverMemory.failedAttempts;
+  const pauses = { firstMs: SETTLED_MS, maxMs: PROBE_NUMBERS.intervalMs };
+  const dueAt = clock.now() + backoffMs(failures, random(), pauses);
+  probes.requestedAt = Math.min(probes.requestedAt, dueAt);
+  planProbes(client);
+  // The first attempt may only have met the lock of another process.
+  if (failures === 1 || failoverMemory.lastReportedReason !== undefined) return;
+  reportOnce(client, id, "no automatic failover until recovery.synchronous covers all writes");
 }
 
 /** Reconciles the cluster, step by step, until it is in order. Never rejects. */
 export async function reconcile(client: FailoverClient): Promise<void> {
   const { failoverMemory } = client;
-  const primary = primaryOf(client);
+  const primary = [...client.endpoints.values()].find(({ member }) =>
+    member.role === "primary" && member.endpoint.access === "readWrite"
+  );
   if (primary === undefined || failoverMemory.isReconciling || client.closed) return;
-  if (client.runningFailover !== undefined || !isReplicated(client, primary)) return;
+  if (client.runningFailover !== undefined) return;
+  if (!isReplicated(client, primary)) {
+    return reportOnce(client, primary.id, whyNeverPromoted(client));
+  }
   failoverMemory.isReconciling = true;
   failoverMemory.reconciledAt = client.runtime.clock.now();
   const sessions = new ServerSessions(client, primary);
   try {
     if (await putInOrder(sessions)) await searchPrimary(client.scope);
   } catch (error) {
-    reportUnable(client, primary, error instanceof Error ? error.message : String(error));
+    reportUnable(sessions, primary, error);
   } finally {
     sessions.close();
     failoverMemory.isReconciling = false;
   }
+  const { synchronous, failover } = client.settings.recovery;
+  if (isSettled(client, primary.id)) failoverMemory.failedAttempts = 0;
+  else if (synchronous > 0 && failover === "automatic") retrySoon(client, primary);
 }
 
 /** Takes the steps. Resolves to whether there may be another primary now. Rejects with a server's `Failure`. */
 async function putInOrder(sessions: ServerSessions): Promise<boolean> {
   const { client, from: primary } = sessions;
   const { clock, random } = client.runtime;
-  const until = clock.now() + LIMIT_MS;
+  let until = Infinity;
   const epoch = primary.member.generation ?? generationOf(client.topology);
   while (clock.now() < until && !client.closed && client.runningFailover === undefined) {
     await sessions.queryAll();
-    remember(sessions);
+    // Slow logins do not count.
+    until = Math.min(until, clock.now() + LIMIT_MS);
+    sessions.remember(primary.id);
+    const refusal = sessions.all.find(({ failure }) => failure?.origin === "server");
+    if (refusal !== undefined) reportUnable(sessions, refusal.endpoint, refusal.failure);
     const state = sessions.state(epoch);
     const step = nextReconciliationStep(state);
     // Reports in time that a failover could never succeed.
-    const because = step.do === "done" ? whyQuorumImpossible(state) : undefined;
-    if (because !== undefined) reportOnce(client, primary.id, because);
+    if (step.do === "done") reportOnce(client, primary.id, whyQuorumImpossible(state));
     if (step.do === "done" || step.do === "refuse" || step.do === "yield") return false;
-    if (step.do === "await") {
-      await wait(client, undefined, POLL_MS * (1 + random()));
-      continue;
-    }
+    // A change may have no effect, as on a setting from the server's command line.
+    const isRepeated = sessions.steps.at(-1) === describeStep(step);
+    if (step.do === "await" || isRepeated) await wait(client, undefined, POLL_MS * (1 + random()));
+    if (step.do === "await") continue;
     if (step.do !== "lock") sessions.report(step);
     // A provider takes as long for a promotion as in a failover.
     await sessions.act(step, epoch, clock.now() + AUTOMATIC_TIMEOUT_MS);
@@ -102,32 +130,8 @@ async function putInOrder(sessions: ServerSessions): Promise<boolean> {
   return false;
 }
 
-/** Stores what a dead primary could no longer report. */
-function remember(sessions: ServerSessions): void {
-  const { client, from: primary } = sessions;
-  const { failoverMemory } = client;
-  for (const { endpoint, name } of sessions.all) {
-    if (name !== undefined) failoverMemory.standbyNames.set(endpoint.id, name);
-  }
-  const post = sessions.of(primary.id);
-  if (post?.view?.role === "primary") {
-    const { system, synchronous, synchronousNames } = post.view;
-    failoverMemory.lastPrimary = { id: primary.id, system, synchronous, synchronousNames };
-  }
-  const refusal = sessions.all.find(({ failure }) => failure?.origin === "server");
-  if (refusal?.failure !== undefined) {
-    reportUnable(client, refusal.endpoint, refusal.failure.message);
-  }
-}
-
 /** Reports a server that could not take part in a failover, while there is still time to mend that. */
-function reportUnable(client: FailoverClient, { id }: HealthEndpoint, message: string): void {
-  const because = `endpoint "${id}" could not take part in a failover: ${message}`;
-  reportOnce(client, primaryOf(client)?.id ?? id, because);
-}
-
-function primaryOf(client: FailoverClient): HealthEndpoint | undefined {
-  return [...client.endpoints.values()].find(({ member }) =>
-    member.role === "primary" && member.endpoint.access === "readWrite"
-  );
+function reportUnable({ client, from }: ServerSessions, { id }: HealthEndpoint, error: unknown) {
+  const because = `endpoint "${id}" could not take part in a failover: ${messageOf(error)}`;
+  reportOnce(client, from.id, because);
 }

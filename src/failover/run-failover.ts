@@ -110,6 +110,10 @@ export function adoptNewPrimary(
   reportRecovered(client, to);
 }
 
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}
+
 export function emitFailover(
   { bus }: FailoverClient,
   from: string,
@@ -120,9 +124,9 @@ export function emitFailover(
 }
 
 /** Reports why there is no failover, or could be none, unless that was the last reason reported. */
-export function reportOnce(client: FailoverClient, from: string, because: string): void {
+export function reportOnce(client: FailoverClient, from: string, because?: string): void {
   const { failoverMemory } = client;
-  if (client.closed || failoverMemory.lastReportedReason === because) return;
+  if (client.closed || !because || failoverMemory.lastReportedReason === because) return;
   failoverMemory.lastReportedReason = because;
   emitFailover(client, from, undefined, { phase: "failed", promoted: false, because });
 }

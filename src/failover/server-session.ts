@@ -18,6 +18,7 @@ import {
 } from "../health/probes/borrowed-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
+import { messageOf } from "./run-failover.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
@@ -44,8 +45,6 @@ export class ServerSession {
   locked: ObservedServer["locked"] = "no";
   /** The answer to the last query; `undefined`: there was none. */
   view: ServerView | undefined;
-  /** The server's standby name, as last reported. */
-  name: string | undefined;
   /** Why there was no answer. */
   failure: Failure | undefined;
   /** Whether the last query had no answer in time. The failover does not wait for this server until it answers again. */
@@ -172,7 +171,7 @@ export class ServerSession {
       const view = await this.#viewByIdle() ??
         await this.#within((await this.#replication()).view(), ASK_MS);
       this.failure = undefined;
-      this.name = view.name;
+      this.#client.failoverMemory.standbyNames.set(this.endpoint.id, view.name);
       this.silent = false;
       // The first answer after a silence may be to an older query: the server is queried again.
       if (!wasSilent) this.view = view;
@@ -204,8 +203,12 @@ export class ServerSession {
   async #replication(): Promise<Replication> {
     if (this.#borrowed?.connection.usable !== true) {
       this.#destroyConnection();
-      const { connector } = this.endpoint;
-      const connection = await openConnection(connector.direct ?? connector, this.#bound(ASK_MS));
+      const { connector, pool } = this.endpoint;
+      // A server whose logins are known to be slow would never answer otherwise.
+      const limitMs = pool.counts.connectMs === undefined
+        ? ASK_MS
+        : connectPatienceMs(this.#client, this.endpoint, ASK_MS);
+      const connection = await openConnection(connector.direct ?? connector, this.#bound(limitMs));
       if (this.#closed) connection.destroy();
       this.#borrowed = asBorrowed(this.#client.scope, this.endpoint, connection);
     }
@@ -228,9 +231,7 @@ export class ServerSession {
 
   /** Turns an error into a `Failure`. A connection that broke, or on which something still runs, is closed. */
   #toFailure(thrown: unknown): Failure {
-    const failure = thrown instanceof Failure
-      ? thrown
-      : noResponse(thrown instanceof Error ? thrown.message : String(thrown));
+    const failure = thrown instanceof Failure ? thrown : noResponse(messageOf(thrown));
     if (failure.connection === "broken") this.#destroyConnection();
     return failure;
   }
@@ -255,9 +256,7 @@ function incapable(id: string): Failure {
   return new Failure({
     origin: "client",
     phase: "connecting",
-    message:
-      `The connector of endpoint "${id}" can only promote. Through a pooler it can do no more: ` +
-      "give holdfast/postgres the server's own address as well, directUrl",
+    message: `The connector of endpoint "${id}" can only promote. Behind a pooler, set directUrl`,
     connection: "usable",
   });
 }

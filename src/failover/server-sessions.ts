@@ -5,6 +5,7 @@
  */
 
 import type { FailoverState, FailoverStep, ObservedServer } from "./rules/state.ts";
+import { hasRecord, notePrimary } from "./rules/synchronous-evidence.ts";
 import { ServerSession } from "./server-session.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -44,15 +45,28 @@ export class ServerSessions {
   }
 
   /** The servers' answers, as input of the plan. */
-  observed(): readonly ObservedServer[] {
-    return this.all.map(({ endpoint, view, name, locked, silent }) => ({
+  #observed(): readonly ObservedServer[] {
+    return this.all.map(({ endpoint, view, locked, silent }) => ({
       id: endpoint.id,
-      name: name ?? this.client.failoverMemory.standbyNames.get(endpoint.id),
+      name: this.client.failoverMemory.standbyNames.get(endpoint.id),
       view: silent ? undefined : view,
       locked,
       isPromotable: isPromotable(endpoint),
-      followAt: endpoint.connector.followAt,
+      followAt: endpoint.connector.followAt ?? endpoint.id,
     }));
+  }
+
+  /** Stores what a primary could no longer report when it is dead. */
+  remember(id: string): void {
+    const { failoverMemory, settings: { recovery } } = this.client;
+    const report = this.of(id)?.view;
+    if (report?.role !== "primary") return;
+    const known = notePrimary(failoverMemory.lastPrimary, id, report);
+    const isRecorded = recovery.synchronous === 0 ||
+      this.all.some(({ view }) =>
+        view?.role === "replica" && hasRecord(view, recovery.synchronous, known)
+      );
+    failoverMemory.lastPrimary = { ...known, isRecorded };
   }
 
   /** Reports a step, but not the same one twice in a row. */
@@ -106,16 +120,20 @@ export class ServerSessions {
     const from = this.from.id;
     const { failoverMemory, settings } = this.client;
     const { lastPrimary } = failoverMemory;
+    // The list of another primary may lack standbys that confirm this one's commits.
+    const known = lastPrimary?.id === from ? lastPrimary : undefined;
+    const isAutomatic = this.to === undefined || failoverMemory.isFailingBack;
     return {
       from,
       to: this.to?.id,
       confirmedPrimary: failoverMemory.confirmedPrimary,
-      system: lastPrimary?.system,
+      system: lastPrimary?.view.system,
       epoch,
-      synchronous: Math.max(settings.recovery.synchronous, lastPrimary?.synchronous ?? 0),
-      // The list of another primary may lack standbys that confirm this one's commits.
-      synchronousNames: lastPrimary?.id === from ? lastPrimary.synchronousNames : undefined,
-      servers: this.observed(),
+      synchronous: Math.max(settings.recovery.synchronous, lastPrimary?.view.synchronous ?? 0),
+      synchronousNames: known?.view.synchronousNames,
+      demanded: isAutomatic ? settings.recovery.synchronous : 0,
+      known,
+      servers: this.#observed(),
       isWaitOver,
     };
   }

@@ -23,6 +23,8 @@ export interface ServerView {
    * timelines may have the same number, and then this tells them apart.
    */
   readonly forkedAt?: bigint | undefined;
+  /** On a primary: the position up to which changes are on disk, and can be sent. Absent: `position`. */
+  readonly flushed?: bigint;
   /** The position up to which readers see changes. On a primary it equals `position`. */
   readonly replayed: bigint;
   /** On a replica: whether it receives changes at present. On a primary: false. */

@@ -148,8 +148,8 @@ export interface RecoveryOptions {
   readonly failover?: "manual" | "automatic";
   /**
    * Replicas that must confirm each commit; commits hang while fewer follow. Sets `synchronous_standby_names` in a
-   * failover and, only with automatic failover, after the first health checks. For the writes that a failover can still
-   * lose, see `docs/failover.md#automatic-failover`.
+   * failover and, only with automatic failover, after the first health checks. There is no automatic failover until
+   * it is in force (`docs/failover.md#synchronous-replication`).
    * @default {0}: the server's own setting
    * @range {0 to 100} count
    */
@@ -162,7 +162,7 @@ export interface RecoveryOptions {
    */
   readonly onHistoryChange?: "follow" | "refuse";
   /**
-   * How long automatic failover waits for a dead primary to come back.
+   * How long automatic failover waits for a dead primary to come back. With 0, a restart replaces it.
    * @default {0}
    * @range {0 to 2_147_483_647} ms
    */

@@ -34,6 +34,7 @@ const STATE_QUERY = `select json_build_object(
       else pg_current_wal_insert_lsn()
     end - '0/0'::pg_lsn || '',
     'replayed', pg_last_wal_replay_lsn() - '0/0'::pg_lsn || '',
+    'flushed', case when not standby then pg_current_wal_flush_lsn() - '0/0'::pg_lsn || '' end,
     'block', current_setting('wal_block_size') || '',
     'segment', pg_size_bytes(current_setting('wal_segment_size')) || '',
     'writes', case when not standby then ${PRIMARY_TIMELINE} end,
@@ -64,6 +65,7 @@ interface ReplicationStateRow {
   readonly standby: boolean;
   readonly position: string | null;
   readonly replayed: string | null;
+  readonly flushed: string | null;
   readonly block: string;
   readonly segment: string;
   /** The timeline that a primary writes. */
@@ -195,7 +197,8 @@ function viewOf(
       big(state.segment),
     );
     const own = { timeline: numeric(state.writes), position, replayed: position };
-    return { role: "primary", ...common, ...own, receiving: false, upstream: "" };
+    const flushed = big(state.flushed);
+    return { role: "primary", ...common, ...own, flushed, receiving: false, upstream: "" };
   }
   const upstream = upstreamOf(conninfo);
   return {

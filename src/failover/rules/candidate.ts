@@ -24,14 +24,9 @@ export function areComparable(replicas: readonly AnsweringServer[]): boolean {
  * coordinator. Among equals that choice costs nothing, and a second primary of the same timeline would be a disaster.
  */
 export function mostAdvanced(replicas: readonly AnsweringServer[]): readonly AnsweringServer[] {
-  const best = replicas.reduce<AnsweringServer | undefined>(
-    (most, one) => most === undefined || compareAdvance(one, most) > 0 ? one : most,
-    undefined,
-  );
-  if (best === undefined) return [];
   const followers = (leader: AnsweringServer) =>
     replicas.filter((one) => follows(one, leader)).length;
-  return replicas.filter((one) => compareAdvance(one, best) === 0)
+  return replicas.filter((one) => replicas.every((other) => compareAdvance(one, other) >= 0))
     .sort((a, b) =>
       Number(b.isPromotable) - Number(a.isPromotable) || followers(b) - followers(a) ||
       Number(isPrepared(b)) - Number(isPrepared(a)) ||

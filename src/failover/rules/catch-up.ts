@@ -12,17 +12,15 @@ import { type FailoverStep, refuse } from "./state.ts";
 /** The step that lets the new primary catch up; `undefined`: it has the most changes already. */
 export function catchUp(quorum: Quorum, best: AnsweringServer): FailoverStep | undefined {
   const { state, replicas } = quorum;
-  if (state.to === best.id || (state.to === undefined && best.isPromotable)) {
-    return best.isPromotable ? undefined : refuse(`${best.id} may not become the primary`);
-  }
-  const heir = state.to === undefined
-    ? replicas.filter(({ isPromotable }) => isPromotable).sort((a, b) => compareAdvance(b, a))[0]
-    : replicas.find(({ id }) => id === state.to);
+  const eligible = replicas.filter(({ id, isPromotable }) =>
+    isPromotable && id === (state.to ?? id)
+  );
+  if (eligible.includes(best)) return undefined;
+  const [heir] = eligible.sort((a, b) => compareAdvance(b, a));
   if (heir === undefined) {
-    return refuse(`${state.to ?? "none that may become the primary"} answers`);
+    return refuse(`${state.to ?? "each replica"} does not answer, or may not become the primary`);
   }
-  if (!heir.isPromotable) return refuse(`${heir.id} may not become the primary`);
-  if (best.followAt === undefined || looksDecided(quorum, best, heir)) {
+  if (looksDecided(quorum, best, heir)) {
     return refuse(
       `${best.id} has changes that ${heir.id} has not: let ${best.id} become the primary`,
     );

@@ -16,27 +16,15 @@ export function confirmingStandbys(
   others: readonly AnsweringServer[],
   candidate: AnsweringServer,
 ): readonly string[] {
-  const answering = [
-    ...new Set(likelyStandbys(state, others, candidate).map(({ view }) => view.name)),
-  ];
+  // A former primary with changes of its own never reaches the next timeline, and the next failover would need its answer
+  // all the same. A standby that is only late is added when it streams (`reconcile-cluster.ts`).
+  const current = others.filter(({ view }) => view.timeline === candidate.view.timeline);
+  const likely = current.length >= state.synchronous ? current : others;
+  const answering = [...new Set(likely.map(({ view }) => view.name))];
   if (answering.length >= state.synchronous) return answering;
   const before = (state.synchronousNames ?? []).filter((name) => name !== candidate.view.name);
   const all = [...new Set([...answering, ...before])];
   return all.length >= state.synchronous ? all : ["*"];
-}
-
-/**
- * The standbys of the candidate's timeline, if there are enough. A former primary with changes of its own never reaches the
- * next timeline, and the next failover would need its answer all the same. A standby that is only late is added when it
- * streams (`reconcile-cluster.ts`).
- */
-function likelyStandbys(
-  { synchronous }: FailoverState,
-  others: readonly AnsweringServer[],
-  candidate: AnsweringServer,
-): readonly AnsweringServer[] {
-  const current = others.filter(({ view }) => view.timeline === candidate.view.timeline);
-  return current.length >= synchronous ? current : others;
 }
 
 /**

@@ -54,11 +54,9 @@ export interface Investigation {
 
 /** What the observations say of the primary; `open`: not enough yet. */
 export type PrimaryFinding =
-  | { readonly is: "open"; readonly because: string }
-  | { readonly is: "alive" }
-  | { readonly is: "dead" }
+  | { readonly is: "open" | "alive" | "dead" }
   /** The observations contradict each other. No failover follows: two primaries are worse than none. */
-  | { readonly is: "doubtful"; readonly about: string; readonly because: string };
+  | { readonly is: "doubtful"; readonly because: string };
 
 /** A primary in use writes within a second, and changes that were on the way when it died arrive long before. */
 const STILL_MS = 1_000;
@@ -66,8 +64,7 @@ const STILL_MS = 1_000;
 const MOST_MS = 5_000;
 
 export function beginInvestigation(now: number): Investigation {
-  const finding: PrimaryFinding = { is: "open", because: "no server has answered yet" };
-  return { beganAt: now, silentSince: undefined, positions: [], finding };
+  return { beganAt: now, silentSince: undefined, positions: [], finding: { is: "open" } };
 }
 
 /** Adds the observations of one round. */
@@ -97,7 +94,7 @@ function judge(
   const isLate = now - investigation.beganAt >= MOST_MS;
   if (answering < needed) {
     const because = `${answering} of its replicas answer, and ${needed} are needed to decide`;
-    return isLate ? { is: "doubtful", about: "", because } : { is: "open", because };
+    return isLate ? { is: "doubtful", because } : { is: "open" };
   }
   const receiving = replicas.filter((one) => one.receiving);
   const [first] = receiving;
@@ -106,20 +103,21 @@ function judge(
   const moving = receiving.find(({ id }) => !hasStood(investigation, id, now));
   const hasWatched = now - investigation.beganAt >= 2 * STILL_MS;
   if (moving !== undefined) {
-    const because =
-      `endpoint "${moving.id}" still receives changes: the primary seems to be alive, and only ` +
-      "unreachable from here";
-    return hasWatched ? { is: "doubtful", about: moving.id, because } : { is: "open", because };
+    const because = stillReceives(moving.id);
+    return hasWatched ? { is: "doubtful", because } : { is: "open" };
   }
   if (response === "refused" && first !== undefined) {
     const because = `endpoint "${first.id}" is still connected to it`;
-    return hasWatched ? { is: "doubtful", about: first.id, because } : { is: "open", because };
+    return hasWatched ? { is: "doubtful", because } : { is: "open" };
   }
   const isSilent = investigation.silentSince !== undefined &&
     now - investigation.silentSince >= STILL_MS;
-  return isSilent
-    ? { is: "dead" }
-    : { is: "open", because: "the primary has been silent for less than a second" };
+  return { is: isSilent ? "dead" : "open" };
+}
+
+/** Why a primary that does not answer is not replaced. */
+export function stillReceives(id: string): string {
+  return `endpoint "${id}" still receives changes: the primary seems to be alive, and only unreachable from here`;
 }
 
 function hasStood({ positions }: Investigation, id: string, now: number): boolean {

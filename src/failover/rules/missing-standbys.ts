@@ -23,13 +23,13 @@ export function whyQuorumImpossible(state: FailoverState): string | undefined {
   const others = state.servers.length - 1;
   if (state.synchronous > others) {
     return `commits are to wait for ${state.synchronous} replicas (recovery.synchronous, or as the primary has it), and ` +
-      `there are ${others}: those of a new primary would wait for ever. Ask for fewer, or add endpoints`;
+      `there are ${others}: ask for fewer, or add endpoints`;
   }
   const quorum = computeQuorum(state);
   const gone = missingStandbys(quorum);
   if (quorum.voters - gone.length >= quorum.needed) return undefined;
-  return `for a failover ${quorum.needed} of the ${quorum.voters} standbys that commits wait for have to answer, and no ` +
-    `endpoint bears the name ${
+  return `for a failover ${quorum.needed} of the ${quorum.voters} standbys have to answer, and no ` +
+    `endpoint has the name ${
       gone.join(" or ")
     }: if that server is gone for good, set synchronous_standby_names ` +
     "on the primary without it";

@@ -37,6 +37,7 @@ import {
   livingPrimary,
   type Quorum,
 } from "./quorum.ts";
+import { requireEvidence } from "./synchronous-evidence.ts";
 import { abortFailover } from "./repoint-replicas.ts";
 
 /** The next step of a failover. */
@@ -49,10 +50,15 @@ export function nextFailoverStep(state: FailoverState): FailoverStep {
   if (decided === undefined && from !== undefined) {
     return abortFailover(quorum, from, `${from.id} answers again`);
   }
+  const most = mostAdvanced(quorum.replicas);
+  const candidate = decided ?? most.find(({ id }) => id === state.to) ?? most[0];
+  if (candidate === undefined) return refuse("no replica answers");
   return requireQuorum(quorum, decided) ??
-    (decided === undefined ? requireStandbyOfBest(quorum) : undefined) ??
+    (decided ? undefined : requireEvidence(quorum) ?? requireStandby(quorum, candidate)) ??
     lockServers(quorum.replicas) ??
-    promoteMostAdvanced(quorum, decided);
+    fenceReplicas(quorum, candidate) ??
+    (decided ? undefined : catchUp(quorum, candidate)) ??
+    promoteCandidate(quorum, candidate);
 }
 
 /** Refuses while too few servers answer; `undefined`: among those that answer, one has every acknowledged commit. */
@@ -62,7 +68,7 @@ export function requireQuorum(
 ): FailoverStep | undefined {
   const { state, replicas, voters, needed } = quorum;
   const answering = countVoters(quorum, replicas);
-  if (replicas.length === 0 || answering < needed) {
+  if (answering < needed) {
     const whom = state.servers.filter(({ id }) =>
       id !== state.from && !replicas.some((one) => one.id === id)
     );
@@ -84,37 +90,12 @@ export function requireQuorum(
   const perhaps = decided === undefined ? possibleCandidate(quorum) : undefined;
   if (perhaps !== undefined) {
     return refuse(
-      `${perhaps.id} may already be the new primary, or is being promoted, and does not report it. If it was the ` +
-        "primary before, fail over by hand: failover(from, to)",
+      `${perhaps.id} may already be the new primary. If it was the primary before, fail over by hand: failover(from, to)`,
     );
   }
   return areComparable(replicas) ? undefined : refuse(
-    "some replicas do not report their timeline, so it is unknown which replica has the most changes",
+    "some replicas do not report their timeline",
   );
-}
-
-/** Refuses if no standby could confirm the next primary's commits; `undefined`: one could. */
-function requireStandbyOfBest(quorum: Quorum): FailoverStep | undefined {
-  const best = bestOf(quorum);
-  return best && requireStandby(quorum, best);
-}
-
-function bestOf({ replicas, state }: Quorum): AnsweringServer | undefined {
-  const most = mostAdvanced(replicas);
-  return most.find(({ id }) => id === state.to) ?? most[0];
-}
-
-/** The steps up to the promotion. All locks are held by this process, and enough servers answer. */
-export function promoteMostAdvanced(
-  quorum: Quorum,
-  decided: AnsweringServer | undefined,
-): FailoverStep {
-  const best = bestOf(quorum);
-  const candidate = decided ?? best;
-  if (candidate === undefined) return refuse("no replica answers");
-  return fenceReplicas(quorum, candidate) ??
-    (decided === undefined ? catchUp(quorum, candidate) : undefined) ??
-    promoteCandidate(quorum, candidate);
 }
 
 /** Fences replicas; `undefined`: the candidate receives from no server, and the others only from the candidate. */

@@ -7,7 +7,7 @@
 
 import { confirmingStandbys } from "./confirm.ts";
 import { type AnsweringServer, follows, idsOf, type Quorum } from "./quorum.ts";
-import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
+import type { FailoverState, FailoverStep } from "./state.ts";
 
 /** The next step towards the promotion, which is the last one. */
 export function promoteCandidate(quorum: Quorum, candidate: AnsweringServer): FailoverStep {
@@ -15,32 +15,17 @@ export function promoteCandidate(quorum: Quorum, candidate: AnsweringServer): Fa
   const others = replicas.filter(({ id }) => id !== candidate.id);
   const absent = (): FailoverStep | undefined => awaitStandbys(state, others, candidate);
   const { synchronous } = candidate.view;
-  return repoint(state, others, candidate) ??
-    // A first list of standbys takes effect only when the checkpointer reads it, which a busy disk can delay for seconds
-    // (`SyncRepUpdateSyncStandbysDefined`).
-    (synchronous === 0 ? absent() : undefined) ??
+  const astray = others.find((one) => !follows(one, candidate));
+  if (astray !== undefined) return { do: "follow", id: astray.id, to: candidate.followAt };
+  // A first list of standbys takes effect only when the checkpointer reads it, which a busy disk can delay for seconds
+  // (`SyncRepUpdateSyncStandbysDefined`).
+  return (synchronous === 0 ? absent() : undefined) ??
     synchronise(state, others, candidate) ??
     // Another coordinator may reach only the candidate: then the standbys streaming from it show that it is one.
     (needed < voters ? absent() : undefined) ??
     (candidate.view.refusesWrites
       ? { do: "refuseWrites", id: candidate.id, refuses: false }
       : { do: "promote", id: candidate.id });
-}
-
-function repoint(
-  state: FailoverState,
-  others: readonly AnsweringServer[],
-  candidate: AnsweringServer,
-): FailoverStep | undefined {
-  if (candidate.followAt === undefined) {
-    return state.synchronous > 0 && others.length > 0
-      ? refuse(
-        `no replica can follow ${candidate.id}: the address at which replicas reach it is unknown. Set followAt`,
-      )
-      : undefined;
-  }
-  const astray = others.find((one) => !follows(one, candidate));
-  return astray && { do: "follow", id: astray.id, to: candidate.followAt };
 }
 
 /** Waits for the others to stream from the candidate. Where this is not needed, they connect during the promotion. */
@@ -50,7 +35,7 @@ function awaitStandbys(
   candidate: AnsweringServer,
 ): FailoverStep | undefined {
   // Without synchronous replication there is no guarantee to keep.
-  if (candidate.followAt === undefined || synchronous === 0 || isWaitOver) return undefined;
+  if (synchronous === 0 || isWaitOver) return undefined;
   const absent = others.filter(({ view }) => !candidate.view.standbys.includes(view.name));
   return absent.length > 0
     ? { do: "await", what: `${idsOf(absent).join(", ")} stream from ${candidate.id}` }

@@ -19,7 +19,9 @@ export interface AnsweringServer extends ObservedServer {
 export interface Quorum {
   readonly state: FailoverState;
   readonly from: AnsweringServer | undefined;
-  /** All servers that answered except the old primary, in declared order. */
+  /** All servers that answered, in declared order. */
+  readonly all: readonly AnsweringServer[];
+  /** All servers that answered except the old primary. */
   readonly others: readonly AnsweringServer[];
   /** The replicas among `others`. */
   readonly replicas: readonly AnsweringServer[];
@@ -47,6 +49,7 @@ export function computeQuorum(state: FailoverState): Quorum {
   return {
     state,
     from: answering.find(({ id }) => id === state.from),
+    all: answering,
     others,
     replicas: others.filter(isReplica),
     voterNames,
@@ -56,9 +59,15 @@ export function computeQuorum(state: FailoverState): Quorum {
 }
 
 /** The newest timeline among the servers that answer; 0: none reports one. */
-export function newestTimeline({ from, others }: Quorum): number {
-  return [...others, ...(from === undefined ? [] : [from])]
-    .reduce((newest, { view }) => Math.max(newest, view.timeline ?? 0), 0);
+export function newestTimeline({ all }: Quorum): number {
+  return Math.max(0, ...all.map(({ view }) => view.timeline ?? 0));
+}
+
+/** The primaries among these servers that have the newest timeline of them. */
+export function newestPrimaries(servers: readonly AnsweringServer[]): readonly AnsweringServer[] {
+  const primaries = servers.filter((one) => !isReplica(one));
+  const newest = Math.max(...primaries.map(({ view }) => view.timeline ?? 0));
+  return primaries.filter(({ view }) => (view.timeline ?? 0) === newest);
 }
 
 /** The old primary, if it still answers as a primary and no server has a newer timeline. */
@@ -77,11 +86,8 @@ export function countVoters({ voterNames }: Quorum, servers: readonly AnsweringS
 }
 
 /** Whether a replica is configured to follow that server. */
-export function follows(
-  replica: AnsweringServer,
-  leader: Pick<ObservedServer, "followAt">,
-): boolean {
-  return leader.followAt !== undefined && replica.view.upstream === leader.followAt;
+export function follows(replica: AnsweringServer, leader: ObservedServer): boolean {
+  return replica.view.upstream === leader.followAt;
 }
 
 /**

@@ -14,23 +14,29 @@ import { lockServers } from "./locks.ts";
 import { nextFailoverStep } from "./plan.ts";
 import { isEstablished, repointReplicas } from "./repoint-replicas.ts";
 import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
+import { hasCaughtUp } from "./synchronous-evidence.ts";
 import { refuseBesideStray } from "./restored-primary.ts";
-import { type AnsweringServer, computeQuorum, follows, isReplica } from "./quorum.ts";
+import {
+  type AnsweringServer,
+  computeQuorum,
+  follows,
+  isReplica,
+  newestPrimaries,
+  newestTimeline,
+} from "./quorum.ts";
 
 /** The next step; `done`: the cluster is in order. `state.from` is the primary by the topology. */
 export function nextReconciliationStep(state: FailoverState): FailoverStep {
   const quorum = computeQuorum(state);
-  const { from, others } = quorum;
-  const all = from === undefined ? others : [from, ...others];
+  const { all } = quorum;
   const stray = refuseBesideStray(quorum);
   if (stray !== undefined) return stray;
-  const primary = newestPrimary(all);
-  if (primary === undefined) {
-    return refuse("no server reports itself as the only primary of the newest timeline");
+  const [primary, second] = newestPrimaries(all);
+  const timeline = primary?.view.timeline ?? state.epoch;
+  const isOld = timeline < Math.max(state.epoch, newestTimeline(quorum));
+  if (primary === undefined || second !== undefined || isOld) {
+    return refuse("the primary is unknown");
   }
-  const timeline = primary.view.timeline ?? state.epoch;
-  const newest = Math.max(state.epoch, ...all.map(({ view }) => view.timeline ?? 0));
-  if (timeline < newest) return refuse(`${primary.id} is a primary of an older timeline`);
   const under: FailoverState = { ...state, from: primary.id, epoch: timeline };
   // A failover past its commit point has to be completed, and its coordinator may be gone.
   if (committedCandidate(computeQuorum(under)) !== undefined) return nextFailoverStep(under);
@@ -39,38 +45,42 @@ export function nextReconciliationStep(state: FailoverState): FailoverStep {
     { do: "done", primary: primary.id };
 }
 
-function newestPrimary(all: readonly AnsweringServer[]): AnsweringServer | undefined {
-  const primaries = all.filter(({ view }) => view.role === "primary")
-    .sort((a, b) => (b.view.timeline ?? 0) - (a.view.timeline ?? 0));
-  const [first, second] = primaries;
-  return second !== undefined && first?.view.timeline === second.view.timeline ? undefined : first;
-}
-
 function synchronise(
   state: FailoverState,
   primary: AnsweringServer,
   replicas: readonly AnsweringServer[],
 ): FailoverStep | undefined {
-  const { synchronous: count } = state;
-  const { standbys, synchronousNames: before } = primary.view;
+  const { synchronous: count, known } = state;
+  const { standbys, synchronous: inForce, synchronousNames: before } = primary.view;
   if (count === 0) return undefined;
+  // A replica's setting is evidence of the primary's (`synchronous-evidence.ts`), so its count is never the higher one.
+  const ahead = replicas.find((one) => follows(one, primary) && one.view.synchronous > inForce);
+  if (ahead !== undefined) {
+    return lockServers([ahead, primary]) ??
+      { do: "synchronise", id: ahead.id, count: inForce, names: before };
+  }
   const streaming = replicas.filter((one) =>
     follows(one, primary) && one.view.receiving && standbys.includes(one.view.name) &&
     one.view.timeline === primary.view.timeline
   );
   if (streaming.length < count) return undefined;
   // A listed standby may be about to become the primary: new names must not outvote it.
-  if (primary.view.synchronous === count && !isEstablished(state, primary, replicas)) {
-    return undefined;
-  }
+  if (inForce === count && !isEstablished(state, primary, replicas)) return undefined;
   const present = streaming.map(({ view }) => view.name);
   const names = before.includes("*") ? before : [...new Set([...before, ...present])];
-  const behind = [...streaming, primary].find(({ view }) =>
-    view.synchronous !== count || names.length !== view.synchronousNames.length ||
-    names.some((name) => !view.synchronousNames.includes(name))
+  const servers = inForce === 0 ? [primary] : [...streaming, primary];
+  const countOf = (one: AnsweringServer) => one === primary ? count : Math.min(count, inForce);
+  const behind = servers.filter((one) =>
+    one.view.synchronous !== countOf(one) || names.length !== one.view.synchronousNames.length ||
+    names.some((name) => !one.view.synchronousNames.includes(name))
   );
-  if (behind === undefined) return undefined;
+  if (behind.length === 0) return undefined;
+  const next = behind.find((one) => {
+    if (one === primary) return behind.length === 1;
+    return one.view.synchronous === inForce || (known && hasCaughtUp(one.view, known));
+  });
+  if (next === undefined) return { do: "await", what: "the replicas catch up" };
   // All locks together, so that two processes never add names at the same time.
   return lockServers([...streaming, primary]) ??
-    { do: "synchronise", id: behind.id, count, names };
+    { do: "synchronise", id: next.id, count: countOf(next), names };
 }

@@ -25,9 +25,7 @@ export function repointReplicas(
   primary: AnsweringServer,
   all: readonly AnsweringServer[],
 ): FailoverStep | undefined {
-  const astray = primary.followAt === undefined
-    ? []
-    : all.filter((one) => isReplica(one) && !follows(one, primary));
+  const astray = all.filter((one) => isReplica(one) && !follows(one, primary));
   const established = isEstablished(state, primary, all);
   const movable = astray.filter((one) => mayMove(state, one, all, established))
     .sort((a, b) => Number(hasFollowers(b, all)) - Number(hasFollowers(a, all)));
@@ -35,9 +33,7 @@ export function repointReplicas(
   const locks = lockServers([...movable, ...refusing]);
   if (locks !== undefined) return locks;
   const [first] = movable;
-  if (first !== undefined && primary.followAt !== undefined) {
-    return { do: "follow", id: first.id, to: primary.followAt };
-  }
+  if (first !== undefined) return { do: "follow", id: first.id, to: primary.followAt };
   if (refusing.length > 0) return { do: "refuseWrites", id: primary.id, refuses: false };
   const coming = established
     ? []
@@ -86,9 +82,9 @@ export function isEstablished(
 
 /** Aborts a failover before its commit point: fenced replicas follow the old primary again, which takes writes again. */
 export function abortFailover(
-  { state, others }: Quorum,
+  { state, all }: Quorum,
   from: AnsweringServer,
   because: string,
 ): FailoverStep {
-  return repointReplicas(state, from, [from, ...others]) ?? refuse(because);
+  return repointReplicas(state, from, all) ?? refuse(because);
 }

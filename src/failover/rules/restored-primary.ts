@@ -23,12 +23,12 @@ import {
  * neither side.
  */
 export function isStray(quorum: Quorum, one: AnsweringServer): boolean {
-  const { state, from, others, voters, needed } = quorum;
+  const { state, all, voters, needed } = quorum;
   const { role, forkedAt } = one.view;
   if (role !== "primary" || one.id === state.confirmedPrimary || forkedAt === undefined) {
     return false;
   }
-  const rest = [...others, ...(from === undefined ? [] : [from])].filter(({ id }) => id !== one.id);
+  const rest = all.filter(({ id }) => id !== one.id);
   if (silentStandbys(state, one).length > 0) return false;
   if (rest.some((other) => follows(other, one) || isLater(other.view, one.view))) return false;
   const ahead = rest.filter((other) => isReplica(other) && other.view.replayed > forkedAt);
@@ -46,16 +46,11 @@ function isLater(view: ServerView, { timeline = 0, forkedAt }: ServerView): bool
 
 /** Refuses every change beside a stray primary: another promotion would make a second timeline of the same number. */
 export function refuseBesideStray(quorum: Quorum): FailoverStep | undefined {
-  const { from, others, state } = quorum;
-  const stray = [...others, ...(from === undefined ? [] : [from])].find((one) =>
-    isStray(quorum, one)
-  );
+  const { all } = quorum;
+  const stray = all.find((one) => isStray(quorum, one));
   if (stray === undefined) return undefined;
-  const command = state.from === stray.id
-    ? "failover(from, to)"
-    : `failover("${state.from}", "${stray.id}")`;
   return refuse(
-    `${stray.id} reports itself as a primary of timeline ${stray.view.timeline}, and no replica follows it: if it is a ` +
-      `restored backup, stop it. If it is to be the primary, point the replicas at it, or call ${command}`,
+    `${stray.id} reports itself as a primary, and no replica follows it: if it is a ` +
+      `restored backup, stop it. If it is to be the primary, point the replicas at it, or call failover(from, to)`,
   );
 }

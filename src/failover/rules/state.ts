@@ -17,8 +17,20 @@ export interface ObservedServer {
   readonly locked: "us" | "others" | "no";
   /** Whether it may become the primary: promotable, and not isolated by a person. Must not change during a failover. */
   readonly isPromotable: boolean;
-  /** Where replicas reach it (`host:port`); `undefined`: unknown, and no replica can be pointed at it. */
-  readonly followAt: string | undefined;
+  /** Where replicas reach it (`host:port`). */
+  readonly followAt: string;
+}
+
+/** What the primary reported of itself while it was alive. */
+export interface KnownPrimary {
+  readonly id: string;
+  readonly view: ServerView;
+  /** Its position when commits were first seen to wait for as many standbys as now. */
+  readonly since: bigint;
+  /** Whether they were seen to wait for fewer: a replica's setting may be from before that. */
+  readonly wasRaised: boolean;
+  /** Whether a replica's setting was seen to record that (`synchronous-evidence.ts`). */
+  readonly isRecorded?: boolean;
 }
 
 /** Everything that decides the next step. Plain data; servers are in the order in which endpoints were declared. */
@@ -40,6 +52,10 @@ export interface FailoverState {
   readonly synchronous: number;
   /** The names of the standbys that could confirm commits; `undefined`: the primary never reported them. */
   readonly synchronousNames: readonly string[] | undefined;
+  /** `recovery.synchronous`; 0 if a person asked for this failover. */
+  readonly demanded?: number;
+  /** What `from` has reported to this process. */
+  readonly known?: KnownPrimary | undefined;
   /** All servers, the old primary included. */
   readonly servers: readonly ObservedServer[];
   /** Whether the time to wait for replicas is over: the failover goes on without them. */

@@ -35,10 +35,11 @@ export function nextSwitchoverStep(state: FailoverState): FailoverStep {
     return fenceReplicas(quorum, decided) ?? promoteCandidate(quorum, decided);
   }
   const heir = quorum.replicas.find(({ id }) => id === state.to);
-  const obstacle = whatForbids(quorum, from, heir);
-  if (obstacle !== undefined || heir === undefined) {
-    return abortFailover(quorum, from, obstacle ?? "no replica can take over");
+  if (heir === undefined) {
+    return abortFailover(quorum, from, `${state.to} does not answer as a replica`);
   }
+  const obstacle = whatForbids(quorum, from, heir);
+  if (obstacle !== undefined) return abortFailover(quorum, from, obstacle);
   return quiesce(quorum, from, heir) ?? fenceReplicas(quorum, heir) ??
     promoteCandidate(quorum, heir);
 }
@@ -46,20 +47,13 @@ export function nextSwitchoverStep(state: FailoverState): FailoverStep {
 function whatForbids(
   quorum: Quorum,
   from: AnsweringServer,
-  heir: AnsweringServer | undefined,
+  heir: AnsweringServer,
 ): string | undefined {
-  const { to, synchronous, isWaitOver } = quorum.state;
+  const { isWaitOver } = quorum.state;
   const refusal = requireQuorum(quorum, undefined);
   if (refusal?.do === "refuse") return refusal.because;
-  if (heir === undefined) return `${to ?? "the target"} does not answer as a replica`;
   if (!heir.isPromotable) return `${heir.id} may not become the primary`;
   if (heir.view.timeline !== from.view.timeline) return `${heir.id} is on another timeline`;
-  if (from.followAt === undefined) {
-    return `no replica could follow ${from.id} again: the address at which replicas reach it is unknown. Set followAt`;
-  }
-  if (heir.followAt === undefined && (synchronous > 0 || quorum.replicas.length > 1)) {
-    return `no replica can follow ${heir.id}: the address at which replicas reach it is unknown. Set followAt`;
-  }
   if (!from.view.refusesWrites && heir.view.upstream !== FENCED && !heir.view.receiving) {
     return `${heir.id} receives no changes`;
   }
@@ -80,9 +74,7 @@ function quiesce(
   if (isWriting(quorum, from)) return { do: "await", what: `the transactions of ${from.id} end` };
   if (!lacks(heir, from)) return undefined;
   // An unfinished attempt of another process fenced it too early.
-  if (heir.view.upstream === FENCED && from.followAt !== undefined) {
-    return { do: "follow", id: heir.id, to: from.followAt };
-  }
+  if (heir.view.upstream === FENCED) return { do: "follow", id: heir.id, to: from.followAt };
   return { do: "await", what: `${heir.id} has what ${from.id} has` };
 }
 

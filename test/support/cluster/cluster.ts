@@ -91,6 +91,16 @@ export class Cluster implements AsyncDisposable {
     }
   }
 
+  /** Waits until holdfast has copied `synchronous_standby_names` to the replicas: from then on any process fails over. */
+  async waitProtected(): Promise<void> {
+    for (const node of this.replicas) {
+      await until(async () => {
+        const [row] = await node.query("show synchronous_standby_names");
+        return row?.["synchronous_standby_names"] !== "";
+      }, { what: `synchronous_standby_names on ${node.name}` });
+    }
+  }
+
   /**
    * Points a running standby at a new primary and waits until it streams. In a synchronous cluster the
    * new primary waits for standbys again from then on; set earlier, its first commits would hang.

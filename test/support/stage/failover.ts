@@ -148,7 +148,10 @@ export interface FailoverStage extends Stage {
 }
 
 /** Three such servers, commits that wait for one of two, and a holdfast that replaces their primary. */
-export async function failoverStage(options: StageOptions = {}): Promise<FailoverStage> {
+export async function failoverStage(
+  options: StageOptions = {},
+  prepare: (a: Server, b: Server, c: Server, clock: Stage["clock"]) => void = () => {},
+): Promise<FailoverStage> {
   const all: Server[] = [];
   const s = await watched({
     recovery: { failover: "automatic", synchronous: 1 },
@@ -156,6 +159,7 @@ export async function failoverStage(options: StageOptions = {}): Promise<Failove
   }, (made) => {
     for (const name of ["a", "b", "c"] as const) all.push(new Server(name, made[name], all));
     for (const server of all.slice(1)) server.upstream = "a:5432";
+    prepare(...all as [Server, Server, Server], made.clock);
   });
   const [a, b, c] = all;
   if (a === undefined || b === undefined || c === undefined) throw new Error("There are three");

@@ -40,6 +40,7 @@ test.skipIf(missing)(
       return first?.id;
     };
     await until(async () => (await primaryNow()) === primary.name, { what: "the object's look" });
+    await cluster.waitProtected();
     await primary.kill();
     const killedAt = performance.now();
     await isolate.tell(down(primary.name));

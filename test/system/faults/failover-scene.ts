@@ -81,6 +81,7 @@ export async function failoverScene(
   let lastAt = performance.now();
   // A process that has not heard the primary's timeline yet leaves its death to a person.
   await db.discover();
+  if (options.recovery?.failover !== "manual") await cluster.waitProtected();
   await db.execute("create table t (id int primary key)");
   const write = async (): Promise<void> => {
     const id = next++;

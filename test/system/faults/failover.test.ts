@@ -176,6 +176,7 @@ test.skipIf(missing)(
     }, events);
     // Who begins after the death, or never looked, does not know which timeline died, and begins nothing by itself.
     await dying.discover();
+    await scene.cluster.waitProtected();
     await scene.cluster.primary.kill();
     void dying.execute("insert into t values (-1)").catch(() => {});
     await died;

@@ -139,6 +139,7 @@ describe.skipIf(missing)(`a coordinator that replaces a primary ${missing ?? ""}
       };
       try {
         await grows(100);
+        await cluster.waitProtected();
         struckAt = performance.now();
         await strike(cluster.primary);
         await grows(100);

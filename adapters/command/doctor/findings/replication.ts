@@ -127,7 +127,7 @@ export const REPLICATION = {
   "can-fail-over": {
     level: "note",
     says: "If <primary> fails, <replicas> can replace it. This option turns on automatic failover:",
-    commands: ['recovery: { failover: "automatic", synchronous: <count> }'],
+    commands: ['recovery: { failover: "automatic", synchronous: <count>, failoverAfterMs: 5000 }'],
   },
   "platform": {
     level: "note",

@@ -96,6 +96,7 @@ describe.skipIf(missing).each([["Node", onNode], ["workerd", inWorkerd]] as cons
         };
         try {
           await waitForProgress();
+          await cluster.waitProtected();
           await cluster.primary.kill();
           await waitForProgress();
         } finally {

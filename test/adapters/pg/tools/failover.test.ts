@@ -109,6 +109,7 @@ describe.skipIf(missing)(`Drizzle and Kysely over holdfast/pg ${missing ?? ""}`,
       };
       try {
         await goesOn();
+        await cluster.waitProtected();
         await cluster.primary.kill();
         await goesOn();
       } finally {

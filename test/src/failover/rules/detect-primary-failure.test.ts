@@ -61,7 +61,10 @@ describe("primary failure detection", () => {
   test("is inconclusive while a replica still receives new WAL", () => {
     const moving = receiving((n) => 10n + BigInt(n));
     expect(after(rounds(20, moving)).finding.is).toBe("open");
-    expect(after(rounds(21, moving)).finding).toMatchObject({ is: "doubtful", about: "b" });
+    expect(after(rounds(21, moving)).finding).toMatchObject({
+      is: "doubtful",
+      because: expect.stringContaining('"b"'),
+    });
   });
 
   test("is inconclusive if the primary refuses connects but its replicas stay connected", () => {
@@ -69,7 +72,10 @@ describe("primary failure detection", () => {
       ...receiving(() => 10n)(n),
       response: "refused",
     });
-    expect(after(rounds(21, still)).finding).toMatchObject({ is: "doubtful", about: "b" });
+    expect(after(rounds(21, still)).finding).toMatchObject({
+      is: "doubtful",
+      because: expect.stringContaining('"b"'),
+    });
   });
 
   test("waits a limited time for enough replicas to respond", () => {

@@ -301,19 +301,6 @@ describe("when a replica has become a primary", () => {
       .toEqual({ do: "done", primary: "r1" });
   });
 
-  it("enables synchronous replication once enough replicas stream", () => {
-    const plain = { ...risen, synchronous: 0, synchronousNames: [] };
-    expect(nextFailoverStep(state([dead, observed("r1", plain), observed("r2", onR1)])).do).toBe(
-      "done",
-    );
-    expect(
-      nextFailoverStep(
-        state([dead, observed("r1", { ...plain, standbys: ["r2"] }), observed("r2", onR1)]),
-      ),
-    )
-      .toEqual({ do: "synchronise", id: "r1", count: 1, names: ["r2"] });
-  });
-
   it("chooses the newest timeline, and refuses two primaries on the same timeline", () => {
     const newer = { ...risen, timeline: 3 };
     expect(nextFailoverStep(state([dead, observed("r1", risen), observed("r2", newer)])))

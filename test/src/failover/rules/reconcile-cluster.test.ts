@@ -102,7 +102,15 @@ describe("reconciliation of the synchronous standby names", () => {
 
   it("sets no quorum if too few replicas stream", () => {
     const none = { ...primary, standbys: [], synchronous: 0, synchronousNames: [] };
-    expect(nextReconciliationStep(state([observed("p", none), r1, r2])).do).toBe("done");
+    expect(nextReconciliationStep(state([observed("p", none), r3])).do).toBe("done");
+  });
+
+  it("sets a first quorum on the primary, when no replica has one any more", () => {
+    const p = observed("p", { ...three, synchronous: 0, synchronousNames: [] });
+    expect(nextReconciliationStep(state([p, r1, r3])))
+      .toEqual({ do: "synchronise", id: "r1", count: 0, names: [] });
+    expect(nextReconciliationStep(state([p, r3])))
+      .toEqual({ do: "synchronise", id: "p", count: 1, names: ["r3"] });
   });
 
   it("leaves the primary's setting unchanged with synchronous: 0", () => {

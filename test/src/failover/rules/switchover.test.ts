@@ -117,10 +117,6 @@ describe("a switchover that meets a problem", () => {
       nextSwitchoverStep(state([p, observed("r1", attached, { isPromotable: false }), r2], to)).do,
     )
       .toBe("refuse");
-    expect(
-      nextSwitchoverStep(state([p, observed("r1", attached, { followAt: undefined }), r2], to)).do,
-    )
-      .toBe("refuse");
     expect(nextSwitchoverStep(state([observed("p", undefined), r1, r2], to)).do).toBe("refuse");
   });
 });

@@ -4,7 +4,12 @@
  */
 
 import { newPrimaryIn } from "../../../../src/failover/rules/new-primary.ts";
-import type { FailoverState, FailoverStep } from "../../../../src/failover/rules/state.ts";
+import type {
+  FailoverState,
+  FailoverStep,
+  KnownPrimary,
+} from "../../../../src/failover/rules/state.ts";
+import { notePrimary } from "../../../../src/failover/rules/synchronous-evidence.ts";
 import type { ServerView } from "../../../../src/model/server-view.ts";
 import { type KnownRoles, tell } from "./known-roles.ts";
 import { Line } from "./line.ts";
@@ -45,6 +50,7 @@ export class Coordinator {
   entry: CachedEndpoint;
   readonly #roles: KnownRoles | undefined;
   #attempt: Attempt | undefined;
+  #known: KnownPrimary | undefined;
   #wished: string | undefined;
   #missed = 0;
   #suspects = false;
@@ -98,6 +104,8 @@ export class Coordinator {
     this.#attempt ??= this.#begin();
     const attempt = this.#attempt;
     if (attempt === undefined) return this.#later(LOOK_EVERY_MS, () => this.#look());
+    const view = this.#viewOf(attempt.from);
+    if (view?.role === "primary") this.#known = notePrimary(this.#known, attempt.from, view);
     const state = this.#state(attempt);
     const risen = attempt.plan === this.#plans.upkeep ? undefined : newPrimaryIn(state);
     if (risen !== undefined) this.#roles?.appoint(attempt.from, risen.id);
@@ -166,6 +174,8 @@ export class Coordinator {
       epoch,
       synchronous,
       synchronousNames: names,
+      demanded: to === undefined ? synchronous : 0,
+      known: this.#known?.id === from ? this.#known : undefined,
       isWaitOver: agenda.now - begun > IMPATIENT_AFTER_MS,
       servers: servers.map((server) => ({
         id: server.id,
