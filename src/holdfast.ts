@@ -35,6 +35,7 @@ import type { Result, Row } from "./model/result.ts";
 import type { Dialect } from "./model/statement.ts";
 import {
   type BatchOptions,
+  checkListener,
   NO_OPTIONS,
   type QueryOptions,
   type SessionOptions,
@@ -50,7 +51,6 @@ import { deferCall } from "./sessions/deferred-call.ts";
 import { Session } from "./session.ts";
 import type { BatchStatements, Sql } from "./options/statement.ts";
 import { outward } from "./client/host-events.ts";
-import { declaredId } from "./model/endpoint.ts";
 import type { Observer } from "./ports/observer.ts";
 import { allHostsOf } from "./dispatch/find-endpoint.ts";
 import type { TransferHost } from "./streaming/host.ts";
@@ -58,6 +58,7 @@ import type { StreamOptions } from "./streaming/options.ts";
 import type { Tokens } from "./dispatch/tokens.ts";
 import type { Transaction } from "./transaction.ts";
 import type { ClientState, ScopeSource } from "./client/client-state.ts";
+import { hasOthers } from "./health/hosts.ts";
 
 /**
  * A database client over several endpoints of one database. It chooses the endpoint for each statement, retries
@@ -332,8 +333,7 @@ export class Holdfast implements AsyncDisposable {
   async removeEndpoint(id: string): Promise<void> {
     this.#refuseIfClosed();
     const hosts = allHostsOf(this.#client, id);
-    const { topology } = this.#client;
-    if (!topology.members.some((m) => declaredId(m.endpoint.id) !== id && !m.draining)) {
+    if (!hasOthers(this.#client, id)) {
       throw new UsageError(`Endpoint "${id}" is the last one: add another one first, or close()`);
     }
     await Promise.all(hosts.map((host) => removeEndpoint(this.#client, host)));
@@ -480,10 +480,6 @@ function listen(
     const known = ["*", ...EVENT_TYPES].join(", ");
     throw new UsageError(`There is no event ${show(type)}; there are ${known}`);
   }
-  if (typeof listener !== "function") {
-    throw new UsageError(
-      `on(${show(type)}, …) needs a function as its listener; got ${show(listener)}`,
-    );
-  }
+  checkListener(type, listener);
   return client.bus.listen(type, outward(client, listener as Observer)); // it only gets its type
 }

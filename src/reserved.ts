@@ -10,7 +10,7 @@ import type { Reservation } from "./transactions/reservation.ts";
 import { type HoldfastError, UsageError } from "./errors.ts";
 import type { Answer, Result, Row } from "./model/result.ts";
 import { Notifications } from "./dispatch/notifications.ts";
-import { checkedOptions, driverOptions, NO_OPTIONS } from "./options/call.ts";
+import { checkedOptions, checkListener, driverOptions, NO_OPTIONS } from "./options/call.ts";
 import { show } from "./ports/inspector.ts";
 import type { ReservedStatementOptions } from "./options/reserve.ts";
 import { RESERVED_STATEMENT_KEYS } from "./options/generated/keys.ts";
@@ -164,11 +164,7 @@ export class ReservedConnection implements AsyncDisposable {
         } of a reserved connection; there are notification and notice`,
       );
     }
-    if (typeof listener !== "function") {
-      throw new UsageError(
-        `on(${show(type)}, …) needs a function as its listener; got ${show(listener)}`,
-      );
-    }
+    checkListener(type, listener);
     const { client, listeners, noticeListeners } = this.#reservation;
     const own = inSession(client, listener, client.currentSession?.get());
     // The overloads say which listener goes with which event.

@@ -26,15 +26,18 @@ export class ExactNumber {
 
   /** Serialises as a JSON number if the runtime has `JSON.rawJSON`, and otherwise (Node 20) as a string. */
   toJSON(): unknown {
-    return rawJson === undefined ? this.text : rawJson(this.text);
+    return rawJson()?.(this.text) ?? this.text;
   }
 }
 
-const rawJson = (JSON as { readonly rawJSON?: (text: string) => unknown }).rawJSON;
+/** A function, because a bundler keeps a property that is read at the top level. */
+function rawJson(): ((text: string) => unknown) | undefined {
+  return (JSON as { readonly rawJSON?: (text: string) => unknown }).rawJSON;
+}
 
 /** Whether a parameter has an `ExactNumber` inside a JSON object, and the runtime lacks `JSON.rawJSON` to write it. */
 export function isUnwritable(value: unknown): boolean {
-  if (rawJson !== undefined || typeof value !== "object" || value === null) return false;
+  if (rawJson() !== undefined || typeof value !== "object" || value === null) return false;
   // An array may become a PostgreSQL array, whose elements are sent as text and need no `JSON.rawJSON`.
   const isDocument = !Array.isArray(value) && !(value instanceof ExactNumber);
   return isDocument ? holdsExact(value) : Object.values(value).some(isUnwritable);

@@ -17,6 +17,7 @@ import { isManaged, isPresumed, presumePrimary } from "../topology/presumed-prim
 import { updateTopology } from "../topology/update-topology.ts";
 import { remainingMs } from "./operation.ts";
 import type { CallClient, Operation } from "./state.ts";
+import { isWriteVerb } from "../statement/keywords.ts";
 
 const UNCONFIRMED = "ROLE_UNCONFIRMED";
 
@@ -68,9 +69,7 @@ function changesRows({ batch, statement, pinnedConnection }: Operation): boolean
   return pinnedConnection?.isOpening !== true &&
     (batch?.statements ?? [statement]).some((
       { classification: { intent, queryType, statements } },
-    ) =>
-      intent === "write" && statements === 1 && /^(?:insert|update|delete|merge)$/.test(queryType)
-    );
+    ) => intent === "write" && statements === 1 && isWriteVerb(queryType));
 }
 
 /** A query in front changes nothing for a query or a BEGIN. Others may not run in a transaction, or after its snapshot. */

@@ -16,6 +16,7 @@ import type { Operation } from "./state.ts";
 import type { AttemptError } from "./running-attempt.ts";
 import type { Lease } from "../pool/lease.ts";
 import { PipelinedAttempt } from "./pipelined-attempt.ts";
+import { isPureRead } from "../statement/classify.ts";
 
 /** A read that was sent with the login of `connection`. */
 interface SentEarly<R> {
@@ -102,8 +103,8 @@ function mayBeginEarly(
 
 /** By its text, not by the caller's word alone. With a bookmark, a replica's position has to be checked first. */
 function isPlainRead(operation: Operation): boolean {
-  const { intent, callsUnknown, leavesState, statements } = operation.plan.classification;
-  return intent === "read" && callsUnknown !== true && !leavesState && statements === 1 &&
+  const { classification } = operation.plan;
+  return isPureRead(classification) && classification.statements === 1 &&
     operation.safety === "read" && operation.bookmark === undefined &&
     !operation.isSecondCopy && operation.pinnedConnection === undefined &&
     operation.batch === undefined;

@@ -9,12 +9,13 @@ import { knownLending } from "../health/detect-pooler.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { CallScope, Operation } from "./state.ts";
-import { succeeds } from "../async/wait.ts";
+import { boundOf, succeeds } from "../async/wait.ts";
 import type { Dialect } from "../model/statement.ts";
 import { RAW, sendText } from "../pool/send.ts";
+import { UNLOCK_ALL } from "../model/session-settings.ts";
 
 const UNLOCK: Readonly<Record<Dialect, string>> = {
-  postgres: "select pg_catalog.pg_advisory_unlock_all()",
+  postgres: UNLOCK_ALL,
   mysql: "select release_all_locks()",
 };
 
@@ -48,12 +49,13 @@ export async function endingLocks<T>(
  * locks end with the connection.
  */
 export async function endLocks(
-  { client, cancels }: CallScope,
+  scope: CallScope,
   endpoint: HealthEndpoint,
   connection: Connection,
 ): Promise<void> {
   if (knownLending(endpoint, connection) !== "kept") return;
-  const bound = { clock: client.runtime.clock, limitMs: client.settings.probe.timeoutMs, cancels };
+  const { client } = scope;
+  const bound = boundOf(scope, client.settings.probe.timeoutMs);
   const run = async (text: string): Promise<boolean> =>
     connection.usable && await succeeds(() => sendText(connection, text, RAW), bound);
   // A script that failed after its BEGIN has left a transaction in which nothing else runs.

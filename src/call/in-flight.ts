@@ -5,7 +5,7 @@
  */
 
 import type { WatchedWork } from "../async/request-watchdog.ts";
-import type { CallClient, PinnedConnection } from "./state.ts";
+import type { CallClient } from "./state.ts";
 
 /** One of them, in Workers: its request may be cut off, and then it must not be counted any more. */
 export interface RunningCall extends WatchedWork {
@@ -13,12 +13,7 @@ export interface RunningCall extends WatchedWork {
 }
 
 /** A call begins. The statements of a transaction are not counted: the transaction itself is. */
-export function beginCall(
-  client: CallClient,
-  call: { readonly pinnedConnection?: PinnedConnection | undefined },
-  until: number,
-): RunningCall | undefined {
-  if (call.pinnedConnection !== undefined) return undefined;
+export function beginCall(client: CallClient, until: number): RunningCall | undefined {
   client.running++;
   if (client.requestWatchdog === undefined) return undefined;
   const presence: RunningCall = {
@@ -34,12 +29,8 @@ export function beginCall(
 }
 
 /** The call ended. */
-export function endCall(
-  client: CallClient,
-  call: { readonly pinnedConnection?: PinnedConnection | undefined },
-  presence: RunningCall | undefined,
-): void {
-  if (call.pinnedConnection !== undefined || presence?.counts === false) return;
+export function endCall(client: CallClient, presence: RunningCall | undefined): void {
+  if (presence?.counts === false) return;
   if (presence !== undefined) client.requestWatchdog?.remove(presence);
   if (--client.running === 0) client.onIdle?.();
 }

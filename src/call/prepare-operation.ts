@@ -30,6 +30,7 @@ import { refuseSessionState } from "./refuse-session-state.ts";
 import type { Break } from "./retry/crashes.ts";
 import type { DriverOptions } from "../ports/connector.ts";
 import { RAW } from "../pool/send.ts";
+import { type ErrorFacts } from "../model/error.ts";
 
 /** A call with its options, after these were checked. */
 export interface Call {
@@ -238,10 +239,10 @@ export function closedError({ deferredProblems }: CallClient): ClosedError | Opt
 
 /** The error of a call that was still running when `close()` ended. */
 export function closedUnderway(operation: Operation): ClosedError {
-  return new ClosedError("This holdfast was closed before the call could be finished", {
-    attempts: operation.attempts,
-    executed: operation.mayHaveRun ? "unknown" : "no",
-  });
+  return new ClosedError(
+    "This holdfast was closed before the call could be finished",
+    factsOf(operation),
+  );
 }
 
 const NONE: readonly string[] = [];
@@ -307,4 +308,9 @@ export function refuseTooMany(client: CallClient, given: number): void {
   const message = `A statement can have ${most} parameters here, and ${given} were given. ` +
     `Nothing was sent: ${instead}, or send several statements with db.batch`;
   throw new ParameterError(message, most, given);
+}
+
+/** What the error of a call says that ends between its attempts. */
+export function factsOf(operation: Operation): ErrorFacts {
+  return { attempts: operation.attempts, executed: operation.mayHaveRun ? "unknown" : "no" };
 }

@@ -23,7 +23,7 @@ import { type Call, closedUnderway, prepareOperation } from "./prepare-operation
 import { attributeFailure } from "./attribute-failure.ts";
 import { type NoEndpoint, selectEndpoint } from "../routing/select-endpoint.ts";
 import { awaitConfirmation } from "./confirm-primary.ts";
-import { decideRetry, passFullServer, type Retry } from "./retry/decide-retry.ts";
+import { decideRetry, passFullServer } from "./retry/decide-retry.ts";
 import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
 import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";
@@ -58,7 +58,7 @@ export async function retryQuery(
   const { scope } = operation;
   try {
     const retry = retryOrThrow(thrown, endpoint, operation);
-    if (retry !== undefined && await retry.until === false) retry.fail?.();
+    if (retry !== undefined) await retry;
   } catch (error) {
     scope.client.hooks.ended?.(scope, operation);
     throw error;
@@ -72,7 +72,8 @@ async function run<R>(
   operation: Operation,
   isForCaller: boolean,
 ): Promise<Result<R>> {
-  const presence = beginCall(client, operation, operation.deadlineAt);
+  const isCounted = operation.pinnedConnection === undefined;
+  const presence = isCounted ? beginCall(client, operation.deadlineAt) : undefined;
   try {
     let ready = client.hooks.begin?.(operation.scope, operation);
     if (ready !== undefined) await ready;
@@ -97,16 +98,16 @@ async function run<R>(
         return succeed(await attemptOnce<R>(client, chosen, operation), chosen, operation);
       } catch (thrown) {
         const retry = retryOrThrow(thrown, chosen, operation);
-        if (retry !== undefined && await retry.until === false) retry.fail?.();
+        if (retry !== undefined) await retry;
       }
     }
   } catch (error) {
     // The BEGIN of a transaction is not a call of its own: the transaction reports when it gives up.
-    if (operation.pinnedConnection === undefined) reportGivenUp(client, operation.attempts, error);
+    if (isCounted) reportGivenUp(client, error, operation.attempts);
     throw isForCaller ? withCallerStack(error) : error;
   } finally {
     client.hooks.ended?.(operation.scope, operation);
-    endCall(client, operation, presence);
+    if (isCounted) endCall(client, presence);
   }
 }
 
@@ -123,7 +124,7 @@ function retryOrThrow(
   thrown: unknown,
   chosen: HealthEndpoint,
   operation: Operation,
-): Retry | undefined {
+): Promise<void> | undefined {
   const { endpoint = chosen, scope: { client } } = operation;
   if (client.hooks.skipsStaleReplica?.(client, endpoint, operation, thrown) === true) {
     return undefined;
@@ -137,12 +138,10 @@ function retryOrThrow(
     () => toError(endpoint, operation, failed, "it could crash another server"),
   );
   if (checked === undefined) return decideRetry(endpoint, operation, failed); // decide
-  const until = checked.then(async () => {
+  return checked.then(async () => {
     operation.now = client.runtime.clock.now();
-    const retry = decideRetry(endpoint, operation, failed);
-    if (await retry.until === false) retry.fail?.();
+    await decideRetry(endpoint, operation, failed);
   });
-  return { until };
 }
 
 /** No endpoint can take the call: waits for what may change that, such as a new primary, or throws. */

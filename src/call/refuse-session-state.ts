@@ -15,6 +15,7 @@ import { openConnection } from "../pool/open-connection.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Batch, Operation, PinnedConnection } from "./state.ts";
+import { boundOf } from "../async/wait.ts";
 
 /** The parts of a call that decide whether its session state would be lost. */
 interface StateCall {
@@ -83,8 +84,8 @@ async function lendingFor(
   if (known !== undefined) return known;
   if (connection.inTransaction !== true) return await lendingOf(scope, endpoint, connection);
   // Inside a transaction, a pooler keeps the session in either mode: the mode is found out on other connections.
-  const { settings, runtime: { clock } } = scope.client;
-  const bound = { clock, limitMs: settings.pool.connectTimeoutMs, cancels: scope.cancels };
+  const { settings } = scope.client;
+  const bound = boundOf(scope, settings.pool.connectTimeoutMs);
   let other: Connection | undefined;
   try {
     other = await openConnection(endpoint.connector, bound);

@@ -160,8 +160,6 @@ export interface NativeStatement {
 
 /** Given to a call that waited for a primary and may go on; it is returned when the call is answered. */
 export interface AdmissionTicket {
-  /** Identifies the period without a primary: when that began. */
-  readonly since: number;
   readonly at: number;
 }
 
@@ -306,8 +304,13 @@ export interface CallHooks {
     operation: Operation,
     failed: FailedAttempt,
   ): Promise<void> | undefined;
-  /** An endpoint refused a write as read-only. The promise says whether there is another primary, or session, to try. */
-  reroute?(client: CallClient, operation: Operation, refused: HealthEndpoint): Promise<boolean>;
+  /** An endpoint refused a write as read-only. Rejects with `cause()` if there is no other primary, or session, to try. */
+  reroute(
+    client: CallClient,
+    operation: Operation,
+    refused: HealthEndpoint,
+    cause: () => Error,
+  ): Promise<void>;
   /** A call ended, whether it was answered or failed. */
   ended?(scope: CallScope, operation: Operation): void;
 }

@@ -33,6 +33,7 @@ import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { LastError } from "../topology/state.ts";
 import { secretsOf } from "./operation.ts";
+import { factsOf } from "./prepare-operation.ts";
 
 /** Cloudflare Workers: a connection can only be used in the request that opened it. */
 export const OTHER_REQUEST: string =
@@ -50,6 +51,8 @@ export function toError(
   const reported = failed.earlier ?? failure;
   if (reported !== undefined) operation.native?.onFailure?.(reported);
   const said = failure === undefined ? failed.message : redact(failure, secretsOf(operation));
+  const queryError = (facts: ErrorFacts) =>
+    new QueryError(said, failure?.code, reportOf(failure, operation), facts);
   const executed = executedAfterAll(operation, outcome.executed);
   const plain: ErrorFacts = {
     executed,
@@ -65,7 +68,7 @@ export function toError(
   const cause: unknown = operation.signal?.aborted === true
     ? operation.signal.reason
     : plain.sqlState !== undefined && failure?.origin === "server" && !isRefusal
-    ? new QueryError(said, failure.code, reportOf(failure, operation), plain)
+    ? queryError(plain)
     : causeOf(failure?.origin === "network" ? failure : failed.earlier, secretsOf(operation));
   const facts: ErrorFacts = cause === undefined ? plain : { ...plain, cause };
   if (failure !== undefined && isOtherRequestIo(failure)) {
@@ -83,9 +86,7 @@ export function toError(
     const isAnswer = failure?.origin === "server" && failure.connection === "usable" &&
       outcome.executed === "unknown" && operation.pinnedConnection === undefined &&
       operation.batch === undefined;
-    const answer = isAnswer
-      ? new QueryError(said, failure.code, reportOf(failure, operation), facts)
-      : undefined;
+    const answer = isAnswer ? queryError(facts) : undefined;
     const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
     return new AmbiguousWriteError(
       worded(`${said} ${where}, ${more}`),
@@ -103,7 +104,7 @@ export function toError(
   switch (outcome.kind) {
     case "statement":
     case "cancelled":
-      return new QueryError(said, failure?.code, reportOf(failure, operation), facts);
+      return queryError(facts);
     case "conflict":
       return new ConflictError(
         worded(`${said}; nothing of it was kept: run the whole transaction again`),
@@ -151,7 +152,7 @@ export function toError(
     case "readOnly":
       // A session that made itself read-only is refused the same way on a primary.
       if (operation.pinnedConnection?.lease !== undefined || endpoint.member.role === "primary") {
-        return new QueryError(said, failure?.code, reportOf(failure, operation), facts);
+        return queryError(facts);
       }
       return unavailable();
     case "unavailable":
@@ -185,8 +186,7 @@ export function noEndpointError(
   // A refused login says more than a host that is down.
   const lastError = errors.find(({ kind }) => kind === "misconfigured") ?? errors[0];
   const facts: ErrorFacts = {
-    executed: operation.mayHaveRun ? "unknown" : "no",
-    attempts: operation.attempts,
+    ...factsOf(operation),
     ...(lastError === undefined ? {} : { kind: lastError.kind, ...saidOf(lastError) }),
   };
   const map = describeEndpoints(client, among);

@@ -7,6 +7,7 @@
 import type { CloseReason } from "../model/connection-event.ts";
 import type { PoolStats } from "../pool/pool-counts.ts";
 import type { EndpointStats } from "./stats-types.ts";
+import { sum } from "../observability/rules/alert-metrics.ts";
 
 const CALLS = ["inFlight", "answered", "failed"] as const;
 const CONNECTIONS = [
@@ -52,6 +53,6 @@ function sums<K extends string>(
   all: readonly { readonly [key in NoInfer<K>]?: number }[],
   keys: readonly K[],
 ): Record<K, number> {
-  const pairs = keys.map((key) => [key, all.reduce((sum, one) => sum + (one[key] ?? 0), 0)]);
+  const pairs = keys.map((key) => [key, sum(all.map((one) => one[key] ?? 0))]);
   return Object.fromEntries(pairs) as Record<K, number>; // one pair for each key
 }

@@ -11,6 +11,7 @@ import type { CancelSet } from "../async/wait.ts";
 import type { ClientState, EndpointState, IoScope, ScopeSource } from "./client-state.ts";
 import { suspensionOf } from "./suspension.ts";
 import type { WaitUntil } from "../pool/state.ts";
+import { ignore } from "../observability/event-bus.ts";
 
 /** The scope of all calls, or of one session whose background work goes to `waitUntil`. */
 export class ProcessScope implements IoScope, ScopeSource {
@@ -87,11 +88,9 @@ export function nothingPending(): IoScope["pending"] {
 /** Passes background work to the runtime's `waitUntil`, whose errors are ignored. */
 export function keepAlive(waitUntil: WaitUntil | undefined, work: Promise<unknown>): void {
   try {
-    const settled = work.then(noop, noop);
+    const settled = work.then(ignore, ignore);
     waitUntil?.(settled);
   } catch {
     // The request is over: the work may end halfway.
   }
 }
-
-function noop(): void {}

@@ -7,7 +7,7 @@
 import { refusedLogin, saidOf } from "../health/unavailable-reason.ts";
 import { share } from "../health/rules/slow-start.ts";
 import { quantiles } from "../observability/rules/latency.ts";
-import { isAvailable } from "../observability/rules/alert-metrics.ts";
+import { isAvailable, sum as sumOf } from "../observability/rules/alert-metrics.ts";
 import { because, score } from "../health/rules/score.ts";
 import { balance } from "../call/rules/retry-budget.ts";
 import { bufferStats } from "../failover/waiting/wait-queue-stats.ts";
@@ -139,8 +139,7 @@ function totalStats(
     QUANTILES,
     now,
   );
-  const sum = (read: (one: EndpointStats) => number): number =>
-    all.reduce((so, one) => so + read(one), 0);
+  const sum = (read: (one: EndpointStats) => number): number => sumOf(all.map(read));
   return {
     endpoints: all.length,
     available: all.filter(isAvailable).length,

@@ -12,6 +12,7 @@ import { planProbes } from "../health/probes/monitor.ts";
 import { changesPrimary, hasListeners, probesForAll, worksWithoutCalls } from "./idle-duties.ts";
 import { digest } from "../sharing/rules/identity/server-name.ts";
 import type { ClientState, Usage } from "./client-state.ts";
+import { lastCalledAt } from "../health/probes/is-monitored.ts";
 
 /**
  * After this time without a call not even `pool.min` is kept: postgres.js closes its own after 30
@@ -82,10 +83,8 @@ function isReplaced(client: ClientState, usage: Usage): boolean {
   return usedAt < usage.replacedAt && usedAt < (usage.instance?.newerSince() ?? -Infinity);
 }
 
-function lastUse({ endpoints }: ClientState, usage: Usage): number {
-  let usedAt = Math.max(usage.startedAt, usage.watchedAt);
-  for (const { wantedAt } of endpoints.values()) usedAt = Math.max(usedAt, wantedAt);
-  return usedAt;
+function lastUse(client: ClientState, usage: Usage): number {
+  return Math.max(usage.startedAt, usage.watchedAt, lastCalledAt(client));
 }
 
 /**

@@ -34,7 +34,7 @@ function sendTraced<R>(
 ): Promise<Result<R>> {
   const { client } = scope;
   const describe = () => statementOf(client, call);
-  return traced(client, describe, undefined, (trace) => sendNow<R>(scope, has, { ...call, trace }));
+  return traced(client, describe, (trace) => sendNow<R>(scope, has, { ...call, trace }));
 }
 
 function sendNow<R>(
@@ -56,7 +56,7 @@ export function sendTransaction<T>(
 ): Promise<T> {
   const { token } = asked;
   const describe = () => togetherOf(scope.client, "transaction");
-  return traced(scope.client, describe, undefined, (trace) => {
+  return traced(scope.client, describe, (trace) => {
     const call = trace === undefined ? asked : { ...asked, trace };
     return forCallerOf(
       work,
@@ -77,7 +77,7 @@ export function sendBatch(
 ): Promise<Result[]> {
   const describe = () => togetherOf(scope.client, "batch", texts);
   const { token } = asked;
-  return traced(scope.client, describe, undefined, (trace) => {
+  return traced(scope.client, describe, (trace) => {
     const call = trace === undefined ? asked : { ...asked, trace };
     // As for a single write, the option for all writes leaves an idempotent one without a key.
     return forCaller(

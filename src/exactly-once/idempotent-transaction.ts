@@ -76,7 +76,7 @@ export async function runTransactionOnce<T>(
    */
   let thrownByWork: unknown;
   deposit(client.budget, clock.now());
-  const presence = beginCall(client, NO_HOLD, bounds.deadlineAt);
+  const presence = beginCall(client, bounds.deadlineAt);
   try {
     for (let run = 1;; run++) {
       let failed: unknown;
@@ -124,15 +124,13 @@ export async function runTransactionOnce<T>(
   } catch (thrown) {
     const isTold = isHoldfastError(thrown) && thrown.token !== undefined;
     const error = doubted === undefined || isTold ? thrown : unresolved(token, doubted, thrown);
-    reportGivenUp(client, isHoldfastError(error) ? error.attempts : 0, error);
+    reportGivenUp(client, error);
     const isOwn = error !== thrownByWork && isHoldfastError(error) && error.executed !== "no";
     throw isOwn ? withToken(error, token) : error;
   } finally {
-    endCall(client, NO_HOLD, presence);
+    endCall(client, presence);
   }
 }
-
-const NO_HOLD = {};
 
 /** The key exists: the work of the transaction is done. Never leaves this file. */
 class Taken extends Error {

@@ -42,6 +42,7 @@ import {
 } from "./token-error.ts";
 import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
+import { isDml } from "../statement/keywords.ts";
 
 /** A call with an idempotency key. */
 export type MarkedCall = Call & GivenStatement & { readonly token: Token };
@@ -120,14 +121,9 @@ function carriesToken(
         : "A token belongs to one statement, and this text holds several: use batch() or transaction()",
     );
   }
-  return isAlone && isTransactional && call.idempotent !== true && ROWS.has(queryType);
+  // A statement that changes rows and nothing else may run in a transaction wherever it may run alone.
+  return isAlone && isTransactional && call.idempotent !== true && isDml(queryType);
 }
-
-/**
- * Statements that change rows and nothing else. They may run in a transaction wherever they may run
- * alone.
- */
-const ROWS: ReadonlySet<string> = new Set(["select", "insert", "update", "delete", "merge"]);
 
 /**
  * Whether the server refused the combined statement. Some statements cannot stand in a WITH: those

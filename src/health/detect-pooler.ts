@@ -21,7 +21,7 @@ import type { RawRow } from "../model/result.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { type Bound, wait, withTimeout } from "../async/wait.ts";
+import { type Bound, boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 import { RAW, sendText } from "../pool/send.ts";
 
@@ -77,8 +77,8 @@ export async function lendingOf(
   const known = knownLending(endpoint, connection);
   if (known !== undefined) return known;
   const { connector } = endpoint;
-  const { settings, runtime: { clock } } = scope.client;
-  const bound: Bound = { clock, limitMs: settings.probe.timeoutMs, cancels: scope.cancels };
+  const { settings } = scope.client;
+  const bound: Bound = boundOf(scope, settings.probe.timeoutMs);
   let found: Lending = "kept";
   try {
     // The test needs a login within a probe's timeout, which is little for a WebSocket to a compute that has just woken up.

@@ -21,7 +21,7 @@ export function updateHealth(
 ): void {
   const before = endpoint.health;
   endpoint.health = stepHealth(before, event, client.settings.probe);
-  if (endpoint.health === before || endpoint.health.state === before.state) return;
+  if (endpoint.health.state === before.state) return;
   const now = client.runtime.clock.now();
   endpoint.healthSince = now;
   const because = reason(endpoint.health, event);

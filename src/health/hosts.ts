@@ -89,3 +89,8 @@ export function takesTurn(
   }
   return true;
 }
+
+/** Whether an endpoint with another declared id stays: the last one is never removed. */
+export function hasOthers({ topology }: HealthClient, id: string): boolean {
+  return topology.members.some((m) => declaredId(m.endpoint.id) !== id && !m.draining);
+}

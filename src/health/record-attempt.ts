@@ -77,12 +77,7 @@ export function reportFailure(
       // A full server still serves callers that have a connection: an open circuit would stop those
       // too.
       if (outcome.kind === "overloaded" && outcome.isThere === true) {
-        return moveCircuit(
-          client,
-          endpoint,
-          { type: "neutral", round: operation.circuitRound },
-          "",
-        );
+        return reportOvertaken(client, endpoint, operation.circuitRound);
       }
       return reportEndpointFailure(client, endpoint, outcome.kind, {
         round: operation.circuitRound,
@@ -99,7 +94,7 @@ export function reportFailure(
         recordTimeout(client, endpoint, operation);
         sweepIfDue(client, operation.now);
       }
-      return moveCircuit(client, endpoint, { type: "neutral", round: operation.circuitRound }, "");
+      return reportOvertaken(client, endpoint, operation.circuitRound);
     default:
       return outcome.scope satisfies never;
   }
@@ -192,14 +187,14 @@ export function reportAnswered(client: HealthClient, endpoint: HealthEndpoint): 
 }
 
 /** Counts a call or a transaction that failed for good, and emits the event. */
-export function reportGivenUp(client: HealthClient, attempts: number, error: unknown): void {
+export function reportGivenUp(client: HealthClient, error: unknown, attempts?: number): void {
   if (!isHoldfastError(error)) return;
   client.failedCalls++;
   client.bus.emit({
     type: "failed",
     code: error.code,
     ...(error.endpoint === undefined ? {} : { endpoint: error.endpoint }),
-    attempts,
+    attempts: attempts ?? error.attempts,
   });
 }
 
@@ -212,13 +207,12 @@ export function reportProbeSuccess(
   endpoint: HealthEndpoint,
   round?: number,
 ): void {
-  const of = round === undefined ? {} : { round };
-  moveCircuit(client, endpoint, { type: "success", ...of }, "a probe was answered");
+  moveCircuit(client, endpoint, { type: "success", round }, "a probe was answered");
 }
 
 /**
- * Records an attempt that was cancelled for a faster one: it speaks neither for nor against the
- * endpoint.
+ * Records an attempt that speaks neither for nor against the endpoint, such as one that was
+ * cancelled for a faster one.
  */
 export function reportOvertaken(
   client: HealthClient,
@@ -240,7 +234,7 @@ export function reportRecovered(
 
 /** Takes one of a half-open circuit's trials. */
 export function takeTrial(client: HealthClient, endpoint: HealthEndpoint): void {
-  moveCircuit(client, endpoint, TRIAL, "its pause is over");
+  moveCircuit(client, endpoint, { type: "trial" }, "its pause is over");
 }
 
 /** Isolates an endpoint by an operator's command, or releases it. */
@@ -255,4 +249,3 @@ export function isolate(
 }
 
 const ANSWERS = "it answers again";
-const TRIAL: CircuitEvent = { type: "trial" };

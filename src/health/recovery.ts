@@ -12,6 +12,7 @@ import { beginLadder, climb, type LadderStep, noLadder } from "./rules/recovery-
 import type { RecoveryStep } from "../model/event.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { quietly } from "../model/quietly.ts";
 
 /** Begins a recovery when an endpoint is down, and ends it when the endpoint is alive. */
 export function watchRecovery(client: HealthClient): void {
@@ -84,11 +85,7 @@ function carryOut(
 
 /** If a new client cannot be made, the old one stays, and the next step is due all the same. */
 function renewClient(connector: Connector): Connector {
-  try {
-    return connector.renew?.() ?? connector;
-  } catch {
-    return connector;
-  }
+  return quietly(() => connector.renew?.()) ?? connector;
 }
 
 const REASONS: Readonly<Record<RecoveryStep, string>> = {

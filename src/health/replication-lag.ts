@@ -10,7 +10,7 @@ import { isBarred } from "../model/role-event.ts";
 import type { LastRoleReport } from "../model/topology.ts";
 import { rescore } from "./circuit-breaker.ts";
 import { emitWarnings } from "./health-state.ts";
-import { isMonitored } from "./probes/is-monitored.ts";
+import { isMonitored, lastCalledAt } from "./probes/is-monitored.ts";
 import {
   committedAt,
   isBehind,
@@ -93,13 +93,12 @@ export function settleLag(
 }
 
 /** Whether the figure is worth a question to the primary: an idle client would log in for it. */
-function isLagNeeded(
-  { endpoints, running, runtime, settings, sharedMonitoring }: HealthClient,
-): boolean {
+function isLagNeeded(client: HealthClient): boolean {
+  const { running, runtime, settings, sharedMonitoring } = client;
   const since = runtime.clock.now() -
     Math.min(settings.probe.intervalMs, settings.pool.idleTimeoutMs);
   return running > 0 || sharedMonitoring !== undefined ||
-    [...endpoints.values()].some(({ wantedAt }) => wantedAt > since);
+    lastCalledAt(client) > since;
 }
 
 function judge(

@@ -21,6 +21,7 @@ import { isReplacedPrimary } from "../transactions/pinned-statement.ts";
 import { needsDirectUrl, noPrimary, notOnPrimary, unsupported } from "./listen-errors.ts";
 import type { ListeningScope } from "./state.ts";
 import { sendText } from "../pool/send.ts";
+import { quoteName } from "../model/spelling.ts";
 
 /** The time between two heartbeats where `probe.intervalMs` is 0: that option's default. */
 const HEARTBEAT_MS = 10_000;
@@ -155,7 +156,7 @@ export class ListeningConnection {
   /** Listens on those of the channels that it does not listen on, and unlistens the others: all, or none. */
   async toggle(channels: readonly string[]): Promise<void> {
     const statements = channels.map((name) =>
-      `${this.channels.has(name) ? "unlisten" : "listen"} "${name.replaceAll('"', '""')}"`
+      `${this.channels.has(name) ? "unlisten" : "listen"} ${quoteName(name)}`
     );
     await this.#answer(sendText(this.#connection, statements.join("; ")));
     for (const name of channels) if (!this.channels.delete(name)) this.channels.add(name);

@@ -132,3 +132,31 @@ export class Failure extends Error {
     this.passOn = facts.passOn;
   }
 }
+
+/** Copies a failure with changes. Its `judged`, `retryAfterMs`, `passOn` and `isRedacted` may no longer hold, and are dropped. */
+export function changed(
+  { origin, phase, code, message, connection, report }: Failure,
+  changes: { readonly [Name in keyof FailureFacts]?: Failure[Name] },
+): Failure {
+  const facts = { origin, phase, code, message, connection, report, ...changes };
+  return new Failure(facts as FailureFacts); // an `undefined` field counts as absent
+}
+
+/** Whether an error of PostgreSQL with this severity ends the session. */
+export function isFatalSeverity(severity: string | undefined): boolean {
+  return severity === "FATAL" || severity === "PANIC";
+}
+
+/**
+ * Whether a notice is about a wait for a synchronous replica.
+ *
+ * The message is translated (`lc_messages`), the routine's name is not. A text of `RAISE WARNING` comes from
+ * another routine and may contain anything.
+ */
+export function isSyncWait(
+  { routine, message }: { readonly routine?: string; readonly message: string },
+): boolean {
+  return routine === undefined
+    ? /wait for synchronous replication/i.test(message)
+    : routine === "SyncRepWaitForLSN";
+}

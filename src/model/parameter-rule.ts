@@ -127,3 +127,8 @@ export function hasMethod<Name extends string>(
 function refuse(flaw: string | undefined): void {
   if (flaw !== undefined) throw new TypeError(`The value contains ${flaw}`);
 }
+
+/** By its tag: the core has no `Date` of its own, and a date from another realm is no instance of this one's. */
+export function hasDateTag(value: object): boolean {
+  return Object.prototype.toString.call(value) === "[object Date]";
+}

@@ -5,6 +5,8 @@
  * @module
  */
 
+import { quoteName } from "./spelling.ts";
+
 /** Checked, and as texts. Plain data. */
 export interface SessionSettings {
   /** Names in lower case with their values, sorted by name. `role` comes last: it may lack the right to set the others. */
@@ -42,7 +44,7 @@ export const OTHER_SETTINGS: string =
 
 /** The `name = value` of a SET, which takes no parameters. `null` restores the default. */
 export function assignment(name: string, value: string | null): string {
-  const path = name.split(".").map((part) => `"${part.replaceAll('"', '""')}"`);
+  const path = name.split(".").map((part) => quoteName(part));
   if (value === null) return `${path.join(".")} = default`;
   // For these settings SET takes each string as one name (`GUC_LIST_QUOTE`).
   const items = name === "search_path" || name === "temp_tablespaces" ? namesIn(value) : [value];
@@ -57,3 +59,6 @@ function namesIn(list: string): readonly string[] {
       : name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
   );
 }
+
+/** Releases every advisory lock of a session of PostgreSQL. */
+export const UNLOCK_ALL = "select pg_catalog.pg_advisory_unlock_all()";

@@ -7,6 +7,7 @@
 import { type AlertState, firing, QUIET } from "./rules/alerts.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { AlertDelivery, Deliveries } from "./alert-delivery.ts";
+import { sum as sumOf } from "./rules/alert-metrics.ts";
 
 export interface AlertingState {
   state: AlertState;
@@ -46,8 +47,7 @@ export function isDelivering({ deliveries }: AlertingState): boolean {
 }
 
 export function alertStats({ state, deliveries }: AlertingState): AlertStats {
-  const sum = (key: keyof Deliveries): number =>
-    deliveries.reduce((total, one) => total + one[key], 0);
+  const sum = (key: keyof Deliveries): number => sumOf(deliveries.map((one) => one[key]));
   const failures = deliveries.flatMap(({ lastFailure }) => lastFailure ?? []);
   const last = failures.toSorted((a, b) => b.at - a.at)[0];
   return {

@@ -90,4 +90,4 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof value === "object" && value !== null && "then" in value;
 }
 
-function ignore(): void {}
+export function ignore(): void {}

@@ -9,7 +9,7 @@ import type { Trace } from "../ports/trace.ts";
 import { MAX_SHOWN, withoutLiterals } from "../statement/summary.ts";
 import { tellQuietly } from "./event-bus.ts";
 import type { ClientTracer } from "./state.ts";
-import { quietly } from "./trace.ts";
+import { quietly } from "../model/quietly.ts";
 
 /** The options of the query log. */
 export interface QueryLogOptions {

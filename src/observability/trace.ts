@@ -15,6 +15,7 @@ import type {
   ObservabilityOperation,
   TracedSource,
 } from "./state.ts";
+import { quietly } from "../model/quietly.ts";
 
 interface Described {
   readonly call: TracedCall;
@@ -28,11 +29,10 @@ interface Described {
 export function traced<T>(
   client: ObservabilityClient,
   tell: () => Described,
-  parent: Trace | undefined,
   work: (trace: Trace | undefined) => Promise<T>,
 ): Promise<T> {
   if (client.settings.tracer === undefined) return work(undefined);
-  return runTraced(beginTrace(client, tell, parent), work);
+  return runTraced(beginTrace(client, tell, undefined), work);
 }
 
 /** Begins a trace that its caller ends with `endTrace`. */
@@ -134,13 +134,4 @@ export function tellAttempt(
   quietly(() =>
     trace.attempted({ endpoint: declaredId(endpoint.id), elapsedMs, outcome, overtaken })
   );
-}
-
-/** The result of `work`, or `undefined` if it throws. */
-export function quietly<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined; // A tracer must not be able to fail a call.
-  }
 }

@@ -11,7 +11,6 @@ import type { AlertSettings } from "../observability/state.ts";
 import type { Inspector, Rule } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 import { NAME } from "./endpoints.ts";
-import { ALERT_RULE_NUMBERS } from "../model/generated/defaults.ts";
 
 /** Alert rules and where alerts are delivered. Every alert is also an event (`"alert"`). */
 export interface AlertOptions {
@@ -49,15 +48,10 @@ export function readAlerts(inspector: Inspector, value: unknown): AlertSettings 
     RULES.alerts,
   );
   return {
-    rules: rules === undefined ? DEFAULT_ALERTS.map(completed) : readRules(inspector, rules),
+    rules: rules === undefined ? DEFAULT_ALERTS : readRules(inspector, rules),
     deliver: deliver === undefined ? [] : readSinks(inspector, deliver),
     intervalMs,
   };
-}
-
-/** A default rule, which needs no check, with all its fields. */
-function completed(rule: AlertRule): AlertRule {
-  return { clearAt: rule.threshold, ...ALERT_RULE_NUMBERS, ...rule };
 }
 
 function readRules(inspector: Inspector, value: unknown): AlertRule[] {
@@ -105,7 +99,7 @@ function readRule(inspector: Inspector, path: string, value: unknown): AlertRule
     const side = when === "above" ? "at most" : "at least";
     inspector.refuse(`${path}.clearAt`, clearAt, `${side} the threshold (${threshold})`);
   }
-  return { ...rule, clearAt };
+  return rule;
 }
 
 function readSinks(inspector: Inspector, value: unknown): AlertSink[] {

@@ -6,7 +6,6 @@
 
 import type { BufferingLimits } from "../failover/rules/buffering.ts";
 import type { BufferSettings, FailoverSettings } from "../failover/state.ts";
-import { BUFFER_NUMBERS } from "../model/generated/defaults.ts";
 import type { Inspector } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
 
@@ -59,7 +58,7 @@ export function readBuffer(
   const { maxWrites, ...limits } = inspector.group<Limits>("buffer", given, RULES.buffer);
   // Both have one default. If both were changed, no call is refused that one of them admits.
   const changed = [maxWrites, circuit.maxWaiting].filter((max) =>
-    max > 0 && max !== BUFFER_NUMBERS.maxWrites
+    max > 0 && max !== RULES.buffer["maxWrites"]?.default
   );
   return {
     ...limits,

@@ -15,10 +15,12 @@ import type { Isolation } from "../model/transaction.ts";
 import type { HedgeStrategy } from "../call/rules/hedge.ts";
 import type { RetryStrategy } from "../call/rules/retry-strategy.ts";
 import { readHedge, refuseHedgeWithoutRetry } from "./hedge.ts";
-import { Inspector } from "../ports/inspector.ts";
+import { Inspector, show } from "../ports/inspector.ts";
 import { readPreference } from "./read-preference.ts";
 import type { HedgeOptions, ReadPreferenceName, ReadPreferenceOptions } from "./types.ts";
 import type { DriverOptions } from "../ports/connector.ts";
+import { UsageError } from "../errors.ts";
+import { MAX_MS } from "./row.ts";
 
 /** The options of `query()` and `execute()`. */
 export interface QueryOptions {
@@ -201,7 +203,6 @@ export const NO_OPTIONS: Readonly<Record<string, never>> = {};
 
 const INTENTS: readonly Intent[] = ["read", "write", "transaction", "ddl", "session", "unknown"];
 const ISOLATIONS: readonly Isolation[] = ["read committed", "repeatable read", "serializable"];
-const MAX_TIMEOUT_MS = 2_147_483_647;
 
 type AnyOptions = QueryOptions & TransactionOptions & SessionOptions & BatchOptions;
 
@@ -213,8 +214,11 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
   inspector.onlyKnown("options", given, keys);
   const { timeoutMs, intent, isolation, attempts, signal, hedge } = given as AnyOptions;
   const { ctx, waitUntil, deferrable, readOnly } = given as AnyOptions;
-  if (timeoutMs !== undefined && !isWithin(timeoutMs, Number.MIN_VALUE, MAX_TIMEOUT_MS)) {
-    inspector.refuse("options.timeoutMs", timeoutMs, `milliseconds from 1 to ${MAX_TIMEOUT_MS}`);
+  if (
+    timeoutMs !== undefined &&
+    !(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= MAX_MS)
+  ) {
+    inspector.refuse("options.timeoutMs", timeoutMs, `milliseconds from 1 to ${MAX_MS}`);
   }
   if (intent !== undefined) inspector.word("options.intent", intent, INTENTS);
   if (isolation !== undefined) inspector.word("options.isolation", isolation, ISOLATIONS);
@@ -225,8 +229,8 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
       'true beside isolation "serializable" and readOnly',
     );
   }
-  if (attempts !== undefined && !(Number.isInteger(attempts) && isWithin(attempts, 1, 100))) {
-    inspector.refuse("options.attempts", attempts, "a whole number from 1 to 100");
+  if (attempts !== undefined) {
+    inspector.check("options.attempts", attempts, { unit: "count", range: [1, 100] });
   }
   if (signal !== undefined && typeof signal?.addEventListener !== "function") {
     inspector.refuse("options.signal", signal, "an AbortSignal");
@@ -276,15 +280,11 @@ function refuseToken(inspector: Inspector, given: AnyOptions): void {
   const isKey = typeof idempotencyKey === "string" && TOKEN_FORM.test(idempotencyKey) &&
     !idempotencyKey.startsWith(DRAWN);
   if (isKey && exactlyOnce !== false) return;
-  inspector.problems.push({
-    path: "options.idempotencyKey",
-    value: isKey ? "a key beside exactlyOnce: false" : "what is no key (not shown)",
-    allowed: `1 to 200 printable characters of ASCII without blanks, not beginning with "${DRAWN}"`,
-  });
-}
-
-function isWithin(value: unknown, low: number, high: number): boolean {
-  return typeof value === "number" && value >= low && value <= high;
+  inspector.add(
+    "options.idempotencyKey",
+    isKey ? "a key beside exactlyOnce: false" : "what is no key (not shown)",
+    `1 to 200 printable characters of ASCII without blanks, not beginning with "${DRAWN}"`,
+  );
 }
 
 /** A call's read preference, normalised. Results for plain words are cached. */
@@ -316,3 +316,12 @@ export function parseHedge(
 
 /** At most one entry for each accepted word. */
 const PARSED = new Map<string, ReadPreference>();
+
+/** Checks the listener that `on()` was given. */
+export function checkListener(type: string, listener: unknown): void {
+  if (typeof listener !== "function") {
+    throw new UsageError(
+      `on(${show(type)}, …) needs a function as its listener; got ${show(listener)}`,
+    );
+  }
+}

@@ -31,14 +31,14 @@ function readSecrets(inspector: Inspector, secret: unknown): readonly string[] {
   if (secrets.length === list.length && list.length >= 1 && list.length <= MAX_SECRETS) {
     return secrets as string[]; // filtered so
   }
-  inspector.problems.push({
-    path: "session.bookmarkSecret",
-    value: Array.isArray(secret)
+  inspector.add(
+    "session.bookmarkSecret",
+    Array.isArray(secret)
       ? `a list of ${secret.length} (not shown)`
       : typeof secret === "string"
       ? "a text (not shown)"
       : "something else",
-    allowed: `a text of at least ${LEAST_SECRET} letters, or a list of 1 to ${MAX_SECRETS} of them`,
-  });
+    `a text of at least ${LEAST_SECRET} letters, or a list of 1 to ${MAX_SECRETS} of them`,
+  );
   return [];
 }

@@ -17,6 +17,7 @@ import type { BookmarkSettings } from "../sessions/state.ts";
 import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import type { SessionOptions } from "./call.ts";
 import { Inspector } from "../ports/inspector.ts";
+import { foldName, quoteName } from "../model/spelling.ts";
 
 /** A driver reads texts by the first three, and the server does not report a value that has ended with its statement. */
 const OF_THE_CONNECTION = /^(?:client_encoding|datestyle|standard_conforming_strings)$/;
@@ -46,7 +47,7 @@ export function readSettings(
   }
   for (const [name, value] of isObject ? Object.entries(settings) : []) {
     const shown = /^[\w.$]{1,80}$/.test(name) ? name : "(a name that is not shown)";
-    add(`options.settings.${shown}`, folded(name), value);
+    add(`options.settings.${shown}`, foldName(name), value);
   }
   if ("role" in given) add("options.role", "role", role);
   const all = settingsOf(values);
@@ -66,7 +67,7 @@ export function readRequired(
 ): BookmarkSettings["tenantRefusal"] {
   const given = [value].flat();
   if (given.length > 0 && given.every((name) => typeof name === "string" && name !== "")) {
-    const names = (given as string[]).map(folded);
+    const names = (given as string[]).map(foldName);
     return (session) => tenantRefusal(names, session);
   }
   inspector.refuse(
@@ -77,18 +78,13 @@ export function readRequired(
   return undefined;
 }
 
-/** PostgreSQL ignores the case of ASCII letters in the name of a setting. */
-function folded(name: string): string {
-  return name.replace(/[A-Z]/g, (c) => c.toLowerCase());
-}
-
 /** `undefined`: the setting cannot have such a value. */
 function textOf(name: string, value: unknown): string | undefined {
   if (typeof value === "string") return value;
   if (name === "role") return undefined;
   if (name === "search_path") {
     if (!Array.isArray(value) || !value.every(isName)) return undefined;
-    return value.map((schema) => `"${schema.replaceAll('"', '""')}"`).join(", ");
+    return value.map((schema) => quoteName(schema)).join(", ");
   }
   const isNumber = typeof value === "number" && Number.isFinite(value);
   return isNumber || typeof value === "bigint" || typeof value === "boolean"

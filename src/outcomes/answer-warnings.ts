@@ -6,6 +6,7 @@
 
 import type { Answer } from "../model/result.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { isSyncWait } from "../model/failure.ts";
 
 const UNREPLICATED: Outcome = { kind: "unreplicated", scope: "statement", executed: "yes" };
 
@@ -21,11 +22,6 @@ const CODES: ReadonlySet<string> = new Set(["01000", "57P01"]);
  */
 export function judgeAnswer(answer: Pick<Answer, "warning">): Outcome | undefined {
   const { warning } = answer;
-  if (warning === undefined || !CODES.has(warning.code)) return undefined;
-  // The message is translated (`lc_messages`), the routine's name is not. A text of `RAISE WARNING` comes from
-  // another routine and may contain anything.
-  const isSyncWait = warning.routine === undefined
-    ? /wait for synchronous replication/i.test(warning.message)
-    : warning.routine === "SyncRepWaitForLSN";
-  return isSyncWait ? UNREPLICATED : undefined;
+  const isCancelled = warning !== undefined && CODES.has(warning.code) && isSyncWait(warning);
+  return isCancelled ? UNREPLICATED : undefined;
 }

@@ -7,6 +7,7 @@
 
 import { type Failure, REQUEST_LIMIT } from "../model/failure.ts";
 import type { Executed, Outcome } from "../model/outcome.ts";
+import { OUR_LIMIT } from "./outcome.ts";
 
 /** The names and codes of a fired `AbortSignal`; 20 is `DOMException.ABORT_ERR`. */
 const ABORT_CODES: ReadonlySet<string> = new Set(["ABORT_ERR", "AbortError", "20"]);
@@ -30,7 +31,7 @@ export function judgeClient(failure: Failure): Outcome {
     return { kind: "aborted", scope: "client", executed };
   }
   if (failure.code !== undefined && FULL_CODES.has(failure.code)) {
-    return { kind: "exhausted", scope: "client", executed: "no" };
+    return OUR_LIMIT;
   }
   // A failure of the client happens before anything is sent, except for an answer that cannot be decoded.
   const executed: Executed = failure.phase === "answering" ? "unknown" : "no";

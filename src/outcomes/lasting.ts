@@ -5,6 +5,7 @@
  */
 
 import type { ReportedErrorFields } from "../model/error.ts";
+import { isFatalSeverity } from "../model/failure.ts";
 
 /** PostgreSQL has one code for NOWAIT and for `lock_timeout`. Only this routine raises the latter (`tcop/postgres.c`). */
 const LOCK_TIMEOUT = "ProcessInterrupts";
@@ -16,7 +17,7 @@ const RESOURCE = /^(?:53[12]00|58030|XX00[12]|1021|103[78]|1041|1114)$/;
 export function lastingCause(
   { sqlState = "", severity, routine = LOCK_TIMEOUT }: ReportedErrorFields,
 ): "nowait" | "resource" | undefined {
-  if (severity === "FATAL" || severity === "PANIC") return undefined;
+  if (isFatalSeverity(severity)) return undefined;
   if (sqlState === MYSQL_NOWAIT || sqlState === "55P03" && routine !== LOCK_TIMEOUT) {
     return "nowait";
   }

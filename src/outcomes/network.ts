@@ -12,10 +12,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { DISCONNECTED, MISCONFIGURED, UNAVAILABLE } from "./outcome.ts";
-
-/** A limit of the client's own machine. It must not count for the endpoint's circuit breaker. */
-const OUR_LIMIT: Outcome = { kind: "exhausted", scope: "client", executed: "no" };
+import { DISCONNECTED, MISCONFIGURED, OUR_LIMIT, UNAVAILABLE } from "./outcome.ts";
 
 /** Judges a failure whose origin is the network. */
 export function judgeNetwork(failure: Failure): Outcome {

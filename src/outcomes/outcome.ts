@@ -31,3 +31,6 @@ export const DISCONNECTED: Outcome = {
   scope: "endpoint",
   executed: "unknown",
 };
+
+/** A limit of the client's own machine. It must not count for the endpoint's circuit breaker. */
+export const OUR_LIMIT: Outcome = { kind: "exhausted", scope: "client", executed: "no" };

@@ -5,6 +5,9 @@
  */
 
 import { isPackedColumn } from "../model/packed-column.ts";
+import { quietly } from "../model/quietly.ts";
+import { hexOf } from "../model/spelling.ts";
+import { hasDateTag } from "../model/parameter-rule.ts";
 
 /** The depth to which the values of objects and arrays are searched. */
 const MAX_DEPTH = 5;
@@ -94,9 +97,11 @@ function textsOfElements(value: string, found: (text: string) => void): void {
 
 function textsOfObject(value: object, found: (text: string) => void, depth: number): void {
   if (isDate(value)) return textsOfDate(value, found);
-  if (value instanceof Uint8Array) return found(hexadecimal(value));
-  if (value instanceof ArrayBuffer) return found(hexadecimal(new Uint8Array(value)));
-  if (depth === 0) found(json(value));
+  if (value instanceof Uint8Array) return found(hexOf(value.subarray(0, MAX_BYTES)));
+  if (value instanceof ArrayBuffer) {
+    return found(hexOf(new Uint8Array(value).subarray(0, MAX_BYTES)));
+  }
+  if (depth === 0) found(attempted(() => JSON.stringify(value)));
   if (depth === MAX_DEPTH) return;
   for (const [key, inner] of Object.entries(value)) {
     if (!Array.isArray(value) && !PLAIN_KEY.test(key)) textsOfString(key, found);
@@ -104,9 +109,8 @@ function textsOfObject(value: object, found: (text: string) => void, depth: numb
   }
 }
 
-/** Checks the object's tag: the core has no `Date` of its own, and a `Date` of another realm counts as well. */
 function isDate(value: object): value is { toISOString(): string } {
-  return Object.prototype.toString.call(value) === "[object Date]" && "toISOString" in value;
+  return hasDateTag(value) && "toISOString" in value;
 }
 
 function textsOfDate(value: { toISOString(): string }, found: (text: string) => void): void {
@@ -116,21 +120,7 @@ function textsOfDate(value: { toISOString(): string }, found: (text: string) => 
   found(iso.slice(0, "2026-11-23T10:20:30.400".length).replace("T", " "));
 }
 
-function json(value: object): string {
-  return attempted(() => JSON.stringify(value) ?? "");
-}
-
 /** The text of a value; none for one that has no text (an invalid date, a circular object, a bigint in JSON). */
 function attempted(write: () => string): string {
-  try {
-    return write();
-  } catch {
-    return "";
-  }
-}
-
-function hexadecimal(bytes: Uint8Array): string {
-  let digits = "";
-  for (const byte of bytes.subarray(0, MAX_BYTES)) digits += byte.toString(16).padStart(2, "0");
-  return digits;
+  return quietly(write) ?? "";
 }

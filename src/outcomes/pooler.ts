@@ -8,6 +8,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { MISCONFIGURED, OUR_LIMIT, OVERLOADED, STATEMENT, UNAVAILABLE } from "./outcome.ts";
 
 /** Why a pooler refused a login or a statement. */
 export type Refusal =
@@ -23,20 +24,20 @@ export type Refusal =
 
 const OUTCOMES: Readonly<Record<Refusal, Outcome>> = {
   // It accepts no further client.
-  full: { kind: "overloaded", scope: "endpoint", executed: "no" },
+  full: OVERLOADED,
   // None of its server sessions became free in time.
-  busy: { kind: "overloaded", scope: "endpoint", executed: "no" },
+  busy: OVERLOADED,
   // Hyperdrive's pool is full, with statements of this application or of others. The server may be idle.
-  noSlot: { kind: "exhausted", scope: "client", executed: "no" },
+  noSlot: OUR_LIMIT,
   // The account has sent all queries that Hyperdrive's free plan allows in a day. The server is well.
-  quota: { kind: "exhausted", scope: "client", executed: "no" },
-  noServer: { kind: "unavailable", scope: "endpoint", executed: "no" },
-  unavailable: { kind: "unavailable", scope: "endpoint", executed: "no" },
-  misconfigured: { kind: "misconfigured", scope: "endpoint", executed: "no" },
+  quota: OUR_LIMIT,
+  noServer: UNAVAILABLE,
+  unavailable: UNAVAILABLE,
+  misconfigured: MISCONFIGURED,
   // It closed the connection because of its own state. The server never got the statement.
   closed: { kind: "disconnected", scope: "client", executed: "no" },
   // The server rolls back what was begun.
-  noTransactions: { kind: "statement", scope: "statement", executed: "no" },
+  noTransactions: STATEMENT,
 };
 
 type Message = readonly [code: string, words: RegExp, refusal: Refusal];

@@ -4,14 +4,14 @@
  * @module
  */
 
-import type { Failure } from "../model/failure.ts";
+import { type Failure, isFatalSeverity } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
 import { judgePooler } from "./pooler.ts";
 import { fatalErrors, loginErrors, lookUp, statementErrors } from "./sqlstate.ts";
-import { READ_ONLY } from "./outcome.ts";
+import { DISCONNECTED, READ_ONLY } from "./outcome.ts";
 
 /** An error without a code: a proxy that lost its database reports no more than this. */
-const WITHOUT_CODE: Outcome = { kind: "disconnected", scope: "endpoint", executed: "unknown" };
+const WITHOUT_CODE = DISCONNECTED;
 
 /**
  * Judges the error of a PostgreSQL server, or of a proxy in front of it.
@@ -35,7 +35,7 @@ export function judgePostgres(failure: Failure): Outcome {
 function endsSession(failure: Failure): boolean {
   const severity = failure.report?.severity;
   if (severity === undefined) return failure.connection === "broken";
-  return severity === "FATAL" || severity === "PANIC";
+  return isFatalSeverity(severity);
 }
 
 /** The routines that raise 55000 for one reason only: they cannot run during recovery. */

@@ -8,6 +8,7 @@
 import type { Failure } from "../model/failure.ts";
 import { lazy } from "../model/lazy.ts";
 import { findValues } from "./parameter-text.ts";
+import { foldName } from "../model/spelling.ts";
 
 /** The longest foreign text that is returned. A longer message is a dump. */
 export const MAX_TEXT = 4_096;
@@ -85,7 +86,7 @@ function withNames(value: unknown): unknown {
     return value;
   }
   const names = [...value.matchAll(/"([^"]+)"|[^\s".]+/g)]
-    .map(([plain, quoted]) => quoted ?? plain.replace(/[A-Z]/g, (letter) => letter.toLowerCase()));
+    .map(([plain, quoted]) => quoted ?? foldName(plain));
   return [value, names.join("."), ...names];
 }
 

@@ -6,7 +6,7 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { MISCONFIGURED, STATEMENT } from "./outcome.ts";
+import { MISCONFIGURED, OVERLOADED, READ_ONLY, STATEMENT } from "./outcome.ts";
 
 /** A tablet is gone or did not answer. The statement may have run there. */
 const LOST: Outcome = { kind: "unavailable", scope: "endpoint", executed: "unknown" };
@@ -36,14 +36,14 @@ export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>
     // "transaction …: ended at …": the transaction is gone, by the tablet's limit or with the tablet.
     ["ABORTED", { kind: "conflict", scope: "statement", executed: "unknown" }],
     // A tablet's pool is full, or the transaction was throttled: refused before it ran.
-    ["RESOURCE_EXHAUSTED", { kind: "overloaded", scope: "endpoint", executed: "no" }],
+    ["RESOURCE_EXHAUSTED", OVERLOADED],
     ["CLUSTER_EVENT", NO_PRIMARY],
     // A tablet cannot connect to its MySQL.
     ["2002", NO_PRIMARY],
     ["2003", NO_PRIMARY],
     // Vitess has answered, with an error that says neither that it is unwell nor how far the statement came.
     ["UNKNOWN", { ...STATEMENT, executed: "unknown" }],
-    ["READ_ONLY", { kind: "readOnly", scope: "client", executed: "no" }],
+    ["READ_ONLY", READ_ONLY],
     ["UNAVAILABLE", LOST],
     ["DATA_LOSS", LOST],
     ["INTERNAL", { kind: "unavailable", scope: "statement", executed: "unknown" }],

@@ -9,6 +9,7 @@ import type { Dialect } from "../model/statement.ts";
 import type { Connection } from "../ports/connector.ts";
 import { type Bound, succeeds } from "../async/wait.ts";
 import { sendText } from "./send.ts";
+import { UNLOCK_ALL } from "../model/session-settings.ts";
 
 /**
  * What DISCARD ALL does (PostgreSQL 18's discard.c), without plans and prepared statements, because
@@ -16,7 +17,7 @@ import { sendText } from "./send.ts";
  */
 const CLEARS: Readonly<Partial<Record<Dialect, string>>> = {
   postgres: "close all; set session authorization default; reset role; reset all; unlisten *; " +
-    "select pg_catalog.pg_advisory_unlock_all(); discard temp; discard sequences",
+    `${UNLOCK_ALL}; discard temp; discard sequences`,
 };
 
 /**

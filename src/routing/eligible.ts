@@ -76,11 +76,7 @@ function mayServe(
 /** Leaves out suspected endpoints until a probe has decided; unless all are suspected. */
 function withoutSuspects(client: RoutingClient, tier: Tier): Tier {
   if (!hasAny(client, tier, (endpoint) => isInDoubt(client, endpoint))) return tier;
-  const sure = tier.filter((member) => {
-    const endpoint = client.endpoints.get(member.endpoint.id);
-    return endpoint !== undefined && !isInDoubt(client, endpoint);
-  });
-  return sure.length > 0 ? sure : tier;
+  return preferring(client, tier, (endpoint) => !isInDoubt(client, endpoint));
 }
 
 function hasAny(
@@ -104,11 +100,19 @@ function isInDoubt(client: RoutingClient, endpoint: HealthEndpoint): boolean {
 /** Leaves out endpoints whose slow start does not admit this call; unless none admits it. */
 function afterSlowStart(client: RoutingClient, tier: Tier, now: number): Tier {
   if (!hasAny(client, tier, ({ ramp }) => ramp !== undefined)) return tier;
-  const passing = tier.filter((member) => {
+  return preferring(client, tier, (endpoint) => passesRamp(client, endpoint, now));
+}
+
+function preferring(
+  client: RoutingClient,
+  tier: Tier,
+  is: (endpoint: HealthEndpoint) => boolean,
+): Tier {
+  const preferred = tier.filter((member) => {
     const endpoint = client.endpoints.get(member.endpoint.id);
-    return endpoint !== undefined && passesRamp(client, endpoint, now);
+    return endpoint !== undefined && is(endpoint);
   });
-  return passing.length > 0 ? passing : tier;
+  return preferred.length > 0 ? preferred : tier;
 }
 
 /** Whether a call may go there now, and the endpoint is not down. */

@@ -53,9 +53,7 @@ export function selectEndpoint(
   const tiers = tiersFor(client, operation);
   const chosen = dueTrial(client, tiers, operation) ?? pickPreferred(client, tiers, operation);
   if (chosen === undefined) return whyNoEndpoint(client, tiers, operation.now);
-  chosen.wantedAt = operation.now;
-  takeTrialIfDue(client, chosen, operation.now);
-  operation.circuitRound = chosen.circuit.round;
+  noteChosen(client, chosen, operation);
   operation.epoch = client.topology.epoch;
   if (operation.mayWrite) operation.safety = isOnlyReplica(chosen.member) ? "read" : "write";
   return chosen;
@@ -86,9 +84,7 @@ export function selectHedgeEndpoint(
     outlierFilter(client, operation) ?? UNTRIED,
   );
   if (chosen === undefined || (!isSilent && waitingCalls(operation, chosen) > 0)) return undefined;
-  chosen.wantedAt = operation.now;
-  takeTrialIfDue(client, chosen, operation.now);
-  operation.circuitRound = chosen.circuit.round;
+  noteChosen(client, chosen, operation);
   return chosen;
 }
 
@@ -264,9 +260,15 @@ function pick(
   return undefined;
 }
 
-function takeTrialIfDue(client: RoutingClient, endpoint: HealthEndpoint, now: number): void {
-  if (endpoint.circuit.phase === "closed") return;
-  if (at(endpoint.circuit, now).phase === "halfOpen") takeTrial(client, endpoint);
+/** Takes a half-open circuit's trial, and notes the round that the attempt belongs to. */
+function noteChosen(
+  client: RoutingClient,
+  endpoint: HealthEndpoint,
+  operation: RoutingOperation,
+): void {
+  endpoint.wantedAt = operation.now;
+  if (at(endpoint.circuit, operation.now).phase === "halfOpen") takeTrial(client, endpoint);
+  operation.circuitRound = endpoint.circuit.round;
 }
 
 /** Why none of the tiers' endpoints takes a call. */

@@ -20,7 +20,7 @@ import { hasDoubtedRole } from "../health/suspicion.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
 import { probe } from "../health/probes/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { wait, withTimeout } from "../async/wait.ts";
+import { boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import type { FailoverEndpoint } from "../failover/state.ts";
 
@@ -82,7 +82,7 @@ async function askOn(
     pool.putBack(lease, clock.now());
     return untold(endpoint);
   }
-  const bound = { clock, limitMs: silenceMs(client, endpoint), cancels: scope.cancels };
+  const bound = boundOf(scope, silenceMs(client, endpoint));
   let place: ReplicationPosition | undefined;
   try {
     place = await withTimeout(

@@ -14,7 +14,6 @@
 
 import { Failure } from "../model/failure.ts";
 import { type Bookmark, hasReached, type PositionCheck } from "../model/replication-position.ts";
-import { moveCircuit } from "../health/circuit-breaker.ts";
 import type { Lease } from "../pool/lease.ts";
 import {
   hasNoPosition,
@@ -30,6 +29,7 @@ import { askPrimary } from "./ask-primary.ts";
 import { learnTimelines } from "./replica-timeline.ts";
 import type { SessionClient, SessionOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { reportOvertaken } from "../health/record-attempt.ts";
 
 const BEHIND = "BEHIND";
 
@@ -149,6 +149,6 @@ export function skipStaleReplica(
   }
   operation.isPositionChecked = false;
   operation.attempts--;
-  moveCircuit(client, endpoint, { type: "neutral", round: operation.circuitRound }, "");
+  reportOvertaken(client, endpoint, operation.circuitRound);
   return true;
 }

@@ -22,6 +22,7 @@ import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
+import { hasOthers } from "../health/hosts.ts";
 
 /** Applies a snapshot. The events that this causes are not reported to the store again. */
 export function applySnapshot(
@@ -163,7 +164,7 @@ function applyRemoval(
   { removed }: CachedEndpoint,
 ): void {
   const { id, member, shared } = endpoint;
-  if (removed && !member.draining && hasOthers(client, endpoint)) {
+  if (removed && !member.draining && hasOthers(client, declaredId(id))) {
     shared.removedForAll = true;
     updateTopology(client, { type: "draining", id });
     client.bus.emit({ type: "endpoint", endpoint: id, change: "draining" });
@@ -174,12 +175,6 @@ function applyRemoval(
   updateTopology(client, { type: "kept", id });
   client.bus.emit({ type: "endpoint", endpoint: id, change: "added" });
   probeSoon(client, endpoint);
-}
-
-function hasOthers({ topology }: SharingClient, { id }: SharingEndpoint): boolean {
-  return topology.members.some((one) =>
-    declaredId(one.endpoint.id) !== declaredId(id) && !one.draining
-  );
 }
 
 /**
@@ -199,20 +194,19 @@ function applyLag(
     shared.ownLag = false;
     rescore(endpoint, client.runtime.clock.now());
   }
-  if (isOld(client, sharedState, endpoint)) member.load.lagMs = undefined;
+  forgetIfOld(client, sharedState, endpoint);
 }
 
 /** Forgets every lag that was measured too long ago. */
 export function forgetOldLag(client: SharingClient, sharedState: SharedState): void {
-  for (const endpoint of client.endpoints.values()) {
-    if (isOld(client, sharedState, endpoint)) endpoint.member.load.lagMs = undefined;
-  }
+  for (const endpoint of client.endpoints.values()) forgetIfOld(client, sharedState, endpoint);
 }
 
-function isOld(
+function forgetIfOld(
   client: SharingClient,
   sharedState: SharedState,
-  { shared }: SharingEndpoint,
-): boolean {
-  return client.runtime.clock.now() - shared.lagAt > findingsValidMs(client, sharedState);
+  endpoint: SharingEndpoint,
+): void {
+  const ageMs = client.runtime.clock.now() - endpoint.shared.lagAt;
+  if (ageMs > findingsValidMs(client, sharedState)) endpoint.member.load.lagMs = undefined;
 }

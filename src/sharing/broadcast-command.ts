@@ -5,8 +5,6 @@
  * @module
  */
 
-import { readSnapshot } from "./rules/codec.ts";
-import { StoreError } from "../errors.ts";
 import type { Command, Snapshot } from "../model/shared-state.ts";
 import type { StrongStore } from "../ports/store.ts";
 import { isStrong } from "./shared-state.ts";
@@ -18,7 +16,7 @@ import { ask, receiveSnapshot } from "./sync.ts";
  * with a command.
  */
 export interface StrongShare extends SharedState {
-  readonly store: StrongStore;
+  readonly store: Omit<StrongStore, "claim">;
 }
 
 /** `undefined`: there is no store, or one that cannot broadcast. */
@@ -38,9 +36,7 @@ export async function broadcast(
   command: Command,
   limitMs?: number,
 ): Promise<Snapshot> {
-  const answer = await ask(client, (terms) => share.store.command(command, terms), limitMs);
-  const snapshot = readSnapshot(answer);
-  if (snapshot === undefined) throw new StoreError("The store's answer is not a snapshot");
+  const snapshot = await ask(client, (terms) => share.store.command(command, terms), limitMs);
   receiveSnapshot(client, share, snapshot);
   return snapshot;
 }

@@ -122,6 +122,6 @@ function mayCheck(
 export function isFoundDown(endpoint: SharingEndpoint): boolean {
   const { circuit, shared } = endpoint;
   if (isLoginError(lastErrorOf(endpoint))) return false;
-  if (circuit.phase === "open") return circuit.because !== "told";
+  if (circuit.phase === "open") return !circuit.isTold;
   return circuit.phase === "halfOpen" && shared.adopted === undefined;
 }

@@ -81,10 +81,10 @@ export async function renewMonitorLease(
   ) return;
   if (clock.now() < sharedState.leaseAt) return;
   const ttlMs = validMs(cached.nextSyncMs);
-  const bound = { clock, limitMs: client.settings.sharing.timeoutMs, cancels: client.cancels };
+  const bound = boundOf(client, client.settings.sharing.timeoutMs);
   try {
     const asked = store.lease({ name: PROBER, holder: sharedState.reporter, ttlMs });
-    const answer = await withTimeout(asked, bound, () => new Error("late"), (later) => {
+    const answer = await withTimeout(asked, bound, undefined, (later) => {
       if (later.held && client.closed) void returnLease(client, true);
     });
     // The client was closed meanwhile: the lease is returned, so that no process waits for one that

@@ -24,7 +24,7 @@ function namesOf({ endpoints }: SharingClient): readonly ServerName[] | undefine
 export function withServerNames(
   client: SharingClient,
   store: Store,
-): Store | StrongStore | LeasingStore {
+): Store | Omit<LeasingStore, "claim"> {
   function exchange<T>(message: T, send: (named: T) => Promise<Snapshot>): Promise<Snapshot> {
     const servers = namesOf(client);
     return servers === undefined
@@ -37,21 +37,18 @@ export function withServerNames(
     sync: (report, terms) => exchange(report, (named) => store.sync(named, terms)),
   };
   if (!isStrong(store)) return advisory;
-  const strong: StrongStore = {
+  // A client never claims a trial: the store grants one in a snapshot.
+  const strong: Omit<StrongStore, "claim"> = {
     ...advisory,
     consistency: "strong",
     command: (command, terms) => exchange(command, (named) => store.command(named, terms)),
-    claim(request, terms) {
-      const servers = namesOf(client);
-      return store.claim({ ...request, ...(servers && { servers }) }, terms);
-    },
   };
   if (!isLeasing(store)) return strong;
   return {
     ...strong,
     lease: (request) => store.lease({ ...request, name: leaseName(client, request.name) }),
     unlease: (request) => store.unlease({ ...request, name: leaseName(client, request.name) }),
-  } satisfies LeasingStore;
+  };
 }
 
 function translated(client: SharingClient, answer: Snapshot): Snapshot {

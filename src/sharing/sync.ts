@@ -21,7 +21,7 @@ import { applySnapshot, forgetOldLag } from "./apply-shared-state.ts";
 import { moveCircuit } from "../health/circuit-breaker.ts";
 import { noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
-import { withTimeout } from "../async/wait.ts";
+import { boundOf, withTimeout } from "../async/wait.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */
 const OVERLOADED_MS = 10_000;
@@ -41,9 +41,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
   const report = buildReport(client, sharedState, startedAt);
   try {
     const isFirst = sharedState.cached === undefined;
-    const answer = await ask(client, (terms) => sharedState.store.sync(report, terms));
-    const snapshot = readSnapshot(answer);
-    if (snapshot === undefined) throw new StoreError("The store's answer is not a snapshot");
+    const snapshot = await ask(client, (terms) => sharedState.store.sync(report, terms));
     succeed(client, sharedState, startedAt);
     forgetReportedTrials(client, report);
     sharedState.isCounted ||= snapshot.unrecorded !== true;
@@ -105,12 +103,12 @@ function trialsDueAt({ cached }: SharedState, now: number, random: number): numb
  * One request to the store, within the timeout. Rejects with the store's own error, or with a
  * `StoreError`.
  */
-export function ask<T>(
+export async function ask(
   client: SharingClient,
-  call: (terms: StoreTerms) => Promise<T>,
+  call: (terms: StoreTerms) => Promise<Snapshot>,
   limitMs: number = client.settings.sharing.timeoutMs,
-): Promise<T> {
-  const { clock, random } = client.runtime;
+): Promise<Snapshot> {
+  const { random } = client.runtime;
   const { timeoutMs, rules } = client.settings.sharing;
   const setting = limitMs === timeoutMs ? " (sharing.timeoutMs)" : "";
   const aborter = new AbortController();
@@ -118,13 +116,15 @@ export function ask<T>(
     aborter.abort();
     return new StoreError(`The store did not answer within ${limitMs} ms${setting}`);
   };
-  const bound = { clock, limitMs, cancels: client.cancels };
-  try {
-    return withTimeout(call({ rules, random: random(), signal: aborter.signal }), bound, late);
-  } catch (error) {
-    // A store that throws instead of rejecting.
-    return Promise.reject(error as Error);
-  }
+  const bound = boundOf(client, limitMs);
+  const answer = await withTimeout(
+    call({ rules, random: random(), signal: aborter.signal }),
+    bound,
+    late,
+  );
+  const snapshot = readSnapshot(answer);
+  if (snapshot === undefined) throw new StoreError("The store's answer is not a snapshot");
+  return snapshot;
 }
 
 /** Takes in a snapshot from a sync or a command. */
@@ -163,7 +163,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   const now = clock.now();
   sharedState.counts.failures++;
   forgetOldLag(client, sharedState);
-  const overloaded = isHoldfastError(error) && error instanceof StoreError && error.overloaded;
+  const overloaded = error instanceof StoreError && error.overloaded;
   const totals = { calls: 0, failures: 0, slow: 0 };
   stepStoreCircuit(client, sharedState, { type: "failure", totals, random: random() });
   if (overloaded) {

@@ -9,6 +9,7 @@ import type { PlaceholderPlan } from "./placeholders.ts";
 import { isMark, isWord, type Token } from "./span.ts";
 import { splitStatements } from "./statements.ts";
 import { tokenize } from "./lexer.ts";
+import { isWriteVerb } from "./keywords.ts";
 
 /** The text of a statement that also inserts its token. */
 export interface Marked {
@@ -19,8 +20,6 @@ export interface Marked {
   /** How far the statement's own text was shifted. Positions that the database reports are off by this number. */
   readonly shift: number;
 }
-
-const VERBS = ["insert", "update", "delete", "merge"] as const;
 
 /**
  * Wraps a PostgreSQL statement so that the row of its token is inserted with it. The row holds the number of
@@ -71,7 +70,7 @@ const OWN_PARAMS = 2;
  * it would be a statement of its own.
  */
 function isMarkable(tokens: readonly Token[]): boolean {
-  if (!VERBS.some((verb) => isWord(tokens[0], verb))) return false;
+  if (tokens[0]?.kind !== "word" || !isWriteVerb(tokens[0].text)) return false;
   let depth = 0;
   for (const token of tokens) {
     if (isMark(token, "(")) depth++;

@@ -115,3 +115,8 @@ function combineStatements(one: StatementFinding, other: StatementFinding): Stat
   const { queryType } = outranks(other.intent, one.intent) ? other : one;
   return { ...add(one, other), queryType };
 }
+
+/** Whether a text certainly only reads: it calls no unknown function, and leaves nothing in its session. */
+export function isPureRead({ intent, callsUnknown, leavesState }: Classification): boolean {
+  return intent === "read" && callsUnknown !== true && !leavesState;
+}

@@ -8,7 +8,8 @@ import { inspect, type Rules } from "./contents.ts";
 import { afterParenthesis, isMark, type Span, wordAt } from "./span.ts";
 import { scan } from "./lists.ts";
 import { splitStatements } from "./statements.ts";
-import type { StatementFinding } from "./verbs.ts";
+import { classified, type StatementFinding } from "./verbs.ts";
+import { beginsQuery } from "./keywords.ts";
 
 /** Classifies PostgreSQL's `COPY table (columns) | (query) TO | FROM …`. */
 export function readCopy(span: Span, rules: Rules): StatementFinding {
@@ -24,12 +25,12 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
       leavesState,
     };
   }
-  if (!isQuery) return { intent: "read", queryType: "copy", leavesState: false, because: "" };
+  if (!isQuery) return classified("read", "copy", "");
   let first = source;
   while (first < at && isMark(span.tokens[first], "(")) first++;
   const { finding } = inspect({ ...span, from: source + 1, to: at - 1 }, rules);
   const understood = finding.intent !== "read" ||
-    /^(?:select|values|table|with)$/.test(wordAt(span, first));
+    beginsQuery(wordAt(span, first));
   return understood
     ? { ...finding, queryType: "copy" }
     : write("COPY of something that is not a query");
@@ -52,5 +53,5 @@ export function copyDirections(text: string): string[] {
 }
 
 function write(because: string): StatementFinding {
-  return { intent: "write", queryType: "copy", leavesState: false, because };
+  return classified("write", "copy", because);
 }

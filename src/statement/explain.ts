@@ -6,7 +6,7 @@
 
 import { inspect, type Rules } from "./contents.ts";
 import { afterParenthesis, isMark, type Span, wordAt } from "./span.ts";
-import type { StatementFinding } from "./verbs.ts";
+import { classified, type StatementFinding } from "./verbs.ts";
 
 /** Classifies an EXPLAIN; `readStatement` classifies the explained statement. */
 export function readExplain(
@@ -16,12 +16,7 @@ export function readExplain(
 ): StatementFinding {
   const { at, runs } = rules.dialect === "mysql" ? readWords(span) : readOptions(span);
   const verb = wordAt(span, at);
-  const planned: StatementFinding = {
-    intent: "read",
-    queryType: "select",
-    leavesState: false,
-    because: "",
-  };
+  const planned: StatementFinding = classified("read", "select", "");
   if (verb === "execute") {
     return {
       ...planned,

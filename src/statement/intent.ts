@@ -6,12 +6,19 @@
 
 import type { QueryType } from "../model/statement.ts";
 import { inspect, type Rules } from "./contents.ts";
-import { add, type Finding } from "./finding.ts";
+import { add, writing } from "./finding.ts";
 import { readCopy } from "./copy.ts";
 import { readExplain } from "./explain.ts";
 import { isMark, type Span, wordAt } from "./span.ts";
 import { evaluatedIn, isHeld, mayCreateTemporary, writesSettings } from "./session/clauses.ts";
-import { notUnderstood, readVerb, type StatementFinding } from "./verbs.ts";
+import {
+  classified,
+  notUnderstood,
+  readVerb,
+  type StatementFinding,
+  TRANSACTION,
+} from "./verbs.ts";
+import { beginsQuery, isWriteVerb } from "./keywords.ts";
 
 /** Classifies one statement. Never throws: a statement that it does not understand is `unknown`. */
 export function readStatement(span: Span, rules: Rules): StatementFinding {
@@ -19,17 +26,9 @@ export function readStatement(span: Span, rules: Rules): StatementFinding {
   if (isMark(first, "(")) return readQuery(span, rules);
   if (first?.kind === "executable") return notUnderstood("begins with a comment that MySQL runs");
   if (first?.kind !== "word") return notUnderstood("does not begin with a known word");
+  if (beginsQuery(first.text)) return readQuery(span, rules);
+  if (isWriteVerb(first.text)) return readWrite(span, rules, first.text);
   switch (first.text) {
-    case "select":
-    case "values":
-    case "table":
-    case "with":
-      return readQuery(span, rules);
-    case "insert":
-    case "update":
-    case "delete":
-    case "merge":
-      return readWrite(span, rules, first.text);
     case "replace":
       return rules.dialect === "mysql" ? readWrite(span, rules, "insert") : unknownWord(first.text);
     case "explain":
@@ -54,12 +53,7 @@ export function readStatement(span: Span, rules: Rules): StatementFinding {
   }
 }
 
-const READS: StatementFinding = {
-  intent: "read",
-  queryType: "other",
-  leavesState: false,
-  because: "",
-};
+const READS: StatementFinding = classified("read", "other", "");
 
 function unknownWord(word: string): StatementFinding {
   return notUnderstood(`begins with ${word.slice(0, 40).toUpperCase()}, which is not known`);
@@ -69,7 +63,7 @@ function unknownWord(word: string): StatementFinding {
 function readQuery(span: Span, rules: Rules): StatementFinding {
   let at = span.from;
   while (at < span.to && isMark(span.tokens[at], "(")) at++;
-  if (!/^(?:select|values|table|with)$/.test(wordAt(span, at))) {
+  if (!beginsQuery(wordAt(span, at))) {
     return notUnderstood("does not begin with a known word");
   }
   const { finding, verb } = inspect(span, rules);
@@ -77,17 +71,8 @@ function readQuery(span: Span, rules: Rules): StatementFinding {
 }
 
 function queryTypeOf(verb: string): QueryType {
-  switch (verb) {
-    case "insert":
-    case "update":
-    case "delete":
-    case "merge":
-      return verb;
-    case "replace":
-      return "insert";
-    default:
-      return "select";
-  }
+  if (isWriteVerb(verb)) return verb;
+  return verb === "replace" ? "insert" : "select";
 }
 
 function readWrite(
@@ -95,7 +80,7 @@ function readWrite(
   rules: Rules,
   queryType: "insert" | "update" | "delete" | "merge",
 ): StatementFinding {
-  const writes: Finding = { intent: "write", leavesState: false, because: queryType.toUpperCase() };
+  const writes = writing(queryType.toUpperCase());
   const { finding } = inspect(span, rules);
   // The statement's own verb is the reason. Its contents only add the session state that it leaves.
   const grave = finding.intent === "unknown" ? add(writes, finding) : writes;
@@ -130,12 +115,7 @@ function withEvaluated(own: StatementFinding, span: Span, rules: Rules): Stateme
 
 /** Classifies DECLARE. A cursor ends with its transaction, unless it is declared WITH HOLD. */
 function readDeclare(span: Span): StatementFinding {
-  return {
-    intent: "session",
-    queryType: "session",
-    leavesState: isHeld(span),
-    because: "opens a cursor on its connection",
-  };
+  return classified("session", "session", "opens a cursor on its connection", isHeld(span));
 }
 
 function readOther(span: Span, rules: Rules, word: string): StatementFinding {
@@ -149,7 +129,6 @@ function readOther(span: Span, rules: Rules, word: string): StatementFinding {
         ? { ...reading, leavesState: true, because: "makes something that lives on its connection" }
         : reading;
     case "prepare":
-      return next === "transaction" ? TRANSACTION : reading;
     case "start":
       return next === "transaction" ? TRANSACTION : reading;
     case "drop":
@@ -171,10 +150,3 @@ function readOther(span: Span, rules: Rules, word: string): StatementFinding {
       return reading;
   }
 }
-
-const TRANSACTION: StatementFinding = {
-  intent: "transaction",
-  queryType: "transaction",
-  leavesState: false,
-  because: "controls a transaction",
-};

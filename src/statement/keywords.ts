@@ -33,3 +33,18 @@ export function opensValue(word: string): boolean {
 export function closesValue(word: string): boolean {
   return CLOSING.has(word);
 }
+
+/** Whether a query can begin with the word. */
+export function beginsQuery(word: string): boolean {
+  return word === "select" || word === "values" || word === "table" || word === "with";
+}
+
+/** Whether the word is the verb of a statement that changes rows. */
+export function isWriteVerb(word: string): word is "insert" | "update" | "delete" | "merge" {
+  return word === "insert" || word === "update" || word === "delete" || word === "merge";
+}
+
+/** Whether a statement of this type reads or changes rows. */
+export function isDml(type: string): boolean {
+  return type === "select" || isWriteVerb(type);
+}

@@ -22,6 +22,7 @@ import {
   type StringRule,
 } from "./literals.ts";
 import { isMark, type Token, type TokenKind, wordsOf } from "./span.ts";
+import { foldName } from "../model/spelling.ts";
 
 /** The tokens of a text, without comments and whitespace. */
 export interface Tokens {
@@ -141,8 +142,7 @@ function readMysql(text: string, start: number): Token | undefined {
   if (code === 96 /* ` */) return quoted(text, start, "`");
   if (code === 64 /* @ */) return variable(text, start);
   if (code === 47 && next === 42) {
-    let end = text.indexOf("!", start) + 1;
-    while (isDigit(text.charCodeAt(end))) end++;
+    const end = endOfDigits(text, text.indexOf("!", start) + 1);
     return token("executable", text, start, end);
   }
   const pair = code === 58 && next === 61 || code === 42 && next === 47; // := and the end of /*!
@@ -199,12 +199,12 @@ function word(text: string, start: number): Token {
     wide ||= code >= 128;
   }
   const name = text.slice(start, end);
-  return { kind: "word", text: upper ? fold(name, wide) : name, start, end };
-}
-
-/** Converts ASCII letters to lower case. For others, `toLowerCase` would turn the Kelvin sign into a k. */
-function fold(name: string, wide: boolean): string {
-  return wide ? name.replace(/[A-Z]+/g, (part) => part.toLowerCase()) : name.toLowerCase();
+  return {
+    kind: "word",
+    text: !upper ? name : wide ? foldName(name) : name.toLowerCase(),
+    start,
+    end,
+  };
 }
 
 function quoted(text: string, start: number, quote: string): Token | undefined {

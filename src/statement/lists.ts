@@ -83,13 +83,13 @@ export function withElements(tokens: readonly Token[], text: string): Token[] {
  * skipped, it is the position after the whitespace there. Everything that is not plain (a comment, an escape, a
  * call) ends the skipping, and is read as usual.
  */
-export function skipElements(text: string, start: number, skipped?: Skipped): number {
+export function skipElements(text: string, start: number, skipped: Skipped): number {
   let last = skipSpaces(text, start);
   while (true) {
     const end = text.charCodeAt(last) === OPEN ? endOfRow(text, last) : endOfPlain(text, last);
     const comma = end < 0 ? end : skipSpaces(text, end);
     if (comma < 0 || text.charCodeAt(comma) !== COMMA) return last;
-    if (skipped !== undefined) recordPlaceholders(text, last, end, skipped);
+    recordPlaceholders(text, last, end, skipped);
     last = skipSpaces(text, comma + 1);
   }
 }

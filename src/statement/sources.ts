@@ -14,6 +14,7 @@
 
 import { type Finding, READS } from "./finding.ts";
 import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
+import { beginsQuery } from "./keywords.ts";
 
 /** One pair of parentheses, or the statement itself. */
 interface Scope {
@@ -60,7 +61,7 @@ function scope(isQuery: boolean, defines: string | undefined): Scope {
 export function openScope(sources: Sources, span: Span, at: number): void {
   const defines = opensWithPart(span, at) ? sources.lastName : undefined;
   const first = span.tokens[at + 1];
-  const query = /^(?:select|values|table|with)$/.test(wordAt(span, at + 1)) || isMark(first, "(");
+  const query = beginsQuery(wordAt(span, at + 1)) || isMark(first, "(");
   const inner = scope(query && (defines !== undefined || standsAlone(sources, span, at)), defines);
   inner.readsTable = isWord(first, "table");
   sources.scopes.push(inner);

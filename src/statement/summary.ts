@@ -8,6 +8,7 @@ import type { Dialect } from "../model/statement.ts";
 import { isMark, isName, isWord, type Span, type Token, wordAt } from "./span.ts";
 import { splitStatements } from "./statements.ts";
 import { tokenize } from "./lexer.ts";
+import { isWriteVerb } from "./keywords.ts";
 
 /** The limit of OpenTelemetry's `db.query.summary`. */
 const MAX_SUMMARY_LENGTH = 255;
@@ -56,7 +57,6 @@ interface Scope {
   inList: boolean;
 }
 
-const OPERATIONS: ReadonlySet<string> = new Set(["insert", "update", "delete", "merge"]);
 const NAMES_NEXT = /^(?:update|call|copy|truncate)$/;
 const OBJECTS =
   /^(?:table|index|view|schema|sequence|function|procedure|trigger|type|extension|database|role|user)$/;
@@ -105,7 +105,7 @@ function isOperation(span: Span, at: number, word: string): boolean {
   if (word === "select") return true;
   if (at === span.from) return word !== "" && word !== "with";
   const before = span.tokens[at - 1];
-  return OPERATIONS.has(word) && (isMark(before, "(") || isMark(before, ")"));
+  return isWriteVerb(word) && (isMark(before, "(") || isMark(before, ")"));
 }
 
 /** Whether the word is the kind of object that is created, altered or dropped, as in `create unique index`. */

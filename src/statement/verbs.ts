@@ -18,45 +18,52 @@ export function notUnderstood(because: string): StatementFinding {
   return { intent: "unknown", queryType: "other", leavesState: true, because };
 }
 
+/** The classification of BEGIN, COMMIT and the like. */
+export const TRANSACTION: StatementFinding = classified(
+  "transaction",
+  "transaction",
+  "controls a transaction",
+);
+
 const RUNS_PROCEDURE: StatementFinding = {
-  ...as("write", "procedure", "runs a procedure"),
+  ...classified("write", "procedure", "runs a procedure"),
   callsUnknown: true,
 };
 
 const sharedVerbs = lazy((): readonly [string, StatementFinding][] => [
   ...each("call", RUNS_PROCEDURE),
   // A DO runs code of its own. The session state that it leaves is unknown.
-  ...each("do", as("write", "procedure", "runs a block of code", true)),
-  ...each("create alter drop comment grant revoke", as("ddl", "ddl", "changes the schema")),
-  ...each("truncate", as("write", "other", "empties a table")),
+  ...each("do", classified("write", "procedure", "runs a block of code", true)),
+  ...each("create alter drop comment grant revoke", classified("ddl", "ddl", "changes the schema")),
+  ...each("truncate", classified("write", "other", "empties a table")),
   ...each(
     "begin commit rollback savepoint release",
-    as("transaction", "transaction", "controls a transaction"),
+    TRANSACTION,
   ),
 ]);
 
 const postgresVerbs = lazy((): ReadonlyMap<string, StatementFinding> =>
   new Map([
     ...sharedVerbs(),
-    ...each("start end abort", as("transaction", "transaction", "controls a transaction")),
-    ...each("reassign security import", as("ddl", "ddl", "changes the schema")),
+    ...each("start end abort", TRANSACTION),
+    ...each("reassign security import", classified("ddl", "ddl", "changes the schema")),
     ...each(
       "analyze analyse vacuum cluster reindex refresh repack",
-      as("write", "other", "maintains tables"),
+      classified("write", "other", "maintains tables"),
     ),
-    ...each("checkpoint", as("write", "other", "acts on the server")),
-    ...each("lock", as("write", "other", "locks a table")),
-    ...each("notify", as("write", "other", "sends a notification")),
-    ...each("listen", as("session", "session", "listens on its connection", true)),
+    ...each("checkpoint", classified("write", "other", "acts on the server")),
+    ...each("lock", classified("write", "other", "locks a table")),
+    ...each("notify", classified("write", "other", "sends a notification")),
+    ...each("listen", classified("session", "session", "listens on its connection", true)),
     ...each(
       "unlisten reset execute fetch move close",
-      as("session", "session", "depends on its connection"),
+      classified("session", "session", "depends on its connection"),
     ),
     // They may also remove the driver's own prepared statements.
-    ...each("discard deallocate", as("session", "session", "clears its connection", true)),
+    ...each("discard deallocate", classified("session", "session", "clears its connection", true)),
     ...each(
       "prepare load set",
-      as("session", "session", "leaves something on its connection", true),
+      classified("session", "session", "leaves something on its connection", true),
     ),
   ])
 );
@@ -64,29 +71,27 @@ const postgresVerbs = lazy((): ReadonlyMap<string, StatementFinding> =>
 const mysqlVerbs = lazy((): ReadonlyMap<string, StatementFinding> =>
   new Map([
     ...sharedVerbs(),
-    ...each("xa", as("transaction", "transaction", "controls a transaction")),
-    ...each("rename", as("ddl", "ddl", "changes the schema")),
-    ...each("load", as("write", "copy", "loads rows")),
+    ...each("xa", TRANSACTION),
+    ...each("rename", classified("ddl", "ddl", "changes the schema")),
+    ...each("load", classified("write", "copy", "loads rows")),
     ...each(
       "analyze optimize repair check checksum cache import",
-      as("write", "other", "maintains tables"),
+      classified("write", "other", "maintains tables"),
     ),
     ...each(
-      "start stop kill shutdown restart purge change binlog",
-      as("write", "other", "acts on the server"),
+      "start stop kill shutdown restart purge change binlog clone install uninstall reset",
+      classified("write", "other", "acts on the server"),
     ),
-    ...each("clone install uninstall reset", as("write", "other", "acts on the server")),
-    ...each("flush", as("write", "other", "acts on the server, and may lock it", true)),
+    ...each("flush", classified("write", "other", "acts on the server, and may lock it", true)),
     ...each(
       "execute signal resignal unlock",
-      as("session", "session", "depends on its connection"),
+      classified("session", "session", "depends on its connection"),
     ),
     ...each(
-      "set use prepare lock",
-      as("session", "session", "leaves something on its connection", true),
+      "set use prepare lock handler get",
+      classified("session", "session", "leaves something on its connection", true),
     ),
-    ...each("handler get", as("session", "session", "leaves something on its connection", true)),
-    ...each("deallocate", as("session", "session", "clears its connection", true)),
+    ...each("deallocate", classified("session", "session", "clears its connection", true)),
   ])
 );
 
@@ -99,7 +104,7 @@ function each(words: string, reading: StatementFinding): [string, StatementFindi
   return words.split(" ").map((word) => [word, reading]);
 }
 
-function as(
+export function classified(
   intent: Intent,
   queryType: QueryType,
   because: string,

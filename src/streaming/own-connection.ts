@@ -53,7 +53,7 @@ export async function runOnOwnConnection<T>(
       ...(readOnly && readPreference !== undefined && { readPreference }),
     });
     const giveUp = (error: Error): Error => {
-      reportGivenUp(client, attempt, error);
+      reportGivenUp(client, error, attempt);
       return Object.assign(error, { attempts: attempt });
     };
     const scope = host.owner.current();

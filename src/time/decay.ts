@@ -21,8 +21,3 @@ export function smooth(mean: number, sample: number, alpha: number): number {
 export function remaining(storedAt: number, now: number, tauMs: number): number {
   return now > storedAt ? Math.exp((storedAt - now) / tauMs) : 1;
 }
-
-/** A stored value as it stands at `now`, decaying towards 0; what is stored is not changed. */
-export function decayed(value: number, storedAt: number, now: number, tauMs: number): number {
-  return value * remaining(storedAt, now, tauMs);
-}

@@ -24,6 +24,7 @@ import { runsSteps } from "./steps.ts";
 import type { Batch } from "../call/state.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import type { DriverOptions } from "../ports/connector.ts";
+import { isPureRead } from "../statement/classify.ts";
 
 /** The options of a batch, after they were checked. It may run again whenever nothing was kept. */
 export type BatchCall = Omit<TransactionCall, "attempts"> & {
@@ -47,10 +48,9 @@ export async function runBatch(
     return await runInOneMessage(scope, statements, call);
   }
   // A batch does nothing outside the database, so it is retried as often as a single statement.
-  const isWhole = texts.every(({ text }, index) => {
-    const classification = statements[index]?.classification;
-    return classification === undefined || !commitsItself(client.dialect, text, classification);
-  });
+  const isWhole = statements.every(({ text, classification }) =>
+    !commitsItself(client.dialect, text, classification)
+  );
   const attempts = isWhole ? client.settings.execution.retry.maxAttempts : 1;
   const hasSteps = runsSteps(scope);
   const safety = safetyOf(statements, call, hasSteps);
@@ -74,9 +74,7 @@ function hasWrite(statements: readonly Statement[]): boolean {
 function safetyOf(statements: readonly Statement[], call: BatchCall, hasSteps: boolean): Safety {
   if (call.readOnly && hasSteps) return "read";
   if (call.idempotent === true) return "idempotent";
-  const onlyReads = statements.every(({ classification: { intent, callsUnknown, leavesState } }) =>
-    intent === "read" && callsUnknown !== true && !leavesState
-  );
+  const onlyReads = statements.every(({ classification }) => isPureRead(classification));
   return onlyReads && hasSteps ? "read" : "write";
 }
 

@@ -20,6 +20,7 @@ import { isHoldfastError } from "../errors.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
+import { isPureRead } from "../statement/classify.ts";
 
 const SETUP =
   /^\s*(?:begin|start|savepoint|release|rollback(?:\s+\w+)?\s+to|set\s+(?:local|transaction|constraints)|select\s+set_config\([^()]*,\s*true(?=\)[\s;]*$))\b/i;
@@ -93,12 +94,14 @@ export class MovableTransaction {
     leftMs: () => number,
   ): Promise<boolean> {
     const holder = this.#holder, { text, transfer, settings } = call;
-    const { intent, callsUnknown, leavesState, statements } = holder.planOf(call).classification;
+    const { classification } = holder.planOf(call);
     // A move would make an open transaction of a failed one.
     if (holder.connection?.transactionState === "failed") return true;
-    if (statements !== 1 || transfer || isReplacedPrimary(holder.client, endpoint)) return false;
+    if (classification.statements !== 1 || transfer || isReplacedPrimary(holder.client, endpoint)) {
+      return false;
+    }
     if (SETUP.test(text)) return this.#isSetup(call);
-    if (intent !== "read" || callsUnknown || leavesState) return END.test(text);
+    if (!isPureRead(classification)) return END.test(text);
     // The level may be a default of the role or the server.
     const show = { text: "show transaction_isolation", params: [], settings };
     this.#keepsSnapshot ??= KEEPS_SNAPSHOT.test(JSON.stringify(await this.#send(show, leftMs)));

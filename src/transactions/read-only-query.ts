@@ -8,7 +8,7 @@
 import { query } from "../call/query.ts";
 import type { Batch } from "../call/state.ts";
 import { DeadlineError, isHoldfastError } from "../errors.ts";
-import { Failure, type FailureFacts } from "../model/failure.ts";
+import { changed, type Failure } from "../model/failure.ts";
 import type { Answer, Result } from "../model/result.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { statementOf, traced } from "../observability/trace.ts";
@@ -22,6 +22,8 @@ import type { TransactionCall } from "./queued-statement.ts";
 import { tooLate } from "./transaction-connection.ts";
 import { type RunRequest, send } from "../pool/send.ts";
 import type { DriverOptions } from "../ports/connector.ts";
+import { isPureRead } from "../statement/classify.ts";
+import { STATEMENT } from "../outcomes/outcome.ts";
 
 /** Resolves to `undefined`, with nothing sent, if a connector cannot do this. */
 export async function queryReadOnly(
@@ -41,7 +43,8 @@ export async function queryReadOnly(
   let isRefusedWrite = false;
   const judge = (failure: Failure): Failure => {
     isRefusedWrite = classifyFailure(failure, client.dialect).kind === "readOnly";
-    return isRefusedWrite ? asStatementFailure(failure) : failure;
+    // The transaction refused a write, not the endpoint: that is no reason to search for another primary.
+    return isRefusedWrite ? changed(failure, { judged: STATEMENT }) : failure;
   };
   const runPipelined: Batch["runPipelined"] = (connection, pipeline) => {
     const isTaken = connection.runSteps !== undefined && send(connection, request, {
@@ -55,8 +58,7 @@ export async function queryReadOnly(
     isSent ||= isTaken;
     return isTaken;
   };
-  const isPlainRead = classification.intent === "read" && classification.callsUnknown !== true &&
-    !classification.leavesState && session === undefined;
+  const isPlainRead = isPureRead(classification) && session === undefined;
   const batch: Batch = {
     statements: [statement],
     request,
@@ -80,7 +82,6 @@ export async function queryReadOnly(
     const result = await traced(
       client,
       describe,
-      undefined,
       (trace) =>
         query<Wrapped>(scope, {
           text: batch.plan.text,
@@ -116,12 +117,4 @@ type Wrapped = { readonly answer: Answer | Error | undefined };
 
 function asBatchAnswer(answer: Wrapped["answer"]): Answer<Wrapped> {
   return { rows: [{ answer }], fields: [], rowsAffected: 0 };
-}
-
-/** The transaction refused a write, not the endpoint: that is no reason to search for another primary. */
-function asStatementFailure(
-  { origin, phase, code, message, connection, report }: Failure,
-): Failure {
-  const judged = { kind: "statement", scope: "statement", executed: "no" };
-  return new Failure({ origin, phase, code, message, connection, report, judged } as FailureFacts);
 }

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { wait } from "../async/wait.ts";
+import { boundOf, wait } from "../async/wait.ts";
 import { refuseAfterCrashes } from "../call/retry/crashes.ts";
 import { ClosedError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
@@ -71,7 +71,7 @@ export async function reserve(scope: SessionScope, terms: ReserveTerms): Promise
     await reservation.open(terms.timeoutMs);
     return reservation;
   } catch (error) {
-    reportGivenUp(client, isHoldfastError(error) ? error.attempts : 0, error);
+    reportGivenUp(client, error);
     throw error;
   }
 }
@@ -423,12 +423,12 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   }
 
   async #releaseNow(): Promise<void> {
-    const { clock, connection, client: { dialect, settings }, scope: { cancels } } = this;
+    const { connection, client: { dialect, settings } } = this;
     this.begin = undefined;
     // A connector that does not report the transaction state may have left one open.
     const isKnown = (connection?.transactionState ?? connection?.inTransaction) !== undefined;
     this.isTainted ||= !isKnown && !this.needsReset;
-    const bound = { clock, limitMs: settings.probe.timeoutMs, cancels };
+    const bound = boundOf(this.scope, settings.probe.timeoutMs);
     await this.reset(dialect, bound, this.transactionState !== "idle");
     this.#limits.countUntil(undefined);
     this.#resolveClosed?.(undefined);

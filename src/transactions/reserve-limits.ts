@@ -92,9 +92,7 @@ export class ReserveLimits {
     this.#isCounted = until !== undefined;
     if (wasCounted && until !== undefined && client.requestWatchdog === undefined) return;
     // The new entry first: otherwise `close()` could see a count of 0 in between.
-    if (until !== undefined) this.#presence = beginCall(client, NO_HOLD, until);
-    if (wasCounted) endCall(client, NO_HOLD, presence);
+    if (until !== undefined) this.#presence = beginCall(client, until);
+    if (wasCounted) endCall(client, presence);
   }
 }
-
-const NO_HOLD = {};

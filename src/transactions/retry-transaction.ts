@@ -35,7 +35,7 @@ export async function runTransaction<T>(
   /** The error of the first run that may have been committed. */
   let doubt: HoldfastError | undefined;
   deposit(client.budget, clock.now());
-  const presence = beginCall(client, NO_HOLD, deadlineAt);
+  const presence = beginCall(client, deadlineAt);
   try {
     for (let run = 1;; run++) {
       try {
@@ -73,14 +73,12 @@ export async function runTransaction<T>(
     if (doubt !== undefined && isHoldfastError(error) && error.executed === "no") {
       Object.assign(error, { executed: "unknown" });
     }
-    reportGivenUp(client, isHoldfastError(error) ? error.attempts : 0, error);
+    reportGivenUp(client, error);
     throw error;
   } finally {
-    endCall(client, NO_HOLD, presence);
+    endCall(client, presence);
   }
 }
-
-const NO_HOLD = {};
 
 /** Emits the event for a transaction that is run again. */
 export function tellRerun(

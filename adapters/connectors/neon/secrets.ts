@@ -5,11 +5,16 @@
  * @module
  */
 
-import { CREDENTIALS_FAILED, type Failure, NO_CALLER } from "../../../src/model/failure.ts";
+import {
+  changed,
+  CREDENTIALS_FAILED,
+  type Failure,
+  NO_CALLER,
+} from "../../../src/model/failure.ts";
 import type { OutcomeKind } from "../../../src/model/outcome.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
 import { withinDeadline } from "../../postgres/connection/connect-deadline.ts";
-import { changed, credentialsFailure } from "../../postgres/protocol/failure.ts";
+import { credentialsFailure } from "../../postgres/protocol/failure.ts";
 import { asyncLocalClass } from "../../runtimes/async-local.ts";
 import { frameworkSignal } from "../http-shared/framework-signal.ts";
 import type { NeonTarget, Password } from "./options.ts";

@@ -4,12 +4,17 @@
  * @module
  */
 
-import { Failure, type FailurePhase, type ServerReport } from "../../../src/model/failure.ts";
+import {
+  changed,
+  Failure,
+  type FailurePhase,
+  type ServerReport,
+} from "../../../src/model/failure.ts";
 import { isReparent } from "../../../src/outcomes/vitess.ts";
 import { noResponse } from "../http-shared/no-response.ts";
 import { errorCodeOf } from "./error-code.ts";
 import type { ApiError } from "./reply.ts";
-import { changed, connectionFailure } from "../../postgres/protocol/failure.ts";
+import { connectionFailure } from "../../postgres/protocol/failure.ts";
 
 /** The failure for a response that cannot be parsed. */
 export function protocolFailure(phase: FailurePhase): Failure {

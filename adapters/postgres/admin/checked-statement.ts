@@ -8,13 +8,12 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
+import { changed, Failure } from "../../../src/model/failure.ts";
 import type { PositionCheck } from "../../../src/model/replication-position.ts";
 import type { RunOptions } from "../../../src/ports/connector.ts";
 import { isRefusal, unlessRefused } from "./internal-query.ts";
 import { positionQuery, readServerPosition } from "./replication-position.ts";
 import type { TransactingConnection, TransactionBlocks } from "./transaction-blocks.ts";
-import { changed } from "../protocol/failure.ts";
 
 /** Plain queries, which cannot begin a transaction. */
 const QUERY = /^[\s(]*(?:select|with)\b/i;

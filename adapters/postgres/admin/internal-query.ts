@@ -6,6 +6,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 
 /** Runs a statement. Rejects with a `Failure`. */
 export type RunQuery = (
@@ -35,12 +36,8 @@ export function firstRow({ rows: [row], fields }: Answer): readonly unknown[] {
 
 /** Parses a JSON array. Returns `[]` for any other value, which a PostgreSQL-compatible server may send. */
 export function jsonArray(text: unknown): readonly unknown[] {
-  try {
-    const values: unknown = typeof text === "string" ? JSON.parse(text) : undefined;
-    return Array.isArray(values) ? values : [];
-  } catch {
-    return [];
-  }
+  const values = typeof text === "string" && quietly((): unknown => JSON.parse(text));
+  return Array.isArray(values) ? values : [];
 }
 
 /**

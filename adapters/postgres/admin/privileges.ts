@@ -4,9 +4,8 @@
  * @module
  */
 
-import { Failure } from "../../../src/model/failure.ts";
+import { changed, Failure } from "../../../src/model/failure.ts";
 import { type Conninfo, readConninfo } from "../config/conninfo.ts";
-import { changed } from "../protocol/failure.ts";
 
 /** The functions that a failover calls. A role that is not a superuser needs EXECUTE on them. */
 export const FUNCTIONS = ["pg_promote(boolean, integer)", "pg_reload_conf()"] as const;

@@ -21,14 +21,18 @@ export const SERVER = "extract(epoch from pg_postmaster_start_time())::text";
  * Returns the processes in `$1` that have exited, are idle, or wait for their client during a statement. A process
  * whose state the role may not see counts as busy. `pg_stat_get_activity` is called per process ID, because the view
  * `pg_stat_activity` would build a row for every process on the server, at 9 µs each.
+ *
+ * A function, because a bundler keeps a template at the top level even where only `SERVER` is used.
  */
-const IDLE = `select coalesce(string_agg(asked::text, ','), '') as idle
+function idleQuery(): string {
+  return `select coalesce(string_agg(asked::text, ','), '') as idle
   from unnest($1::text::int[]) as asked
   where ${SERVER} = $2::text and not exists (
     select from pg_stat_get_activity(asked) as seen
     where seen.state is null
       or seen.state not in ('active', 'idle', 'idle in transaction', 'idle in transaction (aborted)')
       or seen.state = 'active' and coalesce(seen.wait_event, '') not in ('ClientRead', 'ClientWrite'))`;
+}
 
 /** The backend process of a direct connection (one without a pooler). */
 export class PgBackend implements Backend {
@@ -57,7 +61,9 @@ export class PgBackend implements Backend {
     );
     if (own.length === 0) return [];
     const ids = own.map((one) => one.#process.processId);
-    const answer = await unlessRefused(this.#runQuery(IDLE, true, [`{${ids.join()}}`, server]));
+    const answer = await unlessRefused(
+      this.#runQuery(idleQuery(), true, [`{${ids.join()}}`, server]),
+    );
     if (answer === undefined) return [];
     const found = new Set(String(firstRow(answer)[0]).split(",").map(Number));
     return own.filter((one) => found.has(one.#process.processId));

@@ -5,6 +5,8 @@
  * @module
  */
 
+import { foldName, quoteName } from "../../../src/model/spelling.ts";
+
 /** The standbys that must confirm a commit. A `count` of 0 means asynchronous replication. */
 export interface Quorum {
   readonly count: number;
@@ -16,9 +18,7 @@ const EMPTY_QUORUM: Quorum = { count: 0, names: [] };
 const TOKEN = /"((?:[^"]|"")*)"|[^\s",()]+/g;
 
 /** Lowercases a standby name, because the server ignores case (`pg_strcasecmp` in `SyncRepGetStandbyPriority`). */
-export function foldName(name: string): string {
-  return name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
-}
+export { foldName };
 
 /**
  * Parses a valid value of the setting. `FIRST n` is treated as `ANY n`: either way, n listed standbys have each commit.
@@ -36,5 +36,5 @@ export function readQuorum(text: string): Quorum {
 /** Formats a value for the setting. An empty quorum gives the empty string. */
 export function writeQuorum({ count, names }: Quorum): string {
   if (count <= 0 || names.length === 0) return "";
-  return `ANY ${count} (${names.map((name) => `"${name.replaceAll('"', '""')}"`).join(",")})`;
+  return `ANY ${count} (${names.map((name) => quoteName(name)).join(",")})`;
 }

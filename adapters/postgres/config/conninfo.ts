@@ -5,6 +5,8 @@
  * @module
  */
 
+import { quietly } from "../../../src/model/quietly.ts";
+
 /** Keywords and values in their order, each keyword once. */
 export type Conninfo = ReadonlyMap<string, string>;
 
@@ -80,9 +82,5 @@ function conninfoOf(pairs: (readonly [string, string | undefined])[]): Conninfo 
 }
 
 function decoded(part: string): string | undefined {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return undefined;
-  }
+  return quietly(() => decodeURIComponent(part));
 }

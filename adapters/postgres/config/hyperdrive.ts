@@ -13,6 +13,7 @@ import type { ConnectorProblem, ServerAddress } from "../../../src/ports/connect
 import { clientFailure } from "../protocol/failure.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
 import { builtinModule } from "../../runtimes/async-local.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 
 /** The part of a Hyperdrive binding that holdfast uses. */
 export interface HyperdriveBinding {
@@ -123,12 +124,8 @@ export function warnOfCache({ cached, fresh }: Options): void {
 
 /** The binding's current connection string, as a valid URL. Throws a `Failure` if it cannot be read. */
 export function urlOfBinding(binding: HyperdriveBinding): string {
-  let text: unknown;
-  try {
-    text = binding.connectionString;
-  } catch {
-    // The binding was read outside a request, or belongs to another request.
-  }
+  // The binding was read outside a request, or belongs to another request.
+  const text: unknown = quietly(() => binding.connectionString);
   if (typeof text !== "string") throw unusableBinding();
   return withEscapedPassword(text);
 }

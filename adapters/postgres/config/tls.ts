@@ -7,6 +7,7 @@
 
 import type { ConnectionOptions } from "node:tls";
 import type { Conninfo } from "./conninfo.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 
 /**
  * Whether a connection is encrypted, and how the server's certificate is verified.
@@ -176,10 +177,6 @@ function readFiles(conninfo: Conninfo, refuse: Refuse): ConnectionOptions | unde
 
 /** Returns `undefined` if the file is missing or unreadable. */
 export function readFile(path: string): string | undefined {
-  try {
-    // A static import would fail in runtimes without a file system.
-    return process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
-  } catch {
-    return undefined;
-  }
+  // A static import would fail in runtimes without a file system.
+  return quietly(() => process.getBuiltinModule("node:fs").readFileSync(path, "utf8"));
 }

@@ -9,6 +9,7 @@ import { meaningOf, readConnectionString } from "./connection-string.ts";
 import type { Conninfo } from "./conninfo.ts";
 import type { EnvironmentDefault } from "./environment.ts";
 import { readTls, type Refuse, TLS_PARAMETERS, type TlsParts } from "./tls.ts";
+import { quoteName } from "../../../src/model/spelling.ts";
 
 const SESSION_TYPES = [
   "any",
@@ -88,7 +89,7 @@ function readParameter(name: string, value: string, parts: UrlParts, refuse: Ref
       return;
     // Prisma's parameter. Its default, `public`, is already on the server's default search path.
     case "schema":
-      if (value !== "public") set(parts, "search_path", `"${value.replaceAll('"', '""')}"`);
+      if (value !== "public") set(parts, "search_path", quoteName(value));
       return;
     // JDBC's parameter: comma-separated schemas, as in `search_path`.
     case "currentSchema":

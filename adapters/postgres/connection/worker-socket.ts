@@ -6,6 +6,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import { formatHostPort } from "../config/primary-conninfo.ts";
 
 interface NativeSocket {
   readonly readable: ReadableStream<Uint8Array>;
@@ -48,7 +49,7 @@ export class WorkerSocket {
   readonly #writes: { readonly bytes: Uint8Array; readonly done: (() => void) | undefined }[] = [];
 
   constructor(connect: NativeSockets["connect"], host: string, port: number) {
-    const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+    const address = formatHostPort({ host, port: String(port) });
     const native = connect(address, { secureTransport: "starttls", allowHalfOpen: true });
     this.#streams = this.#open(native, "connect");
   }

@@ -6,6 +6,7 @@
  */
 
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 
 /** The timeout of a cancel. It is short, because cancelling is best effort and the server may be unresponsive. */
 export const CANCEL_LIMIT_MS = 1000;
@@ -39,11 +40,8 @@ export class Cancels {
       const index = this.#underWay.indexOf(now);
       if (index >= 0) this.#underWay.splice(index, 1);
     });
-    try {
-      waitUntil?.(work);
-    } catch {
-      // The Worker's request has already ended. The cancel may still arrive.
-    }
+    // The Worker's request has already ended. The cancel may still arrive.
+    quietly(() => waitUntil?.(work));
     return true;
   }
 }

@@ -6,6 +6,7 @@
 
 import type { Buffer } from "node:buffer";
 import type { ServerWarning } from "../../../src/model/result.ts";
+import { isFatalSeverity, isSyncWait } from "../../../src/model/failure.ts";
 
 /** The fields of an ErrorResponse or NoticeResponse. */
 export interface ServerFields {
@@ -81,8 +82,7 @@ export function readFields(bytes: Buffer, from: number, to: number): ServerField
 
 /** Whether the error ends the session. Servers before 9.6 send only the localized severity. */
 export function isFatal(fields: ServerFields): boolean {
-  const severity = fields.severity ?? fields.severity_local;
-  return severity === "FATAL" || severity === "PANIC";
+  return isFatalSeverity(fields.severity ?? fields.severity_local);
 }
 
 /** Whether the SQLSTATE means that the server does not support the query, or that the role may not run it. */
@@ -98,9 +98,6 @@ export function isUnsupportedOrForbidden(code = ""): boolean {
  */
 export function syncWaitWarning(notice: ServerFields): ServerWarning | undefined {
   const { code = "", message = "", routine } = notice;
-  const isCancelledWait = routine === undefined
-    ? code === "01000" && /wait for synchronous replication/i.test(message)
-    : routine === "SyncRepWaitForLSN";
-  if (!isCancelledWait) return undefined;
-  return { code, message, ...(routine === undefined ? {} : { routine }) };
+  const warning = { code, message, ...(routine === undefined ? {} : { routine }) };
+  return (routine !== undefined || code === "01000") && isSyncWait(warning) ? warning : undefined;
 }

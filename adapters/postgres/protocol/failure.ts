@@ -5,9 +5,9 @@
  */
 
 import {
+  changed,
   CREDENTIALS_FAILED,
   Failure,
-  type FailureFacts,
   type FailurePhase,
   NOT_RUN,
   READ_AGAIN,
@@ -56,15 +56,6 @@ export function connectionFailure(code: string, phase: FailurePhase, message?: s
 export function alreadyEndedFailure(endedBy: Failure | undefined): Failure {
   if (endedBy === undefined) return connectionFailure("CONNECTION_ENDED", "connecting");
   return changed(endedBy, { phase: "connecting", connection: "broken" });
-}
-
-/** Copies a failure with changes. Its `judged`, `retryAfterMs`, `passOn` and `isRedacted` may no longer hold, and are dropped. */
-export function changed(
-  { origin, phase, code, message, connection, report }: Failure,
-  changes: { readonly [Name in keyof FailureFacts]?: Failure[Name] },
-): Failure {
-  const facts = { origin, phase, code, message, connection, report, ...changes };
-  return new Failure(facts as FailureFacts); // an `undefined` field counts as absent
 }
 
 /** Codes of a certificate that is not signed by a trusted authority, as at Supabase, Heroku and Railway. */

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { hasDateTag } from "../../../src/model/parameter-rule.ts";
+
 /**
  * Whether the value is a `Date`, even from another realm. Under Jest, dates from `structuredClone` or `fs.stat` fail
  * `instanceof Date`.
@@ -11,5 +13,5 @@
 export function isDate(value: unknown): value is Date {
   if (value instanceof Date) return true;
   return typeof value === "object" && value !== null && "getTime" in value &&
-    Object.prototype.toString.call(value) === "[object Date]";
+    hasDateTag(value);
 }

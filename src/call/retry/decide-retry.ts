@@ -19,17 +19,11 @@ import type { HealthEndpoint } from "../../health/state.ts";
 import { lastingCause } from "../../outcomes/lasting.ts";
 import { saidBy } from "../../outcomes/error-details.ts";
 import { AbortedError } from "../../errors.ts";
-import { closedUnderway } from "../prepare-operation.ts";
+import { closedUnderway, factsOf } from "../prepare-operation.ts";
 import { wait } from "../../async/wait.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
 const MAX_REROUTES = 3;
-
-/** What the next attempt waits for. If that is `false`, `fail` throws the call's error. */
-export interface Retry {
-  readonly until: Promise<boolean> | Promise<void> | false;
-  readonly fail?: () => never;
-}
 
 /** A call that can go elsewhere does not wait for the next login at a full server: this throws the last refusal. */
 export function passFullServer(endpoint: HealthEndpoint, operation: Operation): void {
@@ -41,12 +35,12 @@ export function passFullServer(endpoint: HealthEndpoint, operation: Operation): 
   }
 }
 
-/** What follows a failed attempt. Throws the call's error if no other attempt does. */
+/** What the next attempt waits for. Throws the call's error if there is none. */
 export function decideRetry(
   endpoint: HealthEndpoint,
   operation: Operation,
   failed: ClassifiedFailure,
-): Retry {
+): Promise<void> {
   const { client } = operation.scope;
   const { random } = client.runtime;
   const { retry } = client.settings.execution;
@@ -97,17 +91,15 @@ export function decideRetry(
     });
   if (until !== undefined) {
     operation.waits++;
-    return { until };
+    return until;
   }
   if (isLast) return giveUp(because);
   if (decision.action === "reroute") {
     if (++operation.reroutes > MAX_REROUTES) {
       return giveUp("every endpoint that was asked is read-only");
     }
-    const fail = (): never => {
-      throw toError(endpoint, operation, failed, "it is the primary");
-    };
-    return { until: client.hooks.reroute?.(client, operation, endpoint) ?? false, fail };
+    const cause = () => toError(endpoint, operation, failed, "it is the primary");
+    return client.hooks.reroute(client, operation, endpoint, cause);
   }
   withdraw(client.budget, now);
   operation.delayMs = decision.delayMs;
@@ -118,7 +110,7 @@ export function decideRetry(
     attempt: operation.attempts,
     delayMs: decision.delayMs,
   });
-  return { until: pause(client, operation, decision.delayMs) };
+  return pause(client, operation, decision.delayMs);
 }
 
 /** Waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */
@@ -129,8 +121,7 @@ async function pause(client: CallClient, operation: Operation, delayMs: number):
   if (how === "closed") throw closedUnderway(operation);
   if (operation.signal?.aborted === true) {
     throw new AbortedError("The caller's signal fired between two attempts", {
-      attempts: operation.attempts,
-      executed: operation.mayHaveRun ? "unknown" : "no",
+      ...factsOf(operation),
       cause: operation.signal.reason,
     });
   }

@@ -7,6 +7,7 @@
  */
 
 import type { OutcomeKind } from "../../model/outcome.ts";
+import { NEVER_AGAIN } from "./retry.ts";
 
 /** When a second attempt is made: after a fixed time, or when most answers would have come. */
 export type HedgeStrategy =
@@ -62,22 +63,5 @@ export function decideHedge(situation: HedgeSituation): HedgeDecision {
  * the caller has given up. After any other failure, the call waits for the other attempt.
  */
 export function endsHedge(kind: OutcomeKind): boolean {
-  switch (kind) {
-    case "statement":
-    case "readOnly":
-    case "cancelled":
-    case "aborted":
-    case "unreplicated":
-      return true;
-    case "unavailable":
-    case "disconnected":
-    case "overloaded":
-    case "timeout":
-    case "conflict":
-    case "exhausted":
-    case "misconfigured":
-      return false;
-    default:
-      return kind satisfies never;
-  }
+  return kind === "readOnly" || kind in NEVER_AGAIN;
 }

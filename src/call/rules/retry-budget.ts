@@ -8,21 +8,20 @@
  * @module
  */
 
-import { RETRY_BUDGET_NUMBERS } from "../../model/generated/defaults.ts";
 import { type CallWindow, createWindow, record, totals } from "../../time/window.ts";
 
 /** The size of a retry budget. */
 export interface BudgetOptions {
   /** Retries granted per call. @default {0.2}, Finagle */
-  readonly ratio?: number;
+  readonly ratio: number;
   /** Retries per second granted whatever the load. @default {10}, Finagle */
-  readonly minRetriesPerSecond?: number;
+  readonly minRetriesPerSecond: number;
   /** How long a call or a retry is remembered. @default {10000}, Finagle */
-  readonly ttlMs?: number;
+  readonly ttlMs: number;
 }
 
-/** Finagle's numbers: 20 % of the calls, 10 a second at least, remembered for 10 s. */
-export const BUDGET_DEFAULTS: Required<BudgetOptions> = { ...RETRY_BUDGET_NUMBERS, ttlMs: 10_000 };
+/** As in Finagle, calls and retries are remembered for 10 s. */
+export const BUDGET_DEFAULTS = { ttlMs: 10_000 };
 
 /** Corrects the rounding of `ratio × calls`: five calls at 0.2 have to give one retry. */
 const ROUNDING = 1e-9;
@@ -38,8 +37,10 @@ export interface Budget {
 }
 
 /** A new budget, with nothing but its reserve. */
-export function createBudget(options: BudgetOptions, now: number): Budget {
-  const { ratio, minRetriesPerSecond, ttlMs } = { ...BUDGET_DEFAULTS, ...options };
+export function createBudget(
+  { ratio, minRetriesPerSecond, ttlMs }: BudgetOptions,
+  now: number,
+): Budget {
   const reserve = minRetriesPerSecond * (ttlMs / 1_000);
   return { ratio, reserve, recent: createWindow(ttlMs), since: now };
 }

@@ -69,20 +69,11 @@ function exponential(
   const initial = Math.min(bounded(strategy.initialDelayMs), cap);
   const jitter = strategy.jitter ?? "full";
   const backoff = { firstMs: initial, maxMs: cap, multiplier: strategy.multiplier, jitterRatio: 1 };
-  switch (jitter) {
-    case "none":
-      return backoffMs(failedAttempt, 1, backoff);
-    case "full":
-      return backoffMs(failedAttempt, random(), backoff);
-    case "decorrelated": {
-      const top = Math.max(initial, 3 * bounded(previousDelayMs));
-      return Math.min(cap, initial + random() * (top - initial));
-    }
-    default: {
-      const unknown: never = jitter;
-      return unknown;
-    }
+  if (jitter !== "decorrelated") {
+    return backoffMs(failedAttempt, jitter === "none" ? 1 : random(), backoff);
   }
+  const top = Math.max(initial, 3 * bounded(previousDelayMs));
+  return Math.min(cap, initial + random() * (top - initial));
 }
 
 function bounded(delayMs: number): number {

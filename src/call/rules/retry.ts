@@ -55,8 +55,9 @@ const ELSEWHERE: Decision = { action: "retry", where: "elsewhere", delayMs: 0 };
  */
 export function decide(situation: Situation): Decision {
   const { outcome } = situation;
-  const reach = reachFrom(outcome);
-  if (reach === "none") return fail(NEVER_AGAIN[outcome.kind] ?? "no retry would help");
+  const { kind } = outcome;
+  const never = NEVER_AGAIN[kind];
+  if (never !== undefined) return fail(never);
   if (outcome.executed === "yes") return fail("it has already run");
   if (situation.inTransaction) return fail("only the whole transaction can run again");
   if (outcome.executed === "unknown" && situation.safe === "write") {
@@ -64,58 +65,43 @@ export function decide(situation: Situation): Decision {
   }
   // `!(… > 0)` and not `<= 0`: NaN has to fail as well.
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
-  if (reach === "primary") return REROUTE;
+  if (kind === "readOnly") return REROUTE;
   if (situation.isLasting === true && (!situation.elsewhere || situation.attempt > 1)) {
     return fail("it would meet the same error");
   }
   if (situation.attempt >= situation.maxAttempts) return fail("all attempts are used up");
   if (!situation.budget) return fail("the retry budget is empty");
   if (situation.elsewhere) return ELSEWHERE;
-  if (reach === "elsewhere") return fail("no other endpoint is left to try");
+  // The same full queue, or the same wrong password, would fail again and only add load.
+  // After a failure that another holdfast passed on, only another endpoint is worth a try.
+  if (kind === "exhausted" || kind === "misconfigured" || outcome.relayed === true) {
+    return fail("no other endpoint is left to try");
+  }
   const delayMs = Math.max(situation.delayMs, outcome.retryAfterMs ?? 0);
   if (!(delayMs < situation.remainingMs)) return fail("the next try would miss the deadline");
   return { action: "retry", where: "here", delayMs };
 }
 
-/** After a failure that another holdfast passed on, only another endpoint is worth a try. */
-function reachFrom({ kind, relayed }: Outcome): ReturnType<typeof reachOf> {
-  const reach = reachOf(kind);
-  return reach === "anywhere" && relayed === true ? "elsewhere" : reach;
-}
+/** The kinds of failure after which another attempt may succeed. */
+type Passing =
+  | "unavailable"
+  | "disconnected"
+  | "overloaded"
+  | "timeout"
+  | "conflict"
+  | "exhausted"
+  | "misconfigured"
+  | "readOnly";
 
-/** How far a retry may go after a kind of failure. */
-function reachOf(kind: OutcomeKind): "anywhere" | "elsewhere" | "primary" | "none" {
-  switch (kind) {
-    case "unavailable":
-    case "disconnected":
-    case "overloaded":
-    case "timeout":
-    case "conflict":
-      return "anywhere";
-    // The same full queue, or the same wrong password, would fail again and only add load.
-    case "exhausted":
-    case "misconfigured":
-      return "elsewhere";
-    case "readOnly":
-      return "primary";
-    case "cancelled":
-    case "aborted":
-    case "statement":
-    case "unreplicated":
-      return "none";
-    default: {
-      const unknown: never = kind;
-      return unknown;
-    }
-  }
-}
-
-const NEVER_AGAIN: { readonly [K in OutcomeKind]?: string } = {
-  cancelled: "the server ended it on request or by its own timeout",
-  aborted: "the caller's signal fired",
-  statement: "the statement itself is at fault",
-  unreplicated: "it has already run",
-};
+/** Why no endpoint gets another attempt after a kind of failure. Every kind has to be decided here. */
+export const NEVER_AGAIN:
+  & { readonly [K in Exclude<OutcomeKind, Passing>]: string }
+  & { readonly [K in Passing]?: never } = {
+    cancelled: "the server ended it on request or by its own timeout",
+    aborted: "the caller's signal fired",
+    statement: "the statement itself is at fault",
+    unreplicated: "it has already run",
+  };
 
 function fail(because: string): Decision {
   return { action: "fail", because };

@@ -29,6 +29,7 @@ import type { HealthEndpoint } from "../../health/state.ts";
 import { MAX_CRASHES, suspectedCrashes } from "../retry/crashes.ts";
 import { createAttempt } from "../begin-attempt.ts";
 import type { OverdueListener } from "../attempt-timer.ts";
+import { quietly } from "../../model/quietly.ts";
 
 /** Whether the call is a read that another endpoint might serve. */
 export function mayHedge({ endpoints }: CallClient, operation: Operation): boolean {
@@ -122,7 +123,8 @@ class HedgedRead<R> implements OverdueListener {
 
   #send(view: Operation, afterMs: number, isSilent: boolean): boolean {
     const { client } = view.scope;
-    const endpoint = chooseHedgeEndpoint(client, view, isSilent);
+    // The user's own balance function may throw: that must not end the first attempt.
+    const endpoint = quietly(() => selectHedgeEndpoint(client, view, isSilent));
     if (endpoint === undefined) return false;
     withdraw(client.budget, view.now);
     view.attempts = ++this.#operation.attempts;
@@ -244,17 +246,4 @@ function reportSilent(client: CallClient, endpoint: HealthEndpoint, round: numbe
   if (endpoint.circuit.phase !== "closed") {
     reportEndpointFailure(client, endpoint, "disconnected", { round, by: "query" });
   } else if (endpoint.health.state === "alive") updateHealth(client, endpoint, FAILED_QUERY);
-}
-
-/** The user's own balance function may throw: that must not end the first attempt. */
-function chooseHedgeEndpoint(
-  client: CallClient,
-  view: Operation,
-  isSilent: boolean,
-): HealthEndpoint | undefined {
-  try {
-    return selectHedgeEndpoint(client, view, isSilent);
-  } catch {
-    return undefined;
-  }
 }

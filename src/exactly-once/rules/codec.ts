@@ -5,6 +5,9 @@
  * @module
  */
 
+import { hexOf } from "../../model/spelling.ts";
+import { hasDateTag } from "../../model/parameter-rule.ts";
+
 /** A deeper value has a circular reference, or is not worth storing (our choice). */
 const MAX_DEPTH = 100;
 
@@ -121,9 +124,8 @@ function fromEntries(json: { readonly [key: string]: Json }, makers: Makers): un
   return Object.fromEntries(Object.entries(json).map(([key, one]) => [key, fromJson(one, makers)]));
 }
 
-/** By its tag, because a date from another realm is no instance of this one's `Date`. */
 function isDate(value: object): value is { getTime(): number } {
-  return Object.prototype.toString.call(value) === "[object Date]" && "getTime" in value;
+  return hasDateTag(value) && "getTime" in value;
 }
 
 /** By a method that only a Buffer has: the class is not known here. */
@@ -133,10 +135,6 @@ function isBuffer(value: Uint8Array): boolean {
 
 function show(value: number): string {
   return Object.is(value, -0) ? "-0" : String(value);
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function bytesOf(hex: string): Uint8Array {

@@ -5,6 +5,7 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
+import { quoteName } from "../../model/spelling.ts";
 
 /** The default name of the table. */
 export const TOKEN_TABLE = "holdfast_token";
@@ -142,28 +143,21 @@ export interface TokenTexts {
 /** The statements for one table. */
 export function tokenTexts(dialect: Dialect, table: string): TokenTexts {
   const name = quoted(dialect, table);
-  if (dialect === "mysql") {
-    return {
-      table: name,
-      insert: `insert into ${name} (id, print, outcome) values (?, ?, ?)`,
-      keep: `update ${name} set outcome = ? where id = ?`,
-      touch: `update ${name} set seen_at = current_timestamp(6) where id = ?`,
-      seen: `update ${name} set seen_at = current_timestamp(6) where id = ?`,
-      find: `select print, outcome from ${name} where id = ?`,
-      prune:
-        `delete from ${name} where at < current_timestamp(6) - interval (? * 1000) microsecond ` +
-        "order by at limit ?",
-    };
-  }
+  const isMysql = dialect === "mysql";
+  const [first, second, third] = isMysql ? ["?", "?", "?"] : ["$1", "$2", "$3"];
+  const now = isMysql ? "current_timestamp(6)" : "now()";
+  const seen = `update ${name} set seen_at = ${now} where id = ${first}`;
   return {
     table: name,
-    insert: `insert into ${name} (id, print, outcome) values ($1, $2, $3)`,
-    keep: `update ${name} set outcome = $1 where id = $2`,
-    touch: `update ${name} set seen_at = now() where id = $1 returning print, outcome`,
-    seen: `update ${name} set seen_at = now() where id = $1`,
-    find: `select print, outcome from ${name} where id = $1`,
-    prune: `delete from ${name} where ctid = any (array(select ctid from ${name} ` +
-      "where at < now() - $1::float8 * interval '1 millisecond' limit $2::int))",
+    insert: `insert into ${name} (id, print, outcome) values (${first}, ${second}, ${third})`,
+    keep: `update ${name} set outcome = ${first} where id = ${second}`,
+    touch: isMysql ? seen : `${seen} returning print, outcome`,
+    seen,
+    find: `select print, outcome from ${name} where id = ${first}`,
+    prune: isMysql
+      ? `delete from ${name} where at < ${now} - interval (? * 1000) microsecond order by at limit ?`
+      : `delete from ${name} where ctid = any (array(select ctid from ${name} ` +
+        "where at < now() - $1::float8 * interval '1 millisecond' limit $2::int))",
   };
 }
 
@@ -187,6 +181,5 @@ function ownName(table: string): string {
 }
 
 function quoted(dialect: Dialect, table: string): string {
-  const mark = dialect === "mysql" ? "`" : '"';
-  return table.split(".").map((part) => `${mark}${part}${mark}`).join(".");
+  return table.split(".").map((part) => quoteName(part, dialect)).join(".");
 }

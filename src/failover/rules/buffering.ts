@@ -29,9 +29,7 @@ export interface Buffering {
   readonly phase: "idle" | "buffering" | "draining";
   /** When the present buffering began. */
   readonly since: number;
-  /** Admitted calls that have not ended yet. */
-  readonly admitted: number;
-  /** How many of those there may be at once. Rises by one with each answered call. */
+  /** How many admitted calls may run at once. Rises by one with each answered call. */
   readonly maxAdmitted: number;
   /** No buffering begins before; `undefined`: the last one ended well. */
   readonly noneBefore: number | undefined;
@@ -43,12 +41,8 @@ export type BufferingEvent =
   | { readonly type: "lost"; readonly prolongsRest: boolean }
   /** There is one. */
   | { readonly type: "found" }
-  /** A call was admitted. Check {@link mayAdmit} first. */
-  | { readonly type: "admitted" }
-  /** An admitted call was answered … */
+  /** An admitted call was answered. After a slow or failed one, no more run at once than before. */
   | { readonly type: "answered" }
-  /** … or is slow, or failed: the next call is admitted, but no more at once than before. */
-  | { readonly type: "unanswered" }
   /** No call waits for a primary any more. */
   | { readonly type: "emptied" }
   /** Time may have passed. */
@@ -58,7 +52,6 @@ export type BufferingEvent =
 export const notBuffering: Buffering = {
   phase: "idle",
   since: 0,
-  admitted: 0,
   maxAdmitted: 0,
   noneBefore: undefined,
 };
@@ -79,12 +72,10 @@ export function stepBuffering(
     case "found":
       if (buffer.phase !== "buffering") return buffer.phase === "idle" ? notBuffering : buffer;
       return { ...buffer, phase: "draining", maxAdmitted: limits.drain };
-    case "admitted":
-      return { ...buffer, admitted: buffer.admitted + 1 };
     case "answered":
-      return back(buffer, 1);
-    case "unanswered":
-      return back(buffer, 0);
+      return buffer.phase === "draining"
+        ? { ...buffer, maxAdmitted: buffer.maxAdmitted + 1 }
+        : buffer;
     case "emptied":
       // Buffering goes on without any call, as the next one would find no primary either.
       return buffer.phase === "draining" ? notBuffering : buffer;
@@ -101,8 +92,8 @@ export function endsAt({ since }: Pick<Buffering, "since">, { windowMs }: Buffer
   return since + MOST_WINDOWS * windowMs;
 }
 
-/** Whether the next call may be admitted. */
-export function mayAdmit({ phase, admitted, maxAdmitted }: Buffering): boolean {
+/** Whether the next call may be admitted, while `admitted` calls have not ended yet. */
+export function mayAdmit({ phase, maxAdmitted }: Buffering, admitted: number): boolean {
   return phase === "draining" && admitted < maxAdmitted;
 }
 
@@ -119,9 +110,4 @@ function lost(
   }
   // Admitted calls and waiting calls are from the same outage, and share its window.
   return { ...notBuffering, phase: "buffering", since: phase === "draining" ? buffer.since : now };
-}
-
-function back(buffer: Buffering, more: number): Buffering {
-  if (buffer.phase !== "draining" || buffer.admitted === 0) return buffer;
-  return { ...buffer, admitted: buffer.admitted - 1, maxAdmitted: buffer.maxAdmitted + more };
 }

@@ -4,9 +4,9 @@
  * @module
  */
 
-import { AbortedError, DeadlineError, type ErrorFacts, NoPrimaryError } from "../../errors.ts";
+import { AbortedError, DeadlineError, NoPrimaryError } from "../../errors.ts";
 import { wait, type WaitEnd } from "../../async/wait.ts";
-import { closedUnderway } from "../../call/prepare-operation.ts";
+import { closedUnderway, factsOf } from "../../call/prepare-operation.ts";
 import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
 import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
@@ -165,8 +165,4 @@ function noPrimaryError(client: FailoverClient, { operation, until }: WaitingCal
     "window",
     { ...facts, retryAfterMs: minBetweenMs },
   );
-}
-
-export function factsOf(operation: FailoverOperation): ErrorFacts {
-  return { attempts: operation.attempts, executed: operation.mayHaveRun ? "unknown" : "no" };
 }

@@ -13,6 +13,7 @@ import { answeredAt } from "../../topology/split-brain.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverOperation } from "../state.ts";
 import type { HealthEndpoint, Outage } from "../../health/state.ts";
 import { takesLoneReplica } from "../../routing/selection-cache.ts";
+import { mayWrite } from "../../routing/rules/route.ts";
 
 /** How calls wait while there is no primary; `undefined`: none is expected, so waiting would not help. */
 export function primaryPolicy(client: FailoverClient): WaitPolicy | undefined {
@@ -37,9 +38,7 @@ export function isJustLost(
  */
 function mayHavePrimarySoon(client: FailoverClient): boolean {
   const all = [...client.endpoints.values()];
-  const writers = all.filter(({ member }) =>
-    !member.draining && member.endpoint.access !== "readOnly"
-  );
+  const writers = all.filter(({ member }) => mayWrite(member));
   const likely = writers.filter(({ member: { role } }) => role === "primary" || role === "unknown");
   const isMistaken = (endpoint: HealthEndpoint): boolean =>
     endpoint.circuit.phase === "isolated" || endpoint.lastError?.kind === "misconfigured";
@@ -165,6 +164,6 @@ export function readerFor(
 }
 
 /** Whether the topology has the endpoint as a primary that takes writes. */
-export function isKnownPrimary({ member: { role, draining, endpoint } }: HealthEndpoint): boolean {
-  return role === "primary" && !draining && endpoint.access !== "readOnly";
+export function isKnownPrimary({ member }: HealthEndpoint): boolean {
+  return member.role === "primary" && mayWrite(member);
 }

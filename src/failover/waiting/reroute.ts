@@ -7,10 +7,10 @@
 import { AbortedError, DeadlineError } from "../../errors.ts";
 import { wait } from "../../async/wait.ts";
 import { remainingMs } from "../../call/operation.ts";
-import { closedUnderway } from "../../call/prepare-operation.ts";
+import { closedUnderway, factsOf } from "../../call/prepare-operation.ts";
 import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
-import { awaitEndpoint, factsOf } from "./await-endpoint.ts";
+import { awaitEndpoint } from "./await-endpoint.ts";
 import { waitForPrimary } from "./choose-policy.ts";
 import { searchPrimary } from "./find-primary.ts";
 import { isRefusing } from "./primary-availability.ts";
@@ -24,13 +24,14 @@ import type { FailoverClient, FailoverOperation } from "../state.ts";
  *
  * - It takes writes on new sessions: only that session was read-only, and the write runs again on another one.
  * - It refuses writes on all sessions: a switchover is under way elsewhere, and the write waits for its end.
- * - Neither: the caller gets the refusal, and this function returns `false`.
+ * - Neither: the caller gets the refusal, and this function throws `cause()`.
  */
 export async function reroute(
   client: FailoverClient,
   operation: FailoverOperation,
   refused: HealthEndpoint,
-): Promise<boolean> {
+  cause: () => Error,
+): Promise<void> {
   if (refused.member.role === "primary" || refused.member.role === "unknown") {
     await waitFor(client, operation, probe(operation.scope, refused));
   }
@@ -42,20 +43,21 @@ export async function reroute(
   const waited = isRefusing(client, refused)
     ? awaitEndpoint(client, operation, waitForPrimary(client, operation, refused))
     : undefined;
-  if (waited === undefined) return operation.reroutes <= 1 && await inquiry;
+  if (waited === undefined) {
+    if (operation.reroutes <= 1 && await inquiry) return;
+    throw cause();
+  }
   // The topology was right: this was no reroute.
   operation.reroutes--;
   operation.waits++;
   await waited;
-  return true;
 }
 
 /** The topology was wrong. If it has no other primary, the call searches for one, however recent the last search is. */
-function selectAnew(client: FailoverClient, operation: FailoverOperation): true {
+function selectAnew(client: FailoverClient, operation: FailoverOperation): void {
   operation.tried = [];
   operation.searched = false;
   client.searchedAt = -Infinity;
-  return true;
 }
 
 /** Throws when the call ends before `work` does. */

@@ -211,12 +211,11 @@ export function admitToPrimary(client: FailoverClient): void {
   applyBufferingEvent(client, { type: "found" });
   // While the circuit is not closed each call is a half-open trial: one at a time.
   const most = endpoint === undefined || endpoint.circuit.phase === "closed" ? Infinity : 1;
-  while (mayAdmit(waitQueue.buffer) && waitQueue.tickets.size < most) {
+  while (mayAdmit(waitQueue.buffer, waitQueue.tickets.size) && waitQueue.tickets.size < most) {
     const call = next(waitQueue);
     if (call === undefined) break;
-    const ticket = { since: waitQueue.buffer.since, at: client.runtime.clock.now() };
+    const ticket = { at: client.runtime.clock.now() };
     waitQueue.tickets.add(call.operation.ticket = ticket);
-    applyBufferingEvent(client, { type: "admitted" });
     endWait(client, call, "admitted");
   }
   if (waitQueue.forPrimary.size === 0) applyBufferingEvent(client, { type: "emptied" });
@@ -235,7 +234,7 @@ export function returnTicket(
   how: "answered" | "unanswered",
 ): void {
   if (!client.waitQueue.tickets.delete(ticket)) return;
-  if (ticket.since === client.waitQueue.buffer.since) applyBufferingEvent(client, { type: how });
+  if (how === "answered") applyBufferingEvent(client, { type: how });
   if (client.waitQueue.buffer.phase !== "draining") return;
   admitToPrimary(client);
   if (client.waitQueue.forPrimary.size === 0) admitOthers(client);

@@ -6,7 +6,7 @@
 
 import type { Connection } from "../../ports/connector.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
-import { withTimeout } from "../../async/wait.ts";
+import { boundOf, withTimeout } from "../../async/wait.ts";
 import { MIN_INTERVAL_MS } from "../rules/probe-schedule.ts";
 import type { HealthEndpoint, HealthScope } from "../state.ts";
 import { type BorrowedConnection, borrowIdle, borrowNew } from "./borrowed-connection.ts";
@@ -23,7 +23,7 @@ export async function askOverAny<T>(
 ): Promise<T> {
   const { client } = scope;
   const { clock } = client.runtime;
-  const bound = { clock, limitMs: client.settings.probe.timeoutMs, cancels: scope.cancels };
+  const bound = boundOf(scope, client.settings.probe.timeoutMs);
   const late = (): Error => noResponse("The endpoint did not answer in time");
   const ask = async (over: BorrowedConnection, limitMs: number, askedAt: number): Promise<T> => {
     try {

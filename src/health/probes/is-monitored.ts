@@ -25,3 +25,8 @@ export function isMonitored(client: HealthClient, endpoint: HealthEndpoint): boo
 export function isRemoved({ over, endpoints }: HealthClient, endpoint: HealthEndpoint): boolean {
   return over || endpoints.get(endpoint.id) !== endpoint;
 }
+
+/** When a call last wanted any endpoint; `-Infinity`: never. */
+export function lastCalledAt({ endpoints }: HealthClient): number {
+  return Math.max(...[...endpoints.values()].map(({ wantedAt }) => wantedAt));
+}

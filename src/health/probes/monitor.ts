@@ -10,7 +10,7 @@ import { isBarred } from "../../model/role-event.ts";
 import { isInDoubt } from "../../topology/rules/lineage.ts";
 import { isManaged, selectsReplica } from "../../topology/presumed-primary.ts";
 import { isInUse } from "../hosts.ts";
-import { isMonitored, probesByClock } from "./is-monitored.ts";
+import { isMonitored, lastCalledAt, probesByClock } from "./is-monitored.ts";
 import { probe } from "./probe.ts";
 import {
   reportAnswered,
@@ -166,7 +166,7 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
         : standbyLateMs(client, endpoint, now),
       isWatched,
       isNeedless: !isOfUse && !isFree,
-      calledAt: Math.max(...[...endpoints.values()].map(({ wantedAt }) => wantedAt)),
+      calledAt: lastCalledAt(client),
       provenAt: member.role === "primary" ? endpoint.answeredAt : -Infinity,
       abandonedAt: (isDispensable ? usage?.unusedSince() : undefined) ?? Infinity,
     }),
@@ -229,9 +229,7 @@ function dutyFor(client: HealthClient, endpoint: HealthEndpoint, now: number): P
   // A database that scales to zero is left asleep, unless it is in doubt while calls want it.
   const { intervalMs } = client.settings.probe;
   if (!isWell) return now - wantedAt <= intervalMs ? "all" : "requests";
-  return [...client.endpoints.values()].some((one) => now - one.wantedAt <= intervalMs)
-    ? "doubts"
-    : "requests";
+  return now - lastCalledAt(client) <= intervalMs ? "doubts" : "requests";
 }
 
 async function runProbe(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {

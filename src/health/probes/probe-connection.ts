@@ -22,7 +22,7 @@ import { nextFree } from "../../pool/next-free.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { recordFailedRequest } from "../../pool/reached.ts";
 import { isRemoved } from "./is-monitored.ts";
-import { type Bound, withTimeout } from "../../async/wait.ts";
+import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import { saidBy } from "../../outcomes/error-details.ts";
 import { followLogin, noteStage } from "../../topology/first-round.ts";
 import { recordError } from "../unavailable-reason.ts";
@@ -70,7 +70,7 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
   if (typeof how !== "string") {
     return { alive: true, report: noteReport(client, endpoint, how), failed: undefined };
   }
-  const bound = { clock: client.runtime.clock, limitMs, cancels: scope.cancels };
+  const bound = boundOf(scope, limitMs);
   try {
     const lease = scope.poolOf(endpoint).takeIdle();
     if (lease === undefined) return await askOverNew(run, bound);
@@ -306,7 +306,7 @@ function noteReport(
 ): RoleReport {
   const { writable: _writable, vitals: _vitals, measuringMs = 0, ...report } = answer.report;
   const elapsedMs = Math.max(0, answer.elapsedMs - measuringMs);
-  pool.pipelines.recordProbe(elapsedMs);
+  pool.pipelines.delays.recordProbe(elapsedMs);
   probed(member.load, elapsedMs, runtime.clock.now());
   return report.isAssumed === true
     ? { ...report, role: member.endpoint.role ?? report.role }

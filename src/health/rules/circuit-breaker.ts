@@ -30,15 +30,6 @@ import { pauseMs } from "./open-pause.ts";
 
 export { CIRCUIT_DEFAULTS, type CircuitOptions } from "./circuit-options.ts";
 
-/** Why a circuit opened. */
-export type OpenReason =
-  | "consecutiveFailures"
-  | "failureRatio"
-  | "slowCallRatio"
-  | "trialFailed"
-  | "down"
-  | "told";
-
 interface Rounds {
   /**
    * Counts openings and lost trials, and never falls: it separates earlier attempts from later
@@ -61,7 +52,8 @@ export interface OpenCircuit extends Rounds {
   readonly until: number;
   /** Openings since it was last closed, from 1: the pause doubles with each. */
   readonly openings: number;
-  readonly because: OpenReason;
+  /** Other processes found the endpoint down, and not this one. */
+  readonly isTold: boolean;
 }
 
 /** A limited number of trials pass. */
@@ -85,7 +77,7 @@ export type Circuit = ClosedCircuit | OpenCircuit | HalfOpenCircuit | IsolatedCi
 
 interface Result {
   /** The circuit's `round` when the attempt began; without it the result counts as present. */
-  readonly round?: number;
+  readonly round?: number | undefined;
 }
 
 /** What the reducer needs to know of a call that may open the circuit. */
@@ -195,7 +187,7 @@ export function stepCircuit(
       return circuit.phase === "open" ? at({ ...circuit, until: now }, now) : circuit;
     case "down":
       return circuit.phase === "closed"
-        ? opened(circuit, "down", now + pauseMs(1, event.random, options))
+        ? opened(circuit, now + pauseMs(1, event.random, options))
         : circuit;
     case "recovered":
       return circuit.phase === "open" || circuit.phase === "halfOpen"
@@ -209,7 +201,8 @@ export function stepCircuit(
     case "slow":
     case "neutral":
       if (event.round !== undefined && event.round !== round) return circuit;
-      return applyResult(circuit, event, now, options);
+      if (circuit.phase === "closed") return applyToClosed(circuit, event, now, options);
+      return circuit.phase === "halfOpen" ? applyToTrial(circuit, event, now, options) : circuit;
     default:
       return event satisfies never;
   }
@@ -217,32 +210,13 @@ export function stepCircuit(
 
 function openUntil(circuit: Circuit, until: number): Circuit {
   if (circuit.phase === "isolated") return circuit;
-  if (circuit.phase === "closed") return opened(circuit, "told", until);
+  if (circuit.phase === "closed") return opened(circuit, until, true);
   if (circuit.phase === "open") return circuit.until < until ? { ...circuit, until } : circuit;
   const { round, openings } = circuit;
-  return { phase: "open", until, openings, because: "told", round };
+  return { phase: "open", until, openings, isTold: true, round };
 }
 
 type ResultEvent = Extract<CircuitEvent, Result>;
-
-function applyResult(
-  circuit: Circuit,
-  event: ResultEvent,
-  now: number,
-  options: CircuitOptions,
-): Circuit {
-  switch (circuit.phase) {
-    case "closed":
-      return applyToClosed(circuit, event, now, options);
-    case "halfOpen":
-      return applyToTrial(circuit, event, now, options);
-    case "open":
-    case "isolated":
-      return circuit;
-    default:
-      return circuit satisfies never;
-  }
-}
 
 function applyToClosed(
   circuit: ClosedCircuit,
@@ -252,17 +226,14 @@ function applyToClosed(
 ): Circuit {
   if (event.type === "neutral") return circuit;
   const failures = failuresAfter(circuit, event);
-  if (event.type !== "success") {
-    const because = openReason(failures, event, options);
-    if (because !== undefined) {
-      return opened(circuit, because, now + pauseMs(1, event.random, options));
-    }
+  if (event.type !== "success" && mustOpen(failures, event, options)) {
+    return opened(circuit, now + pauseMs(1, event.random, options));
   }
   return failures === circuit.failures ? circuit : { ...circuit, failures };
 }
 
-function opened({ round }: ClosedCircuit, because: OpenReason, until: number): OpenCircuit {
-  return { phase: "open", until, openings: 1, because, round: round + 1 };
+function opened({ round }: ClosedCircuit, until: number, isTold = false): OpenCircuit {
+  return { phase: "open", until, openings: 1, isTold, round: round + 1 };
 }
 
 /** The number of failures in a row after a result. */
@@ -284,7 +255,7 @@ function applyToTrial(
   if (event.type === "failure" || event.type === "broken" || stillSlow) {
     const openings = circuit.openings + 1;
     const until = now + pauseMs(openings, event.random, options);
-    return { phase: "open", until, openings, because: "trialFailed", round: circuit.round + 1 };
+    return { phase: "open", until, openings, isTold: false, round: circuit.round + 1 };
   }
   const successes = circuit.successes + 1;
   if (successes < options.successesToClose) return { ...circuit, trials, successes };
@@ -305,18 +276,15 @@ function areTrialsLost(circuit: HalfOpenCircuit, now: number, options: CircuitOp
   return now - circuit.trialAt >= options.trialTimeoutMs;
 }
 
-function openReason(
+function mustOpen(
   failures: number,
   { type, totals }: ResultEvent & CountedResult,
   options: CircuitOptions,
-): OpenReason | undefined {
-  if (failures >= options.consecutiveFailures) return "consecutiveFailures";
-  if (totals.calls < options.minimumCalls) return undefined;
+): boolean {
+  if (failures >= options.consecutiveFailures) return true;
+  if (totals.calls < options.minimumCalls) return false;
   const failed = type === "failure" || type === "broken";
-  if (failed && totals.failures >= options.failureRatio * totals.calls) return "failureRatio";
+  if (failed && totals.failures >= options.failureRatio * totals.calls) return true;
   const { slowCallRatio } = options;
-  if (slowCallRatio !== undefined && totals.slow >= slowCallRatio * totals.calls) {
-    return "slowCallRatio";
-  }
-  return undefined;
+  return slowCallRatio !== undefined && totals.slow >= slowCallRatio * totals.calls;
 }

@@ -53,7 +53,7 @@ export type HealthEvent =
 /** An endpoint without failures. */
 export const freshHealth: Health = { state: "alive", failures: 0, successes: 0 };
 
-/** Applies one event to the health state. The same reference means that nothing changed. */
+/** Applies one event to the health state. */
 export function stepHealth(health: Health, event: HealthEvent, options: HealthOptions): Health {
   switch (event.type) {
     case "answered":
@@ -61,7 +61,7 @@ export function stepHealth(health: Health, event: HealthEvent, options: HealthOp
     case "failed":
       return failed(health, event.by, options);
     case "recovered":
-      return health.state === "alive" ? health : freshHealth;
+      return freshHealth;
     default:
       return event satisfies never;
   }
@@ -89,7 +89,5 @@ function failed(health: Health, by: HealthSource, { fall }: HealthOptions): Heal
   const failures = Math.min(health.failures + 1, fall);
   const falls = before === "down" || (by === "probe" && failures >= fall);
   const state = falls ? "down" : "suspect";
-  // A different number of failures means that there were answers since.
-  const same = state === before && failures === health.failures;
-  return same ? health : { state, failures, successes: 0 };
+  return { state, failures, successes: 0 };
 }

@@ -10,7 +10,7 @@
  */
 
 import type { Load } from "../../model/topology.ts";
-import { decayed, remaining, smooth } from "../../time/decay.ts";
+import { remaining, smooth } from "../../time/decay.ts";
 
 /** The weight of a new answer time in the mean (MongoDB server selection: 0.2). */
 const LATENCY_ALPHA = 0.2;
@@ -105,5 +105,5 @@ export function probed(load: Load, elapsedMs: number, now: number): void {
 /** The peak answer time as it stands at `now`; 0: unknown. */
 export function peakMs(load: Load, now: number): number {
   if (now - load.peakAt > STALE_AFTER_MS) return 0;
-  return decayed(load.peakMs, load.peakAt, now, PEAK_TAU_MS);
+  return load.peakMs * remaining(load.peakAt, now, PEAK_TAU_MS);
 }

@@ -121,7 +121,6 @@ export interface Ejection {
 
 /** The result of a sweep. */
 export interface SweepResult {
-  /** The same reference when nothing changed. */
   readonly state: Outliers;
   readonly ejected: readonly Ejection[];
   /** Endpoints whose ejection is over, or was cut short because too many were out. */
@@ -177,7 +176,8 @@ export function sweep(
       standings.set(id, { ...standing, suspectAt: now });
     }
   }
-  return { state: withoutClean(state, standings), ejected, returned };
+  const kept = [...standings].filter(([, standing]) => !isClean(standing));
+  return { state: Object.fromEntries(kept), ejected, returned };
 }
 
 /**
@@ -275,13 +275,6 @@ function ejectionMs(nth: number, random: number, options: OutlierOptions): numbe
 /** Reads own properties only: an endpoint may have the name `constructor`. */
 function standingOf(state: Outliers, id: string): OutlierRecord | undefined {
   return Object.hasOwn(state, id) ? state[id] : undefined;
-}
-
-function withoutClean(state: Outliers, standings: ReadonlyMap<string, OutlierRecord>): Outliers {
-  const kept = [...standings].filter(([, standing]) => !isClean(standing));
-  const same = kept.length === Object.keys(state).length &&
-    kept.every(([id, standing]) => standingOf(state, id) === standing);
-  return same ? state : Object.fromEntries(kept);
 }
 
 function isClean({ ejections, ejectedUntil, suspectAt }: OutlierRecord): boolean {

@@ -160,7 +160,7 @@ function missingOf(endpoints: readonly Observed[]): Pick<AlertMetrics, "missingP
   return { missingPrimaries: isThere ? 0 : 1 };
 }
 
-function sum(values: readonly number[]): number {
+export function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
 }
 

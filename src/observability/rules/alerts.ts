@@ -156,8 +156,7 @@ export function stepAlerts(
     const phase = fires(after) ? "firing" : "resolved";
     changes.push({ rule: name, phase, value, threshold, says });
   }
-  const same = next.length === state.length && next.every((one, i) => one === state[i]);
-  return { state: same ? state : next, changes };
+  return { state: next, changes };
 }
 
 /** The names of the rules that are firing. */

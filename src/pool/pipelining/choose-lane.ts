@@ -4,11 +4,12 @@
  * @module
  */
 
-import type { QueryType, Safety } from "../../model/statement.ts";
+import type { Safety } from "../../model/statement.ts";
 import type { Pool } from "../pool.ts";
 import { type Lane, MIN_TIMEOUT_MS } from "./rules/limits.ts";
 import { isNew, isQuick, isSlow } from "../../time/statement-cost.ts";
 import type { Plan } from "../../statement/statement-cache.ts";
+import { isDml } from "../../statement/keywords.ts";
 
 /** An application that has sent so many texts generates them, and few will run often enough to count as quick (our choice). */
 const MANY_TEXTS = 256;
@@ -55,9 +56,4 @@ export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
   // The signal of a native statement is for the end of its client, which stops no write of `pg` either.
   const isCancellable = signal !== undefined && operation.native === undefined;
   return isCancellable || operation.hedge !== undefined ? "alone" : "write";
-}
-
-function isDml(type: QueryType): boolean {
-  return type === "select" || type === "insert" || type === "update" || type === "delete" ||
-    type === "merge";
 }

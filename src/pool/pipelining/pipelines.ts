@@ -75,10 +75,6 @@ export class Pipelines {
     this.delays.recordRoundTrip(connectMs / CONNECT_ROUND_TRIPS);
   }
 
-  recordProbe(ms: number): void {
-    this.delays.recordProbe(ms);
-  }
-
   /** Starts the checks. They also go on while a queue is being served, because their timer also shows when the event loop is busy. */
   watch(): void {
     if (this.#isTimerSet) return;

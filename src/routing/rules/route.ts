@@ -66,22 +66,27 @@ function readTiers(members: readonly Member[], preference: ReadPreference): read
   const { mode, maxLagMs } = preference;
   const tiers = tiersOfMode(members, preference);
   // A replica of unknown lag may be hours behind: with `maxLagMs` it comes after all others.
-  return maxLagMs === undefined || mode === "primary"
-    ? tiers
-    : [...tiers, ...byTags(unmeasured(members), preference.tags)];
+  return maxLagMs === undefined || mode === "primary" ? tiers : [
+    ...tiers,
+    ...byTags(
+      readers(members, "replica").filter((m) => m.load.lagMs === undefined),
+      preference.tags,
+    ),
+  ];
 }
 
+/** Tags do not apply to the primary in the modes that name it (MongoDB server selection). */
 function tiersOfMode(members: readonly Member[], preference: ReadPreference): readonly Tier[] {
   const { mode } = preference;
   switch (mode) {
     case "primary":
-      return [primaries(members)];
+      return [readers(members, "primary")];
     case "primaryPreferred":
-      return [primaries(members), ...secondaries(members, preference)];
+      return [readers(members, "primary"), ...secondaries(members, preference)];
     case "secondary":
       return secondaries(members, preference);
     case "secondaryPreferred":
-      return [...secondaries(members, preference), primaries(members)];
+      return [...secondaries(members, preference), readers(members, "primary")];
     case "nearest":
       return nearest(members, preference);
     default:
@@ -89,17 +94,10 @@ function tiersOfMode(members: readonly Member[], preference: ReadPreference): re
   }
 }
 
-/** Tags do not apply to the primary in the modes that name it (MongoDB server selection). */
-function primaries(members: readonly Member[]): Tier {
-  return members.filter((m) => m.role === "primary" && mayRead(m));
-}
-
 function secondaries(members: readonly Member[], preference: ReadPreference): readonly Tier[] {
   const { tags } = preference;
-  const replicas = members.filter((m) =>
-    m.role === "replica" && mayRead(m) && isFresh(m, preference)
-  );
-  return [...byTags(replicas, tags), ...byTags(ofUnknownRole(members), tags)];
+  const replicas = readers(members, "replica").filter((m) => isFresh(m, preference));
+  return [...byTags(replicas, tags), ...byTags(readers(members, "unknown"), tags)];
 }
 
 function nearest(members: readonly Member[], preference: ReadPreference): readonly Tier[] {
@@ -108,11 +106,7 @@ function nearest(members: readonly Member[], preference: ReadPreference): readon
     (m.role === "primary" || m.role === "replica") && mayRead(m) && isFresh(m, preference)
   );
   const near = byTags(known, tags).flatMap((tier) => byLatency(tier, latencyWindowMs));
-  return [...near, ...byTags(ofUnknownRole(members), tags)];
-}
-
-function ofUnknownRole(members: readonly Member[]): readonly Member[] {
-  return members.filter((m) => m.role === "unknown" && mayRead(m));
+  return [...near, ...byTags(readers(members, "unknown"), tags)];
 }
 
 /** Whether its last measured lag is within `maxLagMs`. */
@@ -121,14 +115,14 @@ export function isFresh({ role, load }: Member, { maxLagMs }: ReadPreference): b
   return load.lagMs !== undefined && load.lagMs <= maxLagMs;
 }
 
-function unmeasured(members: readonly Member[]): readonly Member[] {
-  return members.filter((m) => m.role === "replica" && mayRead(m) && m.load.lagMs === undefined);
-}
-
 function mayRead(member: Member): boolean {
   return !member.draining && member.endpoint.access !== "writeOnly";
 }
 
-function mayWrite(member: Member): boolean {
+export function mayWrite(member: Member): boolean {
   return !member.draining && member.endpoint.access !== "readOnly";
+}
+
+function readers(members: readonly Member[], role: Member["role"]): readonly Member[] {
+  return members.filter((m) => m.role === role && mayRead(m));
 }

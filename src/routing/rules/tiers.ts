@@ -50,9 +50,7 @@ export function standbysLast(
   tiers: readonly (readonly Member[])[],
 ): readonly (readonly Member[])[] {
   if (!tiers.some((tier) => tier.some(isStandby))) return tiers;
-  const active = tiers.map((tier) => tier.filter((m) => !isStandby(m)));
-  const standbys = tiers.map((tier) => tier.filter(isStandby));
-  return [...active, ...standbys].filter((tier) => tier.length > 0);
+  return movedLast(tiers, isStandby);
 }
 
 /**
@@ -66,11 +64,17 @@ export function stoppedLast(
   const isStopped = (m: Member): boolean => mayHaveStopped(m.load, now);
   const end = 1 +
     tiers.findLastIndex((tier) => tier.some((m) => m.role === "replica" && !isStopped(m)));
-  const first = tiers.slice(0, end);
+  return [...movedLast(tiers.slice(0, end), isStopped), ...tiers.slice(end)];
+}
+
+/** Splits each tier, and puts the parts that are `last` behind all others. Leaves no tier empty. */
+function movedLast(
+  tiers: readonly (readonly Member[])[],
+  last: (member: Member) => boolean,
+): readonly (readonly Member[])[] {
   return [
-    ...first.map((tier) => tier.filter((m) => !isStopped(m))),
-    ...first.map((tier) => tier.filter(isStopped)),
-    ...tiers.slice(end),
+    ...tiers.map((tier) => tier.filter((m) => !last(m))),
+    ...tiers.map((tier) => tier.filter(last)),
   ].filter((tier) => tier.length > 0);
 }
 

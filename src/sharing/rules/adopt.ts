@@ -27,8 +27,8 @@ const LEAST_VALID_MS = 5_000;
 /** What the last snapshot led to. */
 export interface AdoptedState {
   readonly kind: "open" | "held" | "isolated";
-  /** The round of the shared circuit; if the endpoint is held in use, of the process's own. */
-  readonly round: number;
+  /** The round of the process's own circuit, if the endpoint is held in use. */
+  readonly round?: number;
   /** When this process may try the endpoint, if each makes a trial of its own. */
   readonly turnAt?: number;
 }
@@ -71,7 +71,7 @@ export function adopt(entry: CachedEndpoint, own: OwnView, around: Surroundings)
       return {
         event: own.circuit.phase === "isolated" ? undefined : { type: "isolate" },
         ramp: undefined,
-        adopted: { kind: "isolated", round: entry.round },
+        adopted: { kind: "isolated" },
       };
     case "open":
     case "halfOpen":
@@ -89,7 +89,7 @@ function adoptOpen(entry: CachedEndpoint, own: OwnView, around: Surroundings): A
   if (own.circuit.phase === "closed" && own.answeredAt > entry.openedAt) {
     return { event: undefined, ramp: undefined, adopted: own.adopted };
   }
-  const adopted: AdoptedState = { kind: "open", round: entry.round };
+  const adopted: AdoptedState = { kind: "open" };
   const until = Math.max(now, entry.until) + validMs(nextSyncMs);
   return { event: { type: "told", until }, ramp: undefined, adopted };
 }
@@ -99,19 +99,13 @@ function adoptOpen(entry: CachedEndpoint, own: OwnView, around: Surroundings): A
  * This happens once for each time that the endpoint went down: after the process's own trial its
  * own circuit breaker decides.
  */
-function awaitTurn(
-  adopted: AdoptedState,
-  own: OwnView,
-  around: Surroundings,
-): Adoption {
+function awaitTurn(round: number, own: OwnView, around: Surroundings): Adoption {
   const { now, nextSyncMs } = around;
-  const isAgain = own.adopted?.kind === adopted.kind && own.adopted.round === adopted.round;
+  const isAgain = own.adopted?.round === round;
   const turnAt = isAgain ? own.adopted?.turnAt ?? now : now + turnMs(around);
-  if (isAgain && turnAt <= now) {
-    return { event: undefined, ramp: undefined, adopted: { ...adopted, turnAt } };
-  }
   const until = Math.min(turnAt, now + validMs(nextSyncMs));
-  return { event: { type: "told", until }, ramp: undefined, adopted: { ...adopted, turnAt } };
+  const event = isAgain && turnAt <= now ? undefined : { type: "told" as const, until };
+  return { event, ramp: undefined, adopted: { kind: "held", round, turnAt } };
 }
 
 /**
@@ -132,7 +126,7 @@ function adoptHeld(entry: CachedEndpoint, own: OwnView, around: Surroundings): A
   if (own.answeredAt > entry.openedAt) return { event: undefined, ramp: entry.ramp, adopted };
   // The circuit breaker will open because of this, and that begins its next round.
   const round = circuit.phase === "closed" ? circuit.round + 1 : circuit.round;
-  return awaitTurn({ kind: "held", round }, own, around);
+  return awaitTurn(round, own, around);
 }
 
 /**
@@ -167,5 +161,5 @@ function adoptClosed({ ramp }: CachedEndpoint, { circuit, adopted }: OwnView): A
 }
 
 function isOwn(circuit: Circuit): boolean {
-  return circuit.phase === "halfOpen" || (circuit.phase === "open" && circuit.because !== "told");
+  return circuit.phase === "halfOpen" || (circuit.phase === "open" && !circuit.isTold);
 }

@@ -14,6 +14,7 @@ import { fromStored, toStored, withServers } from "./identity/server-codec.ts";
 import { REPORT, SNAPSHOT, toCommand } from "./read-wire.ts";
 import type { Cluster } from "./state.ts";
 import { readBy, type Rule } from "./read-json.ts";
+import { quietly } from "../../model/quietly.ts";
 
 export function encodeCluster(cluster: Cluster): string {
   return JSON.stringify(toStored(cluster));
@@ -24,7 +25,7 @@ export function encodeCluster(cluster: Cluster): string {
  * it.
  */
 export function decodeCluster(text: string): Cluster | undefined {
-  return parseOrUndefined((json: string) => fromStored(JSON.parse(json)), text);
+  return quietly(() => fromStored(JSON.parse(text)));
 }
 
 /** A process's report; `undefined`: it is invalid. */
@@ -43,14 +44,6 @@ export function readCommand(value: unknown): Command | undefined {
 }
 
 function readMessage<T>(rule: Rule<T>, value: unknown): T | undefined {
-  return parseOrUndefined((received) => withServers(readBy(rule, received), received), value);
-}
-
-/** Invalid JSON throws, and so may an object that an RPC passed. */
-function parseOrUndefined<A, T>(read: (value: A) => T | undefined, value: A): T | undefined {
-  try {
-    return read(value);
-  } catch {
-    return undefined;
-  }
+  // An object that an RPC passed may throw when it is read.
+  return quietly(() => withServers(readBy(rule, value), value));
 }

@@ -15,7 +15,6 @@ const MAX_SYNC_MS = 600_000;
 export interface CachedEndpoint {
   readonly id: string;
   readonly phase: EndpointSnapshot["phase"];
-  readonly round: number;
   readonly held: boolean;
   /** At least one reporter finds the endpoint down. */
   readonly accused: boolean;
@@ -85,12 +84,11 @@ function withInstant<T extends { readonly agoMs: number }>(
 }
 
 function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
-  const { id, phase, round, held = false, accused = false, because = "", removed = false } = told;
+  const { id, phase, held = false, accused = false, because = "", removed = false } = told;
   const { ramp, role, lag, openForMs = 0, remainingMs = 0 } = told;
   return {
     id,
     phase,
-    round,
     held,
     accused,
     suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,

@@ -9,6 +9,7 @@ import { inspect } from "../contents.ts";
 import { effectOf } from "../functions/effects.ts";
 import { NONE } from "../functions/function-rules.ts";
 import { isMark, type Span, wordAt } from "../span.ts";
+import { isWriteVerb } from "../keywords.ts";
 
 /** Whether a part of the span writes, or calls a function that may. */
 export function mayWrite(span: Span, dialect: Dialect): boolean {
@@ -16,7 +17,7 @@ export function mayWrite(span: Span, dialect: Dialect): boolean {
     const word = wordAt(span, at);
     if (isMark(span.tokens[at + 1], "(")) {
       if (effectOf(word, dialect)?.intent === "write") return true;
-    } else if (isMark(span.tokens[at - 1], "(") && /^(?:insert|update|delete|merge)$/.test(word)) {
+    } else if (isMark(span.tokens[at - 1], "(") && isWriteVerb(word)) {
       return true;
     }
   }

@@ -16,17 +16,15 @@ import type { SessionMemory, SessionState, SessionUse } from "./session-use.ts";
  * state. `undefined`: it runs, and what it leaves ends with the call.
  */
 export function refusalOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
-  const borrowed = borrowedBy(uses, dialect);
-  if (borrowed !== undefined || uses.some(({ works }) => works)) return borrowed;
-  return lossOf(uses, dialect);
+  return uses.some(({ works }) => works) ? borrowedBy(uses) : lossOf(uses, dialect);
 }
 
 /** The message about state that is read before the text itself can have made it. */
-function borrowedBy(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
+function borrowedBy(uses: readonly SessionUse[]): string | undefined {
   let hasLeft = false;
   for (const { reads, leaves, works, by } of uses) {
     if (reads !== undefined && !(reads === "variable" && hasLeft)) {
-      return wordedMemory(by, reads, dialect);
+      return wordedMemory(by, reads);
     }
     if (works) return undefined;
     hasLeft ||= leaves !== undefined;
@@ -36,7 +34,7 @@ function borrowedBy(uses: readonly SessionUse[], dialect: Dialect): string | und
 
 /** The message about any state that would be lost, or read from another caller; `undefined`: there is none. */
 export function lossOf(uses: readonly SessionUse[], dialect: Dialect): string | undefined {
-  const borrowed = borrowedBy(uses, dialect);
+  const borrowed = borrowedBy(uses);
   if (borrowed !== undefined) return borrowed;
   let pending: SessionUse | undefined;
   let hasWorked = false;
@@ -94,7 +92,7 @@ function wordedState(by: string, state: SessionState, dialect: Dialect): string 
   }
 }
 
-function wordedMemory(by: string, memory: SessionMemory, dialect: Dialect): string {
+function wordedMemory(by: string, memory: SessionMemory): string {
   const read =
     `${by} reads what an earlier statement has left on its connection, and that may have been ` +
     "somebody else's";
@@ -108,7 +106,7 @@ function wordedMemory(by: string, memory: SessionMemory, dialect: Dialect): stri
       return `${read}. The statement's own result has rowsAffected; or ${together}`;
     case "warnings":
     case "variable":
-      return `${read}: ${dialect === "mysql" ? together : KEEP}`;
+      return `${read}: ${together}`;
     default:
       return memory satisfies never;
   }

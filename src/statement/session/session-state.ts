@@ -7,7 +7,6 @@
  */
 
 import type { Dialect } from "../../model/statement.ts";
-import { closesValue, opensValue } from "../keywords.ts";
 import { stateOf } from "../functions/effects.ts";
 import { createsTemporary, isHeld, queryIn, selectsIntoTemporary } from "./clauses.ts";
 import { mayWrite } from "./may-write.ts";
@@ -16,6 +15,7 @@ import { namesTable } from "../sources.ts";
 import { isOwnSequence, isTemporarySlot } from "../functions/session-arguments.ts";
 import { afterParenthesis, isMark, isName, isWord, type Span, wordAt } from "../span.ts";
 import type { SessionMemory, SessionState, SessionUse } from "./session-use.ts";
+import { isReserved } from "../functions/calls.ts";
 
 /** A statement without any use of session state. */
 export const WORKS: SessionUse = { by: "", works: true };
@@ -266,7 +266,7 @@ function isNoCall(span: Span, at: number): boolean {
   const before = span.tokens[at - 1];
   if (isMark(before, ")") || isMark(before, "::") || isWord(before, "as")) return true;
   const word = wordAt(span, at);
-  return token?.kind === "word" && (opensValue(word) || closesValue(word) || NO_CALL.test(word));
+  return token?.kind === "word" && (isReserved(word) || NO_CALL.test(word));
 }
 
 /** The names that a WITH defines. They are no tables. */

@@ -8,6 +8,7 @@ import { UsageError } from "../../errors.ts";
 import { FRAGMENT } from "../../model/parameter-rule.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { isWordPart } from "../chars.ts";
+import { quoteName } from "../../model/spelling.ts";
 
 /** A fragment of SQL, made by the `sql` tag. It is immutable. */
 export interface SqlFragment {
@@ -168,7 +169,7 @@ export function render(
   };
   for (let place = open.at(-1); place !== undefined; place = open.at(-1)) {
     const { of: { parts, values, kind }, next } = place;
-    if (kind === "identifier") write(parts.map((name) => quote(name, dialect)).join("."));
+    if (kind === "identifier") write(parts.map((name) => quoteName(name, dialect)).join("."));
     else write(parts[next] ?? "");
     place.next++;
     if (kind === "identifier" || next >= values.length) {
@@ -198,9 +199,3 @@ export function render(
 
 /** The deepest nesting. It is enough for any list that is built in a loop. */
 const MAX_DEPTH = 100_000;
-
-function quote(name: string, dialect: Dialect): string {
-  return dialect === "mysql"
-    ? `\`${name.replaceAll("`", "``")}\``
-    : `"${name.replaceAll('"', '""')}"`;
-}

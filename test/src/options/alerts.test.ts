@@ -55,7 +55,7 @@ describe("HoldfastOptions.alerts", () => {
 
   test("accepts custom rules instead of or in addition to the defaults", () => {
     expect(alertsOf({ rules: [RULE] }).rules).toEqual([
-      { ...RULE, clearAt: 50, forMs: 10_000, clearForMs: 10_000 },
+      { ...RULE, forMs: 10_000, clearForMs: 10_000 },
     ]);
     expect(alertsOf({ rules: [...DEFAULT_ALERTS, RULE] }).rules).toHaveLength(
       DEFAULT_ALERTS.length + 1,

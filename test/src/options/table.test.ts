@@ -89,10 +89,11 @@ describe.each(ROWS)("OPTION_TABLE %s", (path, row) => {
   const step = row.unit === "ratio" ? 0.001 : 1;
 
   test("the default matches the resolved settings, and is accepted when set explicitly", () => {
-    // These groups are off by default.
-    const bare = path === "hedge.minMs" || path === "logQueries.slowMs"
-      ? optionsWith(path)
-      : optionsWith();
+    // These groups are off by default, and only a custom alert rule is read with the table.
+    const bare =
+      path.startsWith("alertRule.") || path === "hedge.minMs" || path === "logQueries.slowMs"
+        ? optionsWith(path)
+        : optionsWith();
     expect(resolved(path, bare)).toBe(row.default);
     expect(problemOf(optionsWith(path, row.default))).toBeUndefined();
     expect(resolved(path, optionsWith(path, row.default))).toBe(row.default);

@@ -8,7 +8,8 @@ import { tokenize } from "../../../src/statement/lexer.ts";
 import { statement } from "./grammar.ts";
 
 const textsOf = (text: string): string[] =>
-  tokenize(text, "postgres", skipElements).tokens.map(({ start, end }) => text.slice(start, end));
+  tokenize(text, "postgres", (all, at) => skipElements(all, at, { highest: 0, marks: [] })).tokens
+    .map(({ start, end }) => text.slice(start, end));
 
 test.each([
   ["in (1, -2, 3.5 ,'a', $4, ?, null, 7)", "in ( 1 , 7 )"],

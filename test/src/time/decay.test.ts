@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { decayed, remaining, smooth } from "../../../src/time/decay.ts";
+import { remaining, smooth } from "../../../src/time/decay.ts";
 
 describe("smooth()", () => {
   test("smooth() moves the mean by the sample's share", () => {
@@ -34,10 +34,10 @@ describe("remaining()", () => {
   });
 });
 
-describe("decayed()", () => {
-  test("decayed() over two spans is the same as over both at once", () => {
-    const once = decayed(80, 0, 700, 1_000);
-    const twice = decayed(decayed(80, 0, 300, 1_000), 300, 700, 1_000);
+describe("a decaying value", () => {
+  test("a decaying value over two spans is the same as over both at once", () => {
+    const once = 80 * remaining(0, 700, 1_000);
+    const twice = 80 * remaining(0, 300, 1_000) * remaining(300, 700, 1_000);
     expect(twice).toBeCloseTo(once);
   });
 });

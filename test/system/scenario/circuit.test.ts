@@ -91,7 +91,7 @@ class Player {
       case "closed":
         return circuit.failures === 0 ? "closed" : `closed, ${circuit.failures} in a row`;
       case "open":
-        return `open for ${cooldownMs(circuit, now)} ms: ${circuit.because}`;
+        return `open for ${cooldownMs(circuit, now)} ms`;
       case "halfOpen": {
         const { trials, successes } = circuit;
         return `half-open, ${trials} on trial, ${successes} succeeded${door}`;

@@ -7,11 +7,11 @@
 
 import { hasTimeLiteral } from "./time-literals.ts";
 import { wordsIn } from "../../../../src/statement/lexer.ts";
+import { beginsQuery, isWriteVerb } from "../../../../src/statement/keywords.ts";
 
 /** Leading comments are allowed, unless nested. */
 const FIRST_WORD = /^(?:[\s(]|--[^\n\r]*[\n\r]|\/\*(?:[^*/]|\*(?!\/)|\/(?!\*))*\*\/)*(\w+)/;
-/** The server keeps the columns of these as they were described ("cached plan must not change result type"). */
-const QUERY = /^(?:select|with|insert|update|delete|merge|values|table)$/i;
+
 /** These have neither a plan nor columns. */
 const TRANSACTION_COMMAND = /^(?:begin|start|commit|end|rollback|savepoint|release)$/i;
 
@@ -20,7 +20,9 @@ const MAY_NEED_VALUES = /\b(?:full\b|conflict\b(?!\s*(?:\((?:[\w\s,]|"\w+")*\)\s
 
 /** Whether the text is a query or changes rows, as opposed to a utility statement. */
 export function isQuery(text: string): boolean {
-  return QUERY.test(firstWord(text));
+  const word = firstWord(text).toLowerCase();
+  // The server keeps the columns of these as they were described ("cached plan must not change result type").
+  return beginsQuery(word) || isWriteVerb(word);
 }
 
 export function isPreparable(text: string): boolean {

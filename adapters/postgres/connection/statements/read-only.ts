@@ -17,8 +17,8 @@ import { checkedRun } from "./position-check.ts";
 import { type Run, runInternalQuery } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
 import { stepsFor } from "./with-settings.ts";
+import { UNLOCK_ALL } from "../../../../src/model/session-settings.ts";
 
-const UNLOCK = "select pg_catalog.pg_advisory_unlock_all()";
 /**
  * Ends a failed transaction and releases the advisory locks. The release runs in a new transaction block, which stays
  * open on an error. A pooler then cannot pass the session, with its locks, to another client.
@@ -38,7 +38,7 @@ export function readOnlyRun(
 ): Run {
   const { pipeline } = sender;
   const command = (text: string): Step => new Step(text, [], COMMAND);
-  const reset = step.options.reset ?? UNLOCK;
+  const reset = step.options.reset ?? UNLOCK_ALL;
   const steps = [
     command("begin read only"),
     ...stepsFor(sender, step),

@@ -2,14 +2,18 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   balance,
+  BUDGET_DEFAULTS,
   createBudget,
   deposit,
   withdraw,
 } from "../../../../src/call/rules/retry-budget.ts";
+import { RETRY_BUDGET_NUMBERS } from "../../../../src/model/generated/defaults.ts";
+
+const DEFAULTS = { ...RETRY_BUDGET_NUMBERS, ...BUDGET_DEFAULTS };
 
 describe("createBudget()", () => {
   test("createBudget() allows 100 retries by default: 10 a second over 10 s, as Finagle does", () => {
-    const budget = createBudget({}, 0);
+    const budget = createBudget(DEFAULTS, 0);
     expect(balance(budget, 0)).toBe(100);
     for (let n = 0; n < 100; n += 1) expect(withdraw(budget, 0)).toBe(true);
     expect(withdraw(budget, 0)).toBe(false);
@@ -18,7 +22,7 @@ describe("createBudget()", () => {
 
 describe("deposit()", () => {
   test("deposit() of five calls earns one retry at a ratio of 0.2", () => {
-    const budget = createBudget({ minRetriesPerSecond: 0 }, 0);
+    const budget = createBudget({ ...DEFAULTS, minRetriesPerSecond: 0 }, 0);
     for (let n = 0; n < 4; n += 1) deposit(budget, 0);
     expect(balance(budget, 0)).toBe(0);
     deposit(budget, 0);
@@ -26,7 +30,7 @@ describe("deposit()", () => {
   });
 
   test("a deposit expires after the time to live", () => {
-    const budget = createBudget({ minRetriesPerSecond: 0 }, 0);
+    const budget = createBudget({ ...DEFAULTS, minRetriesPerSecond: 0 }, 0);
     for (let n = 0; n < 50; n += 1) deposit(budget, 500);
     expect(balance(budget, 9_999)).toBe(10);
     expect(balance(budget, 10_000)).toBe(0);
@@ -35,14 +39,14 @@ describe("deposit()", () => {
 
 describe("withdraw()", () => {
   test("a withdrawal expires after the time to live, which restores the minimum", () => {
-    const budget = createBudget({ minRetriesPerSecond: 0.1 }, 0);
+    const budget = createBudget({ ...DEFAULTS, minRetriesPerSecond: 0.1 }, 0);
     expect(withdraw(budget, 0)).toBe(true);
     expect(withdraw(budget, 5_000)).toBe(false);
     expect(withdraw(budget, 10_000)).toBe(true);
   });
 
   test("the budget is full again after a very long idle time", () => {
-    const budget = createBudget({}, 0);
+    const budget = createBudget(DEFAULTS, 0);
     for (let n = 0; n < 100; n += 1) withdraw(budget, 0);
     expect(balance(budget, 1e12)).toBe(100);
     for (let n = 0; n < 5; n += 1) deposit(budget, 1e12);
@@ -64,7 +68,7 @@ describe("balance()", () => {
         fc.double({ min: 0, max: 1, noNaN: true }),
         fc.nat(5),
         (steps, ratio, minRetriesPerSecond) => {
-          const budget = createBudget({ ratio, minRetriesPerSecond }, 0);
+          const budget = createBudget({ ...DEFAULTS, ratio, minRetriesPerSecond }, 0);
           const calls: number[] = [];
           const retries: number[] = [];
           let now = 0;

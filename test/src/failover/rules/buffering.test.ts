@@ -14,9 +14,7 @@ const LIMITS = { windowMs: 100, minBetweenMs: 1_000, drain: 1 };
 const LOST: BufferingEvent = { type: "lost", prolongsRest: false };
 const STILL_LOST: BufferingEvent = { type: "lost", prolongsRest: true };
 const FOUND: BufferingEvent = { type: "found" };
-const ADMITTED: BufferingEvent = { type: "admitted" };
 const ANSWERED: BufferingEvent = { type: "answered" };
-const UNANSWERED: BufferingEvent = { type: "unanswered" };
 const EMPTIED: BufferingEvent = { type: "emptied" };
 const TICK: BufferingEvent = { type: "tick" };
 
@@ -26,17 +24,15 @@ function after(events: readonly BufferingEvent[], now = 0, from = notBuffering):
 
 describe("buffering", () => {
   test("admits two calls after each response, and one after each call without a response", () => {
-    const first = after([LOST, FOUND, ADMITTED]);
-    expect(mayAdmit(first)).toBe(false);
-    const second = after([ANSWERED, ADMITTED, ADMITTED], 0, first);
-    expect([second.admitted, second.maxAdmitted, mayAdmit(second)]).toEqual([2, 2, false]);
-    const third = after([UNANSWERED], 0, second);
-    expect([third.admitted, third.maxAdmitted, mayAdmit(third)]).toEqual([1, 2, true]);
+    const first = after([LOST, FOUND]);
+    expect([mayAdmit(first, 0), mayAdmit(first, 1)]).toEqual([true, false]);
+    const second = after([ANSWERED], 0, first);
+    expect([mayAdmit(second, 1), mayAdmit(second, 2)]).toEqual([true, false]);
   });
 
   test("ends when the queue is empty only if there is a primary", () => {
     expect(after([LOST, EMPTIED]).phase).toBe("buffering");
-    expect(after([LOST, FOUND, ADMITTED, EMPTIED])).toBe(notBuffering);
+    expect(after([LOST, FOUND, EMPTIED])).toBe(notBuffering);
   });
 
   test("enters a cooldown after two windows without a primary", () => {
@@ -60,13 +56,13 @@ describe("buffering", () => {
   });
 
   test("keeps its window if the primary is lost again while the queue drains", () => {
-    const buffer = after([LOST], 50, after([LOST, FOUND, ADMITTED]));
-    expect(buffer).toMatchObject({ phase: "buffering", since: 0, admitted: 0 });
+    const buffer = after([LOST], 50, after([LOST, FOUND]));
+    expect(buffer).toMatchObject({ phase: "buffering", since: 0, maxAdmitted: 0 });
   });
 
   test("returns the same state object for an event that changes nothing", () => {
     const buffer = after([LOST]);
-    for (const event of [LOST, ANSWERED, UNANSWERED, EMPTIED, TICK]) {
+    for (const event of [LOST, ANSWERED, EMPTIED, TICK]) {
       expect(after([event], 1, buffer)).toBe(buffer);
     }
     expect(after([FOUND])).toBe(notBuffering);
@@ -74,7 +70,7 @@ describe("buffering", () => {
 });
 
 test("for any events, admissions stay within the limit and buffering within two windows", () => {
-  const event = fc.constantFrom(LOST, STILL_LOST, FOUND, ADMITTED, ANSWERED, UNANSWERED, EMPTIED);
+  const event = fc.constantFrom(LOST, STILL_LOST, FOUND, ANSWERED, EMPTIED);
   let most = 0;
   fc.assert(
     fc.property(fc.array(fc.tuple(event, fc.nat({ max: 80 })), { size: "large" }), (events) => {
@@ -82,9 +78,8 @@ test("for any events, admissions stay within the limit and buffering within two 
       let buffer = notBuffering;
       for (const [one, afterMs] of events) {
         now += afterMs;
-        buffer = after(one !== ADMITTED || mayAdmit(buffer) ? [one, TICK] : [TICK], now, buffer);
-        expect(buffer.admitted).toBeGreaterThanOrEqual(0);
-        expect(buffer.admitted).toBeLessThanOrEqual(buffer.maxAdmitted);
+        buffer = after([one, TICK], now, buffer);
+        expect(mayAdmit(buffer, buffer.maxAdmitted)).toBe(false);
         if (buffer.phase === "buffering") expect(now).toBeLessThan(endsAt(buffer, LIMITS));
         most = Math.max(most, buffer.maxAdmitted);
       }

@@ -163,10 +163,9 @@ describe("stepHealth(), for any history,", () => {
     });
   });
 
-  test("returns the same object exactly when nothing changed, and survives a JSON round trip", () => {
+  test("leaves its argument unchanged, and survives a JSON round trip", () => {
     follow((before, event, after, options) => {
       const frozen = JSON.stringify(before);
-      expect(JSON.stringify(after) === frozen).toBe(after === before);
       const copy = JSON.parse(frozen) as Health; // what JSON.stringify wrote just now
       expect(stepHealth(copy, event, options)).toEqual(after);
       expect(JSON.stringify(before)).toBe(frozen);

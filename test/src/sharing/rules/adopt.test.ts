@@ -16,7 +16,7 @@ describe("merge()", () => {
     const stage = outage().at(1_400);
     const [primary, replica] = merge(undefined, stage.snapshot(), 50).endpoints;
     expect(primary).toMatchObject({ phase: "closed", held: false, removed: false });
-    expect(replica).toMatchObject({ phase: "open", openedAt: -350, until: 650, round: 1 });
+    expect(replica).toMatchObject({ phase: "open", openedAt: -350, until: 650 });
   });
 
   test("converts the ages of ramps, roles and lags to the local clock", () => {
@@ -49,7 +49,6 @@ describe("merge()", () => {
 const CLOSED: CachedEndpoint = {
   id: "replica",
   phase: "closed",
-  round: 0,
   held: false,
   accused: false,
   openings: 0,
@@ -61,7 +60,7 @@ const CLOSED: CachedEndpoint = {
   lag: undefined,
   removed: false,
 };
-const OPEN: CachedEndpoint = { ...CLOSED, phase: "open", round: 4, openedAt: 9_000, until: 11_000 };
+const OPEN: CachedEndpoint = { ...CLOSED, phase: "open", openedAt: 9_000, until: 11_000 };
 const HELD: CachedEndpoint = { ...CLOSED, held: true, openedAt: 9_000 };
 const AROUND = { now: 10_000, fleet: 100, nextSyncMs: 1_000, trialsAreShared: true, random: 0.5 };
 const OWN: OwnView = { circuit: closedCircuit, answeredAt: 8_000, adopted: undefined };
@@ -69,7 +68,7 @@ const OWN_OPEN: Circuit = {
   phase: "open",
   until: 10_500,
   openings: 1,
-  because: "consecutiveFailures",
+  isTold: false,
   round: 2,
 };
 const ISOLATED: Circuit = { phase: "isolated", round: 1 };
@@ -81,7 +80,7 @@ describe("adopt() with an open shared circuit", () => {
     const expected = {
       event: { type: "told", until: 16_000 },
       ramp: undefined,
-      adopted: { kind: "open", round: 4 },
+      adopted: { kind: "open" },
     };
     expect(adopt(OPEN, OWN, AROUND)).toEqual(expected);
     expect(adopt({ ...OPEN, phase: "halfOpen" }, OWN, AROUND)).toEqual(expected);
@@ -107,14 +106,14 @@ describe("adopt() with an open shared circuit", () => {
     expect(event && stepCircuit(OWN_OPEN, event, 10_000, CIRCUIT_DEFAULTS)).toMatchObject({
       phase: "open",
       until: 16_000,
-      because: "consecutiveFailures",
+      isTold: false,
     });
   });
 
   test("closes the adopted circuit after a passed trial, and joins the slow start", () => {
     const ramp = { startedAt: 9_900, overMs: 10_000 };
-    const adopted = { kind: "open", round: 4 } as const;
-    const toldCircuit: Circuit = { ...OWN_OPEN, because: "told" };
+    const adopted = { kind: "open" } as const;
+    const toldCircuit: Circuit = { ...OWN_OPEN, isTold: true };
     expect(adopt({ ...CLOSED, ramp }, { ...OWN, circuit: toldCircuit, adopted }, AROUND)).toEqual({
       event: { type: "recovered" },
       ramp,
@@ -200,8 +199,8 @@ describe("adopt() with a held endpoint (down, but the last of its role)", () => 
 });
 
 describe("adopt() with an endpoint isolated by an operator", () => {
-  const adopted = { kind: "isolated", round: 5 } as const;
-  const isolated: CachedEndpoint = { ...CLOSED, phase: "isolated", round: 5 };
+  const adopted = { kind: "isolated" } as const;
+  const isolated: CachedEndpoint = { ...CLOSED, phase: "isolated" };
 
   test("isolates the local circuit once", () => {
     const first = adopt(isolated, OWN, AROUND);

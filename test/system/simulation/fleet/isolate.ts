@@ -117,7 +117,7 @@ export class Isolate {
       own.ownRamp = { startedAt: this.clock.now(), overMs: OWN_RAMP_MS };
     }
     this.count(index);
-    if (own.circuit.phase === "open" && before.phase !== "open" && own.circuit.because !== "told") {
+    if (own.circuit.phase === "open" && before.phase !== "open" && !own.circuit.isTold) {
       this.correspondent?.hasNews(index);
     }
     this.wake();
