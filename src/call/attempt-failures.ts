@@ -6,7 +6,7 @@
  */
 
 import { isCold, queued } from "../pool/rules/permits.ts";
-import { POOL_CLOSED, QUEUE_FULL, QUEUE_TOO_SLOW, usageOf } from "../pool/pool-failure.ts";
+import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
 import { LocalFailure, unsent } from "./local-failure.ts";
@@ -64,7 +64,10 @@ export function keepsWaiting(
   if (isAcquireTimeoutGiven) return false;
   const { permits, counts: { refusal } } = pool;
   if (served * remainingMs(operation, now) > queued(permits) * acquireTimeoutMs) return true;
-  if (served === 0 && (isCold(permits) || refusal !== undefined)) return false;
+  // A login that got no answer refuses nothing, and a full pool needs none.
+  const isRefused = refusal !== undefined && refusal.origin !== "network" &&
+    pool.size < permits.most;
+  if (served === 0 && (isCold(permits) || isRefused)) return false;
   return attempts - reroutes - waits >= execution.retry.maxAttempts ||
     !elsewhere(client, { ...operation, now, tried: [...tried, endpoint.id] });
 }
@@ -77,9 +80,6 @@ export function refusedByPool(
   const { scope } = operation;
   if (failure.code === POOL_CLOSED) {
     return scope.over ? closedUnderway(operation) : unsent("unavailable", failure.message);
-  }
-  if (failure.code === QUEUE_TOO_SLOW) {
-    return unsent("exhausted", `${failure.message} on endpoint "${endpoint.id}"`);
   }
   if (failure.code !== QUEUE_FULL) return failure;
   const usage = usageOf(pool.permits);
@@ -132,10 +132,7 @@ export function whyNotUsable(
   const kind = whyNoLonger(client, endpoint, operation, lease.connection.toldRole);
   if (kind === undefined) {
     if (!pool.takeBackIfLate(lease, operation)) return undefined;
-    return unsent(
-      "exhausted",
-      `Endpoint "${endpoint.id}" would not answer in what is left of the deadline after the wait for a connection`,
-    );
+    return unsent("exhausted", `More calls came than endpoint "${endpoint.id}" could run in time`);
   }
   if (kind === "unavailable") pool.release(lease, true, client.runtime.clock.now());
   else pool.destroy(lease, "told another role");

@@ -81,7 +81,7 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
   #mayUse({ connection }: Lease): boolean {
     const { endpoint, operation, pool } = this;
     const why = whyNoLonger(operation.scope.client, endpoint, operation, connection.toldRole);
-    return why === undefined && !pool.waiters.isLate(operation, pool.clock.now());
+    return why === undefined && !pool.waiters.refuses(operation, pool.clock.now());
   }
 
   stalled(): void {

@@ -118,7 +118,7 @@ type Given =
 
 /** Refuses what the rule of a single option cannot express. */
 function refuseContradictions(inspector: Inspector, settings: Settings): void {
-  const { pool: { min, max, latencyTolerance }, circuit, outlier, recovery, hedge } = settings;
+  const { pool: { min, max, latencyTolerance = 0 }, circuit, outlier, recovery, hedge } = settings;
   if (min > max) inspector.refuse("pool.min", min, `at most pool.max (${max})`);
   // With a factor of 1 the usual response time would count as too slow, and the calculation would divide by
   // zero.

@@ -203,8 +203,8 @@ export interface PoolOptions {
   readonly validateAfterIdleMs?: number;
   /**
    * If responses are slower than usual by more than this factor, fewer calls may run at once (Gradient2). More
-   * than 1, or 0: never.
-   * @default {2}
+   * than 1, or 0: never fewer, even if the server is full.
+   * @default {undefined}: only a full server lowers the limit
    * @range {0 to 1_000} factor
    */
   readonly latencyTolerance?: number;

@@ -1,7 +1,7 @@
 /**
  * A bulkhead: while quick statements are arriving, those known to be slow leave one connection to them. Otherwise a few
  * slow statements in a hundred fill the pool, and every quick one waits as long as they take. With pipelining, one
- * connection serves many quick callers.
+ * connection serves many quick callers. Once slow statements wait for long, they get that connection too.
  *
  * @module
  */
@@ -57,18 +57,19 @@ export class Bulkhead {
   #hasRoom(now: number): boolean {
     const { allowed } = this.#pool.permits;
     return this.#admitted.size < allowed - 1 || allowed < MIN_CONNECTIONS ||
-      now - this.quickAt >= KEPT_MS;
+      now - this.quickAt >= KEPT_MS || this.heldBack.isStanding(now);
   }
 
   #admitHeldBack(): void {
     const { permits, clock } = this.#pool;
     // No more than can run: the next quick statement would wait behind all that are in the pool's queue.
     while (this.#admitted.size < permits.allowed && this.#hasRoom(clock.now())) {
-      const waiter = this.heldBack.next(clock.now());
+      const waiter = this.heldBack.next();
       if (waiter === undefined) return;
       permits.heldBack--;
       this.#admitted.add(waiter);
-      this.#pool.requeue(waiter);
+      // The last connection first serves the quick statements that wait.
+      this.#pool.requeue(waiter, this.#admitted.size < permits.allowed ? undefined : Infinity);
     }
   }
 

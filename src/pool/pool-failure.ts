@@ -9,8 +9,6 @@ import { Failure } from "../model/failure.ts";
 
 /** The code of a failure because the queue is full. */
 export const QUEUE_FULL = "QUEUE_FULL";
-/** The code of a failure because the caller was left over from an overload. */
-export const QUEUE_TOO_SLOW = "QUEUE_TOO_SLOW";
 /** The code of a failure because the pool is closed. */
 export const POOL_CLOSED = "POOL_CLOSED";
 /** The code of a failure because no connection was returned in time. */

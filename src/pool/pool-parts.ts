@@ -27,7 +27,7 @@ export interface PoolParts extends PoolEnvironment, EarlyReadHost {
   readonly earlyReads?: EarlyReads;
   /** How many more may be opened, if a limit is shared with other pools. They call `grow` when there is more room. */
   room?(): number;
-  requeue(waiter: Waiter): void;
+  requeue(waiter: Waiter, since?: number): void;
   add(connection: Connection, askedAt: number, because: ConnectReason): void;
   makeAvailable(lease: Lease, now: number): void;
   left(lease: Lease, because: CloseReason): void;

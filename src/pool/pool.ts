@@ -38,7 +38,7 @@ import {
   type PoolStats,
   poolStats,
 } from "./pool-counts.ts";
-import { clientFailure, poolClosed, QUEUE_TOO_SLOW, queueFull } from "./pool-failure.ts";
+import { poolClosed, queueFull } from "./pool-failure.ts";
 import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
@@ -136,10 +136,10 @@ export class Pool implements PoolParts {
     return undefined;
   }
 
-  /** Queues a caller that was admitted earlier, at the place that its `waitsSince` gives it. */
-  requeue(waiter: Waiter): void {
+  /** Queues a caller that was admitted earlier, before those that came after `since`. */
+  requeue(waiter: Waiter, since: number = waiter.waitsSince): void {
     if (this.isClosed) return waiter.refused(poolClosed());
-    this.waiters.insert(waiter, ({ waitsSince }) => waitsSince > waiter.waitsSince);
+    this.waiters.insert(waiter, ({ waitsSince }) => waitsSince > since);
     this.permits.waiting++;
     this.#serveWaiting();
   }
@@ -200,9 +200,9 @@ export class Pool implements PoolParts {
   /** Takes back a connection that was just granted, if the wait has left its caller too little time. */
   takeBackIfLate(lease: Lease, operation: QueuedOperation): boolean {
     const now = this.clock.now();
-    if (!this.waiters.isLate(operation, now)) return false;
-    this.waiters.refused();
-    if (lease.holder?.lane === "slow") this.bulkhead.heldBack.refused();
+    const { waiters, bulkhead: { heldBack } } = this;
+    const wasHeldBack = lease.holder?.lane === "slow" && heldBack.size > 0;
+    if (!(wasHeldBack ? heldBack : waiters).refuses(operation, now)) return false;
     lease.holder = undefined;
     this.release(lease, true, now);
     return true;
@@ -412,7 +412,7 @@ export class Pool implements PoolParts {
     const because = this.isClosed ? "closing" : whyNotKept(lease, this, now);
     if (because !== undefined) return this.left(lease, because);
     const { permits } = this;
-    const next = permits.inUse < permits.allowed ? this.waiters.next(now) : undefined;
+    const next = permits.inUse < permits.allowed ? this.waiters.next() : undefined;
     if (next !== undefined) {
       permits.waiting--;
       lease.state = "inUse";
@@ -443,21 +443,7 @@ export class Pool implements PoolParts {
     if (holder === undefined) return;
     lease.holder = undefined;
     const { permits, waiters, bulkhead: { heldBack } } = this;
-    if (permits.waiting > 0) {
-      if (how === "finished") waiters.finished(holder, heldAt, now);
-      else waiters.cutOff(holder, heldAt, now);
-      this.#refuseShed("waiting", waiters.shed(now - heldAt, now));
-    }
-    if (permits.heldBack > 0 && holder.lane === "slow") {
-      heldBack[how](holder, heldAt, now);
-      this.#refuseShed("heldBack", heldBack.shed(now - heldAt, now));
-    }
-  }
-
-  #refuseShed(count: "waiting" | "heldBack", shed: readonly Waiter[] | undefined): void {
-    if (shed === undefined) return;
-    this.permits[count] -= shed.length;
-    const failure = clientFailure(QUEUE_TOO_SLOW, "More calls came than the pool could run");
-    for (const waiter of shed) waiter.refused(failure);
+    if (permits.waiting > 0) waiters[how](holder, heldAt, now);
+    if (permits.heldBack > 0 && holder.lane === "slow") heldBack[how](holder, heldAt, now);
   }
 }

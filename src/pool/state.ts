@@ -31,7 +31,7 @@ export interface PoolSettings extends ObservabilitySettings {
      * How many times slower than usual answers may be before fewer simultaneous calls are allowed;
      * 0: there is no such limit.
      */
-    readonly latencyTolerance: number;
+    readonly latencyTolerance: number | undefined;
   };
   readonly probe: { readonly timeoutMs: number };
 }

@@ -61,7 +61,7 @@ export class Checkouts {
     const { signal } = caller;
     if (timeoutMs === MAX_TIMEOUT_MS && signal === undefined) return;
     const waitsSince = this.#now;
-    const operation = { timeoutMs, deadlineAt: waitsSince + timeoutMs };
+    const operation = { timeoutMs, startedAt: waitsSince, deadlineAt: waitsSince + timeoutMs };
     const checkout: Checkout = item.checkout = { item, signal, waitsSince, operation };
     this.#queue.add(checkout);
     checkout.stop = watchLimits(this.#group, caller, (error) => {
@@ -87,10 +87,13 @@ export class Checkouts {
     if (checkout?.heldAt === undefined) return;
     this.#holders.delete(client);
     if (checkout.signal?.aborted === true) this.#queue.cutOff(checkout, checkout.heldAt, this.#now);
-    for (const shed of this.#queue.shed(this.#now - checkout.heldAt, this.#now) ?? []) {
+    else this.#queue.finished(checkout, checkout.heldAt, this.#now);
+    for (let next = this.#queue.at(0); next?.operation; next = this.#queue.at(0)) {
+      if (!this.#queue.refuses(next.operation, this.#now)) return;
+      this.#queue.take();
       const message =
         "More callers came than the pool could serve; nothing was sent. Raise max, or send less at once";
-      this.#refuse(shed, new ExhaustedError(message, { kind: "exhausted", executed: "no" }));
+      this.#refuse(next, new ExhaustedError(message, { kind: "exhausted", executed: "no" }));
     }
   }
 
@@ -112,7 +115,7 @@ export class Checkouts {
     if (first?.checkout === undefined || pool.ending) return first;
     if (pool.idleCount === 0 && pool._isFull()) return first;
     const now = this.#now;
-    const checkout = this.#queue.next(now) ?? first.checkout;
+    const checkout = this.#queue.next() ?? first.checkout;
     const { item } = checkout;
     if (item !== first && this.#remove(item)) pending.unshift(item);
     checkout.stop?.();

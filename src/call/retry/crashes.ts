@@ -47,10 +47,7 @@ export function noteBreak(
   const { dialect, transport } = endpoint.connector;
   const { kind, executed, relayed } = classifyFailure(failure, dialect);
   const isLost = (kind === "disconnected" || kind === "unavailable") && executed !== "no";
-  if (
-    !isLost || failure.connection !== "broken" || relayed || failure.code === "SILENT" ||
-    lease === undefined
-  ) return;
+  if (!isLost || relayed || lease === undefined || !isAbrupt(failure, lease)) return;
   const breaks = operation.breaks ??= [];
   // A proxy accepts connections without a server behind it.
   const isDirect = transport === "socket" && !lease.isViaPooler;
@@ -62,13 +59,11 @@ export function noteBreak(
   const ranLong = ranMs > NOTICED_MS + (endpoint.pool.counts.connectMs ?? 0);
   // A connection that has been idle since before the call may have been dead already.
   const hasRun = ranLong || isDirect && lease.idleSince > (breaks[0]?.at ?? operation.startedAt);
-  // A backend that reports its end was told to stop.
-  const isAbrupt = failure.report?.routine === undefined || failure.report.severity === "PANIC";
   const check = async (): Promise<boolean> => {
     const found = await probe(scope, endpoint);
     // 57P03: the server is in crash recovery at this moment.
-    if (!found.alive) return hasRun || isAbrupt && found.failure.code === "57P03";
-    if (!ranLong || !isAbrupt) return false;
+    if (!found.alive) return hasRun || found.failure.code === "57P03";
+    if (!ranLong) return false;
     // The probe may have come before the restart, or after it. No session survives one.
     await wait(scope, undefined, NOTICED_MS);
     return !isDirect ||
@@ -77,6 +72,13 @@ export function noteBreak(
   const noted: Break = { endpoint, at, checked: check().then((is) => noted.isCrash = is) };
   breaks.push(noted);
   scope.keep(noted.checked);
+}
+
+/** A backend that reports its end was told to stop. A pooler reports its server's crash, and is silent about its own end. */
+function isAbrupt({ connection, code, report }: Failure, { isViaPooler }: Lease): boolean {
+  if (connection !== "broken" || code === "SILENT" || code === "57P01") return false;
+  if (report === undefined) return !isViaPooler;
+  return report.routine === undefined || report.severity === "PANIC";
 }
 
 /** How many servers went down under the call, or may have. */

@@ -6,6 +6,7 @@
  */
 
 import { isAlive, probe } from "../../health/probes/probe.ts";
+import { reportProbeSuccess } from "../../health/record-attempt.ts";
 import { pauseByAge } from "../../health/rules/probe-schedule.ts";
 import { isBriefStall } from "../../health/stall.ts";
 import { isSuspect } from "../../health/suspicion.ts";
@@ -43,6 +44,8 @@ export class LivenessCheck {
   /** It doubles while the endpoint is alive: a long statement causes few checks. */
   #pauseMs: number;
   #isCheckingConnection = false;
+  /** What the connection had received at its first check. */
+  #received: number | undefined;
   #checkAt = 0;
   /** The server that the endpoint led to before the first check. */
   readonly #server: string | undefined;
@@ -150,11 +153,29 @@ export class LivenessCheck {
     const attempt = this.#attempt;
     const { lease } = attempt;
     if (lease === undefined || attempt.isSettled || this.#isCheckingConnection) return;
+    const { endpoint, operation: { scope: { client }, circuitRound } } = attempt;
+    // The probe serves as the trial, or one long statement would keep all other calls from a server that is back.
+    if (
+      endpoint.circuit.phase === "halfOpen" && client.settings.circuit.slowCallRatio === undefined
+    ) {
+      reportProbeSuccess(client, endpoint, circuitRound);
+    }
+    const received = lease.connection.backend?.received;
+    // A result that has begun to arrive would take as long on another connection.
+    if (received !== (this.#received ??= received)) return;
     this.#isCheckingConnection = true;
     const failure = await findLost(attempt, lease);
     this.#isCheckingConnection = false;
-    if (failure !== undefined && attempt.lease === lease) attempt.failed(lease, failure);
+    if (failure === undefined || attempt.lease !== lease) return;
+    if (isHarmlessToGiveUp(attempt.operation, lease)) attempt.failed(lease, failure);
   }
+}
+
+/** Not a write or an open transaction, nor a retry: the network may only be slow. */
+function isHarmlessToGiveUp(operation: Operation, { connection }: Lease): boolean {
+  const { safety, hasIdempotencyKey, lostAttempts } = operation;
+  return (safety !== "write" || hasIdempotencyKey) && connection.inTransaction !== true &&
+    lostAttempts === 0 && mayStartAgain(operation);
 }
 
 /** Whether the call would start again after the loss of its connection, without an error for its caller. */

@@ -1,7 +1,8 @@
 /**
  * Detects a half-open TCP connection: a firewall, a NAT or a load balancer has forgotten it, and the statement on it hangs
  * although the endpoint answers others. Only the server knows whether it is still working on a statement, so it is asked
- * over another connection (`pg_stat_get_activity`).
+ * over another connection (`pg_stat_get_activity`). It gives the same answer while TCP resends lost packets, so only a
+ * call that can start again is given up for it.
  *
  * @module
  */
@@ -17,17 +18,12 @@ import type { CallScope, IdleQuestion, Operation } from "../state.ts";
 import type { Backend } from "../../ports/connector.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
 
-/**
- * The server has to report the connection as idle twice, this far apart, with nothing received in between. Even a good
- * connection looks idle while a large statement or answer is on its way, or is sent again by TCP (our choice) …
- */
+/** The server has to report the connection as idle twice, this far apart, with nothing received in between (our choice). */
 const APART_MS = 500;
-/** … and longer for a write that cannot be repeated: after giving it up, its outcome is unknown. */
-const WRITE_APART_MS = 1_000;
 /** How long an answer of the server is used for other statements as well (our choice). */
 const FRESH_MS = 250;
-/** Bytes a millisecond on a slow network, 1 Mbit/s: a large statement gets the time that sending it may take. */
-const SLOWEST = 125;
+/** TCP sends this much at once (RFC 6928). A larger statement may be on its way for any time. */
+const MAX_BYTES = 14_600;
 
 /** If all connections are in use, the question needs a new one. An endpoint that answers others gets this many … */
 const MOST_OPENED = 2;
@@ -51,53 +47,37 @@ export function sharedCheckMs(endpoint: HealthEndpoint, { scope }: Operation, no
   return Math.min((now - movedAt) / 3, 0.8 * MAX_CHECK_PAUSE_MS);
 }
 
-/** Resolves to a failure if the connection is lost; `undefined`: the server works on it, or it cannot be found out. */
+/** Resolves to a failure if the connection seems lost, and closes the idle ones then. */
 export async function findLost(
   attempt: RunningAttempt,
   lease: Lease,
 ): Promise<Failure | undefined> {
-  const { endpoint, operation, operation: { scope, transfer } } = attempt;
-  const { backend } = lease.connection;
-  if (backend === undefined) return undefined;
-  // Behind a slow network the server of a COPY FROM waits for its client, as that of a lost connection does.
-  if (transfer?.kind === "copy" && transfer.progress.isUpload) return undefined;
-  const { received } = backend;
-  const { clock } = scope.runtime;
-  const doubtedAt = clock.now();
-  const sharedMs = sharedCheckMs(endpoint, operation, doubtedAt);
+  const { endpoint, operation, operation: { scope } } = attempt;
+  const doubtedAt = scope.runtime.clock.now();
   // An older answer is enough to see that the server works on the statement, but not that it does not.
-  if (sharedMs > FRESH_MS && !(await isIdle(scope, endpoint, backend, doubtedAt - sharedMs))) {
-    return undefined;
-  }
-  if (!(await isIdle(scope, endpoint, backend))) return undefined;
-  const apartMs = operation.safety === "write" && !operation.hasIdempotencyKey
-    ? WRITE_APART_MS
-    : APART_MS;
-  await wait(scope, operation.signal, apartMs + sizeOf(operation) / SLOWEST);
-  if (attempt.isSettled || backend.received !== received) return undefined;
-  if (!(await isIdle(scope, endpoint, backend))) return undefined;
-  // The statement's answer may have arrived together with the server's: it is read first.
-  await wait(scope, undefined, 1);
-  if (attempt.isSettled || backend.received !== received) return undefined;
+  const since = doubtedAt - Math.max(FRESH_MS, sharedCheckMs(endpoint, operation, doubtedAt));
+  if (!(await seemsLost(attempt, lease, since, APART_MS))) return undefined;
+  if (!(await seemsLost(attempt, lease, doubtedAt + APART_MS - FRESH_MS))) return undefined;
   closeIdleSince(scope, endpoint, doubtedAt);
   return noResponse(
     `The connection to endpoint "${endpoint.id}" was dropped silently: the endpoint answers, but is not running the statement`,
   );
 }
 
-/** As `findLost`, by one question that is asked after `since`: enough for a second copy, not to give up the first. */
+/** Whether the server has reported the connection as idle after `since`, and nothing arrives for a while after that. */
 export async function seemsLost(
-  endpoint: HealthEndpoint,
-  operation: Operation,
+  attempt: RunningAttempt,
   { connection: { backend } }: Lease,
   since: number,
+  waitMs: number = LOOK_MS + (attempt.endpoint.pool.counts.connectMs ?? 0),
 ): Promise<boolean> {
-  if (backend === undefined) return false;
+  const { endpoint, operation, operation: { scope, transfer } } = attempt;
+  const isUpload = transfer?.kind === "copy" && transfer.progress.isUpload;
+  if (backend === undefined || isUpload || sizeOf(operation) > MAX_BYTES) return false;
   const { received } = backend;
-  if (!(await isIdle(operation.scope, endpoint, backend, since))) return false;
-  const underwayMs = LOOK_MS + (endpoint.pool.counts.connectMs ?? 0) + sizeOf(operation) / SLOWEST;
-  await wait(operation.scope, operation.signal, underwayMs);
-  return backend.received === received;
+  if (!(await isIdle(scope, endpoint, backend, since))) return false;
+  await wait(scope, operation.signal, waitMs);
+  return !attempt.isSettled && backend.received === received;
 }
 
 /** Whether the server reports the connection as idle, by a recent answer. */
@@ -105,7 +85,7 @@ async function isIdle(
   scope: CallScope,
   endpoint: HealthEndpoint,
   backend: Backend,
-  notBefore: number = scope.runtime.clock.now() - FRESH_MS,
+  notBefore: number,
 ): Promise<boolean> {
   const { idleQueries } = scope.pending;
   const last = idleQueries.get(endpoint);

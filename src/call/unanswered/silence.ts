@@ -97,7 +97,7 @@ export class SilenceWatch {
     if (!(await isAlive(operation.scope, endpoint))) return;
     this.#check = "answered";
     if (lease === undefined || this.#attempt.isSettled) return;
-    if (await seemsLost(endpoint, operation, lease, now)) this.#check = "connectionLost";
+    if (await seemsLost(this.#attempt, lease, now)) this.#check = "connectionLost";
   }
 
   /** A pooler accepts logins without its server: they are no sign of life once a statement or a check was sent. */

@@ -73,8 +73,8 @@ export interface LimitOptions {
   readonly min: number;
   /** The pool's size. */
   readonly max: number;
-  /** How many times as long as usual answers may take; above 1. @default {2}; Gradient2 1.5 */
-  readonly tolerance?: number;
+  /** How many times as long as usual answers may take; above 1. Absent: slow answers change nothing. */
+  readonly tolerance?: number | undefined;
 }
 
 /** A limit, as plain JSON; {@link allowed} is the number that applies. */
@@ -182,9 +182,12 @@ function afterWindow(deadline: Limit, event: WindowEvent, options: LimitOptions)
   if (deadline.refused) return { value, refused: false };
   // A limit that is not used is not why answers are slow.
   const isUsed = wantedOf(event) >= USED_RATIO * Math.floor(value);
-  // Busy and no answer at all: it may hang. Nothing is known, so nothing changes.
-  if (isUsed && event.calls === 0) return { ...deadline, value };
-  if (isUsed && event.slowness > toleranceOf(options)) return slowed(deadline, event, options);
+  const { tolerance } = options;
+  if (isUsed && tolerance !== undefined) {
+    // Busy and no answer at all: it may hang. Nothing is known, so nothing changes.
+    if (event.calls === 0) return { ...deadline, value };
+    if (event.slowness > tolerance) return slowed(deadline, event, options);
+  }
   return { value: within(grown(value, event, options), options), refused: false };
 }
 
@@ -211,7 +214,7 @@ function slowed(deadline: Limit, event: WindowEvent, options: LimitOptions): Lim
 }
 
 function lowered(value: number, { slowness }: WindowEvent, options: LimitOptions): number {
-  const gradient = Math.max(LEAST_GRADIENT, toleranceOf(options) / slowness);
+  const gradient = Math.max(LEAST_GRADIENT, (options.tolerance ?? slowness) / slowness);
   return within(value * (1 - SMOOTHING * (1 - gradient)), options);
 }
 
@@ -238,12 +241,13 @@ function restingLimit(rest: number, value: number, options: LimitOptions): Limit
  * would stay low for ever.
  */
 function grown(value: number, event: WindowEvent, options: LimitOptions): number {
-  return value + SMOOTHING * Math.sqrt(value) * roomShare(value, event, toleranceOf(options));
+  return value + SMOOTHING * Math.sqrt(value) * roomShare(value, event, options.tolerance);
 }
 
 /** The share of the headroom to add: all of it at the usual pace, little of it at the tolerance. */
-function roomShare(value: number, event: WindowEvent, tolerance: number): number {
+function roomShare(value: number, event: WindowEvent, tolerance: number | undefined): number {
   if (!isInDemand(value, event)) return UNPROVEN_SHARE;
+  if (tolerance === undefined) return 1;
   const room = (tolerance - event.slowness) / (tolerance - 1);
   return Math.max(UNPROVEN_SHARE, Math.min(1, room));
 }
@@ -265,10 +269,6 @@ function floorOf({ min, max }: LimitOptions): number {
 
 function within(value: number, options: LimitOptions): number {
   return Math.max(floorOf(options), Math.min(value, options.max));
-}
-
-function toleranceOf({ tolerance = 2 }: LimitOptions): number {
-  return tolerance;
 }
 
 function changed(before: Limit, after: Limit): Limit {

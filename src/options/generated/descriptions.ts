@@ -114,7 +114,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "pool.validateAfterIdleMs":
     "A connection that was idle for this long is checked before it is used; 0: never.",
   "pool.latencyTolerance":
-    "If responses are slower than usual by more than this factor, fewer calls may run at once (Gradient2). More than 1, or 0: never.",
+    "If responses are slower than usual by more than this factor, fewer calls may run at once (Gradient2). More than 1, or 0: never fewer, even if the server is full.",
   "session.pinAfterWriteMs":
     "How long a session reads from the primary after its own write, if the database reports no positions. 0: sessions do not track their writes at all.",
   "session.catchUpMs":

@@ -90,7 +90,7 @@ export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {
     idleTimeoutMs: { default: 10_000, unit: "ms", range: [0, 2_147_483_647] },
     maxLifetimeMs: { default: 3_600_000, unit: "ms", range: [0, 2_147_483_647] },
     validateAfterIdleMs: { default: 30_000, unit: "ms", range: [0, 2_147_483_647] },
-    latencyTolerance: { default: 2, unit: "factor", range: [0, 1_000] },
+    latencyTolerance: { default: undefined, unit: "factor", range: [0, 1_000] },
     allowExitOnIdle: { default: false, type: "boolean" },
     pipelineWrites: { default: false, type: "boolean" },
   },

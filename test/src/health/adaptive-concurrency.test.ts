@@ -29,7 +29,9 @@ function limitOf(s: Solo): number {
 }
 
 /** A database that serves four at once in 10 ms and more of them slower, and knows its usual pace. */
-async function small(options: Omit<StageOptions, "declared"> = {}): Promise<Solo> {
+async function small(
+  options: Omit<StageOptions, "declared"> = { pool: { latencyTolerance: 2 } },
+): Promise<Solo> {
   const s = soloStage({ ...options, pool: { max: 20, idleTimeoutMs: 0, ...options.pool } });
   s.a.latencyMs = 10;
   s.a.capacity = 4;
@@ -129,6 +131,12 @@ describe("a pool's concurrency limit", () => {
     expect(limitOf(s)).toBe(20);
   });
 
+  test("does not fall for slow answers unless latencyTolerance is set", async () => {
+    const s = await small({});
+    await press(s, 60, 10_000);
+    expect(told(s, "pool")).toEqual([]);
+  });
+
   test("does not change with latencyTolerance: 0", async () => {
     const s = await small({ pool: { latencyTolerance: 0 } });
     await press(s, 60, 10_000);
@@ -152,7 +160,7 @@ describe("callers with deadlines", () => {
   async function hurry(
     max: number,
   ): Promise<{ s: Solo; ok: number; executed: readonly unknown[] }> {
-    const s = soloStage({ pool: { max } });
+    const s = soloStage({ pool: { max, latencyTolerance: 2 } });
     s.a.latencyMs = 50;
     s.a.capacity = 2;
     await press(s, 1, 60_000);
@@ -197,7 +205,7 @@ test("the limit is restored at the first call after five idle minutes", async ()
 
 describe("a server that reports exhausted resources", () => {
   test("53300 at login lowers the limit once per window, however many logins are refused", async () => {
-    const s = await small();
+    const s = await small({});
     s.a.cut();
     s.a.condition = "refusingLogins";
     s.a.loginRefusal = tooManyClients();

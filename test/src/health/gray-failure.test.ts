@@ -42,7 +42,11 @@ describe("an endpoint that passes health checks while its statements time out", 
   });
 
   test("gets a low score and a lower concurrency limit", async () => {
-    const s = await watched({ ...READS, outlier: { maxEjectedRatio: 0 } });
+    const s = await watched({
+      ...READS,
+      outlier: { maxEjectedRatio: 0 },
+      pool: { latencyTolerance: 2 },
+    });
     await callFor(s, 10_000, 2_000);
     s.b.answer = () => "silence";
     await callFor(s, 60_000, 2_000);

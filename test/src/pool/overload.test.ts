@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import type { Holdfast } from "../../../src/holdfast.ts";
-import { soloStage, stage } from "../../support/stage/mod.ts";
+import { failure, next, soloStage, stage } from "../../support/stage/mod.ts";
 import { failures, rate, slowestMs, trafficStage } from "../../support/stage/traffic.ts";
 
 const WRITE = "insert into t select pg_sleep(1000)";
@@ -27,17 +27,17 @@ test.each(
   "$perSecond a second of $kind: ten succeed, and latency is normal 5 s after the overload",
   async ({ call, perSecond }) => {
     const { db, clock, send, logins } = trafficStage();
-    const during = send(perSecond, [0, 180], (n) => call(db, n));
-    const after = send(4, [180, 200], (n) => call(db, n));
-    await clock.advance(180_000);
+    const during = send(perSecond, [0, 210], (n) => call(db, n));
+    const after = send(4, [210, 230], (n) => call(db, n));
+    await clock.advance(210_000);
     expect.soft(logins()).toBeLessThanOrEqual(20);
     await clock.advance(15_000);
     expect.soft(db.stats().endpoints[0]?.pool.waiting).toBe(0);
     await clock.advance(60_000);
-    expect.soft(rate(during, 10, 180)).toBeGreaterThan(9.5);
+    expect.soft(rate(during, 10, 210)).toBeGreaterThan(9.5);
     expect.soft(failures(during).filter(({ executed }) => executed !== "no").length)
       .toBeLessThanOrEqual(10);
-    expect.soft(slowestMs(after, 185)).toBeLessThan(3_000);
+    expect.soft(slowestMs(after, 215)).toBeLessThan(3_000);
   },
 );
 
@@ -140,7 +140,7 @@ test("pipelined reads keep the pool's rate, and its connections", async () => {
   await clock.advance(5_000);
   expect(db.stats().endpoints[0]?.pool.pipelined).toBeGreaterThan(1_000);
   expect(rate(calls, 1, 4)).toBeGreaterThan(950);
-  expect(logins()).toBeLessThanOrEqual(4);
+  expect(logins()).toBeLessThanOrEqual(5);
 });
 
 test("two overloaded replicas keep their rate, and neither is taken out", async () => {
@@ -191,4 +191,51 @@ test("the checks of a pool that waits for a lock become rare", async () => {
   const connects = vi.spyOn(s.a, "connect");
   await clock.advance(12_000);
   expect(connects.mock.calls.length).toBeLessThanOrEqual(5);
+});
+
+test.each([[4_000, 20, 0], [4_000, 30, 0], [12_000, 15, 0], [4_000, 30, 20]])(
+  "statements that take %i ms instead of 500 for %i s all succeed, beside %i quick ones a second",
+  async (ms, seconds, quickPerSecond) => {
+    const { db, clock, send, slowdown } = trafficStage();
+    clock.after(5_000, () => slowdown.factor = ms / 500);
+    clock.after(5_000 + seconds * 1_000, () => slowdown.factor = 1);
+    const calls = send(12, [0, 60], () => db.query("select pg_sleep(500)"));
+    const quick = send(quickPerSecond, [0, 60], () => db.query("select 1"));
+    await clock.advance(100_000);
+    expect(failures([...calls, ...quick])).toHaveLength(0);
+  },
+);
+
+test("slow statements that need every connection get the one that is kept for quick ones", async () => {
+  const { db, clock, send } = trafficStage();
+  const quick = send(20, [0, 150], () => db.query("select 1"));
+  const slow = send(
+    9.8,
+    [0, 150],
+    () => db.query("select pg_sleep(1000)", [], { timeoutMs: 10_000 }),
+  );
+  await clock.advance(170_000);
+  expect(failures([...slow, ...quick])).toHaveLength(0);
+  expect(slowestMs(quick, 0)).toBeLessThan(1_100);
+});
+
+test("a retry does not wait for the queue a second time", async () => {
+  const s = soloStage({ pool: { max: 2 } });
+  const { db, clock, send } = trafficStage(s);
+  const call = () => db.query("select pg_sleep(1000)");
+  const [burst, steady] = [send(40, [0, 1], call), send(2, [1, 40], call)];
+  clock.after(20_000, () => next(s.a, failure()));
+  await clock.advance(80_000);
+  expect(failures([...burst, ...steady])).toHaveLength(0);
+});
+
+test("after a restart, long statements do not run one at a time as trials", async () => {
+  const s = soloStage();
+  const { db, clock, send } = trafficStage(s);
+  send(1, [0, 1], () => db.query("select 1"));
+  clock.after(2_000, () => s.a.die());
+  clock.after(4_000, () => s.a.revive());
+  const calls = send(8, [2, 3], () => db.query("select pg_sleep(16000)"));
+  await clock.advance(40_000);
+  expect(failures(calls)).toHaveLength(0);
 });

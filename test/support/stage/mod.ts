@@ -55,7 +55,7 @@ export function server(clock: VirtualClock, role: "primary" | "replica"): Script
 /** Three endpoints and a holdfast over them, in a place like Node. Probing by the clock is off unless asked for. */
 export function stage(
   options: StageOptions = {},
-  allows: Partial<Pick<Runtime, "persistentIO" | "background">> = {},
+  allows: Partial<Pick<Runtime, "persistentIO" | "background" | "asyncLocal">> = {},
 ): Stage {
   const runtime = { ...virtualRuntime(7), ...allows };
   const { clock } = runtime;
@@ -119,6 +119,12 @@ export function failure(facts: Partial<FailureFacts> = {}): Failure {
     connection: "broken",
     ...facts,
   });
+}
+
+/** What a running statement gets at a fast shutdown, or from `pg_terminate_backend`. */
+export function shutDown(): Failure {
+  const report = { severity: "FATAL", routine: "ProcessInterrupts" };
+  return failure({ origin: "server", phase: "answering", code: "57P01", report });
 }
 
 /** An error of PostgreSQL's that leaves the connection usable. */

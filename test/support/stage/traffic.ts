@@ -14,6 +14,8 @@ export interface Ended {
 export interface TrafficStage extends Pick<Stage, "db" | "clock" | "events"> {
   /** The table `locked` answers from this time on. */
   readonly lock: { until: number };
+  /** Statements take this many times as long. */
+  readonly slowdown: { factor: number };
   /** Schedules calls between two seconds. The list fills as they end. */
   readonly send: (
     perSecond: number,
@@ -23,30 +25,39 @@ export interface TrafficStage extends Pick<Stage, "db" | "clock" | "events"> {
   readonly logins: () => number | undefined;
 }
 
+/** Lets a scripted connection take pipelines. */
+export function withPipelining(connection: Connection): Connection {
+  let last = Promise.resolve();
+  let written: object | undefined;
+  connection.runPipelined = (text, params, how, receiver) => {
+    if (written === receiver) return false;
+    last = last.then(() => {
+      written = receiver;
+      return connection.run(text, params, how).then(receiver.resolve, receiver.reject);
+    });
+    return true;
+  };
+  return Object.assign(connection, { pipelines: true });
+}
+
 /** `sleep(n)` in a text takes n ms, as does a first parameter n. Connections take pipelines. */
-function timeByText(server: ScriptedConnector, lockedMs: () => number): void {
+function timeByText(
+  server: ScriptedConnector,
+  lockedMs: () => number,
+  slowdown: TrafficStage["slowdown"],
+): void {
   const connect = server.connect.bind(server);
   server.connect = async (...given) => {
     const connection: Connection = await connect(...given);
     const run = connection.run.bind(connection);
     connection.run = (text, params, how) => {
       const ms = Number(/sleep\((\d+)/.exec(text)?.[1] ?? params[0] ?? 1);
-      server.latencyMs = ms + (text.includes("locked") ? lockedMs() : 0);
+      server.latencyMs = ms * slowdown.factor + (text.includes("locked") ? lockedMs() : 0);
       const answer = run<never>(text, params, how);
       server.latencyMs = 1;
       return answer;
     };
-    let last = Promise.resolve();
-    let written: object | undefined;
-    connection.runPipelined = (text, params, how, receiver) => {
-      if (written === receiver) return false;
-      last = last.then(() => {
-        written = receiver;
-        return connection.run(text, params, how).then(receiver.resolve, receiver.reject);
-      });
-      return true;
-    };
-    return Object.assign(connection, { pipelines: true }) as never;
+    return withPipelining(connection) as never;
   };
 }
 
@@ -55,8 +66,11 @@ export function trafficStage(
 ): TrafficStage {
   const { clock } = s;
   const lock = { until: 0 };
+  const slowdown = { factor: 1 };
   for (const server of [s.a, s.b, s.c]) {
-    if (server !== undefined) timeByText(server, () => Math.max(0, lock.until - clock.now()));
+    if (server !== undefined) {
+      timeByText(server, () => Math.max(0, lock.until - clock.now()), slowdown);
+    }
   }
   function send(
     perSecond: number,
@@ -75,7 +89,7 @@ export function trafficStage(
     clock.after(from * 1_000, () => step(0));
     return ended;
   }
-  return { ...s, lock, send, logins: () => s.db.stats().endpoints[0]?.pool.created };
+  return { ...s, lock, slowdown, send, logins: () => s.db.stats().endpoints[0]?.pool.created };
 }
 
 /** The successes per second between two seconds. */

@@ -8,7 +8,6 @@ import {
   type TcpProxy,
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
-import { caught } from "../../support/stage/mod.ts";
 
 const missing = whyNoCluster();
 if (missing) console.error(missing);
@@ -57,17 +56,16 @@ describe.skipIf(missing)(
       expect(db.stats().endpoints[0]).toMatchObject({ health: "alive", circuit: "closed" });
     });
 
-    test("a plain write is ambiguous, and a write with an idempotency key succeeds", async () => {
+    test("a write with an idempotency key is retried, and a plain write waits for the network", async () => {
       await db.tokens.prepare();
       const add = "insert into notes select 'a' from pg_sleep(0.5)";
-      const startedAt = performance.now();
-      const plain = caught(db.execute(add));
+      const plain = db.execute(add);
       const keyed = db.execute(add, [], { idempotencyKey: "note:1" });
       while ((await working()) < 2);
       await forget();
-      expect(await plain).toMatchObject({ code: "AMBIGUOUS_WRITE", executed: "unknown" });
       expect(await keyed).toMatchObject({ rowsAffected: 1 });
-      expect(performance.now() - startedAt).toBeLessThan(SOON_MS);
+      await proxy.behave({ kind: "pass" });
+      expect(await plain).toMatchObject({ rowsAffected: 1, attempts: 1 });
       expect(await notes()).toBe(2);
     });
 

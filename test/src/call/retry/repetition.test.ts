@@ -4,6 +4,7 @@ import {
   errorOf,
   failure,
   next,
+  shutDown,
   soloStage,
   sqlError,
   type Stage,
@@ -63,7 +64,50 @@ describe.each([[400, 500], [1, 500], [400, 0]])(
   },
 );
 
+/** The report's first two runs end with `ended` after a second, and connections are refused for another. */
+async function restartsTwice(ended: Error, isViaPooler: boolean): Promise<Omit<Stage, "b" | "c">> {
+  const s = soloStage();
+  const connect = s.a.connect.bind(s.a);
+  s.a.connect = async (options) => {
+    const connection = await connect(options);
+    const run = connection.run.bind(connection);
+    connection.run = (...given) => run<never>(...given).catch(() => Promise.reject(ended));
+    return Object.assign(connection, { processId: isViaPooler ? undefined : 1 });
+  };
+  const usual = s.a.answer;
+  s.a.answer = (text, params) => {
+    if (text !== REPORT || runs(s.a) > 2) return usual(text, params);
+    s.clock.after(1_000, () => s.a.die());
+    s.clock.after(2_000, () => s.a.revive());
+    return "silence";
+  };
+  await s.clock.runUntil(s.db.query("select 1"));
+  return s;
+}
+
+test("a crash that a pooler reports is counted", async () => {
+  const report = { severity: "FATAL" };
+  const ended = failure({
+    origin: "server",
+    code: "08P01",
+    message: "server conn crashed?",
+    report,
+  });
+  const s = await restartsTwice(ended, true);
+  expect((await errorOf(s, s.db.query(REPORT))).message).toContain("may be the cause");
+});
+
 describe("no crash is counted", () => {
+  test.each([
+    ["a server", shutDown(), false],
+    ["a server behind a pooler", shutDown(), true],
+    ["a pooler", failure(), true],
+  ])("for clean restarts of %s", async (_, ended, isViaPooler) => {
+    const s = await restartsTwice(ended, isViaPooler);
+    await s.clock.runUntil(s.db.query(REPORT));
+    expect(runs(s.a)).toBe(3);
+  });
+
   test("for idle connections to servers that had died unnoticed", async () => {
     const s = stage({ readPreference: "secondaryPreferred" });
     await s.clock.runUntil(s.db.discover());
@@ -79,9 +123,7 @@ describe("no crash is counted", () => {
 
   test("for sessions that an administrator ends", async () => {
     const s = soloStage();
-    const report = { severity: "FATAL", routine: "ProcessInterrupts" };
-    const ended = failure({ origin: "server", phase: "answering", code: "57P01", report });
-    next(s.a, ended, ended);
+    next(s.a, shutDown(), shutDown());
     expect((await s.clock.runUntil(s.db.query(REPORT))).attempts).toBe(3);
   });
 });

@@ -4,6 +4,7 @@ import type {
   ScriptedConnector,
 } from "../../../../adapters/connectors/scripted/mod.ts";
 import { caught, soloStage, type Stage, stage, told } from "../../../support/stage/mod.ts";
+import type { Holdfast } from "../../../../src/holdfast.ts";
 import type { Backend } from "../../../../src/ports/connector.ts";
 
 /** The server's side of a scripted connection: idle while `idle` has it. */
@@ -77,16 +78,25 @@ describe("silently dropped connections to a healthy endpoint", () => {
     await s.clock.runUntil(s.db.close());
   });
 
-  test("fail a write with executed: unknown long before its deadline", async () => {
+  test("hold up one write until its deadline, and the idle ones are replaced", async () => {
+    const s = soloStage(OPTIONS);
+    const server = withProcesses(s.a);
+    await warm(s, 4);
+    server.forget();
+    const write = () => s.db.execute("insert into t values (1)");
+    const first = caught(write());
+    await s.clock.advance(5_000);
+    await s.clock.runUntil(write());
+    expect(await s.clock.runUntil(first)).toMatchObject({ kind: "timeout", executed: "unknown" });
+  });
+
+  test("make a transaction begin on another connection", async () => {
     const s = soloStage(OPTIONS);
     const server = withProcesses(s.a);
     await warm(s, 1);
     server.forget();
-    const startedAt = s.clock.now();
-    const error = await s.clock.runUntil(caught(s.db.execute("insert into t values (1)")));
-    expect(error).toMatchObject({ executed: "unknown" });
-    expect(s.clock.now() - startedAt).toBeLessThan(3_500);
-    await s.clock.runUntil(s.db.close());
+    await s.clock.runUntil(s.db.transaction((tx) => tx.query("insert into t values (1)")));
+    expect(s.a.statements.at(-1)).toBe("commit");
   });
 
   test("are detected while other connections still work", async () => {
@@ -187,5 +197,59 @@ describe("a silent connection is kept", () => {
     s.a.latencyMs = 1;
     expect((await s.clock.runUntil(slow)).attempts).toBe(1);
     await s.clock.runUntil(s.db.close());
+  });
+});
+
+describe("a statement that the network delays for 10 s", () => {
+  function delaying(word: string): Omit<Stage, "b" | "c"> & { server: Server; sent(): number } {
+    const s = soloStage(OPTIONS);
+    const server = withProcesses(s.a);
+    const usual = s.a.answer;
+    s.a.answer = (text, params) => {
+      for (const { backend } of server.open) server.idle.add(backend);
+      if (text.includes(word)) s.a.latencyMs = 10_000;
+      s.clock.after(0, () => s.a.latencyMs = 1);
+      return usual(text, params);
+    };
+    return {
+      ...s,
+      server,
+      sent: () => s.a.statements.filter((text) => text.includes(word)).length,
+    };
+  }
+
+  test.each<[string, string, (db: Holdfast) => Promise<unknown>]>([
+    ["a write", "insert", (db) => db.query("insert into t values (1)")],
+    [
+      "a read in a transaction",
+      "select",
+      (db) => db.transaction((tx) => tx.query("select 1"), { attempts: 3 }),
+    ],
+    ["a commit", "commit", (db) => db.transaction((tx) => tx.query("delete from t"))],
+    [
+      "a read with a large parameter",
+      "select",
+      (db) => db.query("select $1", ["x".repeat(50_000)]),
+    ],
+    [
+      "a read on a used reserved connection",
+      "select 2",
+      (db) => db.reserve((one) => one.query("select 1").then(() => one.query("select 2"))),
+    ],
+  ])("is sent once: %s", async (_, word, call) => {
+    const s = delaying(word);
+    await s.clock.runUntil(call(s.db));
+    expect(s.sent()).toBe(1);
+  });
+
+  test("is sent once: a read whose result has begun to arrive", async () => {
+    const s = delaying("select");
+    s.clock.after(1_200, () => s.server.open[0]!.backend.received++);
+    expect((await s.clock.runUntil(s.db.query("select 1"))).attempts).toBe(1);
+  });
+
+  test("is given up once at most: any other read", async () => {
+    const s = delaying("select");
+    expect((await s.clock.runUntil(s.db.query("select 1"))).attempts).toBe(2);
   });
 });

@@ -8,7 +8,7 @@ import { type Behaviour, logNormal, play, type Stage, stage } from "./database.t
 const MINUTE = 60_000;
 const calm: Behaviour = { capacity: 20, callers: 10, serviceMs: 50 };
 const overload: Behaviour = { ...calm, callers: 200 };
-const pool = { min: 1, max: 100 };
+const pool = { min: 1, max: 100, tolerance: 2 };
 /** What the database can do at best, in statements per minute. */
 const BEST = 20 * MINUTE / 50;
 
@@ -93,7 +93,7 @@ test("log-normal latency noise does not lower the limit by more than a fifth", (
 
 test("the limit is restored when a permanently higher latency becomes the baseline", () => {
   for (const slower of [3, 8]) {
-    const one = stage({ min: 0, max: 10 });
+    const one = stage({ min: 0, max: 10, tolerance: 2 });
     const before = { capacity: 100, callers: 10, serviceMs: 50 };
     play(one, before, 10 * MINUTE);
     const { limits } = play(one, { ...before, serviceMs: 50 * slower }, 15 * MINUTE);
@@ -108,7 +108,7 @@ for (const windowMs of [500, 1_000]) {
   test(`with ${windowMs} ms windows, the limit costs under 10% of throughput on a slower network`, () => {
     const way = { capacity: 1_000, callers: 10, serviceMs: 20 };
     for (const longer of [3, 5, 20]) {
-      const one = stage({ min: 0, max: 10 }, windowMs);
+      const one = stage({ min: 0, max: 10, tolerance: 2 }, windowMs);
       play(one, way, 10 * MINUTE);
       const far = { ...way, serviceMs: longer * way.serviceMs };
       const { served, limits } = play(one, far, 3 * MINUTE);

@@ -11,7 +11,7 @@ import {
   stepLimit,
 } from "../../../../src/health/rules/concurrency-limit.ts";
 
-const ten: LimitOptions = { min: 0, max: 10 };
+const ten: LimitOptions = { min: 0, max: 10, tolerance: 2 };
 const refused: LimitEvent = { type: "refused" };
 
 function window(slowness: number, peakInUse: number, calls = 100): LimitEvent {
@@ -74,9 +74,9 @@ describe("stepLimit()", () => {
   test("stops at a fifth of the pool size, or at the pool's minimum", () => {
     const slow = sinking;
     expect(allowed(after(fullLimit(ten), slow), ten)).toBe(2);
-    const atLeastFour = { min: 4, max: 10 };
+    const atLeastFour = { min: 4, max: 10, tolerance: 2 };
     expect(allowed(after(fullLimit(atLeastFour), slow, atLeastFour), atLeastFour)).toBe(4);
-    const one = { min: 0, max: 1 };
+    const one = { min: 0, max: 1, tolerance: 2 };
     expect(allowed(after(fullLimit(one), slow, one), one)).toBe(1);
   });
 
@@ -142,7 +142,7 @@ describe("stepLimit()", () => {
   });
 
   test("adds a fifth of the square root at usual latency, and a twentieth at the tolerance", () => {
-    const hundred = { min: 0, max: 100 };
+    const hundred = { min: 0, max: 100, tolerance: 2 };
     const grown = (slowness: number): number =>
       stepLimit({ value: 25, refused: false }, window(slowness, 25), hundred).value - 25;
     expect(grown(0.5)).toBeCloseTo(1);
@@ -160,9 +160,9 @@ describe("stepLimit()", () => {
   });
 
   test("follows a change of the pool size", () => {
-    const larger = { min: 0, max: 40 };
+    const larger = { min: 0, max: 40, tolerance: 2 };
     expect(allowed(after(fullLimit(ten), times(60, window(1, 40)), larger), larger)).toBe(40);
-    const smaller = { min: 0, max: 4 };
+    const smaller = { min: 0, max: 4, tolerance: 2 };
     expect(allowed(fullLimit(ten), smaller)).toBe(4);
     expect(after(fullLimit(ten), [window(1, 1)], smaller).value).toBe(4);
   });
@@ -221,7 +221,7 @@ describe("stepLimit()", () => {
     const slowness = fc.double({ min: 0, max: 20, noNaN: true });
     fc.assert(
       fc.property(anyHistory, slowness, slowness, fc.nat(600), (history, a, b, peakInUse) => {
-        const options = { min: 1, max: 100 };
+        const options = { min: 1, max: 100, tolerance: 2 };
         const deadline = after(fullLimit(options), history, options);
         const [fast, slow] = [Math.min(a, b), Math.max(a, b)];
         const slower = stepLimit(deadline, window(slow, peakInUse), options);
@@ -252,7 +252,9 @@ describe("reasonOf()", () => {
     expect(reason(five, refused)).toBe("the server refused: it is full");
     expect(reason(five, window(1, 5))).toBe("answers are as fast as usual");
     expect(reason(five, window(1, 0, 0))).toBe("it has not been needed for a while");
-    expect(reason(five, window(1, 1), { min: 0, max: 4 })).toBe("the pool's size changed");
+    expect(reason(five, window(1, 1), { min: 0, max: 4, tolerance: 2 })).toBe(
+      "the pool's size changed",
+    );
   });
 
   test("returns undefined if the limit did not change", () => {
