@@ -127,7 +127,7 @@ function describeRole({ from, to }: Extract<EndpointEvent, { type: "role" }>): E
     case "outdated":
       return {
         tone: "warning",
-        text: "is on an older timeline than the primary, and receives no calls",
+        text: "is outdated, and receives no calls",
         topic: "role",
       };
     case "foreign":

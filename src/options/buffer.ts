@@ -40,7 +40,7 @@ export interface BufferOptions {
    */
   readonly minBetweenMs?: number;
   /**
-   * Waiting calls sent at once to a new primary (Vitess); each response releases two more.
+   * Waiting calls sent at once to a new primary (Vitess); each response or slow call releases two more.
    * @default {1}
    * @range {1 to 10_000} count
    */

@@ -107,6 +107,7 @@ export class WaitQueue<T extends Queued> extends Queue<T> {
 
   /** Removes and returns the caller that gets the connection which has come free. */
   next(): T | undefined {
+    if (this.size === 0) return undefined;
     // Applications choose a pool of one connection to have their statements run in order.
     if (this.#missedMs + this.#blocked.size > 0 && this.#pool.most > 1) this.#reorder();
     return this.take();

@@ -267,7 +267,10 @@ function noteChosen(
   operation: RoutingOperation,
 ): void {
   endpoint.wantedAt = operation.now;
-  if (at(endpoint.circuit, operation.now).phase === "halfOpen") takeTrial(client, endpoint);
+  const { circuit } = endpoint;
+  if (circuit.phase !== "closed" && at(circuit, operation.now).phase === "halfOpen") {
+    takeTrial(client, endpoint);
+  }
   operation.circuitRound = endpoint.circuit.round;
 }
 

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { UNLOCK_ALL } from "../../../src/model/session-settings.ts";
 import {
   type BatchStatement,
   classify,
@@ -150,7 +151,7 @@ export async function withAdvisoryUnlock<T>(
   mayTakeLock: boolean,
   read: () => Promise<T>,
 ): Promise<T> {
-  const unlock = () => tx.query("select pg_catalog.pg_advisory_unlock_all()");
+  const unlock = () => tx.query(UNLOCK_ALL);
   let refusal: Refusal | undefined;
   const readOrRefuse = () =>
     read().catch((error: unknown) => {

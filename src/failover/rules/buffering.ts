@@ -41,7 +41,7 @@ export type BufferingEvent =
   | { readonly type: "lost"; readonly prolongsRest: boolean }
   /** There is one. */
   | { readonly type: "found" }
-  /** An admitted call was answered. After a slow or failed one, no more run at once than before. */
+  /** An admitted call was answered, or runs for long. After a failed one, no more run at once than before. */
   | { readonly type: "answered" }
   /** No call waits for a primary any more. */
   | { readonly type: "emptied" }

@@ -28,13 +28,16 @@ import {
 /** The next step; `done`: the cluster is in order. `state.from` is the primary by the topology. */
 export function nextReconciliationStep(state: FailoverState): FailoverStep {
   const quorum = computeQuorum(state);
-  const { all } = quorum;
+  const { all, from } = quorum;
   const stray = refuseBesideStray(quorum);
   if (stray !== undefined) return stray;
   const [primary, second] = newestPrimaries(all);
   const timeline = primary?.view.timeline ?? state.epoch;
   const isOld = timeline < Math.max(state.epoch, newestTimeline(quorum));
-  if (primary === undefined || second !== undefined || isOld) {
+  // Beside a running primary, a newer timeline that no replica follows is no failover to complete.
+  const isCopy = primary && primary !== from && from?.view.role === "primary" &&
+    !all.some((one) => follows(one, primary));
+  if (primary === undefined || second !== undefined || isOld || isCopy) {
     return refuse("the primary is unknown");
   }
   const under: FailoverState = { ...state, from: primary.id, epoch: timeline };

@@ -240,10 +240,10 @@ export function returnTicket(
   if (client.waitQueue.forPrimary.size === 0) admitOthers(client);
 }
 
-/** Slow calls no longer delay the next ones. */
+/** Slow calls count as answered: otherwise new calls fill the pool, and those that have waited expire. */
 export function releaseSlowTickets(client: FailoverClient, now: number): void {
   for (const ticket of client.waitQueue.tickets) {
-    if (now - ticket.at >= SLOW_MS) returnTicket(client, ticket, "unanswered");
+    if (now - ticket.at >= SLOW_MS) returnTicket(client, ticket, "answered");
   }
 }
 

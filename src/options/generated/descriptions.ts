@@ -137,7 +137,7 @@ export const DESCRIPTIONS: Readonly<Record<OptionPath, string>> = {
   "buffer.minBetweenMs":
     "After twice `windowMs` without a primary, no call waits for this long (Vitess).",
   "buffer.drain":
-    "Waiting calls sent at once to a new primary (Vitess); each response releases two more.",
+    "Waiting calls sent at once to a new primary (Vitess); each response or slow call releases two more.",
   "probe.intervalMs":
     "Time between two probes of an endpoint (MongoDB heartbeat); 0: no periodic probes. If absent, it grows up to a minute while nothing changes.",
   "probe.timeoutMs": "How long an endpoint may take to answer a probe (ProxySQL).",

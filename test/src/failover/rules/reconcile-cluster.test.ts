@@ -39,6 +39,13 @@ describe("reconciliation after an incomplete failover", () => {
     expect(nextReconciliationStep(state([p, r1, foreign])).do).toBe("done");
   });
 
+  it("points no replica at a server that was promoted beside the primary, unless it has the role", () => {
+    const servers = [observed("p", primary), observed("r1", { role: "primary", timeline: 2 }), r2];
+    expect(nextReconciliationStep(state(servers)).do).toBe("refuse");
+    expect(nextReconciliationStep(state(servers, { from: "r1", epoch: 2 })))
+      .toEqual({ do: "follow", id: "r2", to: "r1:5432" });
+  });
+
   it("promotes a candidate that was already chosen", () => {
     const heir = observed("r1", { upstream: FENCED, ...names, synchronousNames: ["r2"] });
     const follower = observed("r2", { ...attached, upstream: "r1:5432" });

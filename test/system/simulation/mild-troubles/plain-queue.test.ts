@@ -6,8 +6,15 @@ import { holdfast, plainQueue, play } from "./play.ts";
 import { scenarioOf, TIMEOUT_MS } from "./scenario.ts";
 
 const COUNT = Number(process.env["HOLDFAST_SCENARIOS"] ?? 110);
-/** The rare ones: a login that timed out during a pause, a retry behind a long queue, a long trial of the circuit. */
-const SEEDS = new Set([804, 443, 381, ...Array.from({ length: COUNT }, (_, n) => n + 1)]);
+/** The rare ones: a login that timed out during a pause, a retry behind a long queue, a long trial of the circuit, slow calls after an outage. */
+const SEEDS = new Set([
+  804,
+  443,
+  381,
+  1021,
+  1654,
+  ...Array.from({ length: COUNT }, (_, n) => n + 1),
+]);
 /** A statement that starts a moment later can meet a trouble that the other client's missed. */
 const IN_TIME_MS = 0.9 * TIMEOUT_MS;
 

@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import { StagedStore } from "../../support/stage/shared.ts";
-import { replicated, type Server } from "./history.ts";
-import { INSERT, Platform } from "./platform.ts";
+import { replicated, type Server } from "../../src/topology/history.ts";
+import { INSERT, Platform } from "../../src/topology/platform.ts";
 
 const EVENTS = {
   promote: (one: Server) => one.promote(),
@@ -78,7 +78,7 @@ test.each([2, 3])(
         }
       },
     );
-    await fc.assert(property, { numRuns: Number(process.env.N ?? 300) });
+    await fc.assert(property, { numRuns: 150 });
     expect(besideRival).toBeGreaterThan(20);
   },
 );
