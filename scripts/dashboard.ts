@@ -28,8 +28,11 @@ async function bundle(file: string): Promise<string> {
     format: "esm",
     // The browsers of 2024, which support popovers, `light-dark()` and subgrid.
     target: ["chrome123", "firefox125", "safari17.5"],
-    jsx: "automatic",
-    jsxImportSource: "preact",
+    // Calls of `h` are smaller than those of the automatic runtime, which would be bundled too.
+    jsxFactory: "h",
+    jsxFragment: "Fragment",
+    inject: file.endsWith(".tsx") ? ["preact"] : [],
+    absWorkingDir: ROOT,
     charset: "utf8",
     legalComments: "none",
     // Ignore the repository's tsconfig.json, which does not target browsers.

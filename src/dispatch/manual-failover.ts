@@ -8,16 +8,10 @@ import { declaredId } from "../model/endpoint.ts";
 import type { FailoverReport } from "../failover/failover-report.ts";
 import { inScope } from "../client/open-scope.ts";
 import { publish } from "../sharing/broadcast-command.ts";
-import { changePrimary as failover } from "../failover/switchover.ts";
+import { changePrimary as failover, probeBoth } from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";
 import { show } from "../ports/inspector.ts";
-import { awaitContest } from "../failover/waiting/find-primary.ts";
-import { wait } from "../async/wait.ts";
-import { probe } from "../health/probes/probe.ts";
-import { isUnasked } from "../topology/first-round.ts";
-import { runningPrimaries } from "../topology/rules/members.ts";
-import { RECENT_MS } from "../topology/rules/primary-contest.ts";
 import type { ClientState } from "../client/client-state.ts";
 
 /**
@@ -41,21 +35,13 @@ export async function changePrimary(
   const source = endpointOf(client, from);
   const primary = client.topology.members.find(({ role }) => role === "primary")?.endpoint.id;
   return await inScope(client, async (scope) => {
-    // A new isolate does not know yet that both are primaries.
-    if (isUnasked(target)) {
-      const probes = Promise.all([probe(scope, source), probe(scope, target)]);
-      await wait(scope, undefined, RECENT_MS, probes.then(() => awaitContest(scope)));
-    }
-    const { topology } = client;
-    const areBoth = [source, target].every(({ member }) =>
-      runningPrimaries(topology).includes(member)
-    );
-    if (primary !== undefined && declaredId(primary) !== from && !areBoth) {
+    const isOther = primary !== undefined && declaredId(primary) !== from;
+    if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {
       throw new UsageError(`Endpoint ${show(from)} is not the primary, ${show(primary)} is`);
     }
-    const report = await failover(scope, source, target, timeoutMs, areBoth);
+    const { isChoice, ...report } = await failover(scope, source, target, timeoutMs);
     // Other processes see a promotion in the database itself. They learn any other choice from the store.
-    if (!report.promoted || areBoth) await publish(client, { type: "failover", from, to });
+    if (!report.promoted || isChoice) await publish(client, { type: "failover", from, to });
     return { ...report, from, to };
   });
 }

@@ -25,12 +25,13 @@ export function promotionPlan(
   scope: FailoverScope,
   from: FailoverEndpoint,
   to: FailoverEndpoint,
-  terms: FailoverTerms,
-  promotes: boolean = to.member.endpoint.promotable && to.member.endpoint.access !== "readOnly",
+  terms: FailoverTerms & { readonly isRolesOnly?: boolean },
 ): FailoverPlan {
   const { client } = scope;
   const { clock } = client.runtime;
   const deadlineAt = terms.startedAt + terms.timeoutMs;
+  const { promotable, access } = to.member.endpoint;
+  const promotes = promotable && access !== "readOnly" && terms.isRolesOnly !== true;
   const cancels: CancelSet = new Set();
   let { whyNotYet } = terms;
   return { from, to, terms, promotes, run };

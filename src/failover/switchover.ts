@@ -14,51 +14,63 @@ import { reconcile } from "./reconcile-cluster.ts";
 import { wakeReplicas } from "./repoint-replicas.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { probe } from "../health/probes/probe.ts";
+import { runningPrimaries } from "../topology/rules/members.ts";
+import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
+import { emitFailover, FAILOVER_TIMEOUT_MS, messageOf, runFailover } from "./run-failover.ts";
 
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
 
-/** Makes `to` the primary. `areBoth`: the two already run as primaries. Rejects with a `FailoverError`. */
+/** Makes `to` the primary. `isChoice`: both already ran as primaries. Rejects with a `FailoverError`. */
 export async function changePrimary(
   scope: FailoverScope,
   from: FailoverEndpoint,
   to: FailoverEndpoint,
   timeoutMs: number = FAILOVER_TIMEOUT_MS,
-  areBoth = false,
-): Promise<FailoverReport> {
+): Promise<FailoverReport & { readonly isChoice?: boolean }> {
   const { client } = scope;
   const terms = { startedAt: client.runtime.clock.now(), timeoutMs };
-  const switchRoles = (): Promise<FailoverReport> =>
-    runFailover(client, promotionPlan(scope, from, to, terms, false));
-  const isNewer = (to.member.generation ?? 0) > (from.member.generation ?? 0);
-  if (areBoth && (to.member.role === "primary" || (client.topology.disputed && !isNewer))) {
-    return await switchRoles();
-  }
+  const switchRoles = (isRolesOnly: boolean): Promise<FailoverReport> =>
+    runFailover(client, promotionPlan(scope, from, to, { ...terms, isRolesOnly }));
+  const isNewer = (): boolean => (to.member.generation ?? 0) > (from.member.generation ?? 0);
+  // An old primary that has lost by the facts does not get the role back.
+  const mayChoose = (): boolean =>
+    isNewer() || to.member.role === "primary" || client.topology.disputed !== undefined;
   if (!isReplicated(client, from) || !isReplicated(client, to) || !to.member.endpoint.promotable) {
-    return await runFailover(client, promotionPlan(scope, from, to, terms));
+    const isChoice = arePrimaries(client, from, to) && mayChoose();
+    return { ...await switchRoles(isChoice && !isNewer()), isChoice };
   }
   const sessions = new ServerSessions(client, from, to);
   try {
     await sessions.queryAll();
-    // The choice needs no rights, only repointing the replicas does.
-    if (areBoth && isNewer && sessions.of(to.id)?.failure !== undefined) return await switchRoles();
-    refuseIfUnable(sessions, to);
-    // The person confirms a server that is a primary already, even if no replica follows it.
     const isPromoted = sessions.of(to.id)?.view?.role === "primary";
-    if (isPromoted) client.failoverMemory.confirmedPrimary = to.id;
     const lives = sessions.of(from.id)?.view?.role === "primary";
+    const failure = sessions.of(to.id)?.failure;
+    const isUnable = failure !== undefined && failure.origin !== "network";
+    const isChoice = (isUnable || (lives && isPromoted)) && await probeBoth(scope, from, to) &&
+      mayChoose();
+    // The choice needs no rights, only pointing the replicas at a newer timeline does.
+    if (isChoice && (isUnable || !isNewer())) return await switchRoles(true);
+    if (isUnable) {
+      throw new FailoverError(
+        `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}. Roles are unchanged`,
+        { endpoint: to.id },
+      );
+    }
+    // The person confirms a server that is a primary already, even if no replica follows it.
+    if (isPromoted) client.failoverMemory.confirmedPrimary = to.id;
     const decide = lives && !isPromoted ? nextSwitchoverStep : nextFailoverStep;
     const plan = clusterPlan(sessions, decide, { ...terms, isPlanned: lives });
     const report = await runFailover(client, plan);
     await wakeReplicas(sessions);
     if (lives) await demote(client, from, to, report.generation ?? 0);
-    return report;
+    return { ...report, isChoice };
   } catch (error) {
-    const because = error instanceof Error ? error.message : String(error);
+    const because = messageOf(error);
     emitFailover(client, from.id, to.id, { phase: "failed", promoted: false, because });
     throw error;
   } finally {
@@ -68,14 +80,15 @@ export async function changePrimary(
   }
 }
 
-/** Throws at once if the chosen server cannot take part, for example without the needed rights. */
-function refuseIfUnable(sessions: ServerSessions, to: HealthEndpoint): void {
-  const failure = sessions.of(to.id)?.failure;
-  if (failure === undefined || failure.origin === "network") return;
-  throw new FailoverError(
-    `Endpoint "${to.id}" cannot take part in a failover: ${failure.message}. Roles are unchanged`,
-    { endpoint: to.id },
-  );
+/** Whether both run as primaries. They are asked, because a new isolate does not know that yet. */
+export async function probeBoth(scope: FailoverScope, ...both: HealthEndpoint[]): Promise<boolean> {
+  await Promise.all(both.map((one) => probe(scope, one)));
+  await awaitContest(scope);
+  return arePrimaries(scope.client, ...both);
+}
+
+function arePrimaries({ topology }: FailoverClient, ...both: HealthEndpoint[]): boolean {
+  return both.every(({ member }) => runningPrimaries(topology).includes(member));
 }
 
 /** Calls the demote hook, or reports what a person has to do. Never rejects, as the switchover itself succeeded. */
@@ -98,7 +111,7 @@ async function demote(
       );
       return;
     } catch (error) {
-      const said = error instanceof Error ? error.message : String(error);
+      const said = messageOf(error);
       because = `the demote hook failed (${said}); ${because}`;
     }
   }

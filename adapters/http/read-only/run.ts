@@ -5,7 +5,6 @@
  * @module
  */
 
-import { UNLOCK_ALL } from "../../../src/model/session-settings.ts";
 import {
   type BatchStatement,
   classify,
@@ -151,7 +150,7 @@ export async function withAdvisoryUnlock<T>(
   mayTakeLock: boolean,
   read: () => Promise<T>,
 ): Promise<T> {
-  const unlock = () => tx.query(UNLOCK_ALL);
+  const unlock = () => tx.query("select pg_catalog.pg_advisory_unlock_all()");
   let refusal: Refusal | undefined;
   const readOrRefuse = () =>
     read().catch((error: unknown) => {

@@ -5,7 +5,6 @@
  * @module
  */
 
-import { quietly } from "../../../src/model/quietly.ts";
 import type { BatchOptions } from "../../../mod.ts";
 import type { StatementBody } from "../../wire/statement.ts";
 import { Refusal } from "../refusal.ts";
@@ -80,5 +79,9 @@ export function passwordIn(headers: Headers): string | undefined {
   const address = headers.get("Neon-Connection-String");
   const password = /^postgres(?:ql)?:\/\/[^/?#@:]*:([^/?#@]*)@/.exec(address ?? "")?.[1];
   if (password === undefined || password === "") return undefined;
-  return quietly(() => decodeURIComponent(password));
+  try {
+    return decodeURIComponent(password);
+  } catch {
+    return undefined;
+  }
 }

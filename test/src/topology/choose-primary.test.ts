@@ -96,12 +96,12 @@ describe("where the facts do not decide", () => {
   });
 
   test.each([["a", "b"], ["b", "a"]])(
-    "failover(%s, %s) in a new client settles it for all",
+    "failover(%s, %s) settles it for all",
     async (from, to) => {
       const { p, watching, create } = await play(BOTH_WRITTEN, 2, true);
       const [refused, operator] = [create(), create()];
       expect((await p.write(refused)).by).toBe(REFUSED);
-      await p.clock.runUntil(operator.failover(from, to));
+      await p.clock.runUntil(operator.discover().then(() => operator.failover(from, to)));
       await p.clock.advance(60_000);
       for (const db of [create(), refused, operator, watching]) {
         expect((await p.write(db)).by)

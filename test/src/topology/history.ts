@@ -1,6 +1,7 @@
 /** Scripted servers with a history: they replicate, fork, stop and freeze, and report that as PostgreSQL does. */
 
 import type { RoleReport } from "../../../src/model/role-report.ts";
+import type { EndpointOptions } from "../../../src/options/types.ts";
 import { INSERT, type Node, type Platform } from "./platform.ts";
 
 /** The WAL of a small transaction, and of a checkpoint. */
@@ -150,7 +151,10 @@ export class Server {
 }
 
 /** A primary `a` and its replicas `b`, `c`. */
-export function replicated(platform: Platform, count: number) {
+export function replicated(platform: Platform, count: number): {
+  servers: [Server, Server, ...Server[]];
+  endpoints: (isDeclared?: boolean) => EndpointOptions[];
+} {
   const all: Server[] = [];
   const servers = Array.from({ length: count }, () => new Server(platform, all));
   const endpoints = (isDeclared = true) =>

@@ -55,7 +55,7 @@ describe.each(CASES)(
       expect((await p.write(create(), 2_000)).by).toBe("green");
     });
 
-    if (!isReversed) {
+    describe.each(isReversed ? [] : ["first"])("with blue listed %s", () => {
       test.each(Object.entries(GREEN))(
         "%s gets no write in moments of read-only mode",
         async (_, kind) => {
@@ -84,7 +84,7 @@ describe.each(CASES)(
         await p.clock.advance(5_100);
         for (const db of [create(), running]) expect((await p.write(db)).by).toBe("blue");
       });
-    }
+    });
 
     test("a fresh client sends no write to an older timeline", async () => {
       const { p, blue, green, create, fence } = pair({ generation: 2 });

@@ -46,16 +46,20 @@ describe.skipIf(whyNoCluster())("a new client", { timeout: 60_000 }, () => {
     expect(await firstWrite(s)).toBe("db2");
   });
 
-  test.each([["db1", "db2"], ["db2", "db1"]])(
-    "refuses while both have taken writes, until failover(%s, %s)",
-    async (from, to) => {
+  test.each(
+    (["url", "superuserUrl"] as const).flatMap((login) =>
+      [["db1", "db2", login], ["db2", "db1", login]] as const
+    ),
+  )(
+    "refuses while both have taken writes, until failover(%s, %s) by %s",
+    async (from, to, login) => {
       await using s = await pair();
       await s.b.promote();
       await commit(s.a, 50);
       await commit(s.b, 200);
       const options = { store: memoryStore() };
       await expect(firstWrite(s, options)).rejects.toThrow(`db.failover("${from}", "${to}")`);
-      await using operator = connect([s.a.url(), s.b.url()], options);
+      await using operator = connect([s.a[login](), s.b[login]()], options);
       await operator.failover(from, to);
       expect(await firstWrite(s, options)).toBe(to);
     },

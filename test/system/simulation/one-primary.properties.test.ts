@@ -71,7 +71,7 @@ test.each([2, 3])(
           );
           const served = await p.clock.runUntil(Promise.all(writes));
           const used = new Set(served.join(""));
-          expect(used.size, served.join()).toBeLessThan(2);
+          expect(used.size).toBeLessThan(2);
           if (
             servers.filter(({ isUp, node }) => isUp && node.role === "primary").length > 1
           ) besideRival += used.size;
