@@ -424,6 +424,10 @@ const config: OxlintConfig = {
       group: ["**/src/*", "**/src/*/**", "!**/src/outcomes", "!**/src/outcomes/pooler.ts"],
       message: "The doctor knows poolers by the core's table, and uses mod.ts for the rest.",
     }),
+    forbidImports(["adapters/command/doctor/checks/precedence.ts"], {
+      group: ["**/src/*", "!**/src/{model,topology}"],
+      message: "The doctor chooses between primaries by the core's rule.",
+    }),
     // As drivers do, these read values out of the texts of the database.
     forbidImports(["adapters/{kysely,drizzle,query-builders}/**/*.ts"], {
       group: [

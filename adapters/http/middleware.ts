@@ -11,10 +11,10 @@ import { carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
 import { responseWith } from "../requests/exchange.ts";
 import { exchangeOf, respond } from "../requests/frameworks.ts";
 import { withBodyIn } from "../requests/lazy-body.ts";
-import { bookmarkSoon } from "../requests/request-session.ts";
+import { bookmarkSoon, sessionWith } from "../requests/request-session.ts";
 import { hasSettings, type RequestSettings, settingsOf } from "../requests/request-settings.ts";
 import { inRequest } from "../requests/same-request.ts";
-import { type HonoSessionOptions, sessionOf } from "./session-of.ts";
+import { contextOf, type HonoSessionOptions } from "./session-of.ts";
 
 /** The Hono environment that declares `c.var.db`. Use it as `new Hono<SessionEnv>()`. */
 export interface SessionEnv {
@@ -83,8 +83,9 @@ export function holdfastMiddleware(
       if (thrown instanceof Response) return respond(c, thrown);
       throw thrown;
     }
-    const opened = await sessionOf(db, c, {
+    const opened = await sessionWith(db, {
       ...chosen,
+      ...contextOf(c),
       timeoutMs,
       signal: AbortSignal.timeout(timeoutMs),
       ...(readPreference === undefined ? undefined : { readPreference }),

@@ -26,20 +26,19 @@ export const PRIMARY_TIMELINE =
 /** The newest timeline in the names of the WAL files. Reads the WAL directory. */
 export const NEWEST_FILE = `select max(('x' || substr(name, 1, 8))::bit(32)::int)
   from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`;
-const DATABASE = "(select oid from pg_database where datname = current_database())";
 /**
  * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, for
  * the `database`, or otherwise for the `login`. A session's own setting does not count. A session keeps the database's
- * setting after it was reset, so the catalog is asked too. Nothing is scanned unless the setting is on.
+ * setting as of its login, so that one is read from the catalog. The settings are scanned only if one of the two is on.
  */
 const REFUSES_WRITES =
-  `case when not standby and current_setting('default_transaction_read_only') = 'on' then (
-    select case when source in ('configuration file', 'command line') then 'server'
-      when source = 'database' and exists (select from pg_db_role_setting where setrole = 0
-        and setdatabase = ${DATABASE} and setconfig::text ~* 'read_only=(on|[ty1])') then 'database'
-      when source in ('global', 'database', 'user', 'database user') then 'login' end
-    from pg_show_all_settings() where name = 'default_transaction_read_only'
-  ) end`;
+  `(select case when not standby and (fenced or current_setting('default_transaction_read_only') = 'on') then (
+  select case when setting = 'on' and source in ('configuration file', 'command line') then 'server'
+  when setting = 'on' and source in ('global', 'user', 'database user') then 'login'
+  when fenced and source in ('configuration file', 'default', 'database') then 'database' end
+  from pg_show_all_settings() where name = 'default_transaction_read_only'
+  ) end from (select exists (select from pg_db_role_setting, pg_database where datname = current_database()
+  and setdatabase = oid and setrole = 0 and setconfig::text ~* 'transaction_read_only=(on|[ty1])') as fenced offset 0) as here)`;
 /**
  * A FROM clause for the WAL receiver's row. It avoids the view `pg_stat_wal_receiver`, whose privileges are separate
  * from the function's. Without `pg_read_all_stats` only `pid` is visible.
@@ -76,13 +75,6 @@ const TRANSACTIONS = "txid_snapshot_xmax(txid_current_snapshot())::text";
 const REPLICATED = "extract(epoch from pg_last_xact_replay_timestamp()) * 1000";
 const WRITTEN = "case when not standby then (pg_current_wal_flush_lsn() - '0/0'::pg_lsn)::text end";
 /**
- * The last WAL position that a primary replayed before its promotion, known until the next restart. Crash recovery also
- * leaves a replay position. To exclude that case, the condition requires a receive position or a replayed commit time.
- */
-const FORKED = `case when not standby and
-    (pg_last_wal_receive_lsn() is not null or pg_last_xact_replay_timestamp() is not null)
-    then (pg_last_wal_replay_lsn() - '0/0'::pg_lsn)::text end`;
-/**
  * Whether a primary has changed rows itself: replay counts none, and a crash resets the counters. Before PostgreSQL 15
  * the question would wait for the statistics collector.
  */
@@ -107,7 +99,6 @@ const ROLE_PARTS = {
   transactions: TRANSACTIONS,
   replicatedAt: REPLICATED,
   position: WRITTEN,
-  forkedAt: FORKED,
   reportedAt: NOW,
   receiving: RECEIVING,
   received: RECEIVED,
@@ -119,7 +110,8 @@ const ROLE_PARTS = {
   replayedPosition: REPLAYED_POSITION,
   subscribes: "exists (select from pg_subscription)",
   hasWritten: HAS_WRITTEN,
-  checkpoint: "(select (checkpoint_lsn - '0/0'::pg_lsn)::text from pg_control_checkpoint())",
+  checkpointPosition:
+    "(select (checkpoint_lsn - '0/0'::pg_lsn)::text from pg_control_checkpoint())",
   reloadedAt: "extract(epoch from pg_conf_load_time()) * 1000",
   unchangedSince: UNCHANGED_SINCE,
 } as const;
@@ -293,27 +285,24 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
   const identity = {
     ...(typeof reported.system === "string" ? { system: reported.system } : {}),
     ...(typeof reported.server === "string" ? { server: reported.server } : {}),
-    ...numericField("transactions", reported.transactions),
-    ...numericField("replicatedAt", reported.replicatedAt),
-    ...numericField("reportedAt", reported.reportedAt),
-    ...numericField("replayedPosition", reported.replayedPosition),
+    ...numbers(reported, ["transactions", "replicatedAt", "reportedAt", "replayedPosition"]),
   };
   if (recovering !== true) {
-    const { hasWritten, replayedPosition, forkedAt } = reported;
-    const hasCrashed = typeof replayedPosition === "string" && typeof forkedAt !== "string";
+    const { hasWritten, replayedPosition } = reported;
+    const hasStreamed = Number(reported.receivedPosition) > 0;
+    // A primary keeps its last replayed position until a restart. Crash recovery leaves one too, but neither of these.
+    const isPromoted = hasStreamed || "replicatedAt" in identity;
+    const hasCrashed = typeof replayedPosition === "string" && !isPromoted;
     return {
       role: "primary",
       ...identity,
-      ...numericField("generation", reported.generation),
       ...readOnlyMode(reported),
       ...(typeof hasWritten === "boolean" && !hasCrashed ? { hasWritten } : {}),
       ...numericField("startedAt", Number(identity.server) * 1_000),
-      ...numericField("checkpointPosition", reported.checkpoint),
       ...(typeof reported.subscribes === "boolean" ? { isSubscriber: reported.subscribes } : {}),
-      ...numericField("followers", reported.followers),
-      ...numericField("position", reported.position),
-      ...numericField("forkedAt", reported.forkedAt),
-      ...(Number(reported.receivedPosition) > 0 ? { hasStreamed: true } : {}),
+      ...numbers(reported, ["generation", "followers", "position", "checkpointPosition"]),
+      ...(isPromoted ? numericField("forkedAt", replayedPosition) : {}),
+      ...(hasStreamed ? { hasStreamed } : {}),
     };
   }
   return {
@@ -337,6 +326,16 @@ function readOnlyMode(
   if (refuses === "server") return { refusesWrites: true, readOnlyMs };
   if (refuses === "database") return { isReadOnly: true, readOnlyMs };
   return refuses === "login" ? { isReadOnly: true } : {};
+}
+
+/** The columns that have the names of their fields. */
+function numbers(
+  reported: Reported,
+  names: readonly (RoleColumn & keyof RoleReport)[],
+): Partial<RoleReport> {
+  return Object.assign({}, ...names.map((name) => numericField(name, reported[name]))) as Partial<
+    RoleReport
+  >;
 }
 
 function numericField<Name extends keyof RoleReport>(

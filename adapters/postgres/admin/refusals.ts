@@ -49,8 +49,8 @@ const FUNCTIONS = [
   "txid_snapshot_xmax",
 ];
 
-/** With a table, of which only an error tells that it is refused. */
-const NAMES = [...FUNCTIONS, "pg_subscription"];
+/** With tables, of which only an error tells that they are refused. */
+const NAMES = [...FUNCTIONS, "pg_subscription", "pg_db_role_setting", "pg_database"];
 
 /** A FROM clause whose column `denied` lists the functions that the role cannot call. */
 const CATALOG = `from (select array(
@@ -213,7 +213,7 @@ export function withStandbyTest(text: string, refusals: Refusals): string {
 }
 
 function functionsIn(text: string): readonly string[] {
-  return NAMES.filter((name) => text.includes(`${name}(`) || text.includes(`from ${name})`));
+  return NAMES.filter((name) => text.includes(`${name}(`) || text.includes(` ${name}`));
 }
 
 /** Whether the error comes from the server, is not transient, and has left the connection usable. */

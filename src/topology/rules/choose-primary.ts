@@ -31,8 +31,8 @@ export interface Rivals extends Contest {
 export const FAR_MORE = 100;
 /** The WAL of a promotion: its own record, a checkpoint of 120 bytes, and lists of running transactions of 56 each. */
 const PROMOTION_BYTES = 512;
-/** That of a thawed server: a checkpoint too, and a statement or two that were under way. */
-const THAWED_BYTES = 2 * PROMOTION_BYTES;
+/** That of a thawed server: a checkpoint too, and the ten small writes that a pool had under way (our choice). */
+const THAWED_BYTES = 3_072;
 
 /** The server that takes the writes; `undefined`: the facts do not decide. */
 export function choosePrimary(rivals: Rivals): Member | undefined {

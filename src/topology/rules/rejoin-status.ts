@@ -181,7 +181,7 @@ export function explainDispute(ids: readonly string[]): string {
   const [one, other] = ids.map(declaredId);
   const orCommand = one === other
     ? ""
-    : `, or call db.failover("${other}", "${one}") to keep "${one}", db.failover("${one}", "${other}") to keep "${other}"`;
+    : `, or, in each process or with a store, call db.failover("${other}", "${one}") to keep "${one}", db.failover("${one}", "${other}") to keep "${other}"`;
   return `"${
     ids.join('" and "')
   }" each run as a primary, and nothing shows which is the right one, so writes are ` +

@@ -40,7 +40,7 @@ test.each([
   ["a stop, b promote, a resume, a 300", 2, "b", "b"],
   ["a crash, b promote, a resume, a 300", 2, "b", "b"],
   ["a crash, b promote, b 5, a resume, b stop, b resume", 2, REFUSED, "b"],
-  ["a freeze, b promote, b 5, a resume, a 1", 2, "b", "b"],
+  ["a freeze, b promote, b 50, a resume, a 10", 2, "b", "b"],
   ["a freeze, b promote, b 5, a resume, a 50", 2, REFUSED, "b"],
   ["a freeze, b promote, b 1, a resume, a 1", 2, "b", "b"],
   ["b promote", 3, "a", "a"],

@@ -73,9 +73,17 @@ describe.skipIf(whyNoCluster())("a new client", { timeout: 60_000 }, () => {
     await s.a.query("alter role ordinary set default_transaction_read_only = on");
     await expect(firstWrite(s)).rejects.toMatchObject({ sqlState: "25006" });
     await s.a.query("alter role ordinary reset all");
+    await using open = connect([s.a.url(), s.b.url()], { pool: { min: 1 } });
+    await open.query(INSERT);
     await s.a.query("alter database postgres set default_transaction_read_only = on");
     await s.a.query("checkpoint");
     expect(await firstWrite(s)).toBe("db2");
     expect(await firstWrite(s, { buffer: { windowMs: 0 } })).toBe("db2");
+    // Open sessions keep the setting of their login.
+    await open.discover();
+    expect(open.stats().primary).toBe("db2");
+    await s.a.query("begin read write; alter database postgres reset all; commit");
+    await open.discover();
+    expect((await open.query(INSERT)).servedBy).toBe("db1");
   });
 });

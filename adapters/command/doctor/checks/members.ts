@@ -6,6 +6,7 @@
 
 import type { DatabasePlatform } from "../database-platform.ts";
 import { type InspectedServer, type Inspection, serversIn } from "../facts.ts";
+import { precedence } from "./precedence.ts";
 
 /** The cluster's servers by role. A server with several addresses appears once. */
 export interface ClusterMembers {
@@ -41,6 +42,8 @@ export function membersOf(inspections: readonly Inspection[]): ClusterMembers {
     }),
   );
   const servers = [...sameAs.keys()];
+  const byPrecedence = (a: InspectedServer, b: InspectedServer): number =>
+    servers.indexOf(a) < servers.indexOf(b) ? precedence(a, b) : -precedence(b, a);
   const primaries = servers.filter(({ role }) => role.role === "primary").toSorted(byPrecedence);
   const system = (primaries[0] ?? servers[0])?.role.system;
   const isSameCluster = ({ role }: InspectedServer): boolean =>
@@ -77,9 +80,4 @@ export function hostAndPortOf(
 
 function indirectionOf({ pooler, behind }: InspectedServer): number {
   return (pooler === undefined ? 0 : 1) + (behind === undefined ? 0 : 2);
-}
-
-/** Orders competing primaries: most replicas first, then the newest timeline. */
-function byPrecedence({ role: a }: InspectedServer, { role: b }: InspectedServer): number {
-  return (b.followers ?? 0) - (a.followers ?? 0) || (b.generation ?? 0) - (a.generation ?? 0);
 }

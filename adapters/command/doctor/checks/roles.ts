@@ -7,6 +7,7 @@
 import { type DoctorFinding, finding } from "../finding.ts";
 import { list } from "../format.ts";
 import { addressOf, type ClusterMembers, hostAndPortOf, nameOf } from "./members.ts";
+import { precedence } from "./precedence.ts";
 
 export function checkRoles(members: ClusterMembers): readonly DoctorFinding[] {
   return [
@@ -31,7 +32,8 @@ function twoPrimaries({ primary, stale }: ClusterMembers): readonly DoctorFindin
   if (primary === undefined) return [];
   return stale.map((member) => {
     const values = { server: nameOf(primary), ...hostAndPortOf(primary), stale: nameOf(member) };
-    return finding("two-primaries", [primary, member].map(addressOf), values);
+    const name = precedence(primary, member) === 0 ? "two-primaries/undecided" : "two-primaries";
+    return finding(name, [primary, member].map(addressOf), values);
   });
 }
 

@@ -28,6 +28,13 @@ export const ROLES = {
       "  --source-server='host=<host> port=<port> user=postgres'",
     ],
   },
+  "two-primaries/undecided": {
+    level: "problem",
+    says:
+      "<stale> and <server> are both primaries, and nothing shows which is the right one (split brain).",
+    advice:
+      "New clients refuse writes, unless an operator has chosen one. Compare their data, and stop the wrong server.",
+  },
   "other-database": {
     level: "problem",
     says: "<server> is not a replica of <other>: it belongs to another cluster.",

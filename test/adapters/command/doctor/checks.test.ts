@@ -103,6 +103,22 @@ describe("doctor's checks", () => {
     expect(openIn(primary(), b, readers)).toEqual(["balancer"]);
   });
 
+  test.each([[520, "holdfast uses db-a"], [500, "New clients refuse writes"]])(
+    "choose as clients do beside a promoted replica: %i transactions, %s",
+    (transactions, advice) => {
+      const old = primary({ role: { followers: 0, startedAt: 1, transactions } });
+      const role = {
+        followers: 0,
+        startedAt: 2,
+        transactions: 500,
+        generation: 4,
+        hasWritten: false,
+      };
+      const found = findingsOf([old, primary({ role }, "db-z")], [], APPLICATION, NOW);
+      expect(found.find(({ code }) => code === "two-primaries")?.advice).toContain(advice);
+    },
+  );
+
   test("report two primaries behind one address as two-primaries, not as a balancer", () => {
     expect(openIn(balancer("lb", primary(), primary({}, "db-z")), b, c)).toEqual(["two-primaries"]);
   });
