@@ -9,11 +9,10 @@ import {
   type ClusterNode,
   failoverGrants,
   startCluster,
-  startProxy,
-  type TcpProxy,
   until,
   whyNoCluster,
 } from "../../support/cluster/mod.ts";
+import { startProxy, type TcpProxy } from "../../support/cluster/proxy.ts";
 import { openOn, stepsOf } from "./failover-scene.ts";
 
 const manual = readFileSync(new URL("../../../docs/failover.md", import.meta.url), "utf8");
