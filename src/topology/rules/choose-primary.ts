@@ -19,6 +19,7 @@ import {
   lacksAny,
   RECENT_MS,
 } from "./primary-contest.ts";
+import { isForeign } from "./system-identifier.ts";
 
 /** Both answer. `older` has the older timeline, or else is listed first; of two clusters it is the one in use. */
 export interface Rivals extends Contest {
@@ -37,7 +38,7 @@ const THAWED_BYTES = 3_072;
 /** The server that takes the writes; `undefined`: the facts do not decide. */
 export function choosePrimary(rivals: Rivals): Member | undefined {
   const { older, newer } = rivals;
-  if (older.system !== newer.system) return isCutover(rivals, older, newer) ? newer : older;
+  if (isForeign(older, newer)) return isCutover(rivals, older, newer) ? newer : older;
   const isSame = older.generation === newer.generation;
   if (!hasEvidence(newer)) return isSame && older.role === "primary" ? older : newer;
   const chosen = chosenByOperator(rivals);
@@ -108,7 +109,7 @@ function chosenByOperator({ older, newer, assignment }: Rivals): Member | undefi
 function isCutover({ replicas, mayCutOver }: Rivals, from: Member, to: Member): boolean {
   if (!isFenced(from, to)) return false;
   const { isSubscriber, followers = 0, forkedAt, hasWritten } = reportOf(to);
-  if (from.system !== to.system) {
+  if (isForeign(from, to)) {
     return isLasting(from) && isSubscriber !== true && (replicas.length === 0 || followers > 0);
   }
   const lead = transactionsOf(from) - transactionsOf(to);

@@ -93,6 +93,9 @@ describe.skipIf(missing)(`postgres() ${missing ?? ""}`, () => {
     expect(head).toEqual({
       role: "primary",
       isSubscriber: false,
+      hasWritten: true,
+      startedAt: Number(head.server) * 1_000,
+      checkpointPosition: expect.any(Number),
       generation: 1,
       system: head.system,
       followers: 1,

@@ -32,11 +32,13 @@ test.skipIf(missing)(
       };
       return guest;
     };
+    const runtime = { clock: createWebClock() };
     const scope = {
+      runtime,
       cancels: new Set(),
       client: {
         settings: { probe: LIMIT, pool: { connectTimeoutMs: 10_000 } },
-        runtime: { clock: createWebClock() },
+        runtime,
       },
     };
     const endpoint = { connector: { ...real, connect }, member: { endpoint: {} } };

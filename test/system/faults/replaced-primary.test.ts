@@ -68,6 +68,11 @@ test.skipIf(missing).each(["an endpoint for each server", "one address that move
       return rowCount === Object.keys(calls).length;
     }, { what: "all calls to wait for the lock" });
 
+    // A promotion alone replaces no running primary. Open transactions stay writable.
+    if (way !== "one address that moves") {
+      await old.query("alter system set default_transaction_read_only = on");
+      await old.query("select pg_reload_conf()");
+    }
     await next.promote();
     target = b!;
     await until(async () => {

@@ -3,12 +3,17 @@
 import { describe, expect, test } from "vitest";
 import { memoryStore } from "../../../adapters/stores/memory/mod.ts";
 import { connect } from "../../../adapters/postgres/mod.ts";
-import { type ClusterNode, startCluster, whyNoCluster } from "../../support/cluster/mod.ts";
+import {
+  type ClusterNode,
+  failoverGrants,
+  startCluster,
+  whyNoCluster,
+} from "../../support/cluster/mod.ts";
 
 const INSERT = "insert into t default values";
 
-async function pair() {
-  const cluster = await startCluster({ replicas: 1 });
+async function pair(grants: readonly string[] = []) {
+  const cluster = await startCluster({ replicas: 1, grants });
   // A base backup, unlike the first copy, has no statistics.
   await cluster.rejoin(cluster.replicas[0] as ClusterNode, cluster.primary);
   await cluster.primary.query(`create table t (id int); ${INSERT}`);
@@ -46,20 +51,20 @@ describe.skipIf(whyNoCluster())("a new client", { timeout: 60_000 }, () => {
     expect(await firstWrite(s)).toBe("db2");
   });
 
-  test.each(
-    (["url", "superuserUrl"] as const).flatMap((login) =>
-      [["db1", "db2", login], ["db2", "db1", login]] as const
-    ),
-  )(
-    "refuses while both have taken writes, until failover(%s, %s) by %s",
-    async (from, to, login) => {
-      await using s = await pair();
+  test.each([["db1", "db2", false], ["db2", "db1", false], ["db1", "db2", true], [
+    "db2",
+    "db1",
+    true,
+  ]])(
+    "refuses while both have taken writes, until failover(%s, %s); with grants: %s",
+    async (from, to, hasGrants) => {
+      await using s = await pair(hasGrants ? failoverGrants() : []);
       await s.b.promote();
       await commit(s.a, 50);
       await commit(s.b, 200);
       const options = { store: memoryStore() };
       await expect(firstWrite(s, options)).rejects.toThrow(`db.failover("${from}", "${to}")`);
-      await using operator = connect([s.a[login](), s.b[login]()], options);
+      await using operator = connect([s.a.url(), s.b.url()], options);
       await operator.failover(from, to);
       expect(await firstWrite(s, options)).toBe(to);
     },
