@@ -57,7 +57,7 @@ export interface Host {
   /** The kind of server that the endpoint stands for; `undefined`: any, and rather the primary. */
   readonly wanted: "primary" | "standby" | undefined;
   /** `target_session_attrs=read-write`: a host in read-only mode is left at once, as in libpq. */
-  readonly needsWrites?: boolean | undefined;
+  readonly needsWrites: boolean | undefined;
 }
 
 /** A host's id contains its endpoint's, so that an error or an event can be renamed without a client. */

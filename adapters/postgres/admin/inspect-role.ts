@@ -27,18 +27,22 @@ export const PRIMARY_TIMELINE =
 export const NEWEST_FILE = `select max(('x' || substr(name, 1, 8))::bit(32)::int)
   from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'`;
 /**
- * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, for
- * the `database`, or otherwise for the `login`. A session's own setting does not count. A session keeps the database's
- * setting as of its login, so that one is read from the catalog. The settings are scanned only if one of the two is on.
+ * Where read-only mode is set, for example by a switchover or by a managed database with a full disk: on the `server`, or
+ * for the `login`. A session's own setting does not count. The settings are scanned only if this one is on.
  */
 const REFUSES_WRITES =
-  `(select case when not standby and (fenced or current_setting('default_transaction_read_only') = 'on') then (
-  select case when setting = 'on' and source in ('configuration file', 'command line') then 'server'
-  when setting = 'on' and source in ('global', 'user', 'database user') then 'login'
-  when fenced and source in ('configuration file', 'default', 'database') then 'database' end
-  from pg_show_all_settings() where name = 'default_transaction_read_only'
-  ) end from (select exists (select from pg_db_role_setting, pg_database where datname = current_database()
-  and setdatabase = oid and setrole = 0 and setconfig::text ~* 'transaction_read_only=(on|[ty1])') as fenced offset 0) as here)`;
+  `case when not standby and current_setting('default_transaction_read_only') = 'on' then (
+    select case when source in ('configuration file', 'command line') then 'server'
+      when source in ('global', 'user', 'database user') then 'login' end
+    from pg_show_all_settings() where name = 'default_transaction_read_only'
+  ) end`;
+/** Whether it is set for the database, and not overridden. A session keeps that setting as of its login, so the catalog is read. */
+const DATABASE_REFUSES = `case when not standby and exists (
+    select from pg_db_role_setting, pg_database where datname = current_database()
+    and setdatabase = oid and setrole = 0 and setconfig::text ~* 'default_transaction_read_only=(on|[ty1])') then (
+    select source in ('configuration file', 'default', 'database')
+    from pg_show_all_settings() where name = 'default_transaction_read_only'
+  ) end`;
 /**
  * A FROM clause for the WAL receiver's row. It avoids the view `pg_stat_wal_receiver`, whose privileges are separate
  * from the function's. Without `pg_read_all_stats` only `pid` is visible.
@@ -109,6 +113,7 @@ const ROLE_PARTS = {
   receivedPosition: RECEIVED_POSITION,
   replayedPosition: REPLAYED_POSITION,
   subscribes: "exists (select from pg_subscription)",
+  databaseRefuses: DATABASE_REFUSES,
   hasWritten: HAS_WRITTEN,
   checkpointPosition:
     "(select (checkpoint_lsn - '0/0'::pg_lsn)::text from pg_control_checkpoint())",
@@ -319,12 +324,12 @@ function roleReport(recovering: unknown, reported: Reported): RoleReport {
 }
 
 function readOnlyMode(
-  { refuses, reportedAt, reloadedAt, unchangedSince }: Reported,
+  { refuses, databaseRefuses, reportedAt, reloadedAt, unchangedSince }: Reported,
 ): Partial<RoleReport> {
   const since = refuses === "server" ? reloadedAt : unchangedSince;
   const readOnlyMs = Number(reportedAt) - Number(since ?? reportedAt) || 0;
   if (refuses === "server") return { refusesWrites: true, readOnlyMs };
-  if (refuses === "database") return { isReadOnly: true, readOnlyMs };
+  if (databaseRefuses === true) return { isReadOnly: true, readOnlyMs };
   return refuses === "login" ? { isReadOnly: true } : {};
 }
 

@@ -147,8 +147,9 @@ describe.skipIf(whyNoCluster())("a new client", () => {
     for (let i = 0; i < 3; i++) {
       expect(await valueOf(await connected(new ours.Client(config)), "select 1")).toBe(1);
     }
+    // Once for the defaults, and once for the health check.
     expect(cluster.primary.tail(500).match(/permission denied for table pg_db_role/g)).toHaveLength(
-      1,
+      2,
     );
   });
 

@@ -117,7 +117,7 @@ describe.skipIf(missing)(`batch() over neon() ${missing ?? ""}`, () => {
     );
     expect(error).toBeInstanceOf(AmbiguousWriteError);
     expect(await notes()).toEqual(["a"]);
-    expect(double.bodies.filter((body) => body.includes("insert"))).toHaveLength(1);
+    expect(double.bodies.filter((body) => body.includes("insert into"))).toHaveLength(1);
   });
 
   test("is retried after a lost response if it is read-only", async () => {

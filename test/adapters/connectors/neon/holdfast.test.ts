@@ -89,7 +89,7 @@ describe.skipIf(missing)(`a client over neon() ${missing ?? ""}`, () => {
       await expect(insert()).rejects.toMatchObject({ executed: "unknown" });
       expect(await written()).toBe(when === "before" ? 1 : 2);
       // Whether the endpoint lives may have been asked as well.
-      expect(main.bodies.filter((body) => body.includes("insert"))).toHaveLength(1);
+      expect(main.bodies.filter((body) => body.includes("insert into"))).toHaveLength(1);
     },
   );
 

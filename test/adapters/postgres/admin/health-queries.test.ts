@@ -117,7 +117,19 @@ describe("inspect()", () => {
   test("inspect() returns a primary's timeline and system identifier", async () => {
     const { account } = server([[
       "select",
-      one(false, 7, "12345678901234567890", false, 2, "750", null, "4096", "1024"),
+      one(
+        false,
+        7,
+        "12345678901234567890",
+        false,
+        2,
+        "750",
+        null,
+        "4096",
+        ...Array(7).fill(null),
+        "1024",
+        "1024",
+      ),
     ]]);
     expect(await account.inspect()).toEqual({
       role: "primary",
@@ -127,6 +139,8 @@ describe("inspect()", () => {
       transactions: 750,
       position: 4096,
       forkedAt: 1024,
+      replayedPosition: 1024,
+      hasStreamed: true,
     });
   });
 
@@ -138,7 +152,7 @@ describe("inspect()", () => {
   ])("inspect() returns a replica's timelines: %j", async (told, said) => {
     const account = server([[
       "select",
-      one(true, null, "1", false, null, "750", 1_000.5, null, null, null, true, ...told, 0.5),
+      one(true, null, "1", false, null, "750", 1_000.5, null, null, true, ...told, 0.5),
     ]]).account;
     const known = {
       role: "replica",
