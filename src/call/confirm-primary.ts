@@ -140,7 +140,7 @@ function join(
   // A silent rival must not use up a short timeout.
   round.silentBy = Math.min(round.silentBy, (now + deadlineAt) / 2);
   if (pinnedConnection?.lease === undefined) {
-    void pool.growTowards(scope.connectionBudget ? round.waiting.size + 1 : 1, "first need");
+    void pool.growTowards(scope.isRequest ? round.waiting.size + 1 : 1, "first need");
   }
   return new Promise((resolve, reject) => {
     const end = (

@@ -17,7 +17,7 @@ import { ignore } from "../observability/event-bus.ts";
 export class ProcessScope implements IoScope, ScopeSource {
   readonly client: ClientState;
   readonly pending: IoScope["pending"];
-  readonly connectionBudget: undefined;
+  readonly isRequest = false;
   /**
    * The scope of the client that the session belongs to. The reference keeps the client in use as
    * long as the session is.

@@ -8,10 +8,9 @@
 import { UsageError } from "../errors.ts";
 import type { Subscriptions } from "../listening/subscriptions.ts";
 import type { Runtime } from "../ports/runtime.ts";
-import { ConnectionBudget, MAX_CONNECTIONS_PER_ENDPOINT } from "../pool/connection-budget.ts";
 import type { Pool } from "../pool/pool.ts";
 import { handleHandshake, isAlive } from "../health/probes/probe.ts";
-import { RequestPool } from "../pool/request-pool.ts";
+import { MAX_CONNECTIONS_PER_ENDPOINT, RequestPool } from "../pool/request-pool.ts";
 import { keepAlive, nothingPending } from "./process-scope.ts";
 import { limitsOf, watchPool } from "./create-pool.ts";
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
@@ -32,7 +31,7 @@ export class RequestScope implements IoScope {
   readonly client: ClientState;
   readonly cancels: CancelSet = new Set();
   readonly pending: IoScope["pending"] = nothingPending();
-  readonly connectionBudget: ConnectionBudget = new ConnectionBudget();
+  readonly isRequest = true;
   /** Whether its request is the running one. */
   readonly isHere: () => boolean;
   waitUntil: WaitUntil | undefined;
@@ -58,7 +57,7 @@ export class RequestScope implements IoScope {
   }
 
   get hasConnections(): boolean {
-    return this.connectionBudget.inUse > 0;
+    return this.subscriptions !== undefined || this.pending.probes.size > 0 || [...this.#pools.values()].some(({ size }) => size > 0);
   }
 
   get runtime(): Runtime {
@@ -92,7 +91,7 @@ export class RequestScope implements IoScope {
   join(session: object): void {
     if (this.#sessions.has(session)) return;
     this.#sessions.add(session);
-    this.connectionBudget.sessions = ++this.#sessionCount;
+    this.#sessionCount++;
   }
 
   /** The last session that leaves closes it. */
@@ -101,7 +100,7 @@ export class RequestScope implements IoScope {
   }
 
   closeIdle(): void {
-    for (const pool of this.#pools.values()) while (pool.closeIdle());
+    for (const pool of this.#pools.values()) pool.closeIdleOnes();
   }
 
   /**
@@ -137,7 +136,7 @@ export class RequestScope implements IoScope {
 
   /** The calls of a Durable Object make a session each, and must not wait for the connections of one. */
   #maxOf({ serviceTimes }: EndpointState): number {
-    const sessions = Math.max(1, this.connectionBudget.sessions);
+    const sessions = Math.max(1, this.#sessionCount);
     return Math.min(MAX_CONNECTIONS_PER_ENDPOINT * sessions, serviceTimes.limits.max);
   }
 
@@ -163,7 +162,6 @@ export class RequestScope implements IoScope {
         keeps: endpoint.connector.transport === "socket",
         offset: random(),
         counts: endpoint.pool.counts,
-        budget: this.connectionBudget,
         waitUntil: (work) => keepAlive(this.waitUntil, work),
         onRelease: () => this.#list?.used(this),
       },

@@ -84,22 +84,19 @@ export class Subscriptions implements SubscriptionSet {
   }
 
   async #run(): Promise<void> {
-    const { client: { bus, usage }, connectionBudget } = this.#scope;
+    const { bus, usage } = this.#scope.client;
     if (usage !== undefined) usage.listens++;
     // In Workers an event may come from another request, which must not resolve a promise of this one.
     const stops = !this.runtime.persistentIO ? [] : [
       bus.on("role", () => this.#wake?.()),
       bus.on("health", ({ to }) => to === "alive" && this.#wake?.()),
     ];
-    // A request's scope is found again only while it counts a connection.
-    const isCounted = await connectionBudget?.take(this.#scope, CHECK_MS);
     while (!this.over) {
       await this.#connectAndServe();
       await this.#pause(backoffMs(this.#failures, this.runtime.random(), RECONNECTS));
     }
     for (const stop of stops) stop();
     if (usage !== undefined) usage.listens--;
-    if (isCounted === true) connectionBudget?.release();
   }
 
   /** The life of one connection. Never rejects. */

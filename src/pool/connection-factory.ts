@@ -97,8 +97,7 @@ export class ConnectionFactory {
 
   #mayOpenSpare(now: number): boolean {
     const { isClosed, keeps, permits, limits } = this.#host;
-    if (isClosed || !keeps || now < this.#pausedUntil) return false;
-    return mayGrow(permits, limits) && this.#host.room?.() !== 0;
+    return !isClosed && keeps && now >= this.#pausedUntil && mayGrow(permits, limits);
   }
 
   /** The end of the pause after a refused connection. Any new connection ends it, also that of a probe. */
@@ -124,7 +123,6 @@ export class ConnectionFactory {
     const isUrgent = isCold || newest.waitsSince > pause.at && this.#servedAt < pause.at;
     const dueAt = isUrgent ? pause.until : this.#pausedUntil;
     if (now < dueAt) return this.#growLater(now, dueAt);
-    if (this.#host.room?.() === 0) return;
     // The pools of other requests wait for this login.
     pause.until = now + this.#pauseMs(pause.count, FULL_PAUSES);
     void this.#connect(this.#reason());
@@ -144,9 +142,7 @@ export class ConnectionFactory {
         ? this.#host.limits
         : this.#coldLimits;
       const wanted = connectsToBegin(permits, limits, (place) => this.#waitLeftMs(place, now) <= 0);
-      const count = wanted === 0 ? 0 : Math.min(wanted, this.#host.room?.() ?? wanted);
-      for (let n = count; n > 0; n--) void this.#connect(this.#reason());
-      if (count < wanted) return;
+      for (let n = wanted; n > 0; n--) void this.#connect(this.#reason());
       if (wanted === 0 && !isForCallers && this.#isTestWorthIt()) {
         void this.#connect("callers waited");
       }
@@ -163,8 +159,8 @@ export class ConnectionFactory {
    */
   #isTestWorthIt(): boolean {
     const { permits, counts, leases, keeps } = this.#host;
-    const isShared = this.#host.room !== undefined;
-    return counts.refusal !== undefined && !counts.isFull && keeps && !isShared &&
+    const isRequest = this.#host.earlyReads !== undefined;
+    return counts.refusal !== undefined && !counts.isFull && keeps && !isRequest &&
       leases.size > 0 && permits.connecting === 0 && mayGrow(permits, this.#host.limits);
   }
 
@@ -184,7 +180,7 @@ export class ConnectionFactory {
     const { permits } = this.#host;
     if (!(this.#waitedMs >= ENOUGH_WAITED_MS) || this.#waitedMs === Infinity) return;
     // A request's first caller waits for a whole connect, which is no reason for a second one.
-    if (this.#host.room !== undefined && permits.waiting === 0) return;
+    if (this.#host.earlyReads !== undefined && permits.waiting === 0) return;
     if (permits.connecting > 0 || !this.#mayOpenSpare(now)) return;
     this.#waitedMs = Infinity;
     void this.#connect("callers waited");

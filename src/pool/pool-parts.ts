@@ -23,10 +23,8 @@ export interface PoolParts extends PoolEnvironment, EarlyReadHost {
   progressAt: number;
   /** Keeps the platform awake for what a connection has to do after its caller was answered. */
   readonly waitUntil?: (work: Promise<unknown>) => void;
-  /** Absent: connections live so long that a round trip of their login does not matter. */
+  /** Only a request's pool has them. Other connections live so long that a round trip of their login does not matter. */
   readonly earlyReads?: EarlyReads;
-  /** How many more may be opened, if a limit is shared with other pools. They call `grow` when there is more room. */
-  room?(): number;
   requeue(waiter: Waiter, since?: number): void;
   add(connection: Connection, askedAt: number, because: ConnectReason): void;
   makeAvailable(lease: Lease, now: number): void;

@@ -8,26 +8,30 @@
 import type { Connector } from "../ports/connector.ts";
 import { EarlyReads } from "./early-reads.ts";
 import type { Lease, Waiter } from "./lease.ts";
-import { type ConnectionBudget, MAX_CONNECTIONS_PER_ENDPOINT } from "./connection-budget.ts";
 import { Pool } from "./pool.ts";
 import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import type { PoolEndpoint, WaitUntil } from "./state.ts";
 
+/**
+ * The most connections for each session of a request to one endpoint: postgres.js opens as many on Workers (3.4.8,
+ * commit 94b7170). Cloudflare limits only pending connects, and queues those beyond six itself
+ * (developers.cloudflare.com/workers/platform/limits, "simultaneous open connections").
+ */
+export const MAX_CONNECTIONS_PER_ENDPOINT = 3;
+
 /** The environment of a request's pool. */
 export interface RequestPoolEnvironment extends PoolEnvironment {
   readonly endpoint: PoolEndpoint;
-  readonly budget: ConnectionBudget;
   readonly waitUntil: WaitUntil;
   /** A statement or a transaction has ended, and its caller goes on. */
   readonly onRelease: () => void;
 }
 
-/** A pool that shares its limit with the request's other pools. */
+/** A pool that follows what other requests find out about its endpoint. */
 export class RequestPool extends Pool {
   readonly waitUntil: WaitUntil;
   readonly earlyReads: EarlyReads = new EarlyReads(this);
   readonly #endpoint: PoolEndpoint;
-  readonly #budget: ConnectionBudget;
   readonly #onRelease: () => void;
   #connector: Connector;
   #generation: number;
@@ -40,12 +44,10 @@ export class RequestPool extends Pool {
       : limits.maxConnecting;
     super(endpoint.connector, environment, { ...limits, maxConnecting }, watch);
     this.#endpoint = endpoint;
-    this.#budget = environment.budget;
     this.#onRelease = environment.onRelease;
     this.waitUntil = environment.waitUntil;
     this.#connector = endpoint.connector;
     this.#generation = endpoint.pool.generation;
-    this.#budget.join(this);
   }
 
   /**
@@ -65,25 +67,6 @@ export class RequestPool extends Pool {
     this.rebuild(connector);
   }
 
-  /** How many more connections it may open. */
-  room(): number {
-    return this.#budget.room(this);
-  }
-
-  /** Opens connections after another pool made room. */
-  grow(): void {
-    super.ended();
-  }
-
-  /** Closes an idle connection; `false`: there is none. */
-  closeIdle(): boolean {
-    const lease = this.takeIdle();
-    if (lease === undefined) return false;
-    this.permits.inUse--;
-    this.left(lease, "idle");
-    return true;
-  }
-
   override forget(waiter: Waiter): void {
     this.earlyReads.forget(waiter);
     super.forget(waiter);
@@ -97,16 +80,5 @@ export class RequestPool extends Pool {
     this.earlyReads.abandon(lease.connection);
     super.release(lease, reuse, now);
     this.#onRelease();
-    this.#budget.freed();
-  }
-
-  override putBack(lease: Lease, now: number): void {
-    super.putBack(lease, now);
-    this.#budget.freed();
-  }
-
-  override ended(): void {
-    super.ended();
-    this.#budget.freed();
   }
 }

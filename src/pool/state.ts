@@ -13,7 +13,6 @@ import type {
 import type { LastRoleReport } from "../model/topology.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
-import type { ConnectionBudget } from "./connection-budget.ts";
 import type { Pool } from "./pool.ts";
 import type { PoolLimits } from "./pool-limits.ts";
 import type { Replacement } from "./rules/replacement.ts";
@@ -67,8 +66,8 @@ export interface PoolScope {
   readonly over: boolean;
   /** Cancels each wait in the scope. */
   readonly cancels: CancelSet;
-  /** The connection budget of its pools, where their connections are counted together. */
-  readonly connectionBudget: ConnectionBudget | undefined;
+  /** Whether its connections end with one request. */
+  readonly isRequest: boolean;
   poolOf(endpoint: PoolEndpoint): Pool;
   /**
    * Lets work continue after the call is over. The work never rejects, and ends within a limit of

@@ -76,7 +76,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   open(): Promise<void> {
     if (!runsSteps(this.scope)) return this.#beginAlone().then(() => this.#leaveIfReadOnly());
     const begin = this.begin = this.#beginStatement();
-    return this.scope.connectionBudget === undefined ? this.#take(begin) : this.#takeAtLogin(begin);
+    return this.scope.isRequest ? this.#takeAtLogin(begin) : this.#take(begin);
   }
 
   async #takeAtLogin(begin: QueuedStatement): Promise<void> {

@@ -77,7 +77,7 @@ export function overtakeProbe(
   const isSlow = slow !== undefined && slow === overtaking.lastSeen;
   overtaking.lastSeen = slow;
   // A request has few connections, and a database that wakes up is slow for all of them.
-  const isOfUse = scope.connectionBudget === undefined && endpoint.connector.scalesToZero !== true;
+  const isOfUse = !scope.isRequest && endpoint.connector.scalesToZero !== true;
   if (!isSlow || !isOfUse || overtaking.isUnderWay) return undefined;
   overtaking.isUnderWay = true;
   return askNewSession(scope, endpoint).finally(() => overtaking.isUnderWay = false);
@@ -117,7 +117,7 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
   if (scope.over || isRemoved(client, endpoint)) return NO_NEWS;
   if (client.suspension?.stopsProbes === true) return NO_NEWS;
   const { clock } = client.runtime;
-  if (scope.connectionBudget !== undefined) {
+  if (scope.isRequest) {
     // A request has few connections: the probe that follows opens a new one.
     scope.poolOf(endpoint).clear("retired");
     return NO_NEWS;

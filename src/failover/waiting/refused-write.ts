@@ -30,7 +30,7 @@ export async function investigateRefusal(
   const refusals = noteWriteRefusal(client, endpoint);
   const metAt = clock.now();
   const dueMs = loginDueInMs(refusals, metAt);
-  if (scope.connectionBudget !== undefined) {
+  if (scope.isRequest) {
     // A request's sessions are as new as the request, and it shares no promise with other requests.
     if (dueMs === 0) refusals.askedAt = metAt;
     await (dueMs === 0 ? search(scope) : probe(scope, endpoint));
@@ -60,7 +60,7 @@ export async function takesWritesOnNewSession(
   endpoint: HealthEndpoint,
 ): Promise<boolean> {
   const { client } = scope;
-  if (scope.connectionBudget !== undefined) return false;
+  if (scope.isRequest) return false;
   const refusals = noteWriteRefusal(client, endpoint);
   if (loginDueInMs(refusals, client.runtime.clock.now(), Infinity) > 0) return refusals.takesWrites;
   refusals.isOpen = true;

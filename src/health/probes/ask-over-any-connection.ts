@@ -42,8 +42,8 @@ export async function askOverAny<T>(
     // Only that connection may be dead.
   }
   const isFull = clock.now() - endpoint.pool.counts.probeRefusedAt < MIN_INTERVAL_MS;
-  // A request has few connections, and keeps those that it may still open for its probes.
-  if (scope.connectionBudget !== undefined || isFull || !mayOpen()) {
+  // Each connect is one of a request's limited subrequests.
+  if (scope.isRequest || isFull || !mayOpen()) {
     throw noResponse("No connection is free for a health check");
   }
   const askedAt = clock.now();

@@ -50,7 +50,7 @@ export async function borrowNew(
 ): Promise<BorrowedConnection> {
   const { connector, pool: { counts } } = endpoint;
   const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
-  const keep = scope.connectionBudget && ((work: Promise<unknown>) => scope.keep(work));
+  const keep = scope.isRequest ? (work: Promise<unknown>) => scope.keep(work) : undefined;
   const connection = await openConnection(connector, { ...bound, limitMs, counts }, keep);
   return asBorrowed(scope, endpoint, connection);
 }

@@ -26,13 +26,12 @@ export function noteConnect(
  * waits for it. Never rejects.
  */
 export async function measureConnect(scope: HealthScope, endpoint: HealthEndpoint): Promise<void> {
-  const { client, cancels, connectionBudget, runtime: { clock } } = scope;
+  const { client, cancels, runtime: { clock } } = scope;
   const limitMs = client.settings.pool.connectTimeoutMs;
   const pool = scope.poolOf(endpoint);
   const askedAt = clock.now();
   if (askedAt < endpoint.measuresConnectAt || pool.permits.connecting > 0) return;
   if (connectPatienceMs(client, endpoint, 0) >= limitMs) return;
-  if (await connectionBudget?.take(scope, 0) === false) return;
   endpoint.measuresConnectAt = askedAt + MEASURE_EVERY * limitMs;
   try {
     if (scope.over || pool.isClosed) return;
@@ -44,8 +43,6 @@ export async function measureConnect(scope: HealthScope, endpoint: HealthEndpoin
     pool.adopt(connection, askedAt);
   } catch {
     // The probes report what is wrong.
-  } finally {
-    connectionBudget?.release();
   }
 }
 

@@ -54,8 +54,8 @@ export interface ProbeRun {
   readonly endpoint: HealthEndpoint;
   readonly how: ProbeDepth | EarlierAnswer;
   readonly startedAt: number;
-  /** Returns its connection and its place in the request's budget, to be called after the result was applied (`probe.ts`). */
-  readonly releases: (() => void)[];
+  /** Returns its connection, to be called after the result was applied (`probe.ts`). */
+  release?: () => void;
 }
 
 /**
@@ -113,7 +113,7 @@ function noteStall({ scope, endpoint, startedAt }: ProbeRun, { code }: Failure):
   const isStall = isLate || code === "SILENT" || isAnyUsable(scope.poolOf(endpoint).leases);
   endpoint.stalledSince = isStall ? endpoint.stalledSince ?? startedAt : undefined;
   // A request would be kept alive for it, and logs in anyway while the endpoint gets calls.
-  const isWanted = scope.connectionBudget === undefined || endpoint.health.state === "down";
+  const isWanted = !scope.isRequest || endpoint.health.state === "down";
   if (isWanted && (isLate || code === CREDENTIALS_FAILED)) {
     scope.keep(measureConnect(scope, endpoint));
   }
@@ -177,7 +177,7 @@ async function askInUse(
     !scope.over;
   if (!isRefused || !isAnyUsable(pool.leases)) return undefined;
   // A request has few connections, and its own calls wait for them.
-  if (scope.connectionBudget === undefined) {
+  if (!scope.isRequest) {
     const usualMs = SLOWER * endpoint.member.load.latencyMs;
     // While the connect was without an answer, the open connections had time to answer.
     const elapsedMs = bound.clock.now() - startedAt;
@@ -193,22 +193,6 @@ async function askInUse(
 }
 
 async function askOverNew(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
-  const { scope, scope: { connectionBudget }, endpoint } = run;
-  if (connectionBudget === undefined) return await openAndAsk(run, bound);
-  // That the request's own connections are all taken says nothing about the endpoint.
-  const limitMs = connectPatienceMs(scope.client, endpoint, bound.limitMs);
-  if (!(await connectionBudget.take(scope, limitMs))) return NO_NEWS;
-  try {
-    const result = await openAndAsk(run, bound);
-    run.releases.push(() => connectionBudget.release());
-    return result;
-  } catch (thrown) {
-    connectionBudget.release();
-    throw thrown;
-  }
-}
-
-async function openAndAsk(run: ProbeRun, bound: Bound): Promise<ProbeResult> {
   const { scope, endpoint, how } = run;
   const askedAt = bound.clock.now();
   // The login's own time would count as the endpoint's latency: later only where a call may wait for the answer.
@@ -238,7 +222,7 @@ async function askOver(
     // The next write may need it again.
     if (lease !== undefined && endpoint.roleCheck.isWanted === true) lease.heardAt = askedAt;
     const before = endpoint.member.role;
-    run.releases.push(() => {
+    run.release = () => {
       const pool = scope.poolOf(endpoint);
       const { role } = endpoint.member;
       // A session that logged in before a change of role may not know the new one.
@@ -249,7 +233,7 @@ async function askOver(
       const isNew = role !== before && result.alive && result.report?.role === role;
       if (isNew && knowsRole && lease) pool.renew(lease);
       borrowed.giveBack(askedAt);
-    });
+    };
     return result;
   } catch (thrown) {
     borrowed.destroy();

@@ -74,9 +74,7 @@ export function probe(
   const underway = probes.get(endpoint);
   if (underway !== undefined) return underway;
   if (scope.client.suspension?.stopsProbes === true) return Promise.resolve(NO_NEWS);
-  const probing = scope.connectionBudget === undefined
-    ? probeAndRelease(scope, endpoint, how)
-    : shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how));
+  const probing = scope.isRequest ? shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how)) : probeAndRelease(scope, endpoint, how);
   const shared = probing.finally(() => {
     probes.delete(endpoint);
     if (how === "full" && endpoint.lagReading) scope.keep(compareLag(scope, endpoint, probe));
@@ -162,11 +160,11 @@ async function probeAndRelease(
   how: ProbeDepth | EarlierAnswer,
 ): Promise<ProbeResult> {
   const startedAt = typeof how === "string" ? scope.runtime.clock.now() : how.askedAt;
-  const run: ProbeRun = { scope, endpoint, how, startedAt, releases: [] };
+  const run: ProbeRun = { scope, endpoint, how, startedAt };
   try {
     return await probeAndApply(run);
   } finally {
-    for (const release of run.releases) release();
+    run.release?.();
   }
 }
 
