@@ -428,15 +428,27 @@ export class Session implements AsyncDisposable {
   }
 
   /** The call, once the session's bookmark is checked. That check counts for the call's timeout. */
-  async #ready<C extends Pick<Call, "timeoutMs" | "signal" | "bulk">>(make: () => C): Promise<C> {
+  async #ready<C extends Pick<Call, "timeoutMs" | "signal" | "bulk" | "bookmark">>(
+    make: () => C,
+  ): Promise<C> {
     const { clock } = this.#client.runtime;
     const startedAt = clock.now();
     this.#scope();
     const { timeout } = this.#client.settings.execution;
-    const { bulk, timeoutMs = bulk === true ? timeout.bulkMs : timeout.queryMs, signal } = make();
+    let call = make();
+    const { bulk, timeoutMs = bulk === true ? timeout.bulkMs : timeout.queryMs, signal } = call;
+    startBackgroundTasks(this.#client);
     const bookmarks = this.#bookmarks;
-    await bookmarks?.awaitingPrimary({ timeoutMs, signal }, () => bookmarks.ready());
-    return { ...make(), timeoutMs: Math.max(1, timeoutMs - (clock.now() - startedAt)) };
+    const leftMs = (): number => Math.max(1, timeoutMs - (clock.now() - startedAt));
+    // A call that carries the bookmark has it checked on its way. Another call's write may take that bookmark's place.
+    for (;;) {
+      await bookmarks?.awaitingPrimary(
+        { timeoutMs: Math.ceil(leftMs()), signal },
+        () => bookmarks.ready(!!call.bookmark?.check),
+      );
+      call = make();
+      if (this.#isReady() || call.bookmark?.check) return { ...call, timeoutMs: leftMs() };
+    }
   }
 
   #runNow<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {

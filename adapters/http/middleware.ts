@@ -83,7 +83,7 @@ export function holdfastMiddleware(
       if (thrown instanceof Response) return respond(c, thrown);
       throw thrown;
     }
-    const opened = await sessionWith(db, {
+    const opened = sessionWith(db, {
       ...chosen,
       ...contextOf(c),
       timeoutMs,

@@ -23,7 +23,7 @@ export function sessionOf(
   c: Context,
   options: HonoSessionOptions,
   bookmark?: string,
-): Promise<Session> {
+): Session {
   return sessionWith(db, { ...options, ...contextOf(c) }, bookmark);
 }
 

@@ -12,24 +12,21 @@ import type { Session } from "../../src/session.ts";
 /** How long a response waits for its bookmark (our choice). After this time it is sent without the bookmark. */
 const BOOKMARK_MS = 1_000;
 
-/** Creates a session with the caller's bookmark. An invalid bookmark is ignored. */
-export async function sessionWith(
+/** Creates a session with the caller's bookmark. No server is asked yet, and an invalid bookmark is ignored. */
+export function sessionWith(
   db: Holdfast,
   options: SessionOptions,
   bookmark: string | undefined,
-): Promise<Session> {
+): Session {
   if (!bookmark) return db.session(options);
-  let session: Session | undefined;
   try {
-    session = db.session({ ...options, bookmark });
-    // Validate the bookmark now, so that an invalid bookmark does not fail the first statement.
-    await session.bookmarkIfAvailable();
+    const session = db.session({ ...options, bookmark });
+    session.internals.bookmarks?.ignoreIfInvalid();
+    return session;
   } catch (error) {
     if (error instanceof BookmarkError) return db.session(options);
-    // Other problems, such as a missing primary, are reported by any statement that they affect.
-    if (session === undefined) throw error;
+    throw error;
   }
-  return session;
 }
 
 /**

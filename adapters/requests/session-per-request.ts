@@ -211,9 +211,7 @@ async function handle(
     const chosen = hasSettings(defaults) ? await settingsOf(defaults, args) : undefined;
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
     const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
-    session = adopt(
-      carried === undefined ? db.session(options) : await sessionWith(db, options, carried),
-    );
+    session = adopt(sessionWith(db, options, carried));
   } catch (error) {
     if (!hasSettings(defaults)) throw error;
     return await refuseRequest(error, exchange, args);

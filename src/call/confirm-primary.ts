@@ -2,6 +2,9 @@
  * Confirms the primary against its rivals before a write (`topology/rules/confirmation.ts`). The rivals are probed while
  * the write's connection logs in. A client that writes steadily renews its confirmation beside its writes.
  *
+ * A write waits for no rival that is far while the primary's replicas stream from it, nor for one that is known to be
+ * down. Their answers still count when they come.
+ *
  * @module
  */
 
@@ -13,9 +16,12 @@ import {
   awaitedReports,
   confirmedAt,
   doubtedUntil,
+  isFollowedBy,
   isOutranked,
   isUnheard,
   knownAt,
+  NEARBY_MS,
+  nearbyAnswerBy,
   RENEW_MS,
   rivalsOf,
 } from "../topology/rules/confirmation.ts";
@@ -27,11 +33,13 @@ import { unsent } from "./local-failure.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import type { CallScope, ConfirmationRound, Operation } from "./state.ts";
 import { isCold } from "../pool/rules/permits.ts";
-import { isUnverified } from "../health/suspicion.ts";
+import { isSuspect, isUnverified } from "../health/suspicion.ts";
 import { wait } from "../async/wait.ts";
 
 /** The least time between two rounds, and between two probes of one endpoint in a round (MongoDB: minHeartbeatFrequencyMS). */
 const PAUSE_MS = 500;
+/** How often a round looks at logins that another request may have begun, and at the time (our choice). */
+const LOOK_MS = 5;
 
 /**
  * What the call has to wait for before it is sent to the endpoint; `undefined`: nothing. The endpoint may have lost its
@@ -111,7 +119,8 @@ function checkAndRenew(scope: CallScope, primary: HealthEndpoint, now: number): 
   // A round that was frozen with its process has old answers.
   if (confirmation.round === undefined || now - confirmation.round.since > RENEW_MS) {
     primary.roleCheck.isWanted = true;
-    confirmation.round = { since: now, silentBy: Infinity, waiting: new Set() };
+    const { followers = 0 } = primary.member.said?.report ?? {};
+    confirmation.round = { since: now, followers, silentBy: Infinity, waiting: new Set() };
     scope.keep(runRound(scope, primary, confirmation.round));
   }
   confirmation.renewAt = Math.min(now + PAUSE_MS, at + CONFIRMED_MS);
@@ -182,15 +191,13 @@ async function runRound(
 ): Promise<void> {
   const { client, pending: { confirmation }, runtime: { clock } } = scope;
   const asked = new Map<HealthEndpoint, Question>();
-  // The write's own connect comes first: a request has few connections.
+  // The write's own connect comes first: its login brings the primary's report.
   await Promise.resolve();
   const goesOn = (): boolean =>
     !scope.over && confirmation.round === round && primary.member.role === "primary";
   while (goesOn() && askWhatIsOpen(scope, primary, round, asked)) {
     const answers = [...asked.values()].flatMap(({ underWay }) => underWay ?? []);
-    const leftMs = round.silentBy - clock.now();
-    const limitMs = leftMs > 0 ? Math.min(leftMs, RECHECK_MS) : RECHECK_MS;
-    await awaitAnswers(scope, limitMs, Promise.race(answers));
+    await awaitAnswers(scope, round.waiting.size > 0 ? LOOK_MS : RECHECK_MS, Promise.race(answers));
     // A later write takes a doubt up again.
     if (round.waiting.size === 0 && answers.length === 0) break;
   }
@@ -208,11 +215,17 @@ async function runRound(
   wake();
 }
 
+/** Whether its last check has failed, here or in another process. */
+function isDown({ client }: CallScope, rival: HealthEndpoint): boolean {
+  return rival.member.absence !== undefined || rival.circuit.phase === "open" ||
+    (isSuspect(client, rival) && !isUnverified(rival));
+}
+
 /** Probes the endpoints whose answers are missing. Returns whether there is anything to wait for. */
 function askWhatIsOpen(
   scope: CallScope,
   primary: HealthEndpoint,
-  { since, silentBy }: ConfirmationRound,
+  { since, silentBy, followers }: ConfirmationRound,
   asked: Map<HealthEndpoint, Question>,
 ): boolean {
   const { endpoints, topology, runtime } = scope.client;
@@ -234,11 +247,29 @@ function askWhatIsOpen(
   if (primary.member.appointed === true && isUnasked(primary) && isAsking(primary)) return true;
   let isOpen = false;
   // Until the write has a connection, waiting costs nothing, and the delay may be this client's own.
-  const isLoggingIn = now < silentBy && isCold(scope.poolOf(primary).permits);
+  const pool = scope.poolOf(primary);
+  const isLoggingIn = now < silentBy && isCold(pool.permits);
+  const { said, load } = primary.member;
+  const isReported = said && !isUnheard(primary) && primary.roleCheck.checkedAt > since - PAUSE_MS;
+  const isFollowed = isReported &&
+    isFollowedBy(Math.max(endpoints.size - 1, followers), said.report);
   for (const rival of rivals.filter((one) => knownAt(one) + RENEW_MS <= since)) {
-    if (isAsking(rival) && (isLoggingIn || now < answerBy(rival.roleCheck, since, silentBy))) {
-      isOpen = true;
-    } else rival.roleCheck.checkedAt = since;
+    const { roleCheck } = rival;
+    const isNeeded = roleCheck.storedTimeline !== undefined ||
+      !(isFollowed || isDown(scope, rival));
+    const until = Math.min(
+      answerBy(roleCheck, since, silentBy),
+      isNeeded ? Infinity : nearbyAnswerBy(roleCheck, since, Math.max(since, said?.at ?? since)),
+    );
+    if (isAsking(rival) && (isLoggingIn || now < until)) isOpen = true;
+    else roleCheck.checkedAt = since;
+  }
+  // No login has brought the primary's report, and a rival takes longer than that would.
+  if (
+    isOpen && !isReported && pool.hasIdle &&
+    now - since >= NEARBY_MS + Math.min(load.roundTripMs ?? Infinity, load.latencyMs)
+  ) {
+    isAsking(primary);
   }
   for (const id of awaitedReports(topology, primary, rivals)) {
     const endpoint = endpoints.get(id);

@@ -1,7 +1,8 @@
 /**
  * An attempt whose statement may be sent with a login (`pool/early-reads.ts`). The server's role is not known by then and the
  * connect may still fail, so the answer may be dropped: the statement must have no effect at all, or belong to a
- * transaction, which is only committed after the connection has passed all checks.
+ * transaction, which is only committed after the connection has passed all checks. For a read with a bookmark, the
+ * question for the replica's position takes its place.
  *
  * @module
  */
@@ -11,11 +12,14 @@ import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import { whyNoLonger } from "../routing/select-endpoint.ts";
+import { runStatement } from "./run-statement.ts";
 import { runOn } from "./operation.ts";
 import type { Operation } from "./state.ts";
 import type { AttemptError } from "./running-attempt.ts";
 import type { Lease } from "../pool/lease.ts";
 import { PipelinedAttempt } from "./pipelined-attempt.ts";
+import type { ReplicationPosition } from "../model/replication-position.ts";
+import { hasNoPosition, isWriter, recordPosition } from "../topology/replication-positions.ts";
 import { isPureRead } from "../statement/classify.ts";
 
 /** A read that was sent with the login of `connection`. */
@@ -28,10 +32,15 @@ interface SentEarly<R> {
 
 export class EarlyAttempt<R> extends PipelinedAttempt<R> {
   #early: SentEarly<R> | undefined = undefined;
+  #position: readonly [Connection, Promise<ReplicationPosition | undefined>] | undefined;
 
   sendEarly(connection: Connection): Promise<unknown> | undefined {
     // Only once: a read that breaks its connection would be sent again and again.
-    if (this.#early !== undefined) return undefined;
+    if (this.#early ?? this.#position) return undefined;
+    const { endpoint, operation: { bookmark } } = this;
+    if (bookmark && connection.place && !isWriter(endpoint.member) && !hasNoPosition(endpoint)) {
+      return (this.#position = [connection, connection.place()])[1];
+    }
     this.#early = sendEarlyRead<R>(this.endpoint, connection, this.operation);
     if (this.#early !== undefined) this.timer.begins();
     return this.#early?.answer;
@@ -46,6 +55,15 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
   }
 
   protected override send(lease: Lease): Promise<Answer<R>> | undefined {
+    const { endpoint, operation, timer } = this;
+    if (this.#position?.[0] === lease.connection) {
+      return this.#position[1].then((told) => {
+        if (told !== undefined) recordPosition(operation.scope.client, endpoint, lease, told);
+        operation.isPositionChecked = true;
+        timer.begins();
+        return runStatement<R>(endpoint, lease, operation, timer);
+      });
+    }
     this.#early?.take?.();
     return this.#early?.answer ?? super.send(lease);
   }

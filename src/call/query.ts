@@ -95,11 +95,15 @@ async function run<R>(
           await ready;
           continue;
         }
-        return succeed(await attemptOnce<R>(client, chosen, operation), chosen, operation);
+        ready = operation.bookmark?.check && client.hooks.checkBookmark?.(chosen, operation);
+        if (!ready) {
+          return succeed(await attemptOnce<R>(client, chosen, operation), chosen, operation);
+        }
+        reportOvertaken(client, chosen, operation.circuitRound);
       } catch (thrown) {
-        const retry = retryOrThrow(thrown, chosen, operation);
-        if (retry !== undefined) await retry;
+        ready = retryOrThrow(thrown, chosen, operation);
       }
+      if (ready !== undefined) await ready;
     }
   } catch (error) {
     // The BEGIN of a transaction is not a call of its own: the transaction reports when it gives up.

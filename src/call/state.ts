@@ -73,6 +73,8 @@ export interface Confirmation {
 /** The rivals of the primary are being asked. */
 export interface ConfirmationRound {
   readonly since: number;
+  /** How many replicas streamed from the primary before. */
+  readonly followers: number;
   /** When the wait for silent rivals ends at the latest. */
   silentBy: number;
   /** The functions that wake the calls, in the order of their arrival. */
@@ -193,6 +195,8 @@ export interface Operation {
   readonly bookmark: Bookmark | undefined;
   /** Replicas that were asked and have not replayed the bookmark yet. */
   laggingReplicas: readonly string[];
+  laggedAt?: number;
+  preselected?: HealthEndpoint | undefined;
   /** With `maxLagMs`: the time at which a lag has to be valid for the present attempt. */
   lagsAsOf?: number;
   /** Whether the present endpoint was asked for its replication position. */
@@ -282,6 +286,8 @@ export interface CallHooks {
   nowhere(client: CallClient, operation: Operation, nowhere: NoEndpoint): Promise<void> | undefined;
   /** For the option `hedge`. */
   readonly hedging?: Hedging;
+  /** An endpoint was selected for a call whose bookmark is not checked yet. After a wait the call selects again. */
+  checkBookmark?(endpoint: HealthEndpoint, operation: Operation): Promise<void> | undefined;
   /** A connection was found, and a statement with a bookmark is about to be sent on it. */
   beforeStatement?(
     client: CallClient,

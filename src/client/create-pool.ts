@@ -8,7 +8,7 @@
 import { isAboutServer } from "../outcomes/about-server.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import { noteConnect } from "../health/probes/connect-time.ts";
-import { needsFirstReport } from "../health/probes/probe.ts";
+import { needsReport } from "../health/probes/probe.ts";
 import type { PoolLimits, PoolWatch } from "../pool/pool-limits.ts";
 import { keepsConnection } from "./idle-duties.ts";
 import type { Settings } from "./settings.ts";
@@ -78,7 +78,7 @@ export function watchPool(
       client.bus.emit({ type: "connection", endpoint: id, change: "opened", because });
       onHandshake(connection, askedAt);
     },
-    asksRole: () => needsFirstReport(client, client.endpoints.get(id)),
+    asksRole: () => needsReport(client, client.endpoints.get(id)),
     closed: (because) => {
       client.bus.emit({ type: "connection", endpoint: id, change: "closed", because });
     },

@@ -57,7 +57,8 @@ export class RequestScope implements IoScope {
   }
 
   get hasConnections(): boolean {
-    return this.subscriptions !== undefined || this.pending.probes.size > 0 || [...this.#pools.values()].some(({ size }) => size > 0);
+    return this.subscriptions !== undefined || this.pending.probes.size > 0 ||
+      [...this.#pools.values()].some(({ size }) => size > 0);
   }
 
   get runtime(): Runtime {

@@ -1,13 +1,13 @@
 /**
- * The bookmarks of a session (read your own writes): accepted from the caller, checked before the first call,
- * and given out.
+ * The bookmarks of a session (read your own writes): accepted from the caller, checked when a call needs
+ * that, and given out.
  *
  * @module
  */
 
 import { forCaller } from "../async/caller-stack.ts";
 import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
-import { checkBookmark, verify, writtenBy } from "../sessions/check-bookmark.ts";
+import { checkBookmark, isUndecided, verify, writtenBy } from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
 import { query } from "../call/query.ts";
 import { wait } from "../async/wait.ts";
@@ -21,6 +21,8 @@ import {
 } from "../errors.ts";
 import { availablePrimary } from "../failover/waiting/primary-availability.ts";
 import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "../options/bookmark.ts";
+import type { Bookmark } from "../model/replication-position.ts";
+import { mayHaveReplayed } from "../topology/replication-positions.ts";
 import type { Signer } from "../ports/signer.ts";
 import type { ClientState, ScopeSource } from "../client/client-state.ts";
 
@@ -43,6 +45,8 @@ export class Bookmarks {
   #given: HandedBookmark | undefined;
   /** The same, until it is checked. */
   #handed: HandedBookmark | undefined;
+  /** The same, as calls carry it meanwhile. */
+  #unchecked: Bookmark | undefined;
   #isSigned = false;
 
   /** Throws a `BookmarkError` for a bookmark that is invalid whatever the database says. */
@@ -67,6 +71,11 @@ export class Bookmarks {
     return other.#given === undefined || other.#given.text === this.#given?.text;
   }
 
+  /** From now on the caller's bookmark is dropped if it is invalid, and fails no call. */
+  ignoreIfInvalid(): void {
+    if (this.#given !== undefined) this.#given.isOptional = true;
+  }
+
   /** Whether the caller gave a bookmark. */
   get hasGiven(): boolean {
     return this.#given !== undefined;
@@ -74,24 +83,65 @@ export class Bookmarks {
 
   /** What a read needs that a replica may serve. */
   need(): ReadNeed {
-    return this.own.need();
+    const own = this.own.need();
+    const says = this.#handed?.says;
+    if (own !== undefined || typeof says !== "object") return own;
+    return this.#unchecked ??= {
+      ...says,
+      check: (timeoutMs, signal) => this.awaitingPrimary({ timeoutMs, signal }, () => this.ready()),
+    };
   }
 
-  /** Whether the session's calls may begin, because the caller's bookmark is checked. */
+  /** Whether the caller's bookmark is checked. */
   get isReady(): boolean {
     return this.#handed === undefined;
   }
 
-  /** Checks the caller's bookmark. Throws a `BookmarkError`, or an `UnavailableError`. */
-  async ready(): Promise<void> {
-    if (this.#handed !== undefined) await this.#takeIn(this.#handed);
+  /**
+   * Checks the caller's bookmark. Throws a `BookmarkError`, or an `UnavailableError`.
+   *
+   * @param mayDefer if a server has to be asked, the bookmark stays unchecked
+   */
+  async ready(mayDefer = false): Promise<void> {
+    const handed = this.#handed;
+    if (handed === undefined) return;
+    const { says, text, signature = "", isOptional } = handed;
+    const scope = this.#source.current();
+    try {
+      if (this.#signers.length > 0 && !this.#isSigned) {
+        await verify(this.#signers, text, signature);
+        this.#isSigned = true;
+      }
+      if (says === JUST_WRITTEN) this.own.takeUnplaced();
+      else if (mayDefer && isUndecided(scope, says)) return;
+      else {
+        const hasPositions = await checkBookmark(scope, says);
+        this.own.take(says, writtenBy(scope, says));
+        if (!hasPositions) this.own.takeUnplaced();
+      }
+    } catch (error) {
+      if (!isOptional || !(error instanceof BookmarkError)) throw error;
+      if (this.#handed !== handed) return;
+      this.#given = undefined;
+      this.#isSigned = false;
+      if (this.#unchecked) Object.assign(this.#unchecked, { isDropped: true, pinnedUntil: 0 });
+    }
+    if (this.#unchecked) this.#unchecked.check = undefined;
+    this.#handed = this.#unchecked = undefined;
   }
 
   /** The text of one bookmark for the session's writes and the caller's bookmark; `undefined`: there is neither. */
   async text(): Promise<string | undefined> {
-    await this.ready();
-    if (this.own.isEmpty) return undefined;
-    const text = writeBookmark(await this.own.bookmark() ?? JUST_WRITTEN);
+    const { client } = this.#source;
+    const unchecked = this.#unchecked;
+    const isReached = unchecked &&
+      [...client.endpoints.values()].some((one) => mayHaveReplayed(client, one, unchecked));
+    await this.ready(this.own.isEmpty && (isReached || this.#handed?.isOptional));
+    const bookmark = this.own.isEmpty
+      ? this.#handed?.says
+      : await this.own.bookmark() ?? JUST_WRITTEN;
+    if (bookmark === undefined) return undefined;
+    const text = writeBookmark(bookmark);
     const [signer] = this.#signers;
     return signer === undefined ? text : `${text}.${await signer.sign(text)}`;
   }
@@ -139,21 +189,6 @@ export class Bookmarks {
         });
       }
     }
-  }
-
-  async #takeIn(handed: HandedBookmark): Promise<void> {
-    const { says, text, signature } = handed;
-    const scope = this.#source.current();
-    if (this.#signers.length > 0 && !this.#isSigned) {
-      await verify(this.#signers, text, signature ?? "");
-      this.#isSigned = true;
-    }
-    const hasPositions = says !== JUST_WRITTEN && await checkBookmark(scope, says);
-    if (says !== JUST_WRITTEN) this.own.take(says, writtenBy(scope, says));
-    if (!hasPositions) this.own.takeUnplaced();
-    // The id of this database is not known yet: the next call checks the bookmark again.
-    else if (scope.client.replicationPositions.history.system === undefined) return;
-    this.#handed = undefined;
   }
 }
 

@@ -43,7 +43,12 @@ import { readRequired, readSettings } from "../options/session-settings.ts";
 import { reserveFor, reserveOne } from "../dispatch/reserving.ts";
 import { inSession } from "../sessions/session-context.ts";
 import { refuseSettings } from "../sessions/refuse-settings.ts";
-import { awaitPosition, isToAsk, skipStaleReplica } from "../sessions/wait-for-position.ts";
+import {
+  awaitBookmarkCheck,
+  awaitPosition,
+  isToAsk,
+  skipStaleReplica,
+} from "../sessions/wait-for-position.ts";
 import { applyToNewEndpoint } from "../sharing/apply-shared-state.ts";
 import { awaitSharedState, isColdStart } from "../sharing/cold-start.ts";
 import { returnLease } from "../sharing/monitor-lease.ts";
@@ -78,6 +83,7 @@ export const readYourWrites: ReadYourWrites = {
   name: "readYourWrites",
   Bookmarks,
   callHooks: () => ({
+    checkBookmark: awaitBookmarkCheck,
     beforeStatement: awaitPosition,
     checksFirst: isToAsk,
     skipsStaleReplica: skipStaleReplica,
@@ -163,7 +169,7 @@ export const sharing: Sharing = {
     sharedState === undefined ? {} : {
       begin(scope: SharingScope, operation: SharingOperation) {
         if (isColdStart(scope.client, operation.now)) {
-          return awaitSharedState(scope.client, operation);
+          return awaitSharedState(scope, operation);
         }
         syncWithCall(scope, operation.now);
         return undefined;
@@ -173,7 +179,11 @@ export const sharing: Sharing = {
         outlastReport(scope, sharedState);
       },
     },
-  start: (client) => client.sharedState && startSharing(client, client.sharedState),
+  start(client) {
+    if (client.sharedState === undefined) return;
+    client.awaitSharedState = awaitSharedState;
+    startSharing(client, client.sharedState);
+  },
   startForEndpoint: applyToNewEndpoint,
   beforeProbes: syncIfDue,
   afterProbes: syncIfDue,

@@ -241,7 +241,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
       timeoutMs,
       signal,
       preference: undefined,
-      bookmark: undefined,
+      bookmark: call.bookmark,
       settings: call.settings,
       isolate: call.isolate,
       trace: call.trace,

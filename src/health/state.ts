@@ -175,6 +175,8 @@ export interface HealthClient extends TopologyClient {
   running: number;
   /** `undefined`: this process does all its probes itself. */
   sharedMonitoring: SharedMonitoring | undefined;
+  /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
+  awaitSharedState?(scope: HealthScope, how?: "join"): Promise<void> | undefined;
   /** Absent: the client has not been used yet. */
   usage?: ClientUse;
   /** Absent: the client knows of no platform that suspends it (`client/suspension.ts`). */

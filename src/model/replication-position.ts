@@ -49,6 +49,13 @@ export interface Bookmark {
   readonly position: bigint;
   /** Until when a replica that reports no position must not serve the read. Absent: it never may. */
   readonly pinnedUntil?: number;
+  /**
+   * @internal While a caller's bookmark is not known to be valid here: has the primary decide, and rejects with the call's
+   * error. Until then only a server's own position counts, also that of the primary.
+   */
+  check?: ((timeoutMs: number, signal: AbortSignal | undefined) => Promise<void>) | undefined;
+  /** @internal The check found it invalid, and its calls go on without it. */
+  isDropped?: boolean;
 }
 
 /**

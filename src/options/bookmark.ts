@@ -22,6 +22,8 @@ export interface HandedBookmark {
   /** The signed part of the text. */
   readonly text: string;
   readonly signature: string | undefined;
+  /** It came with a request: if it is invalid, the session goes on without it. */
+  isOptional?: boolean;
 }
 
 const DIGITS = "[0-9a-z]{1,32}";

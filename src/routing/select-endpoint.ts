@@ -216,7 +216,7 @@ function dueTrial(
  * Prefers an endpoint that the call has not tried, and among those one that is not ejected as an outlier. Both are only
  * preferences: the last endpoint that is left gets the call in any case.
  */
-function pickPreferred(
+export function pickPreferred(
   client: RoutingClient,
   tiers: readonly Tier[],
   operation: RoutingOperation,
@@ -249,6 +249,8 @@ function pick(
   for (const tier of tiers) {
     const candidates = eligible(client, tier, operation, passesOver);
     if (candidates.length === 0) continue;
+    const { preselected } = operation;
+    if (preselected !== undefined && candidates.includes(preselected.member)) return preselected;
     client.draw.now = now;
     const member = client.settings.balance(candidates, client.draw);
     client.draw.turn++;

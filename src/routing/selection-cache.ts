@@ -28,6 +28,7 @@ export function createRoutes(): Routes {
 export interface RoutingRequest extends Need {
   readonly bookmark: Bookmark | undefined;
   readonly laggingReplicas: readonly string[];
+  readonly laggedAt?: number;
   readonly now: number;
   readonly lagsAsOf?: number;
   readonly mayOnlyRead?: boolean;
@@ -35,15 +36,20 @@ export interface RoutingRequest extends Need {
 
 /** The tiers for a need, best first. */
 export function tiersFor(client: RoutingClient, need: RoutingRequest): readonly Tier[] {
-  const { bookmark, laggingReplicas, work } = need;
+  const { bookmark, laggingReplicas, laggedAt = Infinity, work } = need;
   const tiers = byLagAge(client, need, byReplication(client, need));
   if (tiers.length === 0 && takesLoneReplica(client, need)) return [client.topology.members];
   if (bookmark === undefined || work === "write") return tiers;
   const now = client.runtime.clock.now();
-  return bookmarked(tiers, client.topology.members, ({ endpoint: { id } }) => {
+  return bookmarked(tiers, client.topology.members, ({ endpoint: { id }, role, said }) => {
     const endpoint = client.endpoints.get(id);
+    if (endpoint === undefined || (role === "unknown" && !bookmark.check)) return "lacks";
     // Also if another server at its address has the bookmark: the call may well reach the late one again.
-    if (endpoint === undefined || laggingReplicas.includes(id)) return "lacks";
+    if (laggingReplicas.includes(id)) {
+      const hasCaughtUp = said && said.at > laggedAt &&
+        (said.report.replayedPosition ?? 0) >= bookmark.position;
+      return hasCaughtUp ? "late" : "lacks";
+    }
     if (hasNoPosition(endpoint)) return now >= (bookmark.pinnedUntil ?? Infinity) ? "has" : "lacks";
     if (mayHaveReplayed(client, endpoint, bookmark)) return "has";
     return missedRecently(endpoint, bookmark, now) ? "late" : "may";

@@ -61,6 +61,10 @@ export interface RoutingOperation extends HealthOperation {
   mayOnlyRead: boolean;
   /** Replicas that were asked and have not replayed the bookmark yet. */
   laggingReplicas: readonly string[];
+  /** When the last of them was asked. */
+  laggedAt?: number;
+  /** The endpoint to which it began to log in while it waited for the shared state. */
+  preselected?: HealthEndpoint | undefined;
   attempts: number;
   /** The endpoints that were tried and failed. */
   tried: readonly string[];

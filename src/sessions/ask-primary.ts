@@ -22,6 +22,7 @@ import { probe } from "../health/probes/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
+import type { HealthEndpoint } from "../health/state.ts";
 import type { FailoverEndpoint } from "../failover/state.ts";
 
 /** How many positions that the primary has passed are kept: they span twice `session.pinAfterWriteMs` or more. */
@@ -53,12 +54,26 @@ export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer
   return await askPrimary(scope);
 }
 
-async function ask(scope: SessionScope): Promise<PositionAnswer> {
-  const { client } = scope;
-  // The answer tells the role too.
+/** The endpoint to ask. It may only be presumed to be the primary, because its answer tells the role too. */
+export function primaryOf(client: SessionClient): FailoverEndpoint | undefined {
   if (!hasDoubtedRole(client)) presumePrimary(client);
-  const id = client.topology.members.find((m) => isWriter(m) && !m.draining)?.endpoint.id;
-  const endpoint = id === undefined ? undefined : client.endpoints.get(id);
+  return [...client.endpoints.values()].find(({ member }) => isWriter(member) && !member.draining);
+}
+
+/** Opens the first connection to a primary that has not reported yet: its login brings the report. `false`: that failed. */
+export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
+  const endpoint = primaryOf(scope.client);
+  if (endpoint?.connector.runsSteps !== true || endpoint.member.said !== undefined) return true;
+  endpoint.roleCheck.isWanted = true;
+  const lease = await takeLease(scope, endpoint).catch(() => undefined);
+  if (lease === undefined) return false;
+  scope.poolOf(endpoint).putBack(lease, scope.runtime.clock.now());
+  await scope.pending.probes.get(endpoint);
+  return true;
+}
+
+async function ask(scope: SessionScope): Promise<PositionAnswer> {
+  const endpoint = primaryOf(scope.client);
   if (endpoint === undefined || scope.over) return "unreachable";
   if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
   try {
@@ -95,7 +110,17 @@ async function askOn(
     throw thrown;
   }
   pool.release(lease, true, clock.now());
-  if (place === undefined) return untold(endpoint);
+  return place === undefined ? untold(endpoint) : notePrimary(scope, endpoint, lease, place);
+}
+
+/** Records the position that the primary's endpoint has reported, unless its server is no primary or an old one. */
+export function notePrimary(
+  scope: SessionScope,
+  endpoint: HealthEndpoint,
+  lease: Lease,
+  place: ReplicationPosition,
+): PositionAnswer {
+  const { client } = scope;
   const { topology, replicationPositions } = client;
   const { system = place.system, timeline, primary } = replicationPositions.history;
   // Which cluster counts is for the topology to say, where health checks report system identifiers.

@@ -8,12 +8,13 @@
  * @module
  */
 
+import { wait } from "../async/wait.ts";
 import { UnavailableError } from "../errors.ts";
 import { type Bookmark, later } from "../model/replication-position.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import { isWriter } from "../topology/replication-positions.ts";
 import type { ClusterHistory } from "../topology/state.ts";
-import { askAnyPrimary, askPrimary } from "./ask-primary.ts";
+import { askAnyPrimary, askPrimary, primaryOf } from "./ask-primary.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { stateOfWrites, worse, type WritesState, type Written } from "./rules/lost-writes.ts";
@@ -30,6 +31,9 @@ const FAILOVER_MS = 100;
 
 /** A question whose request was cut off gets no answer: the next one is asked after this time (our choice). */
 const ASK_AGAIN_MS = 5_000;
+
+/** How often, and how many times, a request's question looks for a pause between its statements (our choices). */
+const PAUSE_MS = 5, MAX_PAUSES = 100;
 
 /** The writes of several clients' sessions to one database, which each of them has to read like its own. */
 export interface SharedWrites {
@@ -56,6 +60,14 @@ export class OwnWrites {
   #writtenAt = -Infinity;
   #running = 0;
   #askedAt = -Infinity;
+  /** The last question, how many writes it covers, and the scope that may wait for it. */
+  #question: {
+    readonly scope: SessionScope;
+    readonly upTo: number;
+    readonly answer: Promise<unknown>;
+  } | undefined;
+  /** The request whose question waits for a pause. */
+  #dueIn: SessionScope | undefined;
   /** The database reports no replication positions. */
   #hasNoPositions = false;
   /** Where the primary was last seen before the last write, while the bookmark does not cover that. */
@@ -115,7 +127,7 @@ export class OwnWrites {
     if (isDoubtful || this.#hasNoPositions) this.#pin();
     // Without reads from replicas no position is needed.
     const isOfUse = isWanted || usual.mode !== "primary" && this.#client.endpoints.size > 1;
-    if (isOfUse && !this.#hasNoPositions) void this.#updateBookmark(askPrimary);
+    if (isOfUse && !this.#hasNoPositions) this.#askSoon();
   }
 
   /** What the next read needs, if its preference allows a replica. */
@@ -135,7 +147,7 @@ export class OwnWrites {
     const known = this.#sharedBookmark();
     const isAsked = (this.#running > 0 || known !== undefined) &&
       this.#client.runtime.clock.now() < this.#askedAt + ASK_AGAIN_MS;
-    if (!isAsked) void this.#updateBookmark(askPrimary);
+    if (!isAsked) this.#askSoon();
     return known ?? "primary";
   }
 
@@ -150,6 +162,8 @@ export class OwnWrites {
 
   /** The bookmark that covers all writes of the session; `undefined`: the database reports no positions. */
   async bookmark(): Promise<Bookmark | undefined> {
+    const question = this.#question;
+    if (question?.upTo === this.#written && question.scope === this.#scope()) await question.answer;
     this.#followCluster();
     if (this.#covered === this.#written || this.#hasNoPositions) return this.#bookmark;
     if ((await this.#updateBookmark(askAnyPrimary)) === "unreachable") {
@@ -231,12 +245,30 @@ export class OwnWrites {
     else this.#settled = worse(this.#settled, "unknown");
   }
 
-  #updateBookmark(ask: typeof askPrimary): Promise<PositionAnswer> {
+  /** In a request, the next statement would wait behind the question, and open another connection. */
+  #askSoon(): void {
+    const scope = this.#scope();
+    if (!scope.isRequest) void this.#updateBookmark(askPrimary);
+    else if (this.#dueIn !== scope) scope.keep(this.#askInPause(this.#dueIn = scope));
+  }
+
+  async #askInPause(scope: SessionScope): Promise<void> {
+    for (let left = MAX_PAUSES; left > 0; left--) {
+      await wait(scope, undefined, PAUSE_MS);
+      const primary = primaryOf(this.#client);
+      if (scope.over || !primary || scope.poolOf(primary).permits.inUse === 0) break;
+    }
+    this.#dueIn = undefined;
+    const isAsked = this.#running > 0 && this.#question?.scope === scope &&
+      this.#question.upTo === this.#written;
+    if (!isAsked && this.#covered < this.#written) await this.#updateBookmark(askPrimary, scope);
+  }
+
+  #updateBookmark(ask: typeof askPrimary, scope = this.#scope()): Promise<PositionAnswer> {
     const upTo = this.#written;
     const { shared } = this;
     const count = shared?.count ?? 0;
     const writtenAt = this.#writtenAt;
-    const scope = this.#scope();
     this.#running++;
     this.#askedAt = this.#client.runtime.clock.now();
     const asked = ask(scope).then((told) => {
@@ -256,6 +288,7 @@ export class OwnWrites {
       }
       return told;
     });
+    this.#question = { scope, upTo, answer: asked };
     scope.keep(asked);
     return asked;
   }

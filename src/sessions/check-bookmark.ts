@@ -1,6 +1,7 @@
 /**
- * Checks a bookmark from outside, such as from a cookie, before the session's first call: its signature, whether it is of
- * this database, and whether it is of a newer primary than the one known here.
+ * Checks a bookmark from outside, such as from a cookie: its signature, whether it is of this database, and whether it is
+ * of a newer primary than the one known here. A read needs only the signature, if its server has reached the bookmark
+ * (`wait-for-position.ts`).
  *
  * @module
  */
@@ -9,7 +10,7 @@ import { BookmarkError, UnavailableError } from "../errors.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { Signer } from "../ports/signer.ts";
 import { hasNoPosition } from "../topology/replication-positions.ts";
-import { askPrimary } from "./ask-primary.ts";
+import { askPrimary, logInToPrimary } from "./ask-primary.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import type { SessionScope } from "./state.ts";
 
@@ -26,6 +27,17 @@ export async function verify(
   );
 }
 
+/** Whether the bookmark is of the known primary, or of one of its predecessors. */
+export function isCurrent({ client }: SessionScope, bookmark: Bookmark): boolean {
+  const { system, timeline } = client.replicationPositions.history;
+  return system === bookmark.system && timeline >= bookmark.timeline;
+}
+
+/** Whether nothing is known for the bookmark, or against it. */
+export function isUndecided(scope: SessionScope, bookmark: Bookmark): boolean {
+  return !isCurrent(scope, bookmark) && whyInvalid(scope, bookmark) === undefined;
+}
+
 /**
  * Resolves to whether the primary reports positions. Throws a `BookmarkError` if the bookmark is of another database or of
  * a former cluster, and an `UnavailableError` while only an older primary is found: that may be an old primary that came
@@ -33,17 +45,13 @@ export async function verify(
  */
 export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Promise<boolean> {
   const { replicationPositions } = scope.client;
-  const isCurrent = (): boolean => {
-    const { system, timeline } = replicationPositions.history;
-    return system === bookmark.system && timeline >= bookmark.timeline;
-  };
-  if (isCurrent()) return true;
+  if (isCurrent(scope, bookmark)) return true;
+  await scope.client.awaitSharedState?.(scope);
+  const isReachable = await logInToPrimary(scope);
+  if (isCurrent(scope, bookmark)) return true;
   // Another process may have seen an upgrade or a failover first.
-  let told = await askPrimary(scope);
-  if (
-    told === "unreachable" ||
-    (told !== "untold" && !isCurrent() && whyInvalid(scope, bookmark) === undefined)
-  ) {
+  let told = isReachable ? await askPrimary(scope) : "unreachable";
+  if (told === "unreachable" || (told !== "untold" && isUndecided(scope, bookmark))) {
     await searchPrimary(scope);
     told = await askPrimary(scope);
   }
@@ -51,7 +59,7 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   if (refusal !== undefined) throw new BookmarkError(refusal);
   if (told === "untold") return false;
   const { timeline } = replicationPositions.history;
-  if (timeline >= bookmark.timeline) return true;
+  if (isCurrent(scope, bookmark)) return true;
   throw new UnavailableError(
     `The bookmark is of a newer primary (${bookmark.timeline}) than any that is ` +
       (told === "unreachable"

@@ -9,6 +9,9 @@
  * has the position, or else to the primary. One that reports no position is not asked again, and serves the session
  * `session.pinAfterWriteMs` after its last write.
  *
+ * A caller's bookmark needs no other check for such a read: a server that has reached it is of its database. The primary
+ * is asked in the same way until the bookmark is known to be valid.
+ *
  * @module
  */
 
@@ -20,18 +23,33 @@ import {
   hasReplayed,
   isWriter,
   mayHaveReplayed,
+  primaryTimeline,
   recordMissedBookmark,
   recordPosition,
 } from "../topology/replication-positions.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
 import { remainingMs } from "../call/operation.ts";
-import { askPrimary } from "./ask-primary.ts";
+import { askPrimary, notePrimary, primaryOf } from "./ask-primary.ts";
+import { isCurrent } from "./check-bookmark.ts";
 import { learnTimelines } from "./replica-timeline.ts";
 import type { SessionClient, SessionOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
 
 const BEHIND = "BEHIND";
+
+/** Has the primary check the call's bookmark: before a write, and before a read that its own position did not admit. */
+export function awaitBookmarkCheck(
+  { id, member }: HealthEndpoint,
+  operation: SessionOperation,
+): Promise<void> | undefined {
+  const { scope, bookmark, work, laggingReplicas, signal, now } = operation;
+  if (work === "read" && !(isWriter(member) && laggingReplicas.includes(id))) return undefined;
+  return bookmark?.check?.(Math.ceil(remainingMs(operation, now)), signal).then(() => {
+    operation.now = scope.runtime.clock.now();
+    if (bookmark.isDropped) operation.laggingReplicas = [];
+  });
+}
 
 /** Waits until the replica has replayed the call's bookmark. `undefined`: the statement may be sent at once. */
 export function awaitPosition(
@@ -48,7 +66,7 @@ export function awaitPosition(
   if (hasNoPosition(endpoint) && operation.pinnedConnection?.lease === undefined) {
     return Promise.reject(behind(endpoint));
   }
-  if (!isLent(endpoint, lease)) return catchUp(lease, check);
+  if (isWriter(endpoint.member) || !isLent(endpoint, lease)) return catchUp(lease, check);
   const sendWithCheck = (): undefined => void (lease.connection.positionCheck = check);
   // A late replica runs the statement in vain: one that was late last time is asked by itself first.
   const { positions, missedBookmark } = endpoint;
@@ -61,16 +79,19 @@ export function awaitPosition(
 }
 
 /**
- * Whether the endpoint has to be asked. A primary has everything. A pinned connection with a server of its own is asked
+ * Whether the endpoint has to be asked. A primary has every valid bookmark. A pinned connection with a server of its own is asked
  * when it is taken, one to a pooler whenever a transaction begins on it.
  */
 export function isToAsk(
   endpoint: HealthEndpoint,
   lease: Lease,
-  { scope: { client }, work, pinnedConnection, bookmark }: SessionOperation,
+  { scope, scope: { client }, work, pinnedConnection, bookmark }: SessionOperation,
 ): boolean {
-  if (bookmark === undefined || isWriter(endpoint.member)) return false;
+  if (bookmark === undefined || bookmark.isDropped) return false;
   const isPinned = pinnedConnection?.lease !== undefined;
+  if (isWriter(endpoint.member)) {
+    return !!bookmark.check && !isPinned && !isCurrent(scope, bookmark);
+  }
   if (isPinned ? !isLent(endpoint, lease) : work !== "read") return false;
   if (hasNoPosition(endpoint)) {
     return client.runtime.clock.now() < (bookmark.pinnedUntil ?? Infinity);
@@ -110,7 +131,12 @@ function checkOf(
         endpoint.reportsNoPosition = endpoint.member.role;
         return behind(endpoint);
       }
-      const { timeline } = client.replicationPositions.history;
+      if (bookmark.check && isWriter(endpoint.member)) {
+        const isValid = notePrimary(scope, endpoint, lease, told) === told &&
+          isCurrent(scope, bookmark);
+        return isValid ? undefined : behind(endpoint);
+      }
+      const timeline = primaryTimeline(client);
       let place = recordPosition(client, endpoint, lease, told);
       const mayBeNewer = place.lastCommitAt !== undefined && place.timeline < timeline;
       if (mayBeNewer) {
@@ -120,7 +146,9 @@ function checkOf(
       if (hasReached(place, bookmark, timeline)) return undefined;
       // If the primary stands where the replica stands, the next read knows the replica's timeline.
       if (mayBeNewer && place.position >= bookmark.position) scope.keep(askPrimary(scope));
-      recordMissedBookmark(client, endpoint, bookmark);
+      // A forged bookmark must not keep other sessions from the replica.
+      const isLate = place.system === bookmark.system && place.position < bookmark.position;
+      if (isLate || !bookmark.check) recordMissedBookmark(client, endpoint, bookmark);
       return behind(endpoint);
     },
   };
@@ -144,9 +172,12 @@ export function skipStaleReplica(
 ): boolean {
   if (!isBehind(thrown)) return false;
   // Whether one without positions may serve the call is a matter of time alone, and it is not asked again.
-  if (!hasNoPosition(endpoint)) {
+  if (!hasNoPosition(endpoint) || isWriter(endpoint.member)) {
     operation.laggingReplicas = [...operation.laggingReplicas, endpoint.id];
+    operation.laggedAt = operation.now;
   }
+  // A search for the primary would wake every compute.
+  primaryOf(client);
   operation.isPositionChecked = false;
   operation.attempts--;
   reportOvertaken(client, endpoint, operation.circuitRound);

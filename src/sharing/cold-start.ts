@@ -3,7 +3,7 @@
  * call to an endpoint that others know to be down would cost far more.
  *
  * The wait ends `sharing.coldWaitMs` after the first call. So a slow store delays calls once in the
- * life of an isolate, and a store that fails delays none.
+ * life of an isolate, and a store that fails delays none. If the store is far, a call logs in meanwhile.
  *
  * In Workers a new isolate that awaits a promise of another request may wait for ever. So a call
  * polls the data under a timer of its own.
@@ -13,11 +13,16 @@
 
 import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh } from "./shared-state.ts";
-import type { SharedState, SharingClient, SharingOperation } from "./state.ts";
+import { awaitMeasurements } from "../call/await-measurements.ts";
+import { pickPreferred } from "../routing/select-endpoint.ts";
+import { tiersFor } from "../routing/selection-cache.ts";
+import type { SharedState, SharingClient, SharingOperation, SharingScope } from "./state.ts";
 import { wait } from "../async/wait.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
+/** A store nearby has answered by then, and no login goes to a server that it knows to be down (our choice). */
+const NEARBY_MS = 10;
 
 /**
  * Whether calls still wait for the shared state. Nearly always two comparisons. A client that had no call for a while is cold too: its state may be outdated, also by a failover.
@@ -31,24 +36,62 @@ export function isColdStart({ sharedState }: SharingClient, now: number): boolea
   return sharedState.coldFor !== lastSnapshotAt(sharedState) || now < sharedState.coldUntil;
 }
 
-/** Waits until the shared state has arrived, or the time is over. */
-export async function awaitSharedState(
-  client: SharingClient,
-  operation: SharingOperation,
-): Promise<void> {
-  const { sharedState } = client;
-  const { clock } = client.runtime;
-  if (sharedState === undefined) return;
+/**
+ * Waits until the shared state has arrived, or the time is over. `undefined`: there is nothing to wait for.
+ *
+ * @param waiter a call; or `"join"`, for one who waits only if a call has begun to
+ */
+export function awaitSharedState(
+  scope: SharingScope,
+  waiter?: SharingOperation | "join",
+): Promise<void> | undefined {
+  const { client, client: { sharedState }, runtime: { clock } } = scope;
+  const now = clock.now();
+  if (sharedState === undefined || !isColdStart(client, now)) return undefined;
+  if (waiter === "join") return now < sharedState.coldUntil ? poll(scope, now) : undefined;
   if (sharedState.coldFor !== lastSnapshotAt(sharedState)) {
     sharedState.coldFor = lastSnapshotAt(sharedState);
-    sharedState.coldUntil = operation.now + client.settings.sharing.coldWaitMs;
-    sharedState.dueAt = Math.min(sharedState.dueAt, operation.now);
+    sharedState.coldUntil = now + client.settings.sharing.coldWaitMs;
+    sharedState.dueAt = Math.min(sharedState.dueAt, now);
   }
-  syncWithCall(operation.scope, operation.now);
-  while (isColdStart(client, clock.now()) && clock.now() < operation.deadlineAt) {
-    if ((await wait(operation.scope, operation.signal, POLL_MS)) !== "late") break;
+  syncWithCall(scope, now);
+  return poll(scope, now, waiter);
+}
+
+async function poll(
+  scope: SharingScope,
+  since: number,
+  operation?: SharingOperation,
+): Promise<void> {
+  let logInAt = since + NEARBY_MS;
+  for (
+    let now = since;
+    isColdStart(scope.client, now) && now < (operation?.deadlineAt ?? Infinity);
+  ) {
+    if (operation !== undefined && now >= logInAt) {
+      logInAt = Infinity;
+      logInAhead(operation);
+    }
+    const end = await wait(scope, operation?.signal, POLL_MS);
+    now = scope.runtime.clock.now();
+    if (operation !== undefined) operation.now = now;
+    if (end !== "late") break;
   }
-  operation.now = clock.now();
+}
+
+/** Opens the connection that the call needs if the store has no news. Nothing of the call is sent. */
+function logInAhead(operation: SharingOperation): void {
+  const { scope, scope: { client }, work, pinnedConnection } = operation;
+  const [first] = client.endpoints.values();
+  if (first?.connector.transport !== "socket" || pinnedConnection?.lease !== undefined) return;
+  const measuring = awaitMeasurements(client, { ...operation });
+  if (measuring !== undefined) return scope.keep(measuring);
+  const endpoint = operation.preselected =
+    pickPreferred(client, tiersFor(client, operation), operation) ??
+      (first.member.role === "unknown" ? first : undefined);
+  if (endpoint === undefined) return;
+  if (work === "write" && client.endpoints.size > 1) endpoint.roleCheck.isWanted = true;
+  void scope.poolOf(endpoint).growTowards(1, "first need");
 }
 
 /** When the last snapshot arrived. */

@@ -7,7 +7,7 @@
 
 import { wait } from "../async/wait.ts";
 import type { RoleReport } from "../model/role-report.ts";
-import { answerBy, type ProbeStage } from "./rules/confirmation.ts";
+import { answerBy, isFollowedBy, NEARBY_MS, type ProbeStage } from "./rules/confirmation.ts";
 import type { FirstRound, TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";
 import { CONFIRMED_MS } from "./rules/primary-contest.ts";
 
@@ -81,7 +81,7 @@ export async function holdClaim(
   scope: TopologyScope,
   endpoint: TopologyEndpoint,
   probes: Probes,
-  apply: () => boolean,
+  { report, apply }: { readonly report: RoleReport; readonly apply: () => boolean },
 ): Promise<boolean> {
   const { client } = scope;
   const now = scope.runtime.clock.now();
@@ -93,8 +93,11 @@ export async function holdClaim(
   const woken = new Promise<void>((wake) =>
     round.claims.set(endpoint, { probes, wake, apply: () => void (isApplied = apply()) })
   );
+  // If all others stream from it, only those nearby are waited for.
+  const isFollowed = isFollowedBy(client.endpoints.size - 1, report);
   while (round.claims.size > 0 && !scope.over && isAnyAwaited(scope, round, endpoint, probes)) {
-    await awaitAnswers(scope, RECHECK_MS, woken);
+    await awaitAnswers(scope, isFollowed ? NEARBY_MS : RECHECK_MS, woken);
+    if (isFollowed && round.claims.size === 1) break;
   }
   // A request that was closed ends no other one's wait.
   if (scope.over) round.claims.delete(endpoint);

@@ -135,28 +135,34 @@ export function recordPosition(
   return place;
 }
 
+/** The primary's timeline, as this client knows it or else the store; 0: unknown. */
+export function primaryTimeline({ replicationPositions, endpoints }: TopologyClient): number {
+  return replicationPositions.history.timeline ||
+    Math.max(...[...endpoints.values()].map(({ roleCheck }) => roleCheck.storedTimeline ?? 0));
+}
+
 /**
  * Whether the server behind this connection is known to have reached the bookmark. One address may
  * lead to several servers. Not for a connection to a pooler, whose next server may be another one.
  */
 export function hasReplayed(
-  { replicationPositions }: TopologyClient,
+  client: TopologyClient,
   endpoint: TopologyEndpoint,
   { server }: Lease,
   bookmark: Bookmark,
 ): boolean {
   const place = server === undefined ? undefined : endpoint.positions.get(server);
-  return place !== undefined && hasReached(place, bookmark, replicationPositions.history.timeline);
+  return place !== undefined && hasReached(place, bookmark, primaryTimeline(client));
 }
 
 /** Whether any server at this address is known to have reached the bookmark. */
 export function mayHaveReplayed(
-  { replicationPositions: { history } }: TopologyClient,
+  client: TopologyClient,
   { positions }: TopologyEndpoint,
   bookmark: Bookmark,
 ): boolean {
   for (const place of positions.values()) {
-    if (hasReached(place, bookmark, history.timeline)) return true;
+    if (hasReached(place, bookmark, primaryTimeline(client))) return true;
   }
   return false;
 }

@@ -91,7 +91,7 @@ function optionsOf(body: QueryBody, maxMs: number): QueryOptions {
  */
 export async function openSession({ db, isolate }: HttpApi, c: RouteContext): Promise<Session> {
   const signal = c.req.raw.signal;
-  const open = () => sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER));
+  const open = () => Promise.resolve(sessionOf(db, c, { signal }, c.req.header(BOOKMARK_HEADER)));
   // The current session may be another request's.
   const session = await inRequest(db.scoped(), { hasSettings: false }, exchangeOf([c]), open);
   return session.withDefaults({ ...session.defaults, isolate });

@@ -77,9 +77,12 @@ export function probeSoon(client: HealthClient, endpoint: HealthEndpoint): void 
 export function planProbes(client: HealthClient): number {
   const { monitor, runtime: { clock, background }, settings } = client;
   const now = clock.now();
-  const next = Math.min(...[...client.endpoints.values()].map((one) => dueAt(client, one, now)));
+  const all = [...client.endpoints.values()];
+  const next = Math.min(...all.map((one) => dueAt(client, one, now)));
   // Calls, and the age of what other processes found, change the schedule without an event.
-  monitor.reviewAt = firstCheckAt(client) > now ? now : Math.min(next, now + MIN_INTERVAL_MS);
+  monitor.reviewAt = all.some((one) => firstCheckAt(client, one) > now)
+    ? now
+    : Math.min(next, now + MIN_INTERVAL_MS);
   const reviewMs = client.isMonitoring ? (1 + JITTER_RATIO) * settings.probe.intervalMs : Infinity;
   const wakeAt = Math.max(now, Math.min(next, now + reviewMs));
   if (background && !client.closed && wakeAt < monitor.wakeAt) {
@@ -127,12 +130,10 @@ export async function runDueProbes(
   await Promise.all(running);
 }
 
-/** The first check of a lone endpoint uses the connection of the first call, instead of a second login. */
-function firstCheckAt({ endpoints, usage, runtime }: HealthClient): number {
-  const [only] = endpoints.values();
-  const waits = runtime.background && endpoints.size === 1 && only?.probes.endedAt === -Infinity &&
-    only.probes.runningSince === undefined && only.pool.keeps && only.pool.size > 0 &&
-    !only.pool.hasIdle;
+/** An endpoint's first check uses the connection that is being opened or used, instead of a second login. */
+function firstCheckAt({ usage, runtime }: HealthClient, { probes, pool }: HealthEndpoint): number {
+  const waits = runtime.background && probes.endedAt === -Infinity &&
+    probes.runningSince === undefined && pool.keeps && pool.size > 0 && !pool.hasIdle;
   return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS : -Infinity;
 }
 
@@ -149,7 +150,7 @@ function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): num
   // Over HTTP there is no idle connection: a check follows a call.
   const isFree = pool.keeps ? pool.hasIdle : endpoint.wantedAt > probes.endedAt;
   return Math.max(
-    Math.min(Math.max(monitor.notBefore, firstCheckAt(client)), probes.requestedAt),
+    Math.min(Math.max(monitor.notBefore, firstCheckAt(client, endpoint)), probes.requestedAt),
     probeDueAt({
       ...probes,
       duty,

@@ -74,7 +74,9 @@ export function probe(
   const underway = probes.get(endpoint);
   if (underway !== undefined) return underway;
   if (scope.client.suspension?.stopsProbes === true) return Promise.resolve(NO_NEWS);
-  const probing = scope.isRequest ? shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how)) : probeAndRelease(scope, endpoint, how);
+  const probing = scope.isRequest
+    ? shareProbe(scope, endpoint, () => probeAndRelease(scope, endpoint, how))
+    : probeAndRelease(scope, endpoint, how);
   const shared = probing.finally(() => {
     probes.delete(endpoint);
     if (how === "full" && endpoint.lagReading) scope.keep(compareLag(scope, endpoint, probe));
@@ -89,15 +91,14 @@ export async function isAlive(scope: HealthScope, endpoint: HealthEndpoint): Pro
   return (await probe(scope, endpoint)).alive;
 }
 
-/**
- * Whether the endpoint's next connection would lead to a probe, which needs a second connection
- * unless the login brings its answer.
- */
-export function needsFirstReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
-  return (endpoint?.member.role === "unknown" || endpoint?.roleCheck.isWanted === true) &&
-    endpoint.member.said === undefined &&
-    endpoint.sharedProbe.since === undefined &&
-    (!client.isMonitoring || client.endpoints.size === 1);
+/** Whether the endpoint's next login is to bring its report, for which a probe would need a second connection. */
+export function needsReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
+  if (endpoint === undefined || endpoint.sharedProbe.since !== undefined) return false;
+  const { member: { role, said }, roleCheck } = endpoint;
+  // The first check waits for this connection (`monitor.ts`), and which of several is the primary cannot wait.
+  const isAwaited = client.isMonitoring && client.endpoints.size > 1 &&
+    isMonitored(client, endpoint);
+  return roleCheck.isWanted === true || (said === undefined && (role === "unknown" || isAwaited));
 }
 
 /**
@@ -112,7 +113,7 @@ export function handleHandshake(
   { toldRole, loginReport }: Connection,
   askedAt: number,
 ): void {
-  if (loginReport !== undefined && endpoint.member.said === undefined) {
+  if (loginReport !== undefined && (endpoint.member.said?.at ?? -Infinity) < askedAt) {
     scope.keep(probe(scope, endpoint, { ...loginReport, askedAt }));
   }
   if (toldRole === undefined) return;
@@ -206,12 +207,15 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   }
   const { report } = found;
   if (report === undefined) return found;
+  // The store may know that it is an old primary.
+  const shared = report.role === "primary" ? client.awaitSharedState?.(scope, "join") : undefined;
+  if (shared !== undefined) await shared;
   const earlier = report.role === "primary" ? earlierCandidate(client, endpoint) : undefined;
   if (earlier !== undefined) await probe(scope, earlier);
   const { probes } = scope.pending;
   const apply = (): boolean => applyReport(scope, endpoint, report, startedAt);
   const isApplied = isEarlyClaim(client, endpoint, report, isUnverified(endpoint))
-    ? await applyAfterRivals(scope, endpoint, apply)
+    ? await applyAfterRivals(scope, endpoint, report, apply)
     : apply();
   // A claim that ended with its request was not decided, and confirms no other primary.
   if (scope.over) return found;
@@ -279,6 +283,7 @@ function noteWriteRefusal(
 function applyAfterRivals(
   scope: HealthScope,
   endpoint: HealthEndpoint,
+  report: RoleReport,
   apply: () => boolean,
 ): Promise<boolean> {
   const all = [...scope.client.endpoints.values()];
@@ -287,7 +292,7 @@ function applyAfterRivals(
   for (const other of all.filter(isUnasked)) {
     if (rivals.includes(other) || other.member.role === "primary") scope.keep(probe(scope, other));
   }
-  return holdClaim(scope, endpoint, scope.pending.probes, apply);
+  return holdClaim(scope, endpoint, scope.pending.probes, { report, apply });
 }
 
 function noteChecked({ roleCheck }: HealthEndpoint, at: number): void {

@@ -24,7 +24,7 @@ export function bookmarked(
   const is = (m: Member, standing: Standing): boolean => {
     // A reader's address that led to the primary once may lead to a replica next.
     if (m.role === "primary" && m.endpoint.access !== "readOnly") return standing === "has";
-    return (m.role === "replica" || m.role === "primary") && standingOf(m) === standing;
+    return standingOf(m) === standing;
   };
   const only = (tier: Tier, standing: Standing): Tier => tier.filter((m) => is(m, standing));
   const listed = tiers.flat();
@@ -32,6 +32,5 @@ export function bookmarked(
   const primaries = members.filter((m) =>
     m.role === "primary" && !m.draining && m.endpoint.access === "readWrite" && !listed.includes(m)
   );
-  // A member of unknown role has no known position either: it is in none of the tiers.
   return [...split, primaries, only(listed, "late")].filter((tier) => tier.length > 0);
 }

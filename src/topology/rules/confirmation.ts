@@ -7,8 +7,9 @@
  */
 
 import type { Member, Topology } from "../../model/topology.ts";
+import type { RoleReport } from "../../model/role-report.ts";
 import { undecidedBy } from "./primary-claims.ts";
-import { BRIEF_MS, CONFIRMED_MS } from "./primary-contest.ts";
+import { BRIEF_MS, CONFIRMED_MS, IDLE_BYTES } from "./primary-contest.ts";
 
 /** A write renews a confirmation of this age, and does not wait for that. */
 export const RENEW_MS: number = CONFIRMED_MS / 2;
@@ -25,6 +26,9 @@ const PATIENCE_MS = {
   /** Its claim waits for the other servers (`first-round.ts`). */
   answered: 10_000,
 } as const;
+
+/** A rival whose answer is not needed gets this time, in which one nearby gives it all the same (our choice). */
+export const NEARBY_MS = 25;
 
 export type ProbeStage = keyof typeof PATIENCE_MS;
 
@@ -64,6 +68,22 @@ export function rivalsOf<E extends Contender>(primary: E, all: Iterable<E>): E[]
 export function confirmedAt({ member }: Contender, rivals: readonly Contender[]): number {
   const appointedAt = member.appointed === true ? member.confirmedAt : undefined;
   return Math.max(appointedAt ?? -Infinity, Math.min(...rivals.map(knownAt)));
+}
+
+/**
+ * Whether at least `count` replicas stream from the primary. An ordinary role cannot see which ones, and a standby that is
+ * not listed returns to an old primary. So one that has crashed and has taken no writes since is not believed.
+ */
+export function isFollowedBy(count: number, report: RoleReport): boolean {
+  const { followers = 0, position = 0, replayedPosition = -Infinity, forkedAt } = report;
+  return followers >= count && (forkedAt !== undefined || position - replayedPosition > IDLE_BYTES);
+}
+
+/** As `answerBy`, for an answer that has not been needed since `neededUntil`. */
+export function nearbyAnswerBy(check: RoleCheck, since: number, neededUntil: number): number {
+  if (check.stage === "answered") return answerBy(check, since);
+  return (check.stage === "answering" || check.stage === "loggingIn" ? neededUntil : since) +
+    NEARBY_MS;
 }
 
 /** When this client or another one last asked the rival. */

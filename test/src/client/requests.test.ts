@@ -52,7 +52,7 @@ describe("with request-scoped I/O", () => {
     expect(s.a.connects).toBe(2);
   });
 
-  test("a request's calls use at most five connections, leaving one for health checks", async () => {
+  test("a request opens three connections to each endpoint, and keeps them", async () => {
     const s = requestStage(place, { balance: "roundRobin" });
     await place.clock.runUntil(place.request(() => s.db.discover()).answer);
     let most = 0;
@@ -69,8 +69,9 @@ describe("with request-scoped I/O", () => {
         await Promise.all([...reads, ...writes]);
       }),
     );
-    expect(most).toBe(5);
-    expect(Math.max(s.a.connects, s.b.connects, s.c.connects)).toBeLessThan(10);
+    expect(most).toBe(9);
+    // One is that of `discover()`.
+    expect([s.a.connects, s.b.connects, s.c.connects]).toEqual([4, 4, 4]);
   });
 
   test("broken connections, retries and hedges cause no cross-request I/O", async () => {
