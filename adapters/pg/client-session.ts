@@ -344,9 +344,7 @@ export class ClientSession implements HoldingClient {
     try {
       own ??= await this.#reserve(plan);
       const limiting = this.#limitingSession(plan);
-      const isChecked = plan.classification.intent === "transaction" ||
-        own.reservation.endpoint?.member.role === "replica";
-      const ready = isChecked ? undefined : limiting.ready();
+      const ready = plan.classification.intent === "transaction" ? undefined : limiting.ready();
       if (ready !== undefined) await ready;
       const options = this.#options.of(bound, plan, limiting);
       const callers = own.settingsFor(plan, this.#caller.settings);

@@ -8,7 +8,7 @@
 import { coldStartWaitMs } from "../sharing/shared-state.ts";
 import { watchFullServer } from "../health/full-server.ts";
 import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.ts";
-import { isMonitored } from "../health/probes/is-monitored.ts";
+import { reportsAtLogin } from "../health/probes/is-monitored.ts";
 import { watchPrimary } from "../failover/waiting/follow-primary.ts";
 import { watchRecovery } from "../health/recovery.ts";
 import { beginUsage } from "./usage.ts";
@@ -45,8 +45,8 @@ function warm(client: ClientState, endpoint: EndpointState): void {
   if (!client.runtime.background || endpoint.member.endpoint.host !== undefined) return;
   const delayMs = coldStartWaitMs(client);
   const open = (): void => {
-    // Of several endpoints each is checked at once. That leaves a connection, and opens the rest of the minimum.
-    const isChecked = client.endpoints.size > 1 && isMonitored(client, endpoint) &&
+    // The first health check leaves a connection, and opens the rest of the minimum.
+    const isChecked = reportsAtLogin(client, endpoint) &&
       client.sharedMonitoring?.isMonitoredElsewhere(endpoint) !== true;
     if (!isChecked && !client.closed && endpoint.circuit.phase === "closed") endpoint.pool.warm();
   };

@@ -15,14 +15,13 @@ import { syncWithCall } from "./sync-schedule.ts";
 import { isFresh } from "./shared-state.ts";
 import { awaitMeasurements } from "../call/await-measurements.ts";
 import { pickPreferred } from "../routing/select-endpoint.ts";
+import { NEARBY_MS } from "../topology/rules/confirmation.ts";
 import { tiersFor } from "../routing/selection-cache.ts";
 import type { SharedState, SharingClient, SharingOperation, SharingScope } from "./state.ts";
 import { wait } from "../async/wait.ts";
 
 /** The polling interval. No call awaits the promise of another request, which may never settle. */
 const POLL_MS = 2;
-/** A store nearby has answered by then, and no login goes to a server that it knows to be down (our choice). */
-const NEARBY_MS = 10;
 
 /**
  * Whether calls still wait for the shared state. Nearly always two comparisons. A client that had no call for a while is cold too: its state may be outdated, also by a failover.
@@ -63,6 +62,7 @@ async function poll(
   since: number,
   operation?: SharingOperation,
 ): Promise<void> {
+  // With a store nearby, no login goes to a server that it knows to be down.
   let logInAt = since + NEARBY_MS;
   for (
     let now = since;

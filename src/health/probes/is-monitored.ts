@@ -18,6 +18,12 @@ export function isMonitored(client: HealthClient, endpoint: HealthEndpoint): boo
   return probesByClock(client) && endpoint.connector.scalesToZero !== true;
 }
 
+/** Whether it is one of several, whose first check may wait for a call's connection: that login tells its role. */
+export function reportsAtLogin(client: HealthClient, endpoint: HealthEndpoint): boolean {
+  return client.endpoints.size > 1 && endpoint.connector.runsSteps === true &&
+    isMonitored(client, endpoint);
+}
+
 /**
  * Whether new results about the endpoint have no meaning any more: it was removed, and another one
  * may have its name; or the client closes and everything was cut.

@@ -10,7 +10,7 @@ import { isBarred } from "../../model/role-event.ts";
 import { isInDoubt } from "../../topology/rules/lineage.ts";
 import { isManaged, selectsReplica } from "../../topology/presumed-primary.ts";
 import { isInUse } from "../hosts.ts";
-import { isMonitored, lastCalledAt, probesByClock } from "./is-monitored.ts";
+import { isMonitored, lastCalledAt, probesByClock, reportsAtLogin } from "./is-monitored.ts";
 import { probe } from "./probe.ts";
 import {
   reportAnswered,
@@ -131,9 +131,11 @@ export async function runDueProbes(
 }
 
 /** An endpoint's first check uses the connection that is being opened or used, instead of a second login. */
-function firstCheckAt({ usage, runtime }: HealthClient, { probes, pool }: HealthEndpoint): number {
+function firstCheckAt(client: HealthClient, endpoint: HealthEndpoint): number {
+  const { endpoints, usage, runtime } = client, { probes, pool } = endpoint;
   const waits = runtime.background && probes.endedAt === -Infinity &&
-    probes.runningSince === undefined && pool.keeps && pool.size > 0 && !pool.hasIdle;
+    probes.runningSince === undefined && pool.keeps && pool.size > 0 && !pool.hasIdle &&
+    (endpoints.size === 1 || reportsAtLogin(client, endpoint));
   return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS : -Infinity;
 }
 

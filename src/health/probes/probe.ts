@@ -45,7 +45,7 @@ import { rivalsOf } from "../../topology/rules/confirmation.ts";
 import { reportEndpointFailure } from "../record-attempt.ts";
 import { updateRejoinStatus } from "../../topology/rejoin-status.ts";
 import { ANSWERED_PROBE, updateHealth } from "../health-state.ts";
-import { isMonitored, isRemoved } from "./is-monitored.ts";
+import { isMonitored, isRemoved, reportsAtLogin } from "./is-monitored.ts";
 import { updateTopology } from "../../topology/update-topology.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { isUnverified } from "../suspicion.ts";
@@ -95,10 +95,8 @@ export async function isAlive(scope: HealthScope, endpoint: HealthEndpoint): Pro
 export function needsReport(client: HealthClient, endpoint?: HealthEndpoint): boolean {
   if (endpoint === undefined || endpoint.sharedProbe.since !== undefined) return false;
   const { member: { role, said }, roleCheck } = endpoint;
-  // The first check waits for this connection (`monitor.ts`), and which of several is the primary cannot wait.
-  const isAwaited = client.isMonitoring && client.endpoints.size > 1 &&
-    isMonitored(client, endpoint);
-  return roleCheck.isWanted === true || (said === undefined && (role === "unknown" || isAwaited));
+  return roleCheck.isWanted === true ||
+    (said === undefined && (role === "unknown" || reportsAtLogin(client, endpoint)));
 }
 
 /**

@@ -27,7 +27,7 @@ const PATIENCE_MS = {
   answered: 10_000,
 } as const;
 
-/** A rival whose answer is not needed gets this time, in which one nearby gives it all the same (our choice). */
+/** A server in the same region answers within this time (our choice). */
 export const NEARBY_MS = 25;
 
 export type ProbeStage = keyof typeof PATIENCE_MS;

@@ -39,6 +39,39 @@ async function bDown(store: LeasingStore): Promise<void> {
   }
 }
 
+describe("with a far store, a first call", () => {
+  function far() {
+    const stage = sharedStage({});
+    const memory = memoryStore({ clock: stage.clock });
+    return { stage, memory, db: stage.isolate({ store: away(stage.clock, memory, 90) }) };
+  }
+
+  it("logs in meanwhile, once, and sends nothing before the store has answered", async () => {
+    const { stage: { a, b, c, clock }, db } = far();
+    const reading = db.query("select 1");
+    await clock.advance(80);
+    expect([b.open + c.open, ...b.statements, ...c.statements]).toEqual([1]);
+    await clock.runUntil(reading);
+    expect(a.connects + b.connects + c.connects).toBe(1);
+  });
+
+  it("leaves that login if the store knows that its server is down", async () => {
+    const { stage, memory } = far();
+    stage.b.condition = "silent";
+    await bDown(memory);
+    for (let n = 0; n < 10; n++) {
+      const db = stage.isolate({ store: away(stage.clock, memory, 90) });
+      const since = stage.clock.now();
+      expect(await stage.clock.runUntil(db.query("select 1"))).toMatchObject({
+        servedBy: "c",
+        attempts: 1,
+      });
+      expect(stage.clock.now() - since).toBeLessThan(100);
+    }
+    expect(stage.b.connects).toBeGreaterThan(0);
+  });
+});
+
 describe("a fresh process", () => {
   it.each([undefined, { min: 2, max: 4 }])(
     "never connects to an endpoint that the store reports as down, with the pool %o",

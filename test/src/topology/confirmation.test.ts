@@ -95,6 +95,59 @@ test.each(["distant", "silent"])(
   },
 );
 
+describe("after a pause, with a replica 400 ms away", () => {
+  function distant(followers: number) {
+    const s = pair();
+    s.a.facts.followers = followers;
+    s.b.latencyMs = 400;
+    return s;
+  }
+
+  test("no write waits for it while it streams from the primary", async () => {
+    const { p, create } = distant(1);
+    const db = create();
+    for (let i = 0; i < 3; i++) {
+      expect((await p.write(db)).ms).toBeLessThan(70);
+      await p.clock.advance(6_000);
+    }
+  });
+
+  test("nor does the search for a primary that is not declared", async () => {
+    const { p, a, b } = distant(1);
+    const db = p.create([{ id: "a", connector: a }, { id: "b", connector: b }]);
+    expect((await p.write(db)).ms).toBeLessThan(70);
+  });
+
+  test.each([
+    ["nothing streams from the primary", { followers: 0 }],
+    ["the primary has just recovered from a crash", { position: 5_200, replayedPosition: 5_000 }],
+  ])("a write waits for it if %s", async (_, facts) => {
+    const { p, a, create } = distant(1);
+    Object.assign(a.facts, facts);
+    expect((await p.write(create())).ms).toBeGreaterThanOrEqual(400);
+  });
+
+  test("a write waits for it if only a standby that is not listed still streams", async () => {
+    const { p, a, create } = distant(2);
+    const db = create();
+    await p.write(db);
+    await p.clock.advance(6_000);
+    a.facts.followers = 1;
+    expect((await p.write(db)).ms).toBeGreaterThanOrEqual(400);
+  });
+});
+
+test("no write waits for a rival that is known to be down", async () => {
+  const { p, b, create } = pair();
+  b.condition = "silent";
+  const db = create();
+  await p.write(db);
+  for (let i = 0; i < 5; i++) {
+    await p.clock.advance(60_000);
+    expect((await p.write(db)).ms).toBeLessThan(40);
+  }
+});
+
 test("a silent rival does not use up a short timeout, and a signal ends the wait", async () => {
   const { p, b, create } = pair();
   b.condition = "silent";
