@@ -1,13 +1,14 @@
 /**
- * The queries that follow a login in one request: the identity query, the pipeline test, and the caller's.
+ * The queries that follow a login in one request: the identity query with the pipeline test, and the caller's.
  *
  * PostgreSQL runs the statements before one Sync in one transaction, and skips the rest after an error. A proxy may
  * not: pgpool-II sends each statement to the server that its text suggests, and still passes for a direct connection.
- * So the driver relies on neither until the connection has passed the pipeline test, which has two parts:
+ * So the driver relies on neither until the connection has passed the pipeline test, which adds two messages:
  *
- * - A statement that looks like a write and a plain read have the same transaction start, to the microsecond.
  * - The Close of a portal that does not exist is answered in its turn. A proxy that chooses a server for each statement
- *   has none for this message, and answers it at once. This finds the proxy even if it chose one server twice.
+ *   has none for this message, and answers it at once. It stands between Bind and Execute, where the server still
+ *   buffers its BindComplete, so the order does not depend on timing.
+ * - The query's portal can still be described after its Execute, so no proxy has ended the transaction.
  *
  * @module
  */
@@ -15,19 +16,18 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { RawRow } from "../../../src/model/result.ts";
 import { isRefusal } from "../admin/internal-query.ts";
-import { LIKE_A_WRITE } from "../admin/local-settings.ts";
 import { mayBeRefusal, type Refusals } from "../admin/refusals.ts";
 import { SERVER } from "../admin/server-processes.ts";
 import type { LoginQuery, Target } from "../config/options.ts";
 import { serverFailure } from "../protocol/failure.ts";
-import type { Pipeline, Request } from "./pipeline.ts";
+import type { Pipeline } from "./pipeline.ts";
 import { INTERNAL_QUERY, Step } from "./step.ts";
 
 /** The identity query for PostgreSQL-compatible servers that do not report a start time. */
 const PID_QUERY = "select pg_backend_pid()";
 /** The identity query proves that a server is reachable, and returns the backend's process ID and the start time. */
 const IDENTITY_QUERIES = [`${PID_QUERY}, ${SERVER}`, PID_QUERY];
-const READ = "select now()";
+const NO_PORTAL = "34000";
 
 export type { LoginQuery };
 
@@ -46,30 +46,27 @@ export function writeLoginQueries(
   answered: (row: RawRow | undefined) => void,
 ): boolean {
   const { writes, status } = pipeline;
-  // Hyperdrive is known in advance, and gets an empty query, which is the cheapest.
-  const { isHyperdrive } = pipeline.parts;
-  const identity = isHyperdrive ? "" : IDENTITY_QUERIES.find((one) => refusals.allows(one)) ?? "";
-  const isTested = identity !== "" && !status.isSingleUser && !refusals.splitsPipelines &&
-    refusals.allows(LIKE_A_WRITE);
-  const texts = isTested ? [identity, LIKE_A_WRITE, READ] : [identity];
+  const identity = IDENTITY_QUERIES.find((one) => refusals.allows(one)) ?? "";
+  const isTested = identity !== "" && !status.isSingleUser && !refusals.splitsPipelines;
+  const texts = [identity];
   const extras = extraQuery ? [extraQuery] : [];
   if (loginQuery && refusals.allows(loginQuery.text)) extras.push(loginQuery);
   if (isTested) {
-    texts.push(...extras.map(({ text }) => text));
-    for (const text of texts) {
+    writes.parse("", identity, []).bind("", []).close("holdfast_none", "P");
+    writes.describe("P").execute(0).describe("P");
+    for (const { text } of extras) {
+      texts.push(text);
       writes.parse("", text, []).bind("", []).describe("P").execute(0);
-      if (text === READ) writes.close("holdfast_none", "P");
     }
     writes.sync();
   } else writes.query(identity);
   const sentAt = performance.now();
-  expectAnswers(pipeline, texts, lost, (steps, failure) => {
-    const [own, write, read, ...rest] = steps;
+  expectAnswers(pipeline, texts, lost, ([own, ...rest], failure) => {
     if (!own && failure && isRefusal(failure)) refusals.note(identity, failure);
-    else if (own && !read && mayBeRefusal(failure)) refusals.note(LIKE_A_WRITE, failure);
-    if (read !== undefined) {
-      refusals.splitsPipelines ||= rowsOf(write).join() !== rowsOf(read).join() ||
-        [own, write, read].some((step) => step?.followsClose);
+    status.pipelining = "unknown";
+    if (own && isTested) {
+      status.pipelining = "whole";
+      refusals.splitsPipelines ||= own.followsClose || failure?.code === NO_PORTAL;
       for (const [index, query] of extras.entries()) {
         const answer = rest[index]?.answer ?? failure;
         if (answer !== undefined) query.answered(answer, performance.now() - sentAt);
@@ -78,11 +75,7 @@ export function writeLoginQueries(
         refusals.note(loginQuery.text, failure);
       }
     }
-    status.pipelining = refusals.splitsPipelines
-      ? "split"
-      : read || isHyperdrive
-      ? "whole"
-      : "unknown";
+    if (refusals.splitsPipelines) status.pipelining = "split";
     answered(own && (rowsOf(own)[0] ?? []));
   });
   return isTested;
@@ -96,17 +89,16 @@ export function expectAnswers(
   answered: (steps: readonly Step[], failure: Failure | undefined) => void,
 ): void {
   const steps = texts.map((text) => new Step(text, [], INTERNAL_QUERY));
-  const request: Request = {
+  pipeline.add({
     steps,
     next: 0,
     end: steps.length,
     lost,
     ready(error) {
       const failure = error instanceof Failure ? error : error && serverFailure(error, "answering");
-      answered(failure ? steps.slice(0, request.next) : steps, failure);
+      answered(steps.filter((step) => step.result), failure);
     },
-  };
-  pipeline.add(request);
+  });
 }
 
 export function rowsOf(step: Step | undefined): readonly RawRow[] {

@@ -5,6 +5,8 @@
  * login detects that while the caller's write is still unsent and can safely go elsewhere. If the write itself failed,
  * its outcome would be unknown. A pooler is recognised by its cancel key, whose process ID differs from the backend's.
  *
+ * Hyperdrive gets no query. It is known in advance, and its error says if a statement has not reached the database.
+ *
  * @module
  */
 
@@ -80,11 +82,8 @@ export async function startUp(
     [];
   status.isPooled ||= Number(processId) !== status.key?.pid || status.pipelining === "split";
   if (!isOpen) {
-    if (status.isPooled && target.prepare && !status.isSequential) {
-      // Hyperdrive supports prepared statements
-      // (blog.cloudflare.com/postgres-named-prepared-statements-supported-hyperdrive).
-      pooler.keepsStatements ??= target.hyperdrive !== undefined ||
-        await keepsPreparedStatements(pipeline, parts);
+    if (status.isPooled && target.prepare && !status.isSequential && !target.hyperdrive) {
+      pooler.keepsStatements ??= await keepsPreparedStatements(pipeline, parts);
     }
     if (pipeline.state !== "startup") throw alreadyEndedFailure(pipeline.endedBy);
     pipeline.state = "open";
@@ -154,6 +153,7 @@ function logIn(
       return authentication.step === "accepted";
     };
     const ready = (): void => {
+      if (target.hyperdrive) return resolve({ row: [], isOpen });
       if (!isQuerySent) return sendIdentityQuery(true);
       if (sendEarly !== undefined) return;
       timer = setTimeout(() => pipeline.end(silentFailure()), UNANSWERED_MS);

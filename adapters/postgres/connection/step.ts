@@ -65,7 +65,7 @@ export class Step implements RowSource {
   /** The parameter types from the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;
-  /** Whether a CloseComplete has arrived before the step's result. */
+  /** Whether a CloseComplete has arrived before the step's BindComplete. */
   followsClose = false;
   /** The number of internal commands before the step's Bind whose responses are pending. */
   commandsAhead = 0;

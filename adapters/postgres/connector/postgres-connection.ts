@@ -325,8 +325,8 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
   }
 
   #step(text: string, params: readonly unknown[], options: port.RunOptions): Step {
-    if (!this.#sender.isCached || options.mayBeOld === true) return new Step(text, params, options);
-    return new Step(uncacheable(text), params, { ...options, mayStay: false });
+    const mustBypass = this.#sender.isCached && options.mayBeOld !== true;
+    return new Step(mustBypass ? uncacheable(text) : text, params, options);
   }
 
   #pipelineReadOnly(step: Step, receiver: port.PipelineReceiver): boolean {

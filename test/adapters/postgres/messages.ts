@@ -50,10 +50,9 @@ export const SEVEN: Buffer = Buffer.concat([
 
 /** The answer to the identity query and the pipeline test. */
 export const PROOF: Buffer = Buffer.concat([
-  SEVEN,
-  SEVEN,
-  SEVEN,
+  frame("2"),
   frame("3"),
+  SEVEN,
   frame("Z", Buffer.from("I")),
 ]);
 

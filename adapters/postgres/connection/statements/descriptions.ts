@@ -100,14 +100,9 @@ export class Descriptions {
    * An SQL comment to append to a statement that is prepared through a pooler. The pooler reuses prepared statements by
    * text, so only a new text forces a new Parse. The comment changes with `settings`, with the schema version, every
    * `MAX_AGE_MS`, and after `clear`.
-   *
-   * Behind Hyperdrive's result cache, pass `undefined` to keep the text stable: the comment then changes only after
-   * `clear`.
    */
-  poolerMark(settings: string | undefined): string {
-    const age = settings === undefined ? "" : [Math.floor(Date.now() / MAX_AGE_MS), version].join();
-    const all = age + this.#salt + (settings ?? "");
-    if (all === "") return "";
+  poolerMark(settings: string): string {
+    const all = [Math.floor(Date.now() / MAX_AGE_MS), version].join() + this.#salt + settings;
     const hash = nodeModule("crypto").createHash("sha256").update(all).digest("hex");
     // On a line of its own: the text may end in a comment.
     return `\n-- ${hash.slice(0, 16)}`;

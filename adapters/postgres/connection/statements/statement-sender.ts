@@ -183,9 +183,7 @@ export class StatementSender implements PlanningContext {
     if (mode === "prepare" && statement !== undefined) {
       cache.prepare(statement, isPooled);
       if (isPooled) {
-        text += this.descriptions.poolerMark(
-          this.isCached ? undefined : this.settings.keyWith(step.options.settings),
-        );
+        text += this.descriptions.poolerMark(this.settings.keyWith(step.options.settings));
       }
     }
     if (cache.closing.length > 0) plan.closed = cache.closing.splice(0);
