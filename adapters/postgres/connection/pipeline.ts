@@ -125,6 +125,8 @@ export class Pipeline {
   last: Request | undefined;
   /** The number of chunks read from the socket. */
   received = 0;
+  /** The number of savepoints that `statements/trial.ts` has set in this transaction. */
+  trialSavepoints = 0;
   /**
    * Handles the body of each Authentication message, and returns whether the login was accepted. While it is set, query
    * responses are protocol errors.
@@ -366,9 +368,11 @@ export class Pipeline {
 
   #row(step: Step, bytes: Buffer, at: number, end: number): void {
     if (this.#error !== undefined) return;
-    if (step.commandsAhead === 1 && step.asksFloatDigits) {
+    if (step.commandsAhead > 0) {
       // The row's only value starts after the header, the column count and the value's length.
-      this.status.extraFloatDigits = Number(bytes.toString("latin1", at + 11, end));
+      if (step.asksFloatDigits) {
+        this.status.extraFloatDigits = Number(bytes.toString("latin1", at + 11, end));
+      }
       return;
     }
     try {
@@ -431,6 +435,7 @@ export class Pipeline {
     if (result !== undefined) result.warning ??= this.#warning;
     this.transactionState = state;
     this.#isLimited &&= state !== "idle";
+    if (state === "idle") this.trialSavepoints = 0;
     this.#answerNext(request.follower);
     request.follower = undefined;
     request.ready(error);

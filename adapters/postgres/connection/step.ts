@@ -109,7 +109,7 @@ export class Step implements RowSource {
   /** Whether the response is all there. A Describe and a Close have no result. */
   get isComplete(): boolean {
     if (this.result !== undefined) return true;
-    return this.plan?.mode === "describe"
+    return this.plan?.mode === "describe" || this.plan?.mode === "explained"
       ? this.types !== undefined
       : this.options.transfer?.kind === "close" && this.followsClose;
   }

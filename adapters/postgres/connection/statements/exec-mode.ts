@@ -7,18 +7,18 @@
  */
 
 import { MAX_CACHED_TEXT } from "../../../../src/model/text-cache.ts";
-import { copyRefused, unencodable } from "../../protocol/failure.ts";
-import type { BindValue } from "../../protocol/frontend.ts";
+import { copyRefused } from "../../protocol/failure.ts";
 import { typesToLookUp } from "../../types/domains.ts";
-import { ARRAY_IN_LIST } from "../sql/in-lists.ts";
 import type { TypeMap } from "../../types/type-map.ts";
-import { BYTEA, isUserDefinedType } from "../../types/type-oids.ts";
+import { BYTEA, isUserDefinedType, STRING_TYPES } from "../../types/type-oids.ts";
 import { typeHint } from "../../types/typed-value.ts";
+import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
 import { normalise } from "../sql/normalise.ts";
 import { factsOf, TextFacts } from "../sql/text-facts.ts";
 import type { Step } from "../step.ts";
 import { type Description, type Descriptions, schemaVersion } from "./descriptions.ts";
+import { encode } from "./encode.ts";
 import {
   areTypesStable,
   canBeGuessed,
@@ -29,6 +29,7 @@ import {
 import { Plan, Statement } from "./plan.ts";
 import { type SessionTracker, setsZone } from "./session-tracker.ts";
 import type { StatementCache } from "./statement-cache.ts";
+import { asTrial } from "./trial.ts";
 import { MAX_CHECKED_PARAMS, MAX_CHECKED_STATEMENTS } from "./type-check.ts";
 import { isQuery } from "../sql/preparable.ts";
 
@@ -43,6 +44,8 @@ export type Risk = "none" | "refusal" | "rerun";
 
 /** The connection state on which the choice of a mode depends. */
 export interface PlanningContext {
+  readonly pipeline: Pick<Pipeline, "inTransaction" | "trialSavepoints">;
+  readonly isHyperdrive: boolean;
   readonly types: TypeMap;
   readonly status: SessionStatus;
   readonly cache: StatementCache;
@@ -79,7 +82,9 @@ export function planStep(
   if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
   else {
-    const checked = withCheck(step, plan, context, risk);
+    const checked = context.isHyperdrive
+      ? asTrial(step, plan, untypedValues(step, plan.declared), context)
+      : withCheck(step, plan, context, risk);
     if (checked !== undefined) return step.plan = checked;
     step.values = [];
   }
@@ -179,10 +184,12 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
   if (isOneOff === true) return asNew(step, key, context, risk);
   const own = context.cache.find(key, params, context.now);
-  if (own === undefined) return fromSharedDescription(step, key, context, risk);
+  if (own === undefined || context.isHyperdrive) {
+    return fromSharedDescription(step, key, context, risk);
+  }
   if (
     own.name === "" || !context.settings.hasUsualPlans(settings) ||
-    !mayRunPrepared(step, own, context)
+    !keepsStatements(context) || !mayKeepTypes(step, own.description, context)
   ) {
     return asKnown(step, own, context, risk);
   }
@@ -193,13 +200,13 @@ function keepsStatements({ status, descriptions }: PlanningContext): boolean {
   return !status.isSequential && (!status.isPooled || descriptions.keepsStatements === true);
 }
 
-function mayRunPrepared(
+function mayKeepTypes(
   { params, options, hasRawStrings: raw }: Step,
-  { description }: Statement,
+  description: Description,
   context: PlanningContext,
 ): boolean {
   const { prepare, mayStay, settings } = options;
-  return prepare && mayStay !== false && context.prepares && keepsStatements(context) &&
+  return prepare && mayStay !== false && context.prepares &&
     areTypesStable(description, params, raw, context.status.isUtc && !setsZone(settings));
 }
 
@@ -216,7 +223,7 @@ function isWorthPreparing(
 function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Risk): Plan {
   const { params, hasRawStrings: raw } = step;
   const { key, description, description: { facts, types } } = own;
-  const mayPrepare = mayRunPrepared(step, own, context);
+  const mayPrepare = keepsStatements(context) && mayKeepTypes(step, description, context);
   if (mayPrepare && isWorthPreparing(step, own, context)) {
     return new Plan("prepare", "remembered", facts, own).declaring(types);
   }
@@ -243,7 +250,15 @@ function fromSharedDescription(
   const cached = risk === "none" && keepsStatements(context)
     ? undefined
     : descriptions.find(key, params, now);
-  const declared = cached && declaredTypes(cached, params, raw);
+  let declared = cached && declaredTypes(cached, params, raw);
+  if (cached && context.isHyperdrive) {
+    // Nothing is prepared, but the types may be declared wherever a prepared statement could run.
+    if (mayKeepTypes(step, cached, context)) declared ??= cached.types;
+    // An ordinary string stays undeclared, as with `pg`, so that it still fits after a migration.
+    declared = declared?.map((type, i) =>
+      STRING_TYPES.includes(type) && canBeGuessed(params[i], false) ? cached.hints[i] ?? 0 : type
+    );
+  }
   if (!cached || !declared) {
     return asNew(step, key, context, cached && isGuessWrong(cached, params, raw) ? "none" : risk);
   }
@@ -251,7 +266,7 @@ function fromSharedDescription(
   // more than an unnamed Parse, and refreshes the types.
   const statement = new Statement(key, cached);
   const isPrepared = cache.hasMany && !status.isPooled &&
-    mayRunPrepared(step, statement, context) &&
+    keepsStatements(context) && mayKeepTypes(step, cached, context) &&
     isWorthPreparing(step, statement, context);
   return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", cached.facts, statement)
     .declaring(declared);
@@ -310,36 +325,4 @@ function withoutTypes(
   const mode = open.length === 0 || mayGuess ? "unnamed" : "describe";
   const basis = open.length > 0 && mayGuess ? "guessed" : "certain";
   return new Plan(mode, basis, facts, statement).declaring(declared);
-}
-
-/** Encodes the parameters. The strings of a `raw` statement, and bytes without a description, are sent unchanged. */
-function encode(
-  { params, options, format, hasRawStrings }: Step,
-  { statement, facts }: Plan,
-  map: TypeMap,
-): BindValue[] {
-  const types = statement?.description.types;
-  const values = params.slice();
-  for (let i = 0; i < values.length; i++) {
-    const value = values[i];
-    if (typeof value === "string" ? hasRawStrings : !types && value instanceof Uint8Array) continue;
-    try {
-      const type = types?.[i] ?? 0;
-      if (typeof value === "object" && value !== null) {
-        if (map.joinsArray(value, type) && facts.listItems.has(i)) {
-          throw new TypeError(ARRAY_IN_LIST);
-        }
-        map.noteParameter(
-          value,
-          type,
-          options.settings?.entries.find(([name]) => name === "timezone")?.[1],
-        );
-      }
-      const encoded = map.encodeIn(format, value, type);
-      if (encoded !== value) values[i] = encoded;
-    } catch (error) {
-      throw unencodable(i, error);
-    }
-  }
-  return values as BindValue[]; // the loop leaves only bind values
 }

@@ -261,7 +261,7 @@ function isPlainNumber(value: string, type: number): boolean {
 }
 
 /** Whether the value is a plain object. A class instance may have its own `toString`. */
-function isPlain(value: object): boolean {
+export function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return (prototype === Object.prototype || prototype === null) && !("toPostgres" in value);
 }

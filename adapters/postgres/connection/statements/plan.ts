@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { BindValue } from "../../protocol/frontend.ts";
 import type { RowDecoder, RowSource } from "../../types/row-decoder.ts";
 import type { TextFacts } from "../sql/text-facts.ts";
 import type { Description } from "./descriptions.ts";
@@ -40,9 +41,19 @@ export class Statement implements RowSource {
  * - `unnamed`: Parse, Bind and Execute of the unnamed statement
  * - `describe`: Parse and Describe, to learn the types of the parameters. `unnamed` follows in the next round trip
  * - `checked`: Parse, a check by the server that the types are as assumed, Bind and Execute (`type-check.ts`)
+ * - `tried`: as `unnamed`, but the client compares the types afterwards, and undoes a wrong run (`trial.ts`)
+ * - `explained`: as `describe`, but as a complete EXPLAIN of the statement (`trial.ts`)
  * - `simple`: a Query message
  */
-export type ExecMode = "prepared" | "prepare" | "unnamed" | "describe" | "checked" | "simple";
+export type ExecMode =
+  | "prepared"
+  | "prepare"
+  | "unnamed"
+  | "describe"
+  | "checked"
+  | "tried"
+  | "explained"
+  | "simple";
 
 /**
  * The source of the parameter types. `certain`: declared or just described. `remembered`: from a cache. `guessed`:
@@ -78,6 +89,9 @@ export class Plan {
   isKnown = false;
   /** Set only in the mode `checked`. */
   check: TypeCheck | undefined = undefined;
+  /** Set only in the modes `tried` and `explained`: the values of the Bind, and whether a savepoint precedes it. */
+  trial: { readonly values: readonly BindValue[]; readonly hasSavepoint: boolean } | undefined =
+    undefined;
 
   constructor(mode: ExecMode, basis: Basis, facts: TextFacts, statement?: Statement) {
     this.mode = mode;

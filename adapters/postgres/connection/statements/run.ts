@@ -29,6 +29,7 @@ import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
 import { COMMITS, stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
+import { EXPLAIN, wasRight } from "./trial.ts";
 import { hasCheckFailed, isMismatch, MAX_CHECKS, undoCheck } from "./type-check.ts";
 
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
@@ -90,7 +91,7 @@ export class Run implements Request {
       }
       this.#sender.write(step, plan, steps.length > 1 || pipeline.inTransaction);
       this.end++;
-      if (isSequential || step.isSimple || plan.mode === "describe") break;
+      if (isSequential || step.isSimple || plan.mode === "describe" || plan.trial) break;
       if (plan.mode === "checked" && ++checks === MAX_CHECKS) break;
     }
     // Always Sync, never only Flush: PgCat sends no response before a Sync.
@@ -123,8 +124,15 @@ export class Run implements Request {
     if (doubt !== "none" && this.#mayRestart) return this.#restart();
     if (error instanceof Failure) return this.#finish(error);
     const last = this.steps[this.next];
-    if (error !== undefined) {
-      const failure = serverFailure(error, "answering");
+    if (error?.position && last?.plan?.mode === "explained") {
+      error = { ...error, position: `${Number(error.position) - EXPLAIN.length}` };
+    }
+    const failure = error && serverFailure(error, "answering");
+    // A deadlock, a timeout or a cancel does not depend on the types.
+    if (last?.plan?.trial && last.types && !/^(?:40|5[578])/.test(error?.code ?? "")) {
+      return this.#afterTrial(last, last.plan, failure);
+    }
+    if (error && failure) {
       if (last && hasCheckFailed(last, failure, sender.pipeline)) {
         return this.#afterCheck(last, failure);
       }
@@ -134,6 +142,26 @@ export class Run implements Request {
     if (last?.plan?.mode === "describe") return this.#sendDescribed(last);
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
+  }
+
+  /** Accepts the outcome of a trial, or undoes it and sends the step with the types that are now known. */
+  #afterTrial(step: Step, plan: Plan, failure: Failure | undefined): void {
+    const { types, pipeline } = this.#sender;
+    const unknown = this.#unknownTypes(step, step.isBound);
+    if (unknown.length > 0 && pipeline.transactionState === "open") {
+      return this.#lookUp(unknown, () => this.#afterTrial(step, plan, failure));
+    }
+    if (unknown.length === 0 && wasRight(step, plan, types)) {
+      return !failure && ++this.next < this.steps.length ? this.send() : this.#finish(failure);
+    }
+    const resend = (lost?: Failure): void => lost ? this.#abandon(lost) : this.#sendDescribed(step);
+    if (!pipeline.inTransaction || (plan.mode === "explained" && !failure)) resend();
+    else if (plan.trial?.hasSavepoint) undoCheck(pipeline, resend);
+    else runInternalQuery(this.#sender, "rollback", resend);
+  }
+
+  #unknownTypes({ types = [], params, hasRawStrings: raw }: Step, mayFail: boolean): number[] {
+    return typesToLookUp(this.#sender.types, types, params, { raw, mayFail });
   }
 
   skipped(): void {
@@ -192,12 +220,8 @@ export class Run implements Request {
   }
 
   #sendDescribed(step: Step): void {
-    const { types, ownTypes } = this.#sender;
-    const mayFail = this.#risk() !== "none" && !ownTypes.hasFailedGuess;
-    const unknown = typesToLookUp(types, step.types ?? [], step.params, {
-      raw: step.hasRawStrings,
-      mayFail,
-    });
+    const { ownTypes } = this.#sender;
+    const unknown = this.#unknownTypes(step, this.#risk() !== "none" && !ownTypes.hasFailedGuess);
     if (unknown.length > 0) {
       return this.#lookUp(
         unknown,

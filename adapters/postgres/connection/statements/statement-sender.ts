@@ -28,7 +28,8 @@ import { isGuessWrong, keepsForm } from "./parameter-types.ts";
 import { type Plan, Statement } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
-import { writeCheck } from "./type-check.ts";
+import { EXPLAIN } from "./trial.ts";
+import { SAVEPOINT, writeCheck } from "./type-check.ts";
 
 /** Whether the types assumed for a statement are outdated, may be wrong, or did not affect its outcome. */
 export type TypeStaleness = "outdated" | "perhaps" | "none";
@@ -171,6 +172,12 @@ export class StatementSender implements PlanningContext {
     else if (mode === "simple") this.pipeline.writes.query(text);
     else this.#writeParse(step, plan, declared, isInTransaction);
     if (mode === "describe") return;
+    if (mode === "explained") {
+      this.pipeline.writes.bind("", values).execute(0);
+      step.commandsAhead++;
+      if (plan.trial?.hasSavepoint) this.#writeCommand(step, `release ${SAVEPOINT}`);
+      return;
+    }
     this.settings.sent(facts.changes, params, isInTransaction);
     if (mode !== "simple") this.#writeBind(step, plan, values);
   }
@@ -179,7 +186,7 @@ export class StatementSender implements PlanningContext {
   #writeParse(step: Step, plan: Plan, declared: readonly number[], isInTransaction: boolean): void {
     const { pipeline: { writes }, status: { isPooled }, cache } = this;
     const { mode, statement, check } = plan;
-    let { text } = step;
+    let text = mode === "explained" ? EXPLAIN + step.text : step.text;
     if (mode === "prepare" && statement !== undefined) {
       cache.prepare(statement, isPooled);
       if (isPooled) {
@@ -189,9 +196,15 @@ export class StatementSender implements PlanningContext {
     if (cache.closing.length > 0) plan.closed = cache.closing.splice(0);
     for (const closed of plan.closed) writes.close(closed);
     this.#writeSettings(step);
+    if (plan.trial?.hasSavepoint) this.#writeCommand(step, SAVEPOINT);
     const name = check?.name ?? statement?.name ?? "";
     writes.parse(name, text, declared).describe("S", name);
     if (check !== undefined) step.commandsAhead += writeCheck(writes, check, isInTransaction);
+  }
+
+  #writeCommand(step: Step, text: string): void {
+    this.pipeline.writes.parse("", text, []).bind("", []).execute(0);
+    step.commandsAhead++;
   }
 
   /** Writes Bind and Execute. */
@@ -205,10 +218,7 @@ export class StatementSender implements PlanningContext {
       return void writes.bind(name, values, portal).execute(1, portal);
     }
     const results = step.chooseFormats(name, this.status);
-    if (step.asksFloatDigits) {
-      writes.parse("", SHOW_FLOAT_DIGITS, []).bind("", []).execute(0);
-      step.commandsAhead++;
-    }
+    if (step.asksFloatDigits) this.#writeCommand(step, SHOW_FLOAT_DIGITS);
     writes.bind(name, values, "", results);
     // Describe the columns again: a pooler may have re-prepared the statement, after a schema change.
     if (mode === "prepared" && this.status.isPooled) writes.describe("P");

@@ -29,7 +29,7 @@ export const MAX_CHECKS = 16;
 
 /** `json_out` and `jsonb_out` (`pg_proc.dat`). A domain has the output function of its base type. */
 const JSON_OUTPUTS = "322, 3804";
-const SAVEPOINT = "savepoint holdfast_type_check";
+export const SAVEPOINT = "savepoint holdfast_type_check";
 /** A failed check casts this text to an integer, so that the server's log explains the error. */
 const MISMATCH =
   "holdfast sends the next statement again, because a parameter has another type than assumed";
@@ -73,7 +73,7 @@ export function isMismatch({ plan, types = [] }: Step): boolean {
   return types.join() !== expected.join();
 }
 
-/** Rolls back to the check's savepoint. Bypasses `Run`, which would treat the rollback as a change of settings. */
+/** Rolls back to the check's or the trial's savepoint. Bypasses `Run`, which would treat the rollback as a change of settings. */
 export function undoCheck(pipeline: Pipeline, settle: (failure?: Failure) => void): void {
   const step = new Step(`rollback to ${SAVEPOINT}; release ${SAVEPOINT}`, [], INTERNAL_QUERY);
   pipeline.writes.query(step.text);

@@ -1,0 +1,70 @@
+/**
+ * Learns parameter types from complete statements, because Hyperdrive may hang on a Describe without an Execute
+ * (github.com/cloudflare/cloudflare-docs/pull/33555).
+ *
+ * A statement that can be undone is tried with assumed types: a read, or one in a transaction, after a savepoint. Its
+ * response names the actual types, and its outcome counts only if they give the same encoding. The savepoint then stays
+ * until the transaction ends. Any other statement is sent under EXPLAIN first.
+ *
+ * @module
+ */
+
+import { quietly } from "../../../../src/model/quietly.ts";
+import type { TypeMap } from "../../types/type-map.ts";
+import { isQuery } from "../sql/preparable.ts";
+import type { Step } from "../step.ts";
+import { encode } from "./encode.ts";
+import type { PlanningContext } from "./exec-mode.ts";
+import { canBeGuessed, isPlain } from "./parameter-types.ts";
+import { Plan, type Statement } from "./plan.ts";
+
+export const EXPLAIN = "explain ";
+/** The most savepoints that trials leave in a transaction (our choice). Beyond 64, every snapshot gets slower. */
+const MAX_SAVEPOINTS = 16;
+
+/**
+ * The plan that replaces a Describe. `untyped`: the values whose type is not declared. Returns `undefined` for a
+ * statement that can be neither undone nor explained, such as a CALL outside a transaction.
+ */
+export function asTrial(
+  step: Step,
+  described: Plan,
+  untyped: readonly unknown[],
+  { pipeline, types, descriptions, now }: PlanningContext,
+): Plan | undefined {
+  const { facts, statement, declared } = described;
+  const { key, description } = statement as Statement; // a Describe has one
+  const hasSavepoint = pipeline.inTransaction;
+  const cached = descriptions.find(key, step.params, now)?.types;
+  const mayTry = step.options.safety === "read" ||
+    (hasSavepoint && !types.isCustom && (cached !== undefined || untyped.every(isRarelyMisread)));
+  const values = mayTry && pipeline.trialSavepoints < MAX_SAVEPOINTS
+    ? quietly(() => encode(step, described, types, cached ?? description.hints))
+    : undefined;
+  if (!values && !isQuery(step.text)) return undefined;
+  if (values && hasSavepoint) pipeline.trialSavepoints++;
+  const plan = new Plan(values ? "tried" : "explained", "certain", facts, statement);
+  step.values = values ?? step.params.map(() => null);
+  plan.trial = { values: step.values, hasSavepoint };
+  return plan.declaring(declared);
+}
+
+/** Whether a wrong guess nearly always fails at the Bind. A write that is undone later has advanced its sequences. */
+function isRarelyMisread(value: unknown): boolean {
+  if (Array.isArray(value)) {
+    return value.length > 0 &&
+      value.every((one) => typeof one !== "boolean" && canBeGuessed(one, true));
+  }
+  return canBeGuessed(value, true) || value instanceof Uint8Array || isPlain(value as object);
+}
+
+/** Whether the step was tried with the values that its actual types require. */
+export function wasRight(step: Step, plan: Plan, types: TypeMap): boolean {
+  const textOf = (value: unknown): unknown => typeof value === "number" ? `${value}` : value;
+  return plan.mode === "tried" &&
+    quietly(() =>
+        encode(step, plan, types).every((value, i) =>
+          textOf(value) === textOf(plan.trial?.values[i])
+        )
+      ) === true;
+}
