@@ -65,7 +65,7 @@ export class Step implements RowSource {
   /** The parameter types from the ParameterDescription. */
   types: readonly number[] | undefined = undefined;
   isBound = false;
-  /** Whether a CloseComplete has arrived before the step's result. */
+  /** Whether a CloseComplete has arrived before the step's BindComplete. */
   followsClose = false;
   /** The number of internal commands before the step's Bind whose responses are pending. */
   commandsAhead = 0;
@@ -109,7 +109,7 @@ export class Step implements RowSource {
   /** Whether the response is all there. A Describe and a Close have no result. */
   get isComplete(): boolean {
     if (this.result !== undefined) return true;
-    return this.plan?.mode === "describe"
+    return this.plan?.mode === "describe" || this.plan?.mode === "explained"
       ? this.types !== undefined
       : this.options.transfer?.kind === "close" && this.followsClose;
   }
