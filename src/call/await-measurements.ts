@@ -16,7 +16,7 @@ import { healthBased, responseTime } from "../routing/balance/strategies.ts";
 import { isEligible } from "../routing/eligible.ts";
 import { type Criteria, isDue, isMeasured, renewalMs } from "../routing/rules/measurements.ts";
 import { isFresh, possibleTiers } from "../routing/rules/route.ts";
-import { LOOK_MS, patienceMs } from "./rules/silence.ts";
+import { LOOK_MS, mayBeAsleep, patienceMs } from "./rules/silence.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
 
 /** Once one candidate can serve, its equals are waited for until this time after the start (RFC 8305). */
@@ -137,10 +137,8 @@ class Measurements {
   }
 
   /** When the endpoint counts as silent, by the rule for a read's own connect. */
-  #silentAt(
-    { lagReading, roleCheck, connector, pool, answeredAt }: HealthEndpoint,
-    hasPeer: boolean,
-  ): number {
+  #silentAt(endpoint: HealthEndpoint, hasPeer: boolean): number {
+    const { lagReading, roleCheck, connector, pool } = endpoint;
     // It has answered, and the primary is being asked.
     const comparedAt = (lagReading?.at ?? -Infinity) + COMPARISON_MS;
     return Math.max(this.#since, roleCheck.stageAt, comparedAt) + patienceMs({
@@ -149,7 +147,7 @@ class Measurements {
       isReported: false,
       isWholeConnect: roleCheck.stage === "loggingIn" || connector.transport === "http",
       usualMs: pool.counts.connectMs ?? (this.#servableAt ?? this.#since) - this.#since,
-      unusedMs: connector.scalesToZero === true ? this.#since - answeredAt : 0,
+      isAsleep: mayBeAsleep(endpoint, this.#since),
     });
   }
 }

@@ -6,6 +6,7 @@
  */
 
 import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
+import type { WaitEnd } from "../async/wait.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import type { SessionSettings } from "../model/session-settings.ts";
@@ -243,6 +244,17 @@ export function closedUnderway(operation: Operation): ClosedError {
     "This holdfast was closed before the call could be finished",
     factsOf(operation),
   );
+}
+
+/** Throws if `close()` or the caller's signal has ended a wait between the call's attempts. */
+export function throwIfEnded(operation: Operation, end: WaitEnd, when: string): void {
+  if (end === "closed") throw closedUnderway(operation);
+  if (operation.signal?.aborted === true) {
+    throw new AbortedError(`The caller's signal fired ${when}`, {
+      ...factsOf(operation),
+      cause: operation.signal.reason,
+    });
+  }
 }
 
 const NONE: readonly string[] = [];

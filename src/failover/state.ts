@@ -17,6 +17,7 @@ import type { Buffering, BufferingLimits } from "./rules/buffering.ts";
 import type { PromotionAttempts } from "./rules/promotion-attempts.ts";
 import type { AdmissionTicket } from "../call/state.ts";
 import type { WaitPolicy } from "./rules/wait-policies.ts";
+import type { Subrequests } from "./rules/subrequests.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { AbortListeners } from "../async/abort-listeners.ts";
 import type { Queue } from "../async/queue.ts";
@@ -120,6 +121,8 @@ export interface FailoverScope extends SharingScope {
 /** A call under way, as far as this folder and those below know it. */
 export interface FailoverOperation extends SharingOperation {
   readonly scope: FailoverScope;
+  /** The wait queue's count of subrequests when the call first waited. */
+  subrequestsBefore?: number;
 }
 
 /** When a new session was last probed, and since when there is a reason for it. */
@@ -184,6 +187,7 @@ export interface WaitQueue {
   readonly overtaking: { lastSeen: Promise<unknown> | undefined; isUnderWay: boolean };
   /** When the last round of probes began. */
   roundAt: number;
+  readonly subrequests: Subrequests;
   /** The rounds' backoff for each endpoint that is full. */
   fullProbes?: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
   /** When a call last began to wait that had made no attempt. */

@@ -13,6 +13,7 @@ import { isOtherRequestIo, judgeOtherRequestIo } from "./other-request-io.ts";
 import { allowPartialCommit, type Running } from "./procedure-doubt.ts";
 import { judgeMysql } from "./mysql.ts";
 import { judgeNetwork } from "./network.ts";
+import { FULL } from "./outcome.ts";
 import { poolerRefusal } from "./pooler.ts";
 import { judgePostgres } from "./postgres.ts";
 
@@ -35,8 +36,6 @@ export function classifyFailure(
   const { retryAfterMs } = failure;
   return retryAfterMs === undefined ? outcome : { ...outcome, retryAfterMs };
 }
-
-const FULL: Outcome = { kind: "overloaded", scope: "endpoint", executed: "no", isThere: true };
 
 function byOrigin(failure: Failure, dialect: Dialect): Outcome {
   switch (failure.origin) {

@@ -19,7 +19,7 @@ export function judgeNetwork(failure: Failure): Outcome {
   if (failure.phase !== "connecting") return DISCONNECTED;
   const { code } = failure;
   if (code === undefined) return UNAVAILABLE;
-  return connectingOutcomes().get(code) ?? (isTlsCode(code) ? MISCONFIGURED : UNAVAILABLE);
+  return connectingOutcomes().get(code) ?? (TLS_CODE.test(code) ? MISCONFIGURED : UNAVAILABLE);
 }
 
 /** Codes during connecting that mean something else than "not reached". */
@@ -52,37 +52,6 @@ const connectingOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
   ])
 );
 
-/** OpenSSL's reasons to refuse a certificate, as `tls` of Node and Bun names them. */
-const certificateCodes = lazy((): ReadonlySet<string> =>
-  new Set([
-    "DEPTH_ZERO_SELF_SIGNED_CERT",
-    "SELF_SIGNED_CERT_IN_CHAIN",
-    "UNABLE_TO_DECODE_ISSUER_PUBLIC_KEY",
-    "UNABLE_TO_DECRYPT_CERT_SIGNATURE",
-    "UNABLE_TO_DECRYPT_CRL_SIGNATURE",
-    "UNABLE_TO_GET_CRL",
-    "UNABLE_TO_GET_ISSUER_CERT",
-    "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
-    "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
-    "CERT_CHAIN_TOO_LONG",
-    "CERT_HAS_EXPIRED",
-    "CERT_NOT_YET_VALID",
-    "CERT_REJECTED",
-    "CERT_REVOKED",
-    "CERT_SIGNATURE_FAILURE",
-    "CERT_UNTRUSTED",
-    "CRL_HAS_EXPIRED",
-    "CRL_NOT_YET_VALID",
-    "CRL_SIGNATURE_FAILURE",
-    "ERROR_IN_CERT_NOT_AFTER_FIELD",
-    "ERROR_IN_CERT_NOT_BEFORE_FIELD",
-    "HOSTNAME_MISMATCH",
-    "INVALID_CA",
-    "INVALID_PURPOSE",
-    "PATH_LENGTH_EXCEEDED",
-  ])
-);
-
-function isTlsCode(code: string): boolean {
-  return certificateCodes().has(code) || code.startsWith("ERR_TLS_") || code.startsWith("ERR_SSL_");
-}
+/** The families of TLS errors and of OpenSSL's reasons to refuse a certificate, as `tls` of Node and Bun names them. */
+const TLS_CODE =
+  /(?:^|_)CERT(?:_|$)|^(?:ERR_TLS_|ERR_SSL_|CRL_|UNABLE_TO_|HOSTNAME_MISMATCH|INVALID_(?:CA|PURPOSE)$|PATH_LENGTH_)/;

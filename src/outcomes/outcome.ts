@@ -16,6 +16,19 @@ export const CONFLICT: Outcome = { kind: "conflict", scope: "statement", execute
 export const CANCELLED: Outcome = { kind: "cancelled", scope: "statement", executed: "no" };
 export const OVERLOADED: Outcome = { kind: "overloaded", scope: "endpoint", executed: "no" };
 export const UNAVAILABLE: Outcome = { kind: "unavailable", scope: "endpoint", executed: "no" };
+/** The server has no room for a login, or its compute is not ready. Even a client's first call waits for it. */
+export const FULL: Outcome = {
+  kind: "overloaded",
+  scope: "endpoint",
+  executed: "no",
+  isThere: true,
+};
+export const NOT_READY: Outcome = {
+  kind: "unavailable",
+  scope: "endpoint",
+  executed: "no",
+  isThere: true,
+};
 /**
  * Scope "endpoint", although the endpoint may be healthy: it cannot serve this client, and an open circuit
  * avoids a failed login with every query. Law 7 keeps the endpoint available to other clients.

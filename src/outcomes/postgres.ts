@@ -6,6 +6,7 @@
 
 import { type Failure, isFatalSeverity } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { judgeNeonLogin } from "./neon.ts";
 import { judgePooler } from "./pooler.ts";
 import { fatalErrors, loginErrors, lookUp, statementErrors } from "./sqlstate.ts";
 import { DISCONNECTED, READ_ONLY } from "./outcome.ts";
@@ -24,7 +25,10 @@ export function judgePostgres(failure: Failure): Outcome {
   const { code } = failure;
   const ofPooler = judgePooler(failure);
   if (ofPooler !== undefined) return ofPooler;
-  if (failure.phase === "connecting") return lookUp(loginErrors(), code ?? "");
+  if (failure.phase === "connecting") {
+    const ofNeon = code === "XX000" ? judgeNeonLogin(failure.message) : undefined;
+    return ofNeon ?? lookUp(loginErrors(), code ?? "");
+  }
   if (code === undefined || code === "") return WITHOUT_CODE;
   if (endsSession(failure)) return lookUp(fatalErrors(), code);
   if (needsPrimary(failure)) return READ_ONLY;

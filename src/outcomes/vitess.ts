@@ -6,17 +6,12 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { MISCONFIGURED, OVERLOADED, READ_ONLY, STATEMENT } from "./outcome.ts";
+import { MISCONFIGURED, NOT_READY, OVERLOADED, READ_ONLY, STATEMENT } from "./outcome.ts";
 
 /** A tablet is gone or did not answer. The statement may have run there. */
 const LOST: Outcome = { kind: "unavailable", scope: "endpoint", executed: "unknown" };
 /** The statement was refused while a shard changes its primary. */
-const NO_PRIMARY: Outcome = {
-  kind: "unavailable",
-  scope: "endpoint",
-  executed: "no",
-  isThere: true,
-};
+const NO_PRIMARY = NOT_READY;
 
 /** The outcomes for a running statement. */
 export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>

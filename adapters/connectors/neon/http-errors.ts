@@ -12,7 +12,8 @@
  */
 
 import { Failure, type FailureFacts } from "../../../src/model/failure.ts";
-import type { Outcome } from "../../../src/model/outcome.ts";
+import { judgeNeonLogin } from "../../../src/outcomes/neon.ts";
+import { FULL, MISCONFIGURED, NOT_READY, OVERLOADED } from "../../../src/outcomes/outcome.ts";
 import { isUnsentStatus } from "../http-shared/no-response.ts";
 import { serverFailure } from "../../postgres/protocol/failure.ts";
 import type { ServerFields } from "../../postgres/protocol/error-fields.ts";
@@ -28,25 +29,13 @@ type NeonErrorClass = Pick<FailureFacts, "origin" | "phase" | "code" | "judged">
 
 /** The proxy refused the login, as for an unknown user, endpoint or database. The statement was not forwarded. */
 const LOGIN_REFUSED: NeonErrorClass = { origin: "server", phase: "connecting", code: "28000" };
-/** This caller's token or IP address was refused. Other callers, or a new token, may still be accepted. */
+/** This caller's token was refused. Other callers, or a new token, may still be accepted. */
 const CALLER_REFUSED: NeonErrorClass = {
   ...LOGIN_REFUSED,
   judged: { kind: "misconfigured", scope: "client", executed: "no" },
 };
-/** Authentication timed out before the credentials were checked. */
-const AUTH_TIMED_OUT: NeonErrorClass = {
-  ...LOGIN_REFUSED,
-  judged: { kind: "unavailable", scope: "client", executed: "no" },
-};
 const TOO_MANY: NeonErrorClass = { origin: "server", phase: "connecting", code: "53300" };
 const OVER_QUOTA: NeonErrorClass = { origin: "server", phase: "connecting", code: "53400" };
-/** Neon knows the endpoint, and its compute is not ready. So even a client's first call waits for it. */
-const NOT_READY: Outcome = {
-  kind: "unavailable",
-  scope: "endpoint",
-  executed: "no",
-  isThere: true,
-};
 const NO_COMPUTE: NeonErrorClass = { origin: "network", phase: "connecting", judged: NOT_READY };
 /** The request did not reach the proxy, or only a part of it did. */
 const NOT_RECEIVED: NeonErrorClass = { origin: "network", phase: "connecting" };
@@ -56,11 +45,8 @@ const NO_RESULT: NeonErrorClass = { origin: "client", phase: "answering" };
 const MALFORMED_REQUEST: NeonErrorClass = { origin: "client", phase: "sent" };
 const INTERRUPTED: NeonErrorClass = { origin: "network", phase: "sent" };
 
-/** Known error messages of the proxy. The first match wins. */
+/** The messages that only HTTP requests get; `outcomes/neon.ts` has those of a login. The first match wins. */
 const MESSAGES: readonly (readonly [RegExp, NeonErrorClass])[] = [
-  [/connections? attempts|acquire permit|rate limit|too many (requests|connections)/i, TOO_MANY],
-  [/^sorry, too many clients|^remaining connection slots/i, TOO_MANY],
-  [/\bquota\b|limit of concurrently active endpoints/i, OVER_QUOTA],
   [/^response is too large|^unexpected message from server/i, NO_RESULT],
   [/^request is too large|value too large to transmit$/i, REQUEST_TOO_LARGE],
   [/^error (encoding message|serializing parameter)/i, MALFORMED_REQUEST],
@@ -82,29 +68,9 @@ const MESSAGES: readonly (readonly [RegExp, NeonErrorClass])[] = [
     /^invalid (P256|RSA) |^unsupported (EC )?key type|^signature (error|algorithm)/i,
     CALLER_REFUSED,
   ],
-  [/not allowed to connect to this endpoint|from a blocked network/i, CALLER_REFUSED],
-  [/^authentication timed out|^disconnected due to inactivity/i, AUTH_TIMED_OUT],
-  [/^(unsupported authentication|malformed password|unsupported channel binding)/i, LOGIN_REFUSED],
-  [/^authentication (error|protocol violation)/i, LOGIN_REFUSED],
-  [/^control plane request failed: endpoint (cannot be found|is disabled)/i, LOGIN_REFUSED],
-  [
-    /^control plane request failed|connect to (postgres in )?compute|^couldn't connect/i,
-    NO_COMPUTE,
-  ],
-  // The proxy's PostgreSQL client raises these errors only while it logs in to the compute.
-  [
-    /^error (connecting to server|performing TLS handshake)|^timeout waiting for server/i,
-    NO_COMPUTE,
-  ],
-  [/^pooled connection closed|^could not set up the JWT|^the database system is/i, NO_COMPUTE],
-  [
-    /^password authentication failed|authentication credentials|not allowed to connect/i,
-    LOGIN_REFUSED,
-  ],
-  [/^(database|role) ".*" (does not exist|is not permitted to log in)/i, LOGIN_REFUSED],
+  [/^pooled connection closed|^could not set up the JWT/i, NO_COMPUTE],
   [/^(missing|invalid) (user|database |host|header|connection string)/i, LOGIN_REFUSED],
-  [/^incorrect scheme|^malformed endpoint|endpoint (id )?is not specified/i, LOGIN_REFUSED],
-  [/^the (requested )?(endpoint|project|branch)\b.*\b(not|disabled)\b/i, LOGIN_REFUSED],
+  [/^incorrect scheme|authentication credentials/i, LOGIN_REFUSED],
 ];
 
 /** Classification by status, for unknown messages. `classifyStatus` handles the statuses that are not listed. */
@@ -182,7 +148,13 @@ export function loginRefusal(fields: ServerFields): Failure {
 }
 
 function classifyMessage(message: string): NeonErrorClass | undefined {
-  return MESSAGES.find(([text]) => text.test(message))?.[1];
+  const judged = judgeNeonLogin(message);
+  if (judged === FULL) return TOO_MANY;
+  if (judged === OVERLOADED) return OVER_QUOTA;
+  const ofRequest = MESSAGES.find(([text]) => text.test(message))?.[1];
+  if (ofRequest !== undefined || judged === undefined) return ofRequest;
+  if (judged === NOT_READY) return NO_COMPUTE;
+  return judged === MISCONFIGURED ? LOGIN_REFUSED : { ...LOGIN_REFUSED, judged };
 }
 
 function postgresFailure(fields: ServerFields, status: number): Failure {

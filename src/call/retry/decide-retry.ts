@@ -6,6 +6,7 @@
  */
 
 import { CREDENTIALS_FAILED } from "../../model/failure.ts";
+import type { OutcomeKind } from "../../model/outcome.ts";
 import { spareAttempts } from "../../health/hosts.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decide } from "../rules/retry.ts";
@@ -14,12 +15,11 @@ import { elsewhere } from "../../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
 import { toError } from "../to-error.ts";
 import { remainingMs } from "../operation.ts";
-import type { CallClient, ClassifiedFailure, Operation } from "../state.ts";
+import type { ClassifiedFailure, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { lastingCause } from "../../outcomes/lasting.ts";
 import { saidBy } from "../../outcomes/error-details.ts";
-import { AbortedError } from "../../errors.ts";
-import { closedUnderway, factsOf } from "../prepare-operation.ts";
+import { throwIfEnded } from "../prepare-operation.ts";
 import { wait } from "../../async/wait.ts";
 
 /** How many "read-only" refusals one call may follow to another primary. */
@@ -102,27 +102,50 @@ export function decideRetry(
     return client.hooks.reroute(client, operation, endpoint, cause);
   }
   withdraw(client.budget, now);
-  operation.delayMs = decision.delayMs;
+  return beginRetry(endpoint, operation, outcome.kind, decision.delayMs);
+}
+
+/**
+ * A login that was to tell the endpoint's role has failed, which counts as an attempt. Calls share the next login, so they
+ * take nothing from the retry budget. `undefined`: no retry follows.
+ */
+export function retryLogin(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+): Promise<void> | undefined {
+  const { scope: { client }, now } = operation;
+  const { retry } = client.settings.execution;
+  const kind = endpoint.lastError?.kind;
+  if (kind === undefined || kind === "misconfigured") return undefined;
+  const delayMs = delayBefore(
+    retry,
+    ++operation.attempts,
+    operation.delayMs,
+    client.runtime.random,
+  );
+  const mayRetry = operation.attempts < retry.maxAttempts && balance(client.budget, now) >= 1 &&
+    delayMs < remainingMs(operation, now);
+  return mayRetry ? beginRetry(endpoint, operation, kind, delayMs) : undefined;
+}
+
+/** Reports a retry, and waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */
+async function beginRetry(
+  endpoint: HealthEndpoint,
+  operation: Operation,
+  kind: OutcomeKind,
+  delayMs: number,
+): Promise<void> {
+  const { client } = operation.scope;
+  operation.delayMs = delayMs;
   client.bus.emit({
     type: "retry",
     endpoint: endpoint.id,
-    kind: outcome.kind,
+    kind,
     attempt: operation.attempts,
-    delayMs: decision.delayMs,
+    delayMs,
   });
-  return pause(client, operation, decision.delayMs);
-}
-
-/** Waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */
-async function pause(client: CallClient, operation: Operation, delayMs: number): Promise<void> {
   const how = delayMs > 0 ? await wait(operation.scope, operation.signal, delayMs) : "late";
   // Also after a delay of 0: a call that retries at once would otherwise never see that its deadline has passed.
   operation.now = client.runtime.clock.now();
-  if (how === "closed") throw closedUnderway(operation);
-  if (operation.signal?.aborted === true) {
-    throw new AbortedError("The caller's signal fired between two attempts", {
-      ...factsOf(operation),
-      cause: operation.signal.reason,
-    });
-  }
+  throwIfEnded(operation, how, "between two attempts");
 }

@@ -33,8 +33,18 @@ export interface Wait {
   readonly isWholeConnect: boolean;
   /** How long it usually takes; 0: unknown. */
   readonly usualMs: number;
-  /** Of a database that scales to zero: the time since its last answer. Otherwise 0. */
-  readonly unusedMs: number;
+  readonly isAsleep: boolean;
+}
+
+/** Whether a database that scales to zero may have done so since its last answer. */
+export function mayBeAsleep(
+  { connector, answeredAt }: {
+    readonly connector: { readonly scalesToZero?: boolean };
+    readonly answeredAt: number;
+  },
+  now: number,
+): boolean {
+  return connector.scalesToZero === true && now - answeredAt > AWAKE_MS;
 }
 
 /** How long the wait may last before the endpoint counts as silent. */
@@ -42,10 +52,10 @@ export function patienceMs(wait: Wait): number {
   return Math.max(leastMs(wait), SLOWER * wait.usualMs);
 }
 
-function leastMs({ on, hasPeer, isReported, isWholeConnect, unusedMs }: Wait): number {
+function leastMs({ on, hasPeer, isReported, isWholeConnect, isAsleep }: Wait): number {
   if (isReported) return LOOK_MS;
   if (hasPeer) return PEER_MS[on];
-  if (unusedMs > AWAKE_MS) return Infinity;
+  if (isAsleep) return Infinity;
   return isWholeConnect ? WHOLE_CONNECT_MS : FALLBACK_MS[on];
 }
 

@@ -10,7 +10,7 @@ import { ClosedError } from "../../errors.ts";
 import type { Answer } from "../../model/result.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decideHedge, endsHedge } from "../rules/hedge.ts";
-import { LOOK_MS } from "../rules/silence.ts";
+import { LOOK_MS, mayBeAsleep } from "../rules/silence.ts";
 import type { Attempt } from "../attempt.ts";
 import type { AttemptError } from "../running-attempt.ts";
 import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
@@ -106,17 +106,20 @@ class HedgedRead<R> implements OverdueListener {
     if (decision.action === "leave" && running.size === 1) return Infinity;
     const watch = running.get(current) as SilenceWatch;
     const isLast = [...running.keys()].at(-1) === current;
+    // A database is woken only as a fallback for one that has failed, not for one that is slow or wakes up itself.
+    const asleep = [...client.endpoints.values()].filter((one) => mayBeAsleep(one, now));
+    const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
-    const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, view));
+    const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
     const lookAt = now + watch.look(now, isBrief);
     if (decision.action === "leave") return lookAt;
     const delayMs = this.#delayMs ?? Infinity;
     if (isLast && [...running.values()].every(({ silence }) => silence !== undefined)) {
       const afterMs = Math.round(now - this.#first.waitsSince);
-      const isSent = mayCopy && this.#send(view, afterMs, true);
+      const isSent = mayCopy && this.#send(isBrief ? amongAwake : view, afterMs, true);
       if (!isSent && running.size === 1) moveIfUnsent(current, watch.silence);
     } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
-    else if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
+    else if (operation.safety === "read" && crashes === 0) this.#send(amongAwake, delayMs, false);
     this.#delayMs = undefined;
     return lookAt;
   }

@@ -11,7 +11,7 @@ import { isSuspect } from "../../health/suspicion.ts";
 import { isCold } from "../../pool/rules/permits.ts";
 import { hasOpenedSince } from "../../routing/select-endpoint.ts";
 import { seemsLost } from "./lost-connection.ts";
-import { askAfterMs, LOOK_MS, patienceMs } from "../rules/silence.ts";
+import { askAfterMs, LOOK_MS, mayBeAsleep, patienceMs } from "../rules/silence.ts";
 import type { RunningAttempt } from "../running-attempt.ts";
 
 /** Why a read leaves its endpoint. `reported`: by what others found, so this read has no evidence of its own. */
@@ -72,7 +72,7 @@ export class SilenceWatch {
         ? connectMs === undefined && pool.progressAt === -Infinity
         : connector.transport === "http" && endpoint.answered === 0,
       usualMs: (connectMs ?? 0) + (isConnecting || isReported ? 0 : this.#latencyMs),
-      unusedMs: connector.scalesToZero === true ? now - endpoint.answeredAt : 0,
+      isAsleep: mayBeAsleep(endpoint, now),
     });
     if (isConnecting) return limitMs - quietMs;
     if (this.#check === "connectionLost") return 0;

@@ -4,9 +4,10 @@
  * @module
  */
 
-import { AbortedError, DeadlineError, NoPrimaryError } from "../../errors.ts";
+import { DeadlineError, NoPrimaryError } from "../../errors.ts";
 import { wait, type WaitEnd } from "../../async/wait.ts";
-import { closedUnderway, factsOf } from "../../call/prepare-operation.ts";
+import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
+import { retryLogin } from "../../call/retry/decide-retry.ts";
 import { describeEndpoints, noEndpointError } from "../../call/to-error.ts";
 import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
@@ -14,7 +15,7 @@ import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";
 import { waitEndsAt } from "../rules/wait-policies.ts";
 import { connectDuringSearch, searchPrimary } from "./find-primary.ts";
-import { hasAnswered, refusingPrimary } from "./primary-availability.ts";
+import { hasAnswered, refusingPrimary, unheardEndpoint } from "./primary-availability.ts";
 import { ensureRounds, runRoundIfDue } from "./probe-rounds.ts";
 import {
   admitToPrimary,
@@ -85,13 +86,7 @@ async function waitInQueue(
   const end = await (requestWatchdog === undefined ? beWoken(client, call) : poll(client, call));
   leaveQueue(client, call);
   operation.now = client.runtime.clock.now();
-  if (end === "closed") throw closedUnderway(operation);
-  if (end === "aborted") {
-    throw new AbortedError("The caller's signal fired while the call waited for an endpoint", {
-      ...factsOf(operation),
-      cause: operation.signal?.reason,
-    });
-  }
+  throwIfEnded(operation, end, "while the call waited for an endpoint");
   if (call.state !== "admitted" || operation.now >= operation.deadlineAt) {
     if (isCounted(policy)) client.waitQueue.counts.expired++;
     throw policy.failsWith === "cause" ? cause() : noPrimaryError(client, call);
@@ -102,8 +97,11 @@ async function waitInQueue(
     return endpoint !== undefined && !hasAnswered(client, endpoint);
   });
   if (policy.awaits === "search") {
-    operation.searched = true;
+    const unheard = unheardEndpoint(client);
+    const retry = unheard && retryLogin(unheard, operation);
+    operation.searched = retry === undefined;
     operation.laggingReplicas = [];
+    if (retry !== undefined) await retry;
   }
 }
 
@@ -121,7 +119,7 @@ async function beWoken(client: FailoverClient, call: WaitingCall): Promise<WaitE
   if (signal !== undefined) abortListeners.add(signal, listener);
   const end = await wait(scope, undefined, leftMs(client, call), woken);
   if (signal !== undefined) abortListeners.delete(signal, listener);
-  return call.state === "left" ? "aborted" : end;
+  return end;
 }
 
 async function poll(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {

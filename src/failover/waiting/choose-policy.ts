@@ -23,6 +23,7 @@ import {
   isKnownPrimary,
   primaryPolicy,
   readerFor,
+  unheardEndpoint,
 } from "./primary-availability.ts";
 import { admitToPrimary } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait } from "../state.ts";
@@ -150,7 +151,7 @@ function mayRunAgain(
     (safety !== "write" && lostAttempts < Math.max(2, settings.execution.retry.maxAttempts)));
 }
 
-/** Whether a failover is under way in this process, or neither this call nor another one has searched just now. */
+/** Whether a failover is under way in this process, or neither this call nor another one has learnt the roles just now. */
 function maySearch(client: FailoverClient, operation: FailoverOperation): boolean {
   const { work, preference, bookmark, scope } = operation;
   // If no replica has what the session wrote, only the primary can serve the read.
@@ -158,6 +159,7 @@ function maySearch(client: FailoverClient, operation: FailoverOperation): boolea
   if (takesReplica && !hasUnknownHost(client)) return false;
   if (client.runningFailover !== undefined) return true;
   return !operation.searched && (scope.pending.primarySearch !== undefined ||
+    unheardEndpoint(client) !== undefined ||
     client.runtime.clock.now() - client.searchedAt >= MIN_INTERVAL_MS);
 }
 

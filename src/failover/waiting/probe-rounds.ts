@@ -26,6 +26,7 @@ import { admitWaiting, applyBufferingEvent, releaseSlowTickets } from "./wait-qu
 import type { FailoverClient, FailoverEndpoint, FailoverScope, WaitingCall } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
 import { outagePauseMs, ROUND_MS } from "../../health/rules/probe-schedule.ts";
+import { spendingDueAt } from "../rules/subrequests.ts";
 import { isWaking } from "../../pool/reached.ts";
 import { backoffMs } from "../../time/backoff.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
@@ -61,9 +62,17 @@ export function runRoundIfDue(client: FailoverClient, call: WaitingCall): void {
     return scope.pending.primarySearch === undefined ? admitWaiting(client) : undefined;
   }
   const sharedState = waitQueue.buffer.phase === "buffering" ? storeToAsk(client, now) : undefined;
-  if (now - waitQueue.roundAt >= ROUND_MS) {
+  const { subrequests, searcher = call } = waitQueue;
+  const before = call.operation.subrequestsBefore ??= subrequests.count;
+  const maySpend = now >= spendingDueAt(subrequests, before, call.until);
+  if (maySpend) {
+    subrequests.roundAt = now;
+    subrequests.inRound = 0;
+  }
+  // In between, the request that has the open connections asks over those.
+  if (maySpend || (searcher === call && now - waitQueue.roundAt >= ROUND_MS)) {
     waitQueue.searcher = call;
-    round(scope, now);
+    round(scope, now, maySpend);
   }
   if (sharedState !== undefined && isToBeAsked(client, sharedState, now)) {
     waitQueue.searcher = call;
@@ -128,8 +137,9 @@ function nextInMs(client: FailoverClient, now: number): number | undefined {
   return pauseMs;
 }
 
-function round(scope: FailoverScope, now: number): void {
+function round(scope: FailoverScope, now: number, maySpend = true): void {
   const { client } = scope;
+  const { subrequests, lostPrimary, refusals } = client.waitQueue;
   client.waitQueue.roundAt = now;
   applyBufferingEvent(client, { type: "tick" });
   releaseSlowTickets(client, now);
@@ -137,11 +147,17 @@ function round(scope: FailoverScope, now: number): void {
   // A failover in this process queries all servers itself.
   if (client.runningFailover !== undefined) return;
   for (const endpoint of endpointsToProbe(scope, now)) {
-    if (!takesProbe(scope, endpoint, now)) continue;
+    const isFree = endpoint.connector.transport !== "http" && scope.poolOf(endpoint).hasIdle;
+    if (!(isFree || maySpend) || !takesProbe(scope, endpoint, now)) continue;
+    const mayLogIn = !isFree || lostPrimary?.endpoint === endpoint || refusals.has(endpoint);
+    if (maySpend && mayLogIn && !scope.pending.probes.has(endpoint)) {
+      subrequests.count++;
+      subrequests.inRound++;
+    }
     const heard = (found: ProbeResult): void => {
       if (found.alive && found.report !== undefined) admitNews(client, endpoint);
     };
-    scope.keep(probeOnNewSession(scope, endpoint).then(heard));
+    scope.keep((maySpend ? probeOnNewSession : probe)(scope, endpoint).then(heard));
     const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;
     const overtaking = isAwaited ? overtakeProbe(scope, endpoint) : undefined;
     if (overtaking !== undefined) scope.keep(overtaking.then(heard));

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { AbortedError, DeadlineError } from "../../errors.ts";
+import { DeadlineError } from "../../errors.ts";
 import { wait } from "../../async/wait.ts";
 import { remainingMs } from "../../call/operation.ts";
-import { closedUnderway, factsOf } from "../../call/prepare-operation.ts";
+import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import { probe } from "../../health/probes/probe.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { awaitEndpoint } from "./await-endpoint.ts";
@@ -69,24 +69,12 @@ async function waitFor(
   const remaining = remainingMs(operation, client.runtime.clock.now());
   const how = await wait(operation.scope, operation.signal, remaining, work);
   operation.now = client.runtime.clock.now();
-  const facts = factsOf(operation);
-  switch (how) {
-    case "done":
-      return;
-    case "late":
-      throw new DeadlineError(
-        `No primary was found within ${Math.round(operation.timeoutMs)} ms`,
-        operation.timeoutMs,
-        facts,
-      );
-    case "aborted":
-      throw new AbortedError("The caller's signal fired during the search for the primary", {
-        ...facts,
-        cause: operation.signal?.reason,
-      });
-    case "closed":
-      throw closedUnderway(operation);
-    default:
-      return how satisfies never;
+  throwIfEnded(operation, how, "during the search for the primary");
+  if (how === "late") {
+    throw new DeadlineError(
+      `No primary was found within ${Math.round(operation.timeoutMs)} ms`,
+      operation.timeoutMs,
+      factsOf(operation),
+    );
   }
 }

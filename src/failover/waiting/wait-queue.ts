@@ -42,6 +42,7 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     searchingSince: undefined,
     overtaking: { lastSeen: undefined, isUnderWay: false },
     roundAt: -Infinity,
+    subrequests: { count: 0, inRound: 0, roundAt: -Infinity },
     nextRoundTimer: undefined,
     counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0, atBegin: undefined },
   };

@@ -2,6 +2,9 @@
 
 import { expect, test } from "vitest";
 import { neon } from "../../../../adapters/connectors/neon/mod.ts";
+import { loginRefusal } from "../../../../adapters/connectors/neon/http-errors.ts";
+import { serverFailure } from "../../../../adapters/postgres/protocol/failure.ts";
+import type { Failure } from "../../../../src/model/failure.ts";
 import { createHoldfast } from "../../../../mod.ts";
 import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
 import { failing, LIMIT, said } from "./outcome.ts";
@@ -55,7 +58,10 @@ test("an expired token fails writes as not executed, and leaves the endpoint hea
 /** With "waits", a client's first call waits for the endpoint. */
 async function outcomeOf({ status, body }: Answered): Promise<string> {
   const connector = neon({ url, fetch: () => Promise.resolve(new Response(body, { status })) });
-  const failure = await failing(await connector.connect(LIMIT));
+  return meaningOf(await failing(await connector.connect(LIMIT)));
+}
+
+function meaningOf(failure: Failure): string {
   return said(failure) + (classifyFailure(failure, "postgres").isThere ? " waits" : "");
 }
 
@@ -110,4 +116,42 @@ test.each([
 test("an ambiguous write of holdfast's own /sql stays ambiguous, whatever its message", async () => {
   const body = { message: 'The connection to "quota" broke', error: { executed: "unknown" } };
   expect(await outcomeOf(json(500, body))).toBe(IN_DOUBT);
+});
+
+test.each([
+  ["Couldn't connect to compute node", NOT_READY],
+  ["Control plane request failed", NOT_READY],
+  ["the database system is starting up", NOT_READY],
+  ["Too many connections attempts", FULL],
+  ["Failed to acquire permit to connect to the database.", FULL],
+  ["sorry, too many clients already", FULL],
+  ["Your project has exceeded the compute time quota", "overloaded endpoint no"],
+  ["Control plane request failed: endpoint is disabled", "misconfigured endpoint no"],
+  ["The endpoint has been disabled.", "misconfigured endpoint no"],
+  ["password authentication failed for user 'app'", "misconfigured endpoint no"],
+  ["This IP address is not allowed to connect to this endpoint.", "misconfigured client no"],
+  ["Authentication timed out", "unavailable client no"],
+])("means the same over HTTP, WebSocket and TCP: %s", async (message, outcome) => {
+  const fields = { severity: "ERROR", code: "XX000", message };
+  expect([
+    await outcomeOf(says(500, message)),
+    meaningOf(loginRefusal(fields)),
+    meaningOf(serverFailure(fields, "connecting")),
+  ]).toEqual([outcome, outcome, outcome]);
+});
+
+test.each(
+  [
+    ["under a statement", "sent", "XX000", "rate limit", IN_DOUBT],
+    ["with another code", "connecting", "3D000", 'database "quota"', "misconfigured endpoint no"],
+    [
+      "of Supavisor",
+      "connecting",
+      "XX000",
+      "Authentication error, reason: timeout",
+      "unavailable endpoint no",
+    ],
+  ] as const,
+)("the same words %s are no refusal of Neon", (_, phase, code, message, outcome) => {
+  expect(meaningOf(serverFailure({ severity: "FATAL", code, message }, phase))).toBe(outcome);
 });

@@ -194,3 +194,34 @@ describe("an isolation after the call began", () => {
     expect(sent(s)).toEqual([0, 1, 0]);
   });
 });
+
+describe("among databases that scale to zero", () => {
+  /** Only `awake` has answered a call. */
+  async function sleeping(awake?: "b" | "c"): Promise<Stage> {
+    const s = fresh({ declared: { b: { tags: { id: "b" } }, c: { tags: { id: "c" } } } });
+    for (const one of [s.a, s.b, s.c]) Object.assign(one, { scalesToZero: true });
+    if (awake === undefined) return s;
+    const readPreference = { mode: "secondary", tags: [{ id: awake }] } as const;
+    await s.clock.runUntil(s.db.query(READ, [], { readPreference }));
+    return s;
+  }
+
+  test.each([{}, { hedge: { afterMs: 50 } }])("a read with %j wakes only one", async (options) => {
+    const s = await sleeping();
+    s.b.latencyMs = 3_000;
+    expect((await s.clock.runUntil(s.db.query(READ, [], options))).servedBy).toBe("b");
+    expect([s.a.connects, s.c.connects]).toEqual([0, 0]);
+  });
+
+  test("a peer that is awake gets the second copy", async () => {
+    const s = await sleeping("c");
+    s.b.latencyMs = 3_000;
+    expect(await servedWithin(s, 300)).toBe("c");
+  });
+
+  test("a read leaves one that was awake and answers no health check", async () => {
+    const s = await sleeping("b");
+    s.b.condition = "silent";
+    expect(await servedWithin(s, 700)).toBe("c");
+  });
+});
