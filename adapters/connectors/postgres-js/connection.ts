@@ -154,7 +154,8 @@ export class PostgresJsConnection extends HealthChecks implements Connection {
       if (refusals.allows(text)) return await this.#instance.unsafe(text).raw();
     } catch (error) {
       refusal = failureOf(error, "sent");
-      if (!mayBeRefusal(refusal) || !this.usable) throw error;
+      // Without reported settings it is the login that was refused: Neon's proxy does that with a mere ERROR.
+      if (!mayBeRefusal(refusal) || !this.usable || this.#reported.size === 0) throw error;
     }
     await this.#instance.unsafe("select 1").raw();
     if (refusal !== undefined) refusals.note(text, refusal);

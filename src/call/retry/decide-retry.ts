@@ -125,7 +125,10 @@ export function retryLogin(
   );
   const mayRetry = operation.attempts < retry.maxAttempts && balance(client.budget, now) >= 1 &&
     delayMs < remainingMs(operation, now);
-  return mayRetry ? beginRetry(endpoint, operation, kind, delayMs) : undefined;
+  if (!mayRetry) return undefined;
+  // As the attempts of a write, these count for the circuit breaker, and do not take the endpoint down.
+  endpoint.health = { ...endpoint.health, failures: 0 };
+  return beginRetry(endpoint, operation, kind, delayMs);
 }
 
 /** Reports a retry, and waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */

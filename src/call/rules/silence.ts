@@ -38,13 +38,14 @@ export interface Wait {
 
 /** Whether a database that scales to zero may have done so since its last answer. */
 export function mayBeAsleep(
-  { connector, answeredAt }: {
+  { connector, answeredAt, shared }: {
     readonly connector: { readonly scalesToZero?: boolean };
     readonly answeredAt: number;
+    readonly shared: { readonly probedAt: number };
   },
   now: number,
 ): boolean {
-  return connector.scalesToZero === true && now - answeredAt > AWAKE_MS;
+  return connector.scalesToZero === true && now - Math.max(answeredAt, shared.probedAt) > AWAKE_MS;
 }
 
 /** How long the wait may last before the endpoint counts as silent. */

@@ -5,7 +5,6 @@
  */
 
 import { probeOnNewSession } from "./new-session-probe.ts";
-import { reportAnswered } from "../../health/record-attempt.ts";
 import { wait } from "../../async/wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
@@ -56,13 +55,7 @@ function allOrFirst(scope: FailoverScope): Promise<void> {
   const { clock } = scope.client.runtime;
   const startedAt = clock.now();
   const looks = [...scope.client.endpoints.values()].map(async (endpoint) => {
-    const { said } = endpoint.member;
-    const found = await probeOnNewSession(scope, endpoint);
-    // The failed logins before its first report may have opened its circuit.
-    if (said === undefined && endpoint.member.said !== undefined) {
-      reportAnswered(scope.client, endpoint);
-    }
-    return { endpoint, ...found };
+    return { endpoint, ...await probeOnNewSession(scope, endpoint) };
   });
   return new Promise((resolve) => {
     void Promise.all(looks).then(() => resolve());

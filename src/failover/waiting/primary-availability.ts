@@ -4,7 +4,6 @@
  * @module
  */
 
-import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
 import { admits } from "../../health/rules/circuit-breaker.ts";
 import { endsAt } from "../rules/buffering.ts";
 import { FAILOVER, RECOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
@@ -50,14 +49,11 @@ function mayHavePrimarySoon(client: FailoverClient): boolean {
   return writers.length > 0 && all.some(wasReached);
 }
 
-/** An endpoint that has not told its role where no primary is known or waited for. Not one that stays down. */
+/** An endpoint that has not told its role and may be asked again, where no primary is known or waited for. */
 export function unheardEndpoint(client: FailoverClient): FailoverEndpoint | undefined {
   const all = [...client.endpoints.values()];
   if (all.some(isKnownPrimary) || primaryPolicy(client) !== undefined) return undefined;
-  const now = client.runtime.clock.now();
-  return all.find(({ member, health, healthSince }) =>
-    member.role === "unknown" && (health.state !== "down" || now - healthSince < MIN_INTERVAL_MS)
-  );
+  return all.find(({ member, circuit }) => member.role === "unknown" && circuit.phase === "closed");
 }
 
 function tookWrites(

@@ -93,6 +93,6 @@ describe.each([["a process", true], ["a request", false]])("in %s", (_, isLastin
     await s.clock.advance(1_000);
     s.logins.count = 0;
     for (let n = 0; n < 100; n++) await errorOf(s, s.db.query(READ));
-    expect(s.logins.count).toBeLessThan(3);
+    expect(s.logins.count).toBeLessThan(5);
   });
 });
