@@ -292,6 +292,15 @@ const config: OxlintConfig = {
         "!**/src/outcomes/{classify-failure,vitess}.ts",
       ],
     }, ...ownAdapterOnly("\\.\\./").filter((pattern) => pattern !== CORE_TYPES_ONLY)),
+    // Neon refuses logins over TCP too, so their table is the core's.
+    forbidImports(["adapters/connectors/neon/http-errors.ts"], {
+      ...CORE_TYPES_ONLY,
+      group: [
+        ...CORE_TYPES_ONLY.group ?? [],
+        "!**/src/outcomes",
+        "!**/src/outcomes/{neon,outcome}.ts",
+      ],
+    }, ...ownAdapterOnly("\\.\\./").filter((pattern) => pattern !== CORE_TYPES_ONLY)),
     ...DRIVER_LAYERS.map(driverLayer),
     // A store carries out what sharing/rules/ decides: it is where that state machine runs.
     forbidImports(

@@ -6,7 +6,6 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Connection, type Connector, Failure } from "../../../../mod.ts";
-import { classifyFailure } from "../../../../src/outcomes/classify-failure.ts";
 import type { Address } from "../../../postgres/config/addresses.ts";
 import {
   CLOSED_BY_PEER,
@@ -98,10 +97,9 @@ async function connectWithRetries({ urlHost, connector }: InspectionTarget): Pro
   }
 }
 
-/** Whether the server is starting (57P03) or waking, or has accepted the connection without responding yet. */
-function isWaking(failure: Failure): boolean {
-  const { kind, isThere } = classifyFailure(failure, "postgres");
-  return failure.code === "57P03" || (kind === "unavailable" && isThere === true);
+/** Whether the server is starting (57P03), or has accepted the connection without responding yet. */
+function isWaking({ code, judged }: Failure): boolean {
+  return code === "57P03" || judged?.isThere === true;
 }
 
 /** A failure that names the other service at this address; `undefined` if the service sends no banner. */
