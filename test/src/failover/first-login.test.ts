@@ -65,12 +65,15 @@ describe.each([["a process", true], ["a request", false]])("in %s", (_, isLastin
   test.each([
     ["a wrong password", WRONG_PASSWORD, {}],
     ["no retries", RESET, { execution: { retry: RetryStrategy.none() } }],
-  ])("with %s a read fails after one login, and the next one logs in", async (_name, ...how) => {
-    const s = refusing(["primary"], 1, ...how);
-    expect((await errorOf(s, s.db.query(READ))).code).toBe("UNAVAILABLE");
-    expect(s.logins.count).toBe(1);
-    await s.clock.runUntil(s.db.query(READ));
-  });
+  ])(
+    "with %s a read fails after one login, and the next one logs in",
+    async (_name, refusal, options) => {
+      const s = refusing(["primary"], 1, refusal, options);
+      expect((await errorOf(s, s.db.query(READ))).code).toBe("UNAVAILABLE");
+      expect(s.logins.count).toBe(1);
+      await s.clock.runUntil(s.db.query(READ));
+    },
+  );
 
   test.each([{}, { buffer: { windowMs: 0 } }])(
     "with %j the read after a failed one is served",
