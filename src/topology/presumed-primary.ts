@@ -25,7 +25,10 @@ export function presumePrimary(client: TopologyClient): void {
   const { epoch, members } = client.topology;
   if (epoch > 0 || members.some(({ role }) => role === "primary")) return;
   const all = [...client.endpoints.values()];
-  if (!all.every((one) => isManaged(client, one))) return;
+  // Hyperdrive's login tells no role, and a lone binding has no rival.
+  const isLoneHyperdrive = all.length === 1 && all[0]?.connector.name === "postgres" &&
+    all[0].connector.runsSteps === false;
+  if (!isLoneHyperdrive && !all.every((one) => isManaged(client, one))) return;
   for (const endpoint of all) {
     const { id, member: { role, draining }, presumption } = endpoint;
     if (role !== "unknown" || draining) continue;

@@ -58,7 +58,7 @@ export class SilenceWatch {
   #leftMs(now: number, hasPeer: boolean, isReported: boolean): number {
     const { endpoint, pool, operation: { scope, plan } } = this.#attempt;
     const { connector, pool: { counts: { connectMs } } } = endpoint;
-    // The request's other pools have all its connections.
+    // No connect has begun, as in the pause at a full server.
     if (pool.size === 0) return Infinity;
     const heardAt = this.#heardAt();
     const quietMs = Math.min(this.#attempt.timer.ranMs(now), this.#awakeMs(heardAt, now));

@@ -67,9 +67,10 @@ export function requestProbe(client: HealthClient, endpoint: HealthEndpoint): vo
   planProbes(client);
 }
 
-/** As `requestProbe`, unless the endpoint has just answered a check, or the client makes none by itself. */
+/** As `requestProbe`, unless the endpoint has just had a check, or the client makes none by itself. */
 export function probeSoon(client: HealthClient, endpoint: HealthEndpoint): void {
-  const isRecent = client.runtime.clock.now() - endpoint.shared.probedAt < MIN_INTERVAL_MS;
+  const checkedAt = Math.max(endpoint.shared.probedAt, endpoint.probes.endedAt);
+  const isRecent = client.runtime.clock.now() - checkedAt < MIN_INTERVAL_MS;
   if (isMonitored(client, endpoint) && !isRecent) requestProbe(client, endpoint);
 }
 
