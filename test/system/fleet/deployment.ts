@@ -19,7 +19,7 @@ export interface Deployment {
 }
 
 /** Longer than the default timeouts of a call and of `close()` together. */
-const HANG_MS = 45_000;
+export const HANG_MS = 45_000;
 
 const FOR_PROCESSES: BuildOptions = {
   platform: "node",

@@ -12,29 +12,38 @@ import { EVENT_NAMES, type EventName, EVENTS } from "./events.ts";
 import { play } from "./fleet.ts";
 import type { CheckedCall } from "./history.ts";
 import { faultsOf } from "./judge.ts";
+import { EVENTS as README_EVENTS } from "./readme/events.ts";
+import { runReadme } from "./readme/run.ts";
 import { type Distance, needsRedis, ROUND_TRIP_MS, type Setup, SETUPS } from "./setups.ts";
 import { detailedTable, shortTable } from "./tables.ts";
 
-const SETUP_NAMES = SETUPS.map(({ name }) => name);
+const SETUP_NAMES = [...SETUPS.map(({ name }) => name), "readme"];
+const ALL_EVENTS = [...new Set([...EVENT_NAMES, ...Object.keys(README_EVENTS)])];
 
 const HELP = `Usage: npm run test:fleet -- [options]
 
 Plays each event on a primary with two replicas. Meanwhile five new isolates or processes start
 every second, and make one call each. Every call is recorded in .tmp/fleet.json.
 
+The set-up "readme" is the README's Worker on a primary and one replica, with visitors who keep
+their cookies. It always has both distances, and is recorded in .tmp/fleet-readme.json. Its events:
+${Object.keys(README_EVENTS).join(", ")}.
+
 Each of these selects a part, and may be repeated:
-  --event     ${EVENT_NAMES.join(", ")}
+  --event     ${ALL_EVENTS.join(", ")}
   --setup     ${SETUP_NAMES.join(", ")}
   --distance  near, far (${ROUND_TRIP_MS.far} ms for each round trip to a server or the store)
 
-Exits 1 if holdfast fails a read, loses or repeats a write, fails a write outside a failover, or
-sends no reads to a recovered replica; 2 for a wrong option; otherwise 0.
+Exits 1 if holdfast fails a read, loses or repeats a write, fails a write outside a failover, sends
+no reads to a recovered replica, or a visitor misses their own write; 2 for a wrong option;
+otherwise 0.
 `;
 
 interface Selection {
   readonly events: readonly EventName[];
   readonly setups: readonly Setup[];
   readonly distances: readonly Distance[];
+  readonly readmeEvents: readonly string[];
 }
 
 /** Reads the command line. Prints the help and exits if that is asked for or an option is wrong. */
@@ -49,8 +58,16 @@ function readSelection(): Selection {
       process.exit(0);
     }
     const setups = chosen("setup", values.setup, SETUP_NAMES);
+    const asked = chosen("event", values.event, ALL_EVENTS);
+    const hasOthers = setups.some((name) => name !== "readme");
+    const events = EVENT_NAMES.filter((name) => hasOthers && asked.includes(name));
+    const readmeEvents = asked.filter((name) => setups.includes("readme") && name in README_EVENTS);
+    if (events.length + readmeEvents.length === 0) {
+      throw new Error("No such set-up has such an event");
+    }
     return {
-      events: chosen("event", values.event, EVENT_NAMES),
+      events,
+      readmeEvents,
       setups: SETUPS.filter(({ name }) => setups.includes(name)),
       distances: chosen("distance", values.distance, ["near", "far"]),
     };
@@ -82,6 +99,10 @@ async function run({ events, setups, distances }: Selection): Promise<string[]> 
   return [...unfinished, ...faultsOf(calls)];
 }
 
-const faults = await run(readSelection());
+const selection = readSelection();
+const faults = [
+  ...selection.events.length > 0 ? await run(selection) : [],
+  ...selection.readmeEvents.length > 0 ? await runReadme(selection.readmeEvents) : [],
+];
 console.log(faults.map((fault) => `FAULT  ${fault}`).join("\n") || "No fault.");
 process.exitCode = faults.length === 0 ? 0 : 1;

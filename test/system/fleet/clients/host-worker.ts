@@ -10,7 +10,7 @@ import {
 import { connect } from "../../../../adapters/postgres/mod.ts";
 import { optionsOf } from "./client.ts";
 
-interface WorkerLoader {
+export interface WorkerLoader {
   get(name: string, code: () => object): { getEntrypoint(): { fetch: typeof fetch } };
 }
 

@@ -53,7 +53,7 @@ export async function callOnce({ key }: Invocation, query: Query): Promise<Outco
 
 /** Adds distance and outages to a request to a store that has no socket for a proxy to stand in. */
 export async function overNetwork<T>(
-  { storeState, roundTripMs }: Invocation,
+  { storeState, roundTripMs }: Pick<Invocation, "storeState" | "roundTripMs">,
   request: () => Promise<T>,
 ): Promise<T> {
   await delay(storeState === "silent" ? 60_000 : roundTripMs / 2);

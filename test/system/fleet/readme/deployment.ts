@@ -1,0 +1,96 @@
+/** The README's Worker, unchanged and minified, in two regions. Its Durable Object is near both servers. */
+
+import { blocksIn, isWorker } from "../../../package/docs/blocks.ts";
+import { type ClusterNode, startProxy, type TcpProxy } from "../../../support/cluster/mod.ts";
+import { bundle } from "../../workerd/bundle.ts";
+import { COMPATIBILITY_DATE, startWorkerd } from "../../workerd/workerd.ts";
+import { HANG_MS } from "../deployment.ts";
+import { ROUND_TRIP_MS } from "../setups.ts";
+import type { Routes } from "./host-worker.ts";
+
+export const REGIONS = ["near the primary", "near the replica"] as const;
+
+/** Where a request runs. A region has one warm isolate. */
+export interface Place {
+  readonly region: (typeof REGIONS)[number];
+  readonly isolate: "fresh" | "warm";
+}
+
+export interface Deployment extends AsyncDisposable {
+  fetch(place: Place, method: string, cookie: string): Promise<Response>;
+  /** Makes the server's port refuse connections from the distant region too, or accept them again. */
+  setRefusing(node: ClusterNode, isRefusing: boolean): Promise<void>;
+  /** Throws if the isolates have bypassed a proxy or the Durable Object. */
+  checkRoutes(): Promise<void>;
+}
+
+const FAR = { kind: "delay", ms: ROUND_TRIP_MS.far } as const;
+
+const ISOLATE = `import "./region.js"; export { default } from "./worker.js";`;
+
+export async function deploy(primary: ClusterNode, replica: ClusterNode): Promise<Deployment> {
+  await using resources = new AsyncDisposableStack();
+  const proxies = new Map<ClusterNode, TcpProxy>();
+  async function farFrom(node: ClusterNode, objectMs: number): Promise<Routes> {
+    const proxy = resources.use(await startProxy(node.port));
+    await proxy.behave(FAR);
+    proxies.set(node, proxy);
+    return { ports: { [node.port]: proxy.port }, objectMs };
+  }
+  const regions: Record<Place["region"], Routes> = {
+    "near the primary": await farFrom(replica, 0),
+    "near the replica": await farFrom(primary, FAR.ms),
+  };
+  const { host, modules } = await (bundles ??= bundleAll());
+  const code = { compatibilityDate: COMPATIBILITY_DATE, mainModule: "main.js", modules };
+  const workerd = resources.use(
+    await startWorkerd({
+      entry: { text: host },
+      objects: ["HOLDFAST"],
+      services: ["Objects"],
+      loaders: ["LOADER"],
+      bindings: { DATABASE_URL: primary.url(), REPLICA_URL: replica.url(), code, regions },
+    }),
+  );
+  const address = await workerd.mf.ready;
+  const owned = resources.move();
+  return {
+    fetch({ region, isolate: kind }, method, cookie) {
+      const isolate = kind === "warm" ? kind : crypto.randomUUID();
+      const headers = { connection: "close", region, isolate, ...cookie !== "" && { cookie } };
+      return fetch(address, { method, headers, signal: AbortSignal.timeout(HANG_MS) });
+    },
+    async setRefusing(node, isRefusing) {
+      await proxies.get(node)?.behave(isRefusing ? { kind: "refuse" } : FAR);
+    },
+    async checkRoutes() {
+      const answers: number = await (await workerd.fetch("/answers")).json();
+      if (answers === 0) throw new Error("No isolate reached the Durable Object");
+      for (const [{ name }, { accepted }] of proxies) {
+        if (accepted === 0) throw new Error(`No isolate reached ${name} from the distant region`);
+      }
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
+
+let bundles: ReturnType<typeof bundleAll> | undefined;
+
+async function bundleAll(): Promise<{ host: string; modules: Record<string, string> }> {
+  const text = blocksIn("README.md").find(isWorker)?.text ?? "";
+  const worker = await minified(text);
+  // The host takes only the README's class. `startWorkerd` binds it by the name of its export.
+  const host = await minified(`${text.replace("export default", "void")}
+    export { HoldfastCoordinator as HOLDFAST };
+    export { default, Objects } from "./host-worker.ts";`);
+  const region = await bundle(new URL("region.ts", import.meta.url));
+  return {
+    host,
+    modules: { "main.js": ISOLATE, "region.js": region, "worker.js": worker },
+  };
+}
+
+function minified(contents: string): Promise<string> {
+  const stdin = { contents, resolveDir: import.meta.dirname, loader: "ts" } as const;
+  return bundle(new URL(import.meta.url), {}, { entryPoints: [], stdin, minify: true });
+}

@@ -1,0 +1,49 @@
+/** What fails a run of the README's Worker. Durations never do. */
+
+import type { Place } from "./deployment.ts";
+
+export interface Phase {
+  readonly name: string;
+  /** No primary is up, so nobody begins to write. */
+  readonly isReadOnly?: boolean;
+  /** No server that is up has the visitors' last writes. */
+  readonly lacksWrites?: boolean;
+}
+
+/** A request and its result. A `POST` inserts a row, and both methods answer with the number of rows. */
+export interface Visit extends Place {
+  readonly phase: Phase;
+  readonly method: "GET" | "POST";
+  /** A server with this visitor's last write has so many rows at least. 0: the visitor never wrote. */
+  readonly minRows: number;
+  readonly cookie: string;
+  readonly atMs: number;
+  readonly ms: number;
+  readonly rows?: number;
+  readonly error?: string;
+}
+
+export const FAULTS: Readonly<Record<string, (visit: Visit) => boolean>> = {
+  "Failed reads": ({ method, error, phase, minRows }) =>
+    method === "GET" && error !== undefined && !(phase.lacksWrites && minRows > 0),
+  "Failed writes": ({ method, error, phase }) =>
+    method === "POST" && error !== undefined && !phase.isReadOnly,
+  "Missed own writes": ({ error, rows = NaN, minRows }) =>
+    error === undefined && !(rows >= minRows),
+};
+
+export function faultsOf(visits: readonly Visit[]): string[] {
+  const groups = Map.groupBy(
+    visits,
+    ({ phase, region, isolate, cookie }) =>
+      `${phase.name}, ${region}, ${isolate}, ${cookie === "" ? "no cookie" : "cookie"}`,
+  );
+  return [...groups].flatMap(([label, group]) =>
+    Object.entries(FAULTS).flatMap(([name, isFault]) => {
+      const found = group.filter(isFault);
+      if (found[0] === undefined) return [];
+      const { rows, minRows, error = `${rows} of ${minRows} rows` } = found[0];
+      return [`readme, ${label}: ${name.toLowerCase()}: ${found.length} (${error})`];
+    })
+  );
+}
