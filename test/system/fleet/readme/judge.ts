@@ -32,13 +32,21 @@ export const FAULTS: Readonly<Record<string, (visit: Visit) => boolean>> = {
     error === undefined && !(rows >= minRows),
 };
 
+export function groupBy(
+  visits: readonly Visit[],
+  labelOf: (visit: Visit) => string,
+): [string, Visit[]][] {
+  return [...new Set(visits.map(labelOf))]
+    .map((label) => [label, visits.filter((visit) => labelOf(visit) === label)]);
+}
+
 export function faultsOf(visits: readonly Visit[]): string[] {
-  const groups = Map.groupBy(
+  const groups = groupBy(
     visits,
     ({ phase, region, isolate, cookie }) =>
       `${phase.name}, ${region}, ${isolate}, ${cookie === "" ? "no cookie" : "cookie"}`,
   );
-  return [...groups].flatMap(([label, group]) =>
+  return groups.flatMap(([label, group]) =>
     Object.entries(FAULTS).flatMap(([name, isFault]) => {
       const found = group.filter(isFault);
       if (found[0] === undefined) return [];

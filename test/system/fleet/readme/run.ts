@@ -7,7 +7,7 @@ import { textOf } from "../../../../scripts/page-table.ts";
 import { ROOT } from "../../../../scripts/step.ts";
 import { REGIONS } from "./deployment.ts";
 import { EVENTS } from "./events.ts";
-import { FAULTS, faultsOf, type Visit } from "./judge.ts";
+import { FAULTS, faultsOf, groupBy, type Visit } from "./judge.ts";
 import { play } from "./site.ts";
 
 /** Prints a table and returns the faults. Progress goes to stderr. */
@@ -38,7 +38,7 @@ function tableOf(visits: readonly Visit[]): string {
       ...Object.keys(FAULTS),
       ...times,
     ],
-    rows: [...Map.groupBy(visits, ({ phase }) => phase.name)].map(([name, group]) => {
+    rows: groupBy(visits, ({ phase }) => phase.name).map(([name, group]) => {
       const reads = group.filter(({ method }) => method === "GET");
       return [
         name,
