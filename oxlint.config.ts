@@ -170,7 +170,7 @@ const config: OxlintConfig = {
     {
       files: [
         "*.config.ts",
-        "test/*/{fleet,http,requests,workerd}/**/*-worker.ts",
+        "test/*/{fleet,http,redis-commands,requests,workerd}/**/*-worker.ts",
         "test/system/matrix/runtimes/workers-entry.ts",
         "bench/edge/edge-worker.ts",
         "bench/workloads/pages-worker.ts",

@@ -41,6 +41,8 @@ export const BEFORE_RELEASE: readonly string[] = [
   "npm run test:platforms -- --event kill --way haproxy",
   "npm run test:platforms -- --update",
   "npm run test:fleet -- --event frozen --setup node-redis --distance near",
+  "npm run test:fleet -- --event lagging --setup readme",
+  "npm run test:quota -- --minutes 1",
   "npm run test:incidents -- --incident sequelize",
   ...PARTS.map((part) => `npm run bench -- --quick --only ${part}`),
   "npm run bench -- --quick --only throughput --runtime node --workload mixed --json",

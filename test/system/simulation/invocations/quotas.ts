@@ -72,6 +72,9 @@ export interface DayResult {
   readonly failed: number;
   /** The quotas that were used at all. A run of less than 24 hours is continued at the rate of its second half. */
   readonly used: readonly { quota: Quota; count: number; ratio: number }[];
+  /** What was used until the middle of the run, and until its end. */
+  readonly atHalf: Usage;
+  readonly atEnd: Usage;
 }
 
 export async function playDay(day: Day, hours: number, seed: number): Promise<DayResult> {
@@ -111,7 +114,12 @@ export async function playDay(day: Day, hours: number, seed: number): Promise<Da
     const count = world.usage[quota] + perHour * (24 - hours);
     return { quota, count, ratio: count / FREE_PER_DAY[quota] };
   });
-  return { failed: visitor.failed, used: used.filter(({ count }) => count > 0) };
+  return {
+    failed: visitor.failed,
+    used: used.filter(({ count }) => count > 0),
+    atHalf,
+    atEnd: world.usage,
+  };
 }
 
 function deploy(world: World, { clients, store, replica }: Day): Deployment {
