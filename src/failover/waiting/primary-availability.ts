@@ -49,6 +49,13 @@ function mayHavePrimarySoon(client: FailoverClient): boolean {
   return writers.length > 0 && all.some(wasReached);
 }
 
+/** An endpoint that has not told its role and may be asked again, where no primary is known or waited for. */
+export function unheardEndpoint(client: FailoverClient): FailoverEndpoint | undefined {
+  const all = [...client.endpoints.values()];
+  if (all.some(isKnownPrimary) || primaryPolicy(client) !== undefined) return undefined;
+  return all.find(({ member, circuit }) => member.role === "unknown" && circuit.phase === "closed");
+}
+
 function tookWrites(
   { topology: { lastPrimary } }: FailoverClient,
   { member }: HealthEndpoint,
