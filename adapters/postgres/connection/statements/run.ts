@@ -30,7 +30,7 @@ import type { Plan } from "./plan.ts";
 import { COMMITS, stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
 import { EXPLAIN, wasRight } from "./trial.ts";
-import { hasCheckFailed, isMismatch, MAX_CHECKS, undoCheck } from "./type-check.ts";
+import { hasCheckFailed, isMismatch, MAX_CHECKS, SAVEPOINT, undoCheck } from "./type-check.ts";
 
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
 export type Settle = (failure: Failure | undefined, completed: number) => void;
@@ -73,7 +73,11 @@ export class Run implements Request {
       return this.lost(connectionFailure("CONNECTION_CLOSED", "answering"));
     }
     const { isSequential } = pipeline.status;
-    const before = isSequential && stepBefore(this.#sender, steps[this.next] as Step); // `next` is in bounds
+    const first = steps[this.next] as Step; // `next` is in bounds
+    // A simple query cannot share a request with the release.
+    const before = first.isSimple && this.#sender.needsRelease(first)
+      ? new Step(`release ${SAVEPOINT}`, [], INTERNAL_QUERY)
+      : isSequential && stepBefore(this.#sender, first);
     if (before) return this.#sendAfter(before);
     const isFollowUp = this.end > 0;
     this.#from = this.end = this.next;
@@ -151,12 +155,18 @@ export class Run implements Request {
     if (unknown.length > 0 && pipeline.transactionState === "open") {
       return this.#lookUp(unknown, () => this.#afterTrial(step, plan, failure));
     }
-    if (unknown.length === 0 && wasRight(step, plan, types)) {
+    const hasSavepoint = plan.trial?.hasSavepoint === true;
+    // 25001: the statement cannot run in a subtransaction.
+    const isRight = unknown.length === 0 && failure?.code !== "25001" &&
+      wasRight(step, plan, types);
+    const isKept = !failure && (isRight || plan.mode === "explained");
+    this.#sender.hasSavepoint = hasSavepoint && isKept;
+    if (isRight) {
       return !failure && ++this.next < this.steps.length ? this.send() : this.#finish(failure);
     }
     const resend = (lost?: Failure): void => lost ? this.#abandon(lost) : this.#sendDescribed(step);
-    if (!pipeline.inTransaction || (plan.mode === "explained" && !failure)) resend();
-    else if (plan.trial?.hasSavepoint) undoCheck(pipeline, resend);
+    if (!pipeline.inTransaction || isKept) resend();
+    else if (hasSavepoint) undoCheck(pipeline, resend);
     else runInternalQuery(this.#sender, "rollback", resend);
   }
 

@@ -83,6 +83,8 @@ export class StatementSender implements PlanningContext {
   now = 0;
   /** The last step, if it was a COMMIT or a ROLLBACK (`sequential.ts`). */
   lastCommand: Step | undefined = undefined;
+  /** Whether the last statement has left the savepoint of its trial (`trial.ts`). */
+  hasSavepoint = false;
   #generation: number;
   /** The number of the last transaction in which session settings were applied. */
   #withSettings = 0;
@@ -108,6 +110,11 @@ export class StatementSender implements PlanningContext {
     return settings && !settings.isApplied && this.#withSettings !== this.pipeline.transaction
       ? settings
       : undefined;
+  }
+
+  /** Whether a trial's savepoint has to be released before the step. It is the newest, so these commands end it too. */
+  needsRelease({ text }: Step): boolean {
+    return this.hasSavepoint && !/^\s*(?:commit|end|rollback|release)\b/i.test(text);
   }
 
   /** Calls `planStep`, after clearing an outdated statement cache. Throws a `Failure`. */
@@ -167,6 +174,8 @@ export class StatementSender implements PlanningContext {
       ({ declared, values } = withNonce(text, { declared, values }));
     }
     step.begin(statement);
+    if (this.needsRelease(step)) this.#writeCommand(step, `release ${SAVEPOINT}`);
+    this.hasSavepoint = false;
     step.outputChange = facts.outputChange(params) ?? (setsZone(settings) ? "zone" : undefined);
     if (mode === "prepared") this.#writeSettings(step);
     else if (mode === "simple") this.pipeline.writes.query(text);
@@ -175,7 +184,6 @@ export class StatementSender implements PlanningContext {
     if (mode === "explained") {
       this.pipeline.writes.bind("", values).execute(0);
       step.commandsAhead++;
-      if (plan.trial?.hasSavepoint) this.#writeCommand(step, `release ${SAVEPOINT}`);
       return;
     }
     this.settings.sent(facts.changes, params, isInTransaction);

@@ -3,8 +3,8 @@
  * (github.com/cloudflare/cloudflare-docs/pull/33555).
  *
  * A statement that can be undone is tried with assumed types: a read, or one in a transaction, after a savepoint. Its
- * response names the actual types, and its outcome counts only if they give the same encoding. The savepoint then stays
- * until the transaction ends. Any other statement is sent under EXPLAIN first.
+ * response names the actual types, and its outcome counts only if they give the same encoding. The savepoint is
+ * released in front of the next statement. Any other statement is sent under EXPLAIN first.
  *
  * @module
  */
@@ -19,7 +19,7 @@ import { canBeGuessed, isPlain } from "./parameter-types.ts";
 import { Plan, type Statement } from "./plan.ts";
 
 export const EXPLAIN = "explain ";
-/** The most savepoints that trials leave in a transaction (our choice). Beyond 64, every snapshot gets slower. */
+/** The most trials in a transaction (our choice). Beyond 64 subtransactions that wrote, every snapshot gets slower. */
 const MAX_SAVEPOINTS = 16;
 
 /**
@@ -38,7 +38,11 @@ export function asTrial(
   const cached = descriptions.find(key, step.params, now)?.types;
   const mayTry = step.options.safety === "read" ||
     (hasSavepoint && !types.isCustom && (cached !== undefined || untyped.every(isRarelyMisread)));
-  const values = mayTry && pipeline.trialSavepoints < MAX_SAVEPOINTS
+  // The end of a subtransaction restores this setting.
+  const setsMode = [step.text, ...step.params].some((one) =>
+    typeof one === "string" && /transaction_read_only/i.test(one)
+  );
+  const values = mayTry && !setsMode && pipeline.trialSavepoints < MAX_SAVEPOINTS
     ? quietly(() => encode(step, described, types, cached ?? description.hints))
     : undefined;
   if (!values && !isQuery(step.text)) return undefined;

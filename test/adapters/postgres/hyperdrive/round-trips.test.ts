@@ -57,7 +57,8 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
 
     test("a transaction of three takes five requests, with savepoints only for new texts", async () => {
       await using db = client();
-      for (const request of ["PBEPDBES", "PDBES", "PDBES"]) {
+      const known = ["PDBES", "PDBES", "PDBES"];
+      for (const requests of [["PBEPDBES", "PBEPBEPDBES", "PBEPBEPDBES"], known, known]) {
         await db.transaction(async (tx) => {
           await tx.query(ADD, [1, { a: 1 }]);
           await tx.query("update item set name = $1, at = $2, data = $3", [
@@ -67,7 +68,7 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
           ]);
           await tx.query("delete from item where n = any($1)", [[1, 2]]);
         });
-        expect(sent().slice(1, -1)).toEqual([request, request, request]);
+        expect(sent().slice(1, -1)).toEqual(requests);
       }
     });
 
@@ -94,6 +95,41 @@ describe.skipIf(missing)(`round trips ${missing ?? ""}`, () => {
         return await tx.query(ADD, [2, {}]);
       });
       expect(rows).toEqual([{ id: 3, doc: {} }]);
+    });
+
+    test.each([
+      ["select pg_export_snapshot()", [], 4],
+      ["select 1; select pg_export_snapshot()", [], 5],
+      ["select pg_export_snapshot(), $1::int", [1], 6],
+    ])("%s works after a new text", async (text, params, requests) => {
+      await using db = client();
+      await db.transaction(async (tx) => {
+        await tx.query(ADD, [1, {}]);
+        expect((await tx.query(text, params)).rows).toHaveLength(1);
+      });
+      expect(sent()).toHaveLength(requests);
+      expect(await cluster.primary.query("select n from item")).toHaveLength(1);
+    });
+
+    test("the caller's savepoints keep their meaning between new texts", async () => {
+      await using db = client();
+      const { rows } = await db.transaction(async (tx) => {
+        const commands = ["savepoint a", "rollback to a", "/* again */ rollback to a", "release a"];
+        for (const [n, command] of commands.entries()) {
+          await tx.query(`insert into item as i${n} (n) values ($1)`, [n]);
+          await tx.query(command);
+        }
+        return await tx.query("select n, pg_export_snapshot() from item order by n");
+      });
+      expect(rows).toMatchObject([{ n: 0 }, { n: 3 }]);
+    });
+
+    test("a transaction that a new text makes read-only stays so", async () => {
+      await using db = client();
+      await expect(db.transaction(async (tx) => {
+        await tx.query("select set_config($1, $2, true)", ["transaction_read_only", "on"]);
+        return (await tx.query("show transaction_read_only")).rows;
+      })).resolves.toEqual([{ transaction_read_only: "on" }]);
     });
 
     test("a long transaction has a limited number of subtransactions", async () => {
