@@ -9,7 +9,8 @@ import type { Socket } from "node:net";
 import { setImmediate } from "node:timers";
 import type { Activity } from "../../src/streaming/activity.ts";
 import type { CopyHandler, Pipeline } from "../postgres/connection/pipeline.ts";
-import { malformed, MESSAGE } from "../postgres/protocol/backend.ts";
+import { malformed } from "../postgres/protocol/backend.ts";
+import * as MESSAGE from "../postgres/protocol/message-types.ts";
 import type { ServerFields } from "../postgres/protocol/error-fields.ts";
 import type { TypeMap } from "../postgres/types/type-map.ts";
 import { isFake } from "../runtimes/fake-timers.ts";
@@ -45,7 +46,7 @@ export class CopyIn implements CopyHandler {
   }
 
   message({ parts: { socket, types } }: Pipeline, bytes: Buffer, at: number): void {
-    if (bytes[at] !== MESSAGE.copyInResponse) throw malformed();
+    if (bytes[at] !== MESSAGE.COPY_IN_RESPONSE) throw malformed();
     this.#socket = socket;
     this.#activity.isUpload = true;
     if (this.#activity.isStopped) return this.fail();
@@ -74,7 +75,7 @@ export class CopyIn implements CopyHandler {
   done(): void {
     if (this.isOver) return;
     this.#finish();
-    this.#socket?.write(Buffer.concat([this.#take(), messageOf(MESSAGE.copyDone)]));
+    this.#socket?.write(Buffer.concat([this.#take(), messageOf(MESSAGE.COPY_DONE)]));
   }
 
   /**
@@ -115,7 +116,7 @@ export class CopyIn implements CopyHandler {
   #take(): Buffer {
     const message = this.#message.subarray(0, this.#size);
     this.#size = HEADER_BYTES;
-    return withHeader(MESSAGE.copyData, message);
+    return withHeader(MESSAGE.COPY_DATA, message);
   }
 }
 

@@ -7,7 +7,8 @@
 import type { Buffer } from "node:buffer";
 import type { Sink } from "../../src/model/transfer.ts";
 import type { CopyHandler, Pipeline } from "../postgres/connection/pipeline.ts";
-import { malformed, MESSAGE } from "../postgres/protocol/backend.ts";
+import { malformed } from "../postgres/protocol/backend.ts";
+import * as MESSAGE from "../postgres/protocol/message-types.ts";
 import type { ServerFields } from "../postgres/protocol/error-fields.ts";
 
 /**
@@ -26,8 +27,8 @@ export class CopyOut implements CopyHandler {
   }
 
   message(pipeline: Pipeline, read: Buffer, at: number, end: number): void {
-    if (read[at] !== MESSAGE.copyData) {
-      if (read[at] === MESSAGE.copyInResponse) throw malformed();
+    if (read[at] !== MESSAGE.COPY_DATA) {
+      if (read[at] === MESSAGE.COPY_IN_RESPONSE) throw malformed();
       this.#pipeline = pipeline;
       return this.#flush();
     }

@@ -9,7 +9,7 @@ import { EventEmitter } from "node:events";
 import type { Sink } from "../../src/model/transfer.ts";
 import type { Activity } from "../../src/streaming/activity.ts";
 import { type CopyIn, HEADER_BYTES, messageOf } from "../copy/copy-in.ts";
-import { MESSAGE } from "../postgres/protocol/backend.ts";
+import * as MESSAGE from "../postgres/protocol/message-types.ts";
 import { emitSafely } from "./messages.ts";
 
 /** The object that a `pg` client sees as `connection.stream`. */
@@ -53,7 +53,7 @@ export class ClientSocket extends EventEmitter {
     if (copyIn === undefined || copyIn.isOver) return false;
     if (this.#bodyBytes === 0 && bytes.length === HEADER_BYTES) {
       this.#bodyBytes = bytes.readInt32BE(1) - 4;
-      if (bytes[0] === MESSAGE.copyDone) copyIn.done();
+      if (bytes[0] === MESSAGE.COPY_DONE) copyIn.done();
       return true;
     }
     this.#bodyBytes -= bytes.length;
@@ -87,7 +87,7 @@ export class ClientSocket extends EventEmitter {
     return {
       push: (chunk) => {
         if (activity.isStopped) return true;
-        const isRead = this.offer(MESSAGE.copyData, chunk);
+        const isRead = this.offer(MESSAGE.COPY_DATA, chunk);
         if (isRead) activity.awaitServer();
         else activity.awaitApplication();
         return isRead;

@@ -15,7 +15,7 @@ import { CopyIn } from "../copy/copy-in.ts";
 import { CopyOut } from "../copy/copy-out.ts";
 import { withoutData } from "../copy/redact.ts";
 import { directionOf } from "../copy/statement.ts";
-import { MESSAGE } from "../postgres/protocol/backend.ts";
+import * as MESSAGE from "../postgres/protocol/message-types.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { ClientSession } from "./client-session.ts";
 import type { ClientSocket } from "./client-socket.ts";
@@ -81,7 +81,7 @@ export async function runCopyStream(
     if (begins) await control(activity.isStopped ? "rollback" : "commit");
     // Emit the command tag before CopyDone, because applications read `rowCount` when the stream ends.
     emitCommand(connection, result as RawStatementResult); // a single COPY has one result
-    if (!isIn && !activity.isStopped) socket.offer(MESSAGE.copyDone);
+    if (!isIn && !activity.isStopped) socket.offer(MESSAGE.COPY_DONE);
     await socket.allRead();
   } catch (error) {
     socket.copyIn?.fail();

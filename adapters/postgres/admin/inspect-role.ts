@@ -257,10 +257,8 @@ function nextQuery(
     const columns = parts.map((part, i) => `${PARTS[part]} as part${i}`);
     // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
     const query = parts.length === 0
-      ? `select ${IN_RECOVERY} as recovering, random() as uncached`
-      : `select standby as recovering, ${
-        columns.join(",\n  ")
-      }, random() as uncached ${FROM_STANDBY}`;
+      ? `select ${IN_RECOVERY}, random()`
+      : `select standby, ${columns.join(",\n  ")}, random() ${FROM_STANDBY}`;
     const text = withStandbyTest(query, refusals);
     if (refusals.allows(text)) return { text, parts };
   }

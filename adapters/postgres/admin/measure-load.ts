@@ -46,10 +46,14 @@ type LoadColumn = "connections" | "lag" | "walPosition";
 
 /** Reads the values of {@link LOAD_COLUMNS}, of which any may be missing. */
 export function readLoad(values: Partial<Record<LoadColumn, unknown>>, lags: Lags): Vitals {
+  const [used, max] = jsonArray(values.connections);
+  const lagMs = lags.read(jsonArray(values.lag));
+  const [position] = jsonArray(values.walPosition);
   return {
-    ...readConnections(jsonArray(values.connections)),
-    ...optional("lagMs", lags.read(jsonArray(values.lag))),
-    ...readPosition(jsonArray(values.walPosition)),
+    ...typeof used === "number" && typeof max === "number" &&
+      { connectionsUsed: used, connectionsMax: max },
+    ...lagMs !== undefined && { lagMs },
+    ...typeof position === "string" && { position: BigInt(position) },
   };
 }
 
@@ -67,7 +71,7 @@ export async function measureLoad(
   const textOf = (parts: readonly LoadColumn[]): string => {
     const columns = parts.map((part, i) => `${LOAD_COLUMNS[part]} as part${i}`);
     // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
-    return withStandbyTest(`select ${columns.join(", ")}, random() as uncached`, refusals);
+    return withStandbyTest(`select ${columns.join(", ")}, random()`, refusals);
   };
   const measure = async (parts: readonly LoadColumn[]): Promise<Vitals | undefined> => {
     const values = await refusals.row(runQuery, textOf(parts));
@@ -82,17 +86,4 @@ export async function measureLoad(
   let vitals: Vitals = {};
   for (const part of allowed) vitals = { ...vitals, ...await measure([part]) };
   return vitals;
-}
-
-function readConnections([used, max]: readonly unknown[]): Vitals {
-  if (typeof used !== "number" || typeof max !== "number") return {};
-  return { connectionsUsed: used, connectionsMax: max };
-}
-
-function readPosition([bytes]: readonly unknown[]): Vitals {
-  return optional("position", typeof bytes === "string" ? BigInt(bytes) : undefined);
-}
-
-function optional<K extends keyof Vitals>(name: K, value: Vitals[K] | undefined): Vitals {
-  return value === undefined ? {} : { [name]: value };
 }

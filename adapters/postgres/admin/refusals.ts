@@ -58,7 +58,7 @@ const CATALOG = `from (select array(
     where has_function_privilege(to_regproc(name)::oid, 'execute') is not true
   ) as denied offset 0) as privileges`;
 /** The select list for {@link CATALOG}. `random()` bypasses query caches (Hyperdrive caches reads for a minute). */
-const DENIED = "select array_to_string(denied, ',') as denied, random() as uncached";
+const DENIED = "select array_to_string(denied, ','), random()";
 
 /** The catalog is queried again after this time, so that a GRANT takes effect without a restart (our choice). */
 const CATALOG_VALID_MS = 60_000;
@@ -120,7 +120,7 @@ export class Refusals {
   firstQuery(columns: string, from: string): string {
     const query = `select array_to_tsvector(array[json_build_array(${columns})::text]) ${from}`;
     return `${DENIED}, case when not denied && '{${functionsIn(query).join()}}'
-      then (select word from ts_stat('${query.replaceAll("'", "''")}')) end as answer ${CATALOG}`;
+      then (select word from ts_stat('${query.replaceAll("'", "''")}')) end ${CATALOG}`;
   }
 
   /** Reads the row of {@link firstQuery}, and returns the column values, or `undefined` if a privilege is missing. */

@@ -37,8 +37,8 @@ const TIMELINE_SINCE = `least(clock_timestamp() - interval '250 ms', (
  *   receiver is hidden. `src/sessions/replica-timeline.ts` compares the two to correct a timeline that is too low.
  */
 const positionSql = (arrived: string): string =>
-  `select ${arrived} as arrived,
-  pg_is_in_recovery() as recovering,
+  `select ${arrived},
+  pg_is_in_recovery(),
   ${SERVER} as server,
   case when pg_is_in_recovery() then ${bytes("pg_last_wal_replay_lsn()")}
     else ${bytes("pg_current_wal_insert_lsn()")} end as position,
@@ -50,12 +50,12 @@ const positionSql = (arrived: string): string =>
     else ${PRIMARY_TIMELINE}::text
   end as timeline,
   (select system_identifier::text from pg_control_system()) as system,
-  current_setting('server_version_num') as version,
+  current_setting('server_version_num'),
   (extract(epoch from case
     when pg_is_in_recovery() then (select pg_last_xact_replay_timestamp() from pg_stat_wal_receiver where status is null)
     when ${PRIMARY_TIMELINE} > 1 then ${TIMELINE_SINCE}
   end) * 1000)::text as at,
-  random() as uncached`;
+  random()`;
 
 const CURRENT_POSITION: string = positionSql("true");
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { firstRow, type RunQuery, unlessRefused } from "./internal-query.ts";
+import { firstRow, jsonArray, type RunQuery, unlessRefused } from "./internal-query.ts";
 import type { Backend } from "../../../src/ports/connector.ts";
 
 /** One process of one server. */
@@ -25,13 +25,13 @@ export const SERVER = "extract(epoch from pg_postmaster_start_time())::text";
  * A function, because a bundler keeps a template at the top level even where only `SERVER` is used.
  */
 function idleQuery(): string {
-  return `select coalesce(string_agg(asked::text, ','), '') as idle
+  return `select json_agg(asked)::text
   from unnest($1::text::int[]) as asked
   where ${SERVER} = $2::text and not exists (
-    select from pg_stat_get_activity(asked) as seen
-    where seen.state is null
-      or seen.state not in ('active', 'idle', 'idle in transaction', 'idle in transaction (aborted)')
-      or seen.state = 'active' and coalesce(seen.wait_event, '') not in ('ClientRead', 'ClientWrite'))`;
+    select from pg_stat_get_activity(asked)
+    where state is null
+      or state not in ('active', 'idle', 'idle in transaction', 'idle in transaction (aborted)')
+      or state = 'active' and coalesce(wait_event, '') not in ('ClientRead', 'ClientWrite'))`;
 }
 
 /** The backend process of a direct connection (one without a pooler). */
@@ -64,8 +64,7 @@ export class PgBackend implements Backend {
     const answer = await unlessRefused(
       this.#runQuery(idleQuery(), true, [`{${ids.join()}}`, server]),
     );
-    if (answer === undefined) return [];
-    const found = new Set(String(firstRow(answer)[0]).split(",").map(Number));
-    return own.filter((one) => found.has(one.#process.processId));
+    const found = jsonArray(answer && firstRow(answer)[0]);
+    return own.filter((one) => found.includes(one.#process.processId));
   }
 }

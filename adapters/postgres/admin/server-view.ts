@@ -35,7 +35,7 @@ const STATE_QUERY = `select json_build_object(
     end - '0/0'::pg_lsn || '',
     'replayed', pg_last_wal_replay_lsn() - '0/0'::pg_lsn || '',
     'flushed', case when not standby then pg_current_wal_flush_lsn() - '0/0'::pg_lsn || '' end,
-    'block', current_setting('wal_block_size') || '',
+    'block', current_setting('wal_block_size'),
     'segment', pg_size_bytes(current_setting('wal_segment_size')) || '',
     'writes', case when not standby then ${PRIMARY_TIMELINE} end,
     'receives', (select json_build_array(received_tli)
@@ -98,7 +98,7 @@ const EXTRAS = {
 } as const;
 
 type Extra = keyof typeof EXTRAS;
-type ExtraValues = Readonly<Record<Extra, unknown>>;
+type ExtraValues = Readonly<Partial<Record<Extra, unknown>>>;
 
 /**
  * Reads the server-wide `default_transaction_read_only` from the configuration files, for a session in which that value
@@ -128,7 +128,7 @@ export class ServerViewQuery {
   /** The upstream settings from the last `view`. `PgReplication` clears them before it changes the settings. */
   following: UpstreamSettings | undefined;
   readonly #runQuery: RunQuery;
-  #extras: readonly Extra[] = ["system", "checkpoint", "newest"];
+  #extras = Object.keys(EXTRAS) as Extra[];
 
   constructor(runQuery: RunQuery) {
     this.#runQuery = runQuery;
@@ -157,12 +157,10 @@ export class ServerViewQuery {
   async #queryWith(
     extras: readonly Extra[],
   ): Promise<readonly [state: ReplicationStateRow, extras: ExtraValues]> {
-    const columns = extras.map((extra) => `, (${EXTRAS[extra]})::text as ${extra}`).join("");
-    // `random()` bypasses query caches (Hyperdrive caches reads for a minute).
-    const text = `select (${STATE_QUERY}) as account${columns}, random() as uncached`;
+    const columns = extras.map((extra) => `, (${EXTRAS[extra]})::text`).join("");
+    const text = `select (${STATE_QUERY})${columns}`;
     const [json, ...values] = firstRow(await this.#runQuery(text, true));
-    const extraValues: Record<Extra, unknown> = { system: null, checkpoint: null, newest: null };
-    extras.forEach((extra, i) => extraValues[extra] = values[i]);
+    const extraValues = Object.fromEntries(extras.map((extra, i) => [extra, values[i]]));
     return [JSON.parse(String(json)) as ReplicationStateRow, extraValues];
   }
 
@@ -196,7 +194,7 @@ function viewOf(
       big(state.block),
       big(state.segment),
     );
-    const own = { timeline: numeric(state.writes), position, replayed: position };
+    const own = { timeline: state.writes ?? undefined, position, replayed: position };
     const flushed = big(state.flushed);
     return { role: "primary", ...common, ...own, flushed, receiving: false, upstream: "" };
   }
@@ -222,16 +220,11 @@ function withoutHeader(position: bigint, block: bigint, segment: bigint): bigint
   return position % block === 24n ? position - 24n : position;
 }
 
+/** Timelines count from 1. */
 function newest(timelines: readonly unknown[]): number | undefined {
-  const known = timelines.map(numeric).filter((timeline) => timeline !== undefined);
-  return known.length === 0 ? undefined : Math.max(...known);
-}
-
-function numeric(value: unknown): number | undefined {
-  const number = value === null || value === undefined ? Number.NaN : Number(value);
-  return Number.isInteger(number) ? number : undefined;
+  return Math.max(...timelines.map((timeline) => Number(timeline ?? 0))) || undefined;
 }
 
 function big(text: string | null): bigint {
-  return text === null ? 0n : BigInt(text);
+  return BigInt(text ?? 0);
 }

@@ -14,7 +14,6 @@ import type { Notification, TransactionState } from "../../../src/ports/connecto
 import { hasUnknownOutcome } from "../config/hyperdrive.ts";
 import {
   malformed,
-  MESSAGE,
   readBackendKeyData,
   readCommandTag,
   readNotification,
@@ -22,6 +21,7 @@ import {
   readParameterStatus,
   readReadyForQuery,
 } from "../protocol/backend.ts";
+import * as MESSAGE from "../protocol/message-types.ts";
 import {
   isFatal,
   isUnsupportedOrForbidden,
@@ -150,7 +150,7 @@ export class Pipeline {
   /** Set while a cancel is pending. Called when the cancelled request has ended on the server, or the socket closes. */
   #abandoned: (() => void) | undefined;
   /** The message that shows the end of the cancelled request. */
-  #lastMessage: number = MESSAGE.readyForQuery;
+  #lastMessage: number = MESSAGE.READY_FOR_QUERY;
 
   constructor(parts: PipelineParts) {
     const { socket } = this.parts = parts;
@@ -158,7 +158,7 @@ export class Pipeline {
     this.writes = new WriteBuffer(socket);
     this.#framer.truncates = (type, size) =>
       this.state === "ended" ||
-      (type === MESSAGE.dataRow
+      (type === MESSAGE.DATA_ROW
         ? size > (this.#step?.options.limit?.maxRowBytes ?? Infinity)
         : this.#isLimited && size > MAX_REPORT_BYTES);
     const closed = (): void => this.end(connectionFailure("CONNECTION_CLOSED", this.#phase));
@@ -222,7 +222,7 @@ export class Pipeline {
       cancel({ key, statementSocket });
       return this.end(failure);
     }
-    if (synced?.defersSync) this.#lastMessage = MESSAGE.errorResponse;
+    if (synced?.defersSync) this.#lastMessage = MESSAGE.ERROR_RESPONSE;
     const over = new Promise<void>((resolve) => this.#abandoned = resolve);
     this.end(failure);
     cancel({ key, statementSocket, over });
@@ -288,31 +288,31 @@ export class Pipeline {
   #handle(bytes: Buffer, at: number, end: number): void {
     const type = bytes[at] ?? 0;
     // The most frequent message first.
-    if (type === MESSAGE.dataRow && this.#step !== undefined && this.authenticate === undefined) {
+    if (type === MESSAGE.DATA_ROW && this.#step !== undefined && this.authenticate === undefined) {
       return this.#row(this.#step, bytes, at, end);
     }
-    const copy = type === MESSAGE.copyData || type === MESSAGE.copyDone ? this.#copy : undefined;
+    const copy = type === MESSAGE.COPY_DATA || type === MESSAGE.COPY_DONE ? this.#copy : undefined;
     if (copy !== undefined) return copy.message(this, bytes, at, end);
     if (this.state === "ended") {
       return type === this.#lastMessage ? this.#abandoned?.() : undefined;
     }
-    if (type === MESSAGE.errorResponse) return this.#handleError(readFields(bytes, at + 5, end));
-    if (type === MESSAGE.noticeResponse) return this.#handleNotice(readFields(bytes, at + 5, end));
+    if (type === MESSAGE.ERROR_RESPONSE) return this.#handleError(readFields(bytes, at + 5, end));
+    if (type === MESSAGE.NOTICE_RESPONSE) return this.#handleNotice(readFields(bytes, at + 5, end));
     if (this.authenticate !== undefined) {
-      if (type !== MESSAGE.authentication) throw malformed();
+      if (type !== MESSAGE.AUTHENTICATION) throw malformed();
       if (!this.authenticate(bytes.subarray(at + 5, end))) return;
       this.authenticate = undefined;
       this.#framer.maxBytes = MAX_MESSAGE_BYTES;
       return;
     }
     switch (type) {
-      case MESSAGE.readyForQuery:
+      case MESSAGE.READY_FOR_QUERY:
         return this.#synced(readReadyForQuery(bytes, at, end));
-      case MESSAGE.parameterStatus:
+      case MESSAGE.PARAMETER_STATUS:
         return this.status.set(...readParameterStatus(bytes, at, end));
-      case MESSAGE.notificationResponse:
+      case MESSAGE.NOTIFICATION_RESPONSE:
         return this.parts.listener.notification(readNotification(bytes, at, end));
-      case MESSAGE.backendKeyData:
+      case MESSAGE.BACKEND_KEY_DATA:
         if (this.state !== "startup") throw malformed();
         // The effect of a cancel request on Hyperdrive is undocumented, so its key is not kept.
         if (!this.parts.isHyperdrive) this.status.key = readBackendKeyData(bytes, at, end);
@@ -327,39 +327,39 @@ export class Pipeline {
   #answer(step: Step, bytes: Buffer, at: number, end: number): void {
     this.#followsError = false;
     switch (bytes[at] ?? 0) {
-      case MESSAGE.bindComplete:
+      case MESSAGE.BIND_COMPLETE:
         step.isBound = true;
         return;
-      case MESSAGE.commandComplete: {
+      case MESSAGE.COMMAND_COMPLETE: {
         const tag = readCommandTag(bytes, at, end);
         if (tag === "DEALLOCATE ALL" || tag === "DISCARD ALL") this.parts.listener.deallocated();
         return this.#complete(step, tag);
       }
-      case MESSAGE.emptyQueryResponse:
-      case MESSAGE.portalSuspended:
+      case MESSAGE.EMPTY_QUERY_RESPONSE:
+      case MESSAGE.PORTAL_SUSPENDED:
         return this.#complete(step, "");
-      case MESSAGE.parseComplete:
+      case MESSAGE.PARSE_COMPLETE:
         return;
-      case MESSAGE.closeComplete:
+      case MESSAGE.CLOSE_COMPLETE:
         step.followsClose ||= !step.isBound && step.result === undefined;
         return;
-      case MESSAGE.parameterDescription:
+      case MESSAGE.PARAMETER_DESCRIPTION:
         step.types = readParameterDescription(bytes, at, end);
         return;
-      case MESSAGE.noData:
+      case MESSAGE.NO_DATA:
         return step.describe(this.parts.decoders.none);
-      case MESSAGE.rowDescription:
+      case MESSAGE.ROW_DESCRIPTION:
         try {
           step.describe(this.parts.decoders.read(bytes, at, end));
         } catch (error) {
           this.end(unreadable(error, "broken"));
         }
         return;
-      case MESSAGE.copyInResponse:
-      case MESSAGE.copyOutResponse:
+      case MESSAGE.COPY_IN_RESPONSE:
+      case MESSAGE.COPY_OUT_RESPONSE:
         if (this.#copy !== undefined) return this.#copy.message(this, bytes, at, end);
-        return this.end(copyRefused(bytes[at] === MESSAGE.copyInResponse ? "from" : "to"));
-      case MESSAGE.copyBothResponse:
+        return this.end(copyRefused(bytes[at] === MESSAGE.COPY_IN_RESPONSE ? "from" : "to"));
+      case MESSAGE.COPY_BOTH_RESPONSE:
         return this.end(copyRefused("to"));
       default:
         throw malformed();

@@ -42,26 +42,16 @@ export function answerOf({ rows, fields, tag, warning }: Reply): Answer {
 }
 
 function readCompletion(tag: string): Completion {
-  const command = commandOf(tag);
-  const completion = { command, count: countOf(tag, command), isChanging: CHANGING.has(command) };
+  // `CREATE TABLE AS` has no number, `INSERT 0 1` has two.
+  const [command = "", ...numbers] = tag.split(/ (?=\d)/);
+  const completion = {
+    command,
+    count: Number(numbers.at(-1) ?? 0),
+    isChanging: CHANGING.has(command),
+  };
   if (completions.size === MAX_COMPLETIONS) completions.clear();
   completions.set(tag, completion);
   return completion;
-}
-
-/** The words before the numbers: `CREATE TABLE AS` has no number, `INSERT 0 1` has two. */
-function commandOf(tag: string): string {
-  let end = tag.length;
-  while (end > 0 && isDigitOrSpace(tag.charCodeAt(end - 1))) end--;
-  return tag.slice(0, end);
-}
-
-function countOf(tag: string, command: string): number {
-  return tag.length === command.length ? 0 : Number(tag.slice(tag.lastIndexOf(" ") + 1));
-}
-
-function isDigitOrSpace(code: number): boolean {
-  return code === 32 || (code >= 48 && code <= 57);
 }
 
 /** The `id` of the last row of a `RETURNING id`, as the counterpart of MySQL's insert id. */

@@ -11,32 +11,6 @@ import type { Notification, TransactionState } from "../../../src/ports/connecto
 import type { BackendKey } from "./cancel-request.ts";
 import { connectionFailure } from "./failure.ts";
 
-/** The type byte of each message. */
-export const MESSAGE = {
-  authentication: 82, // R
-  backendKeyData: 75, // K
-  parameterStatus: 83, // S
-  readyForQuery: 90, // Z
-  errorResponse: 69, // E
-  noticeResponse: 78, // N
-  notificationResponse: 65, // A
-  rowDescription: 84, // T
-  dataRow: 68, // D
-  commandComplete: 67, // C
-  emptyQueryResponse: 73, // I
-  portalSuspended: 115, // s
-  parseComplete: 49, // 1
-  bindComplete: 50, // 2
-  closeComplete: 51, // 3
-  parameterDescription: 116, // t
-  noData: 110, // n
-  copyInResponse: 71, // G
-  copyOutResponse: 72, // H
-  copyBothResponse: 87, // W
-  copyData: 100, // d
-  copyDone: 99, // c
-} as const;
-
 /** One column of a RowDescription. `table` is its table's OID, or 0; `number` is its attribute number in that table. */
 export interface FieldDescription {
   readonly name: string;

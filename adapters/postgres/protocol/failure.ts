@@ -227,25 +227,24 @@ export function noticeOf(fields: ServerFields): Notice {
 }
 
 function reportOf(fields: ServerFields): ServerReport {
-  const severity = fields.severity ?? fields.severity_local;
-  const position = fields.position === undefined ? Number.NaN : Number(fields.position);
-  const report: { -readonly [Name in keyof ServerReport]: ServerReport[Name] } = {};
-  if (severity !== undefined) report.severity = severity;
-  if (fields.detail !== undefined) report.detail = fields.detail;
-  if (fields.hint !== undefined) report.hint = fields.hint;
-  if (Number.isInteger(position)) report.position = position;
-  if (fields.schema_name !== undefined) report.schema = fields.schema_name;
-  if (fields.table_name !== undefined) report.table = fields.table_name;
-  if (fields.column_name !== undefined) report.column = fields.column_name;
-  if (fields.constraint_name !== undefined) report.constraint = fields.constraint_name;
-  if (fields.routine !== undefined) report.routine = fields.routine;
-  if (fields.where !== undefined) report.where = fields.where;
-  if (fields["data type_name"] !== undefined) report.dataType = fields["data type_name"];
-  if (fields.internal_query !== undefined) {
-    report.internalQuery = fields.internal_query;
-    report.internalPosition = Number(fields.internal_position);
-  }
-  if (fields.file !== undefined) report.file = fields.file;
-  if (fields.line !== undefined) report.line = Number(fields.line);
-  return report;
+  const report = {
+    severity: fields.severity ?? fields.severity_local,
+    detail: fields.detail,
+    hint: fields.hint,
+    position: Number(fields.position),
+    schema: fields.schema_name,
+    table: fields.table_name,
+    column: fields.column_name,
+    constraint: fields.constraint_name,
+    routine: fields.routine,
+    where: fields.where,
+    dataType: fields["data type_name"],
+    internalQuery: fields.internal_query,
+    internalPosition: Number(fields.internal_position),
+    file: fields.file,
+    line: Number(fields.line),
+  };
+  return Object.fromEntries(
+    Object.entries(report).filter(([, value]) => value !== undefined && !Number.isNaN(value)),
+  );
 }

@@ -71,7 +71,6 @@ export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
     decodeText: (text) => text === "t",
     encode: (value) => value === true ? "t" : value === false ? "f" : parameterText(value),
   }],
-  [BYTEA, { decodeText: readBytea }],
   // int2, int4, oid, float4, float8
   ...[21, 23, 26, 700, 701].map((type) => [type, NUMBER] as const),
   [JSON_TYPE, DOCUMENT],
@@ -145,7 +144,11 @@ export function decodersWith(
   replaced: Decoders,
   hasArray: (element: number) => boolean = () => true,
 ): Decoders {
-  const all: Record<number, Codec["decodeText"]> = { ...replaced };
+  const all: Record<number, Codec["decodeText"]> = {
+    [BYTEA]: (text) =>
+      readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer ?? PLAIN_BYTES),
+    ...replaced,
+  };
   for (const [type, { decodeText }] of BUILT_IN) all[type] ??= decodeText;
   for (const [array, element] of ELEMENT_TYPES) {
     if (hasArray(element)) {
@@ -161,14 +164,19 @@ export interface BufferClass {
 }
 
 /** Decodes both `bytea_output` formats: hex (`\x00ff`), and escape (`a\000\\`), which never begins with `\x`. */
-export function readBytea(text: string, buffer?: BufferClass): Uint8Array {
-  if (text.startsWith("\\x")) {
-    if (buffer !== undefined) return buffer.from(text.slice(2), "hex");
-    return bytesOfHex(text);
-  }
+export function readBytea(text: string, buffer: BufferClass): Uint8Array {
+  if (text.startsWith("\\x")) return buffer.from(text.slice(2), "hex");
   const bytes = text.replace(
     /\\(?:\\|([0-3][0-7]{2}))/g,
     (_, octal?: string) => octal === undefined ? "\\" : String.fromCharCode(parseInt(octal, 8)),
   );
-  return buffer?.from(bytes, "latin1") ?? Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
+  return buffer.from(bytes, "latin1");
 }
+
+/** For a runtime without `Buffer`. */
+const PLAIN_BYTES: BufferClass = {
+  from: (text, encoding) =>
+    encoding === "hex"
+      ? bytesOfHex(`\\x${text}`)
+      : Uint8Array.from(text, (byte) => byte.charCodeAt(0)),
+};

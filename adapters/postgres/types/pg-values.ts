@@ -5,17 +5,11 @@
  * @module
  */
 
-import {
-  type BufferClass,
-  type Decoders,
-  decodersWith,
-  readBytea,
-  zoneDecoders,
-} from "./codecs.ts";
+import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
 import { isoText } from "./date-styles.ts";
 import { readDate, writeDate, writeInstant } from "./dates.ts";
 import { readCircle, readInterval, readPoint } from "./interval.ts";
-import { BYTEA, DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
+import { DATE, ELEMENT_TYPES, TIMESTAMP, TIMESTAMPTZ } from "./type-oids.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
 
 /** Custom type parsers, in the format of the option `types` of `pg` and Neon's driver. */
@@ -32,7 +26,6 @@ const ELEMENTS: ReadonlySet<number> = new Set(
 
 /** The parsers by type OID. A type without an entry stays a string. */
 export const PG_PARSERS: Decoders = decodersWith({
-  [BYTEA]: (text) => readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer),
   [DATE]: readAnyStyle,
   [TIMESTAMP]: readAnyStyle,
   [TIMESTAMPTZ]: readAnyStyle,

@@ -6,16 +6,9 @@
  */
 
 import type { Field, Row } from "../../../src/model/result.ts";
-import {
-  type BufferClass,
-  type Decoders,
-  decodersWith,
-  readBytea,
-  zoneDecoders,
-} from "./codecs.ts";
+import { type Decoders, decodersWith, zoneDecoders } from "./codecs.ts";
 import { noteColumn, noteDate, type TimestampZone, writeIn } from "./timestamp-zone.ts";
 import { type UntypedEncoder, untypedEncoder } from "./untyped-parameters.ts";
-import { BYTEA } from "./type-oids.ts";
 import { readArray } from "./arrays.ts";
 import type { ArrayTypes } from "../../wire/typed-values.ts";
 
@@ -44,7 +37,6 @@ export function parsersOf(
 ): (((text: string) => unknown) | undefined)[] {
   const parsers = PARSERS[zone ?? ""] ??= decodersWith({
     ...zone && zoneDecoders(zone),
-    [BYTEA]: (text) => readBytea(text, (globalThis as { Buffer?: BufferClass }).Buffer),
   });
   if (zone === undefined) { for (const { type } of fields) noteColumn(type); }
   return fields.map(({ type }) => {

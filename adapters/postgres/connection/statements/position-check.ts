@@ -13,7 +13,7 @@ import type { PositionCheck } from "../../../../src/model/replication-position.t
 import { isRefusal } from "../../admin/internal-query.ts";
 import { positionQuery, readServerPosition } from "../../admin/replication-position.ts";
 import { COMMAND, Step } from "../step.ts";
-import { Run, runInternalQuery, type Settle } from "./run.ts";
+import { leaveTransaction, Run, type Settle } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
 /**
@@ -47,10 +47,6 @@ export function checkedRun(
     if (refusal === undefined || failure?.connection === "broken") {
       return settle(failure, refusal === undefined ? completed - ahead.length : 0);
     }
-    if (!pipeline.inTransaction) return settle(refusal, 0);
-    runInternalQuery(sender, "rollback", (lost) => {
-      if (lost !== undefined) pipeline.destroy();
-      settle(refusal, 0);
-    });
+    leaveTransaction(sender, () => settle(refusal, 0));
   });
 }

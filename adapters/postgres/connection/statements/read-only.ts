@@ -14,7 +14,7 @@ import type { PositionCheck } from "../../../../src/model/replication-position.t
 import { notRun } from "../../protocol/failure.ts";
 import { COMMAND, Step } from "../step.ts";
 import { checkedRun } from "./position-check.ts";
-import { type Run, runInternalQuery } from "./run.ts";
+import { leaveTransaction, type Run } from "./run.ts";
 import type { StatementSender } from "./statement-sender.ts";
 import { stepsFor } from "./with-settings.ts";
 import { UNLOCK_ALL } from "../../../../src/model/session-settings.ts";
@@ -48,11 +48,7 @@ export function readOnlyRun(
   return checkedRun(sender, steps, (failure, completed) => {
     const hasNotRun = completed === 0 && failure?.code === IN_FAILED_TRANSACTION;
     const outcome = hasNotRun ? notRun("usable") : failure;
-    const isLeftOpen = pipeline.inTransaction && pipeline.last === undefined;
-    if (!isLeftOpen || pipeline.state === "ended") return settle(outcome);
-    runInternalQuery(sender, cleanUp(reset), (refusal) => {
-      if (refusal !== undefined) pipeline.destroy();
-      settle(outcome);
-    });
+    if (pipeline.last !== undefined) return settle(outcome);
+    leaveTransaction(sender, () => settle(outcome), cleanUp(reset));
   }, check);
 }

@@ -327,8 +327,22 @@ export class Run implements Request {
   }
 }
 
+/** Rolls back a transaction that is still open. If that fails, the connection is destroyed. */
+export function leaveTransaction(
+  sender: StatementSender,
+  then: () => void,
+  text = "rollback",
+): void {
+  const { pipeline } = sender;
+  if (!pipeline.inTransaction || pipeline.state === "ended") return then();
+  runInternalQuery(sender, text, (failure) => {
+    if (failure !== undefined) pipeline.destroy();
+    then();
+  });
+}
+
 /** Runs an internal query with the simple protocol. */
-export function runInternalQuery(
+function runInternalQuery(
   sender: StatementSender,
   text: string,
   settle: (failure: Failure | undefined, rows: readonly RawRow[]) => void,

@@ -8,13 +8,13 @@
  * @module
  */
 
-import { Failure } from "../../../../src/model/failure.ts";
+import type { Failure } from "../../../../src/model/failure.ts";
 import { mayBeRefusal } from "../../admin/refusals.ts";
-import { serverFailure } from "../../protocol/failure.ts";
 import type { MessageWriter } from "../../protocol/frontend.ts";
 import { isUserDefinedType } from "../../types/type-oids.ts";
+import { expectAnswers } from "../login-queries.ts";
 import type { Pipeline } from "../pipeline.ts";
-import { INTERNAL_QUERY, Step } from "../step.ts";
+import type { Step } from "../step.ts";
 import type { TypeCheck } from "./plan.ts";
 
 /** A statement with more parameters gets a Describe instead, because the check's SQL grows with each (our choice). */
@@ -75,15 +75,8 @@ export function isMismatch({ plan, types = [] }: Step): boolean {
 
 /** Rolls back to the check's or the trial's savepoint. Bypasses `Run`, which would treat the rollback as a change of settings. */
 export function undoCheck(pipeline: Pipeline, settle: (failure?: Failure) => void): void {
-  const step = new Step(`rollback to ${SAVEPOINT}; release ${SAVEPOINT}`, [], INTERNAL_QUERY);
-  pipeline.writes.query(step.text);
-  pipeline.add({
-    steps: [step],
-    next: 0,
-    end: 1,
-    lost: settle,
-    ready: (error) =>
-      settle(error instanceof Failure ? error : error && serverFailure(error, "answering")),
-  });
+  const text = `rollback to ${SAVEPOINT}; release ${SAVEPOINT}`;
+  pipeline.writes.query(text);
+  expectAnswers(pipeline, [text], settle, (_, failure) => settle(failure));
   pipeline.writes.send(false);
 }

@@ -15,7 +15,7 @@ import type { Failure } from "../../../../src/model/failure.ts";
 import type { PositionCheck } from "../../../../src/model/replication-position.ts";
 import { COMMAND, Step } from "../step.ts";
 import { checkedRun } from "./position-check.ts";
-import { type Run, runInternalQuery } from "./run.ts";
+import { leaveTransaction, type Run } from "./run.ts";
 import { isUnsafeAlone, settingsStep } from "./sequential.ts";
 import type { StatementSender } from "./statement-sender.ts";
 
@@ -48,11 +48,7 @@ export function statementRun(
   const commit = new Step("commit", [], { ...COMMAND, safety });
   return checkedRun(sender, [new Step("begin", [], COMMAND), ...steps, commit], (failure) => {
     if (step.result !== undefined) step.result.warning ??= commit.result?.warning;
-    if (!pipeline.inTransaction || pipeline.state === "ended") return settle(failure);
-    runInternalQuery(sender, "rollback", (refusal) => {
-      if (refusal !== undefined) pipeline.destroy();
-      settle(failure);
-    });
+    leaveTransaction(sender, () => settle(failure));
   }, check);
 }
 

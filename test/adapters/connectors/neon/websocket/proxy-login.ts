@@ -6,7 +6,7 @@
 
 import { randomBytes } from "node:crypto";
 import { Authentication } from "../../../../../adapters/postgres/protocol/authentication.ts";
-import { MESSAGE } from "../../../../../adapters/postgres/protocol/backend.ts";
+import * as MESSAGE from "../../../../../adapters/postgres/protocol/message-types.ts";
 import { readFields } from "../../../../../adapters/postgres/protocol/error-fields.ts";
 import { Framer } from "../../../../../adapters/postgres/protocol/framer.ts";
 import { MessageWriter } from "../../../../../adapters/postgres/protocol/frontend.ts";
@@ -56,20 +56,20 @@ export function withProxyLogin(next: Passage, keys: Map<string, Buffer>): Passag
   };
   const framer = new Framer((bytes, at, end) => {
     const whole = Buffer.from(bytes.subarray(at, end));
-    if (whole[0] === MESSAGE.authentication) {
+    if (whole[0] === MESSAGE.AUTHENTICATION) {
       void authentication?.reply(whole.subarray(5), out);
       if (authentication?.step !== "accepted") return next.toServer(out.take());
-    } else if (whole[0] === MESSAGE.errorResponse) {
+    } else if (whole[0] === MESSAGE.ERROR_RESPONSE) {
       const { code, message: text = "" } = readFields(whole, 5, whole.length);
       // `auth/mod.rs` has single quotes around the user.
       return next.toClient(errorResponse(code === "28P01" ? text.replaceAll('"', "'") : text));
-    } else if (whole[0] === MESSAGE.backendKeyData) {
+    } else if (whole[0] === MESSAGE.BACKEND_KEY_DATA) {
       const own = randomBytes(8);
       keys.set(own.toString("hex"), whole.subarray(5));
       return next.toClient(message("K", own));
     }
     next.toClient(whole);
-    isReady = whole[0] === MESSAGE.readyForQuery;
+    isReady = whole[0] === MESSAGE.READY_FOR_QUERY;
     if (isReady) next.toServer(unread);
   });
   return {
