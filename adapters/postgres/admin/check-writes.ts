@@ -14,7 +14,7 @@ import { clientFailure } from "../protocol/failure.ts";
  * SQL enable when the disk is full. The cast to text bypasses custom codecs; `random()` bypasses query caches.
  */
 const READ_WRITE_QUERY =
-  "select (current_setting('transaction_read_only') = 'off')::text, random()";
+  "select (current_setting('transaction_read_only') = 'off')::text as able, random()";
 
 /** A server stops a few million transaction IDs before 2^31. */
 const NEAR_LIMIT = "> 2100000000";

@@ -6,7 +6,6 @@
  * @module
  */
 
-import { MAX_CACHED_TEXT } from "../../../../src/model/text-cache.ts";
 import { copyRefused } from "../../protocol/failure.ts";
 import { typesToLookUp } from "../../types/domains.ts";
 import type { TypeMap } from "../../types/type-map.ts";
@@ -14,7 +13,6 @@ import { BYTEA, isUserDefinedType, STRING_TYPES } from "../../types/type-oids.ts
 import { typeHint } from "../../types/typed-value.ts";
 import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
-import { normalise } from "../sql/normalise.ts";
 import { factsOf, TextFacts } from "../sql/text-facts.ts";
 import type { Step } from "../step.ts";
 import { type Description, type Descriptions, schemaVersion } from "./descriptions.ts";
@@ -141,7 +139,6 @@ function withCheck(
     : description.types.flatMap((type, i) =>
       typeof params[i] === "string" && (isGuessed || types.ownTypes.isNew(type)) ? i : []
     );
-  assumed.normalKey = statement.normalKey;
   const plan = new Plan("checked", "certain", description.facts, assumed);
   plan.check = {
     name: cache.newName(),
@@ -182,7 +179,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   const parsedBy = context.settings.keyWith(settings);
   // NUL is a safe separator, because no statement contains one.
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
-  if (isOneOff === true) return asNew(step, key, context, risk);
+  if (isOneOff === true) return withoutTypes(step, key, context, risk);
   const own = context.cache.find(key, params, context.now);
   if (own === undefined || context.isHyperdrive) {
     return fromSharedDescription(step, key, context, risk);
@@ -260,7 +257,12 @@ function fromSharedDescription(
     );
   }
   if (!cached || !declared) {
-    return asNew(step, key, context, cached && isGuessWrong(cached, params, raw) ? "none" : risk);
+    return withoutTypes(
+      step,
+      key,
+      context,
+      cached && isGuessWrong(cached, params, raw) ? "none" : risk,
+    );
   }
   // A shared description shows that the statement has run before, so it may be prepared at once. A named Parse costs no
   // more than an unnamed Parse, and refreshes the types.
@@ -270,30 +272,6 @@ function fromSharedDescription(
     isWorthPreparing(step, statement, context);
   return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", cached.facts, statement)
     .declaring(declared);
-}
-
-/**
- * Plans a statement that is new to the connection. To avoid a Describe, it may use the description of a statement that
- * differs only in literals and comments.
- */
-function asNew(step: Step, key: string, context: PlanningContext, risk: Risk): Plan {
-  const plan = withoutTypes(step, key, context, risk);
-  if (plan.mode !== "describe") return plan;
-  const { text, params, options } = step;
-  const { cache, now } = context;
-  const { facts, statement } = plan;
-  const isOneOfMany = cache.hasMany || options.isOneOff === true;
-  const normal = isOneOfMany && text.length <= MAX_CACHED_TEXT ? normalise(text) : text;
-  if (normal === text || statement === undefined) return plan;
-  // No other key begins with a NUL.
-  statement.normalKey = `\0${key.slice(0, -text.length)}\0${normal}`;
-  // The similar statement's description may be outdated, and must not make a new statement fail.
-  if (risk === "none") return plan;
-  const cached = cache.find(statement.normalKey, params, now)?.description;
-  const declared = cached && declaredTypes(cached, params, step.hasRawStrings);
-  if (!cached || !declared) return plan;
-  statement.description = { ...cached, facts };
-  return new Plan("unnamed", "remembered", facts, statement).declaring(declared);
 }
 
 /** Plans a statement whose parameter types are unknown. */

@@ -14,11 +14,6 @@ import type { Description } from "./descriptions.ts";
 export class Statement implements RowSource {
   /** The cache key: the settings that affect parsing, such as `search_path`, followed by the text. */
   readonly key: string;
-  /**
-   * The cache key shared by texts that differ only in literals and comments (`sql/normalise.ts`). Only set if the
-   * statement would need a Describe.
-   */
-  normalKey: string | undefined = undefined;
   /** The prepared statement's name; empty if not prepared. */
   name = "";
   description: Description;

@@ -25,7 +25,7 @@ import { withNonce } from "./cache-nonce.ts";
 import type { Descriptions } from "./descriptions.ts";
 import { type PlanningContext, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
-import { type Plan, Statement } from "./plan.ts";
+import type { Plan } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { EXPLAIN } from "./trial.ts";
@@ -270,16 +270,15 @@ export class StatementSender implements PlanningContext {
     if (mode === "prepared" || statement === undefined) return;
     if (types === undefined || statement.decoder === undefined) return this.cache.close(statement);
     if (mode === "prepare" && statement.name === "") return;
-    const { key, normalKey, description: { hints, types: assumed, at, schema } } = statement;
+    const { key, description: { hints, types: assumed, at, schema } } = statement;
     const isConfirmed = plan.basis === "remembered" &&
       types.every((type, i) => type === assumed[i]);
     if (!isConfirmed) {
       const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
       statement.description = { facts, hints, types, columnValues, at, schema };
-      if (normalKey !== undefined) this.cache.add(new Statement(normalKey, statement.description));
     }
     if (options.isOneOff === true) return;
-    if (!isConfirmed || normalKey !== undefined) this.descriptions.add(key, statement.description);
+    if (!isConfirmed) this.descriptions.add(key, statement.description);
     if (!isConfirmed || !plan.isKnown) this.cache.add(statement);
   }
 
@@ -321,7 +320,6 @@ export class StatementSender implements PlanningContext {
     }
     if (mode === "prepared" || params.length === 0 || !PARAMETER_ERROR.test(code)) return "none";
     this.cache.delete(statement.key);
-    if (statement.normalKey !== undefined) this.cache.delete(statement.normalKey);
     this.descriptions.delete(statement.key);
     return "perhaps";
   }

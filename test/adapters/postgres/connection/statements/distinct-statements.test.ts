@@ -1,8 +1,6 @@
 /** A connection that sees thousands of texts: what it prepares, and by which types it sends a new one. */
 
-import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
-import { normalise } from "../../../../../adapters/postgres/connection/sql/normalise.ts";
 import { postgres, type PostgresConnector } from "../../../../../adapters/postgres/mod.ts";
 import type { Connection, RunOptions } from "../../../../../src/ports/connector.ts";
 import { type Cluster, startCluster, whyNoCluster } from "../../../../support/cluster/mod.ts";
@@ -73,16 +71,16 @@ describe.skipIf(whyNoCluster())("many distinct SQL texts", () => {
     expect(await prepared()).toMatchObject([{ n: 2_000 }]);
   });
 
-  test("statements that differ only in literals share parameter types, saving a round trip", async () => {
+  test("a new text is described first only if a value's type cannot be assumed", async () => {
     const counts = [];
-    for (const n of [1, 2, 3]) {
+    for (const [n, v] of [{ a: 1 }, 2, 3].entries()) {
       trips.count = 0;
       const { rows } = await connection.run(
         `select $1::jsonb as v, ${n} as n /* ${n} */`,
-        [{ n }],
+        [v],
         ONE_OFF,
       );
-      expect(rows).toEqual([{ v: { n }, n }]);
+      expect(rows).toEqual([{ v, n }]);
       counts.push(trips.count);
     }
     expect(counts).toEqual([2, 1, 1]);
@@ -93,7 +91,7 @@ describe.skipIf(whyNoCluster())("many distinct SQL texts", () => {
     ["int", "timestamptz using null", 0, expect.stringMatching(/^19(69|70)-/)],
     ["int[]", "jsonb using null", [1], "[1]"],
   ])(
-    "shared parameter types are refreshed after a column changed from %s to %s",
+    "a similar text has the new type after a column changed from %s to %s",
     async (from, to, value, stored) => {
       await cluster.primary.query(`drop table if exists t; create table t (n int, v ${from})`);
       await connection.run("insert into t values (1, $1)", [value], ONE_OFF);
@@ -105,41 +103,12 @@ describe.skipIf(whyNoCluster())("many distinct SQL texts", () => {
     },
   );
 
-  test("a stale shared parameter type does not abort a transaction", async () => {
+  test("the outdated type of a similar text does not abort a transaction", async () => {
     await cluster.primary.query("create table moved (n int, v text)");
     await connection.run("insert into moved values (1, $1)", ["5"], ONE_OFF);
     await cluster.primary.query("alter table moved alter v type int using 0");
     await connection.run("begin", [], { prepare: false });
     const answer = await connection.run("insert into moved values (2, $1)", ["5"], ONE_OFF);
     expect(answer.rowsAffected).toBe(1);
-  });
-
-  test("texts with the same normal form have the same parameter types", async () => {
-    await cluster.primary.query(
-      `create table k ("1" int, "2" date, c1 int, c2 date, "é1" int, "é2" date, "'" int)`,
-    );
-    const operands = `1 2 999999999 2147483648 1.5 1e3 .5 0x1F 0xFFFFFFFFF 1_000_000_000_000
-      'a' '--' '/*' '"' 'a''b' b'1' e'\\'' $$'$$ "1" "2" "'" c1 c2 é1 é2 1::float(24) 1::float(25)`
-      .split(/\s+/);
-    const blanks = [" ", "/* ' */", "-- '\n", "/* /* */ ' */", "/*/ -- */"];
-    const part = fc.tuple(fc.constantFrom(...blanks), fc.constantFrom(...operands)).map((two) =>
-      two.join("")
-    );
-    const byForm = new Map<string, unknown>();
-    const texts = new Set(
-      fc.sample(fc.tuple(fc.constantFrom("1", `"'"`, "e'\\''", "$$'$$"), part), {
-        seed: 1,
-        numRuns: 1_000,
-      })
-        .map(([first, second]) => `select ${first}, $1 = ${second}, '' from k`),
-    );
-    for (const text of texts) {
-      const script =
-        `deallocate all; prepare p as ${text}; select parameter_types::text from pg_prepared_statements`;
-      const { rows } = await connection.run(script, [], { prepare: false });
-      expect([text, rows]).toEqual([text, byForm.get(normalise(text)) ?? rows]);
-      byForm.set(normalise(text), rows);
-    }
-    expect(texts.size - byForm.size).toBeGreaterThan(50);
   });
 });
