@@ -37,7 +37,7 @@ const TIMELINE_SINCE = `least(clock_timestamp() - interval '250 ms', (
  *   receiver is hidden. `src/sessions/replica-timeline.ts` compares the two to correct a timeline that is too low.
  */
 const positionSql = (arrived: string): string =>
-  `select ${arrived},
+  `select ${arrived} as arrived,
   pg_is_in_recovery(),
   ${SERVER} as server,
   case when pg_is_in_recovery() then ${bytes("pg_last_wal_replay_lsn()")}

@@ -29,7 +29,7 @@ import type { Risk } from "./exec-mode.ts";
 import type { Plan } from "./plan.ts";
 import { COMMITS, stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
-import { EXPLAIN, wasRight } from "./trial.ts";
+import { ENDS_SAVEPOINT, EXPLAIN, wasRight } from "./trial.ts";
 import { hasCheckFailed, isMismatch, MAX_CHECKS, SAVEPOINT, undoCheck } from "./type-check.ts";
 
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
@@ -75,7 +75,7 @@ export class Run implements Request {
     const { isSequential } = pipeline.status;
     const first = steps[this.next] as Step; // `next` is in bounds
     // A simple query cannot share a request with the release.
-    const before = first.isSimple && this.#sender.needsRelease(first)
+    const before = first.isSimple && this.#sender.hasSavepoint && !ENDS_SAVEPOINT.test(first.text)
       ? new Step(`release ${SAVEPOINT}`, [], INTERNAL_QUERY)
       : isSequential && stepBefore(this.#sender, first);
     if (before) return this.#sendAfter(before);

@@ -28,7 +28,7 @@ import { isGuessWrong, keepsForm } from "./parameter-types.ts";
 import type { Plan } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
-import { EXPLAIN } from "./trial.ts";
+import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
 import { SAVEPOINT, writeCheck } from "./type-check.ts";
 
 /** Whether the types assumed for a statement are outdated, may be wrong, or did not affect its outcome. */
@@ -112,11 +112,6 @@ export class StatementSender implements PlanningContext {
       : undefined;
   }
 
-  /** Whether a trial's savepoint has to be released before the step. It is the newest, so these commands end it too. */
-  needsRelease({ text }: Step): boolean {
-    return this.hasSavepoint && !/^\s*(?:commit|end|rollback|release)\b/i.test(text);
-  }
-
   /** Calls `planStep`, after clearing an outdated statement cache. Throws a `Failure`. */
   plan(step: Step, risk: Risk, isDescribed?: boolean): Plan {
     if (step.isSimple && step.options.settings && (this.isCached || this.missingSettings(step))) {
@@ -174,7 +169,9 @@ export class StatementSender implements PlanningContext {
       ({ declared, values } = withNonce(text, { declared, values }));
     }
     step.begin(statement);
-    if (this.needsRelease(step)) this.#writeCommand(step, `release ${SAVEPOINT}`);
+    if (this.hasSavepoint && !ENDS_SAVEPOINT.test(text)) {
+      this.#writeCommand(step, `release ${SAVEPOINT}`);
+    }
     this.hasSavepoint = false;
     step.outputChange = facts.outputChange(params) ?? (setsZone(settings) ? "zone" : undefined);
     if (mode === "prepared") this.#writeSettings(step);

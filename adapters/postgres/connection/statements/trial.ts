@@ -19,6 +19,8 @@ import { canBeGuessed, isPlain } from "./parameter-types.ts";
 import { Plan, type Statement } from "./plan.ts";
 
 export const EXPLAIN = "explain ";
+/** A trial's savepoint is the newest, so these commands end it too. */
+export const ENDS_SAVEPOINT: RegExp = /^\s*(?:commit|end|rollback|release)\b/i;
 /** The most trials in a transaction (our choice). Beyond 64 subtransactions that wrote, every snapshot gets slower. */
 const MAX_SAVEPOINTS = 16;
 
