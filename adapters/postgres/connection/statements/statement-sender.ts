@@ -25,10 +25,10 @@ import { withNonce } from "./cache-nonce.ts";
 import type { Descriptions } from "./descriptions.ts";
 import { type PlanningContext, planStep, type Risk } from "./exec-mode.ts";
 import { isGuessWrong, keepsForm } from "./parameter-types.ts";
-import { type Plan, Statement } from "./plan.ts";
+import type { Plan } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
-import { EXPLAIN } from "./trial.ts";
+import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
 import { SAVEPOINT, writeCheck } from "./type-check.ts";
 
 /** Whether the types assumed for a statement are outdated, may be wrong, or did not affect its outcome. */
@@ -83,6 +83,8 @@ export class StatementSender implements PlanningContext {
   now = 0;
   /** The last step, if it was a COMMIT or a ROLLBACK (`sequential.ts`). */
   lastCommand: Step | undefined = undefined;
+  /** Whether the last statement has left the savepoint of its trial (`trial.ts`). */
+  hasSavepoint = false;
   #generation: number;
   /** The number of the last transaction in which session settings were applied. */
   #withSettings = 0;
@@ -167,6 +169,10 @@ export class StatementSender implements PlanningContext {
       ({ declared, values } = withNonce(text, { declared, values }));
     }
     step.begin(statement);
+    if (this.hasSavepoint && !ENDS_SAVEPOINT.test(text)) {
+      this.#writeCommand(step, `release ${SAVEPOINT}`);
+    }
+    this.hasSavepoint = false;
     step.outputChange = facts.outputChange(params) ?? (setsZone(settings) ? "zone" : undefined);
     if (mode === "prepared") this.#writeSettings(step);
     else if (mode === "simple") this.pipeline.writes.query(text);
@@ -175,7 +181,6 @@ export class StatementSender implements PlanningContext {
     if (mode === "explained") {
       this.pipeline.writes.bind("", values).execute(0);
       step.commandsAhead++;
-      if (plan.trial?.hasSavepoint) this.#writeCommand(step, `release ${SAVEPOINT}`);
       return;
     }
     this.settings.sent(facts.changes, params, isInTransaction);
@@ -262,16 +267,15 @@ export class StatementSender implements PlanningContext {
     if (mode === "prepared" || statement === undefined) return;
     if (types === undefined || statement.decoder === undefined) return this.cache.close(statement);
     if (mode === "prepare" && statement.name === "") return;
-    const { key, normalKey, description: { hints, types: assumed, at, schema } } = statement;
+    const { key, description: { hints, types: assumed, at, schema } } = statement;
     const isConfirmed = plan.basis === "remembered" &&
       types.every((type, i) => type === assumed[i]);
     if (!isConfirmed) {
       const columnValues = types.every(keepsForm) ? undefined : facts.columnValues;
       statement.description = { facts, hints, types, columnValues, at, schema };
-      if (normalKey !== undefined) this.cache.add(new Statement(normalKey, statement.description));
     }
     if (options.isOneOff === true) return;
-    if (!isConfirmed || normalKey !== undefined) this.descriptions.add(key, statement.description);
+    if (!isConfirmed) this.descriptions.add(key, statement.description);
     if (!isConfirmed || !plan.isKnown) this.cache.add(statement);
   }
 
@@ -313,7 +317,6 @@ export class StatementSender implements PlanningContext {
     }
     if (mode === "prepared" || params.length === 0 || !PARAMETER_ERROR.test(code)) return "none";
     this.cache.delete(statement.key);
-    if (statement.normalKey !== undefined) this.cache.delete(statement.normalKey);
     this.descriptions.delete(statement.key);
     return "perhaps";
   }
