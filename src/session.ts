@@ -5,7 +5,7 @@
  */
 
 import { withCallerStack } from "./async/caller-stack.ts";
-import type { Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
+import type { BookmarkedCall, Bookmarks, WaitLimit } from "./dispatch/bookmarks.ts";
 import { type Capabilities, required } from "./dispatch/capabilities.ts";
 import { type Call, closedError } from "./call/prepare-operation.ts";
 import { startBackgroundTasks } from "./client/background-tasks.ts";
@@ -428,27 +428,10 @@ export class Session implements AsyncDisposable {
   }
 
   /** The call, once the session's bookmark is checked. That check counts for the call's timeout. */
-  async #ready<C extends Pick<Call, "timeoutMs" | "signal" | "bulk" | "bookmark">>(
-    make: () => C,
-  ): Promise<C> {
-    const { clock } = this.#client.runtime;
-    const startedAt = clock.now();
+  async #ready<C extends BookmarkedCall>(make: () => C): Promise<C> {
     this.#scope();
-    const { timeout } = this.#client.settings.execution;
-    let call = make();
-    const { bulk, timeoutMs = bulk === true ? timeout.bulkMs : timeout.queryMs, signal } = call;
     startBackgroundTasks(this.#client);
-    const bookmarks = this.#bookmarks;
-    const leftMs = (): number => Math.max(1, timeoutMs - (clock.now() - startedAt));
-    // A call that carries the bookmark has it checked on its way. Another call's write may take that bookmark's place.
-    for (;;) {
-      await bookmarks?.awaitingPrimary(
-        { timeoutMs: Math.ceil(leftMs()), signal },
-        () => bookmarks.ready(!!call.bookmark?.check),
-      );
-      call = make();
-      if (this.#isReady() || call.bookmark?.check) return { ...call, timeoutMs: leftMs() };
-    }
+    return await (this.#bookmarks as Bookmarks).readyFor(make); // without them a session is ready
   }
 
   #runNow<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {

@@ -9,6 +9,7 @@ import { forCaller } from "../async/caller-stack.ts";
 import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
 import { checkBookmark, isUndecided, verify, writtenBy } from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
+import type { Call } from "../call/prepare-operation.ts";
 import { query } from "../call/query.ts";
 import { wait } from "../async/wait.ts";
 import {
@@ -31,6 +32,8 @@ export interface WaitLimit {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
+
+export type BookmarkedCall = Pick<Call, "timeoutMs" | "signal" | "bulk" | "bookmark">;
 
 /** How often a primary may answer a call and then not report its position (our choice). */
 const MAX_WAITS = 3;
@@ -128,6 +131,20 @@ export class Bookmarks {
     }
     if (this.#unchecked) this.#unchecked.check = undefined;
     this.#handed = this.#unchecked = undefined;
+  }
+
+  /** Makes a call, with the time that the check has left it. One that carries the bookmark has it checked on its way. */
+  async readyFor<C extends BookmarkedCall>(make: () => C): Promise<C> {
+    const { runtime: { clock }, settings: { execution: { timeout } } } = this.#source.client;
+    let call = make();
+    const { bulk, timeoutMs = bulk === true ? timeout.bulkMs : timeout.queryMs, signal } = call;
+    const deadlineAt = clock.now() + timeoutMs;
+    // A write of the session meanwhile gives the call another bookmark. Only one of the rounds asks a server.
+    do {
+      await this.awaitingPrimary({ timeoutMs, signal }, () => this.ready(!!call.bookmark?.check));
+      call = make();
+    } while (!this.isReady && !call.bookmark?.check);
+    return { ...call, timeoutMs: Math.max(1, deadlineAt - clock.now()) };
   }
 
   /** The text of one bookmark for the session's writes and the caller's bookmark; `undefined`: there is neither. */

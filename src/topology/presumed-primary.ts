@@ -26,8 +26,7 @@ export function presumePrimary(client: TopologyClient): void {
   if (epoch > 0 || members.some(({ role }) => role === "primary")) return;
   const all = [...client.endpoints.values()];
   // Hyperdrive's login tells no role, and a lone binding has no rival.
-  const isLoneHyperdrive = all.length === 1 && all[0]?.connector.name === "postgres" &&
-    all[0].connector.runsSteps === false;
+  const isLoneHyperdrive = all.length === 1 && all[0]?.connector.runsSteps === false;
   if (!isLoneHyperdrive && !all.every((one) => isManaged(client, one))) return;
   for (const endpoint of all) {
     const { id, member: { role, draining }, presumption } = endpoint;

@@ -63,7 +63,9 @@ describe.skipIf(whyNoCluster())("a request with a bookmark", { timeout: 60_000 }
     "a query": read,
     "a read-only transaction": (db) => db.transaction((tx) => tx.query(SELECT), { readOnly: true }),
     "a read-only batch": (db) => db.batch([{ text: SELECT }], { readOnly: true }),
-    "a stream": (db) => Array.fromAsync(db.stream(SELECT)),
+    "a stream": async (db) => {
+      for await (const row of db.stream(SELECT)) expect(row).toEqual({});
+    },
     "a reserved connection": (db) => db.reserve((one) => one.query(SELECT), { readOnly: true }),
   }))("and %s sends the primary nothing", async (_, work) => {
     await using proxy = await startProxy(cluster.primary.port);

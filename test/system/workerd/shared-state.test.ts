@@ -221,10 +221,13 @@ describe.skipIf(missing)(`isolates with shared state ${missing ?? ""}`, () => {
       const copy = await shared.ask<{ version?: number } | null>(0, "copy");
       return copy?.version === (await shared.snapshot()).version;
     }, { what: "the copy in KV" });
-    const before = proxyOf("replica1").accepted;
     await shared.mood(2, "slow");
     expect(await shared.query(2)).toMatchObject({ servedBy: "replica2", attempts: 1 });
-    expect(proxyOf("replica1").accepted).toBe(before);
+    // It may have begun a login there while it waited.
+    expect((await shared.stats(2)).endpoints.find(({ id }) => id === "replica1")).toMatchObject({
+      circuit: { phase: "open" },
+      failed: 0,
+    });
     expect((await shared.stats(2)).sharing).toMatchObject({ state: "fresh", failures: 0 });
   });
 });
