@@ -225,7 +225,7 @@ describe.skipIf(missing)(`isolates with shared state ${missing ?? ""}`, () => {
     expect(await shared.query(2)).toMatchObject({ servedBy: "replica2", attempts: 1 });
     // It may have begun a login there while it waited.
     expect((await shared.stats(2)).endpoints.find(({ id }) => id === "replica1")).toMatchObject({
-      circuit: { phase: "open" },
+      circuit: "open",
       failed: 0,
     });
     expect((await shared.stats(2)).sharing).toMatchObject({ state: "fresh", failures: 0 });
