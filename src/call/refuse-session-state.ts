@@ -116,7 +116,5 @@ function insteadOf({ state, by }: Left): string {
     case "prepared":
     case "other":
       return "It needs a session of its own";
-    default:
-      return state satisfies never;
   }
 }

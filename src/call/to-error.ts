@@ -160,8 +160,6 @@ export function toError(
     case "overloaded":
     case "misconfigured":
       return unavailable();
-    default:
-      return outcome.kind satisfies never;
   }
 }
 

@@ -12,7 +12,7 @@ import { because, score } from "../health/rules/score.ts";
 import { balance } from "../call/rules/retry-budget.ts";
 import { bufferStats } from "../failover/waiting/wait-queue-stats.ts";
 import { scoreInput } from "../health/circuit-breaker.ts";
-import type { AlertStats } from "../observability/alert-state.ts";
+import { alertStats } from "../observability/alert-state.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";
@@ -36,7 +36,7 @@ export function readStats(client: ClientState): Stats {
     panic: client.panic,
     retryBudget: balance(client.budget, now),
     bookmarks: bookmarkStats(client),
-    alerts: NO_ALERTS,
+    alerts: alertStats(client.alerting),
     buffer: bufferStats(client.waitQueue),
     sharing: undefined,
   };
@@ -46,17 +46,9 @@ export function readStats(client: ClientState): Stats {
   return stats;
 }
 
-const NO_ALERTS: AlertStats = {
-  firing: [],
-  lastFailure: undefined,
-  delivered: 0,
-  failed: 0,
-  dropped: 0,
-};
-
 function bookmarkStats({ replicationPositions }: ClientState): BookmarkStats {
-  const { byReplica, asked, behind, byPrimary, pinned } = replicationPositions;
-  return { byReplica, asked, behind, byPrimary, pinned };
+  const { history: _, ...counts } = replicationPositions;
+  return counts;
 }
 
 const QUANTILES = [0.5, 0.95, 0.99];

@@ -33,7 +33,7 @@ import type { ListeningScope } from "../listening/state.ts";
 import { changePrimary } from "../dispatch/manual-failover.ts";
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
-import { alertStats, createAlertingState, isDelivering } from "../observability/alert-state.ts";
+import { createAlertingState, isDelivering } from "../observability/alert-state.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readSharing } from "../options/sharing.ts";
@@ -129,7 +129,6 @@ export const alerts: Alerts = {
   afterProbes: ({ client }) => checkAlertsIfDue(client),
   dueAt: ({ alerting, runtime, settings }) =>
     settings.alerts.rules.length > 0 && !runtime.background ? alerting.dueAt : Infinity,
-  stats: ({ alerting }) => ({ alerts: alertStats(alerting) }),
   closing: ({ alerting }) => alerting.nextLook?.cancel(),
   unfinished: (client) => isDelivering(client.alerting) ? allDelivered(client) : undefined,
   cut: ({ requestWatchdog, alerting }) => {

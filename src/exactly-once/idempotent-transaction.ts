@@ -136,7 +136,7 @@ export async function runTransactionOnce<T>(
 class Taken extends Error {
   readonly refusal: HoldfastError;
   constructor(refusal: HoldfastError) {
-    super("The token is there");
+    super();
     this.refusal = refusal;
   }
 }

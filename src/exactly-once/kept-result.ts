@@ -29,7 +29,7 @@ export function reviveResult<R>(outcome: string, makers: Makers): Result<R> {
   if (typeof kept === "number") {
     return { kind: "command", rows: [], fields: [], rowsAffected: kept, ...none };
   }
-  if (typeof kept !== "object") throw new TypeError("It is no result");
+  if (typeof kept !== "object") throw new TypeError();
   const { kind = "command", rows = [], fields = [], rowsAffected = 0 } = kept;
   const { lastInsertId, command } = kept;
   return {

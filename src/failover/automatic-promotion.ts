@@ -7,6 +7,7 @@
  * @module
  */
 
+import { messageOf } from "../model/failure.ts";
 import { isLoginError } from "../health/unavailable-reason.ts";
 import {
   endAttempt,
@@ -19,7 +20,7 @@ import { probe } from "../health/probes/probe.ts";
 import { isReplicated } from "./server-sessions.ts";
 import { otherPrimaries, whyNeverPromoted, whyNotReplaced } from "./failover-preconditions.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { AUTOMATIC_TIMEOUT_MS, emitFailover, messageOf, runFailover } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, emitFailover, runFailover } from "./run-failover.ts";
 import { isMonitored } from "../health/probes/is-monitored.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 

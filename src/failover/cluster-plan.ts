@@ -6,7 +6,7 @@
  */
 
 import { FailoverError } from "../errors.ts";
-import { Failure } from "../model/failure.ts";
+import { Failure, messageOf } from "../model/failure.ts";
 import { newPrimaryIn } from "./rules/new-primary.ts";
 import type { FailoverState, FailoverStep } from "./rules/state.ts";
 import { wait } from "../async/wait.ts";
@@ -14,7 +14,6 @@ import {
   adoptNewPrimary,
   type FailoverPlan,
   type FailoverTerms,
-  messageOf,
   type PlanResult,
   POLL_MS,
 } from "./run-failover.ts";

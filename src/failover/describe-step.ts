@@ -32,7 +32,5 @@ export function describeStep(step: FailoverStep): string {
     case "yield":
     case "refuse":
       return step.because;
-    default:
-      return step satisfies never;
   }
 }

@@ -9,7 +9,7 @@
  * @module
  */
 
-import { CREDENTIALS_FAILED } from "../model/failure.ts";
+import { CREDENTIALS_FAILED, messageOf } from "../model/failure.ts";
 import { judgeNetwork } from "../outcomes/network.ts";
 import {
   beginInvestigation,
@@ -33,7 +33,7 @@ import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { clusterPlan } from "./cluster-plan.ts";
-import { AUTOMATIC_TIMEOUT_MS, messageOf, reportOnce, runFailover } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, reportOnce, runFailover } from "./run-failover.ts";
 
 /** Between two rounds of queries: short at first, as a dead server shows within milliseconds. */
 const POLL_MS = 10;

@@ -6,7 +6,7 @@
  */
 
 import { drawReporter, isLeasing } from "../sharing/shared-state.ts";
-import { succeeds, withTimeout } from "../async/wait.ts";
+import { boundOf, succeeds, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 
 const NAME = "failover";
@@ -43,13 +43,13 @@ export class FailoverLease {
 
   /** Never rejects. */
   async #ask(): Promise<void> {
-    const { sharedState, runtime: { clock }, cancels } = this.#client;
+    const { sharedState, runtime: { clock } } = this.#client;
     if (sharedState === undefined || !isLeasing(sharedState.store)) return;
     if (sharedState.reporter === "") sharedState.reporter = drawReporter(this.#client);
     const { store, reporter: holder } = sharedState;
     try {
       const asked = store.lease({ name: NAME, holder, ttlMs: TTL_MS });
-      const answer = await withTimeout(asked, { clock, limitMs: LIMIT_MS, cancels });
+      const answer = await withTimeout(asked, boundOf(this.#client, LIMIT_MS));
       this.held = answer.held ? "mine" : "theirs";
       if (answer.held) this.token = answer.token;
       const againInMs = answer.held ? answer.forMs * RENEW_RATIO : LIMIT_MS;
@@ -62,15 +62,11 @@ export class FailoverLease {
 
   /** Gives the lease back, so that another process need not wait for its end. Never rejects. */
   async giveBack(): Promise<void> {
-    const { sharedState, runtime: { clock }, cancels } = this.#client;
+    const { sharedState } = this.#client;
     if (this.held !== "mine" || sharedState === undefined || !isLeasing(sharedState.store)) return;
     this.held = "nobody";
     const { store, reporter: holder } = sharedState;
     // If this fails, the lease expires by itself.
-    await succeeds(() => store.unlease({ name: NAME, holder }), {
-      clock,
-      limitMs: LIMIT_MS,
-      cancels,
-    });
+    await succeeds(() => store.unlease({ name: NAME, holder }), boundOf(this.#client, LIMIT_MS));
   }
 }

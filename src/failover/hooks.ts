@@ -9,7 +9,7 @@
  * @module
  */
 
-import { type Bound, wait, withTimeout } from "../async/wait.ts";
+import { type Bound, boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { FailoverClient, PromoteHook, PromoteTerms } from "./state.ts";
 import { POLL_MS } from "./run-failover.ts";
 
@@ -28,7 +28,7 @@ export async function callPromoteHook(
   hook: PromoteHook,
   { to, from, epoch, deadlineAt }: Promotion,
 ): Promise<void> {
-  const { failoverMemory, cancels, runtime: { clock } } = client;
+  const { failoverMemory, runtime: { clock } } = client;
   const { lastPromoteCall } = failoverMemory;
   const isAsked = lastPromoteCall?.to === to && lastPromoteCall.epoch === epoch;
   if (isAsked && clock.now() - lastPromoteCall.at < REPEAT_MS) {
@@ -37,7 +37,7 @@ export async function callPromoteHook(
   }
   try {
     const controller = await callHook(
-      { clock, limitMs: Math.max(1, deadlineAt - clock.now()), cancels },
+      boundOf(client, Math.max(1, deadlineAt - clock.now())),
       () => new Error("The promote hook did not end in time"),
       (signal) => hook(to, { from, epoch, signal }),
     );

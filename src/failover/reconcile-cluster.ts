@@ -8,6 +8,7 @@
  * @module
  */
 
+import { messageOf } from "../model/failure.ts";
 import { whyQuorumImpossible } from "./rules/missing-standbys.ts";
 import { nextReconciliationStep } from "./rules/reconcile-cluster.ts";
 import { describeStep } from "./describe-step.ts";
@@ -21,7 +22,7 @@ import { searchPrimary } from "./waiting/find-primary.ts";
 import { wait } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { AUTOMATIC_TIMEOUT_MS, messageOf, reportOnce } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, reportOnce } from "./run-failover.ts";
 
 /** Between two rounds of queries. */
 const POLL_MS = 20;

@@ -110,10 +110,6 @@ export function adoptNewPrimary(
   reportRecovered(client, to);
 }
 
-export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
-}
-
 export function emitFailover(
   { bus }: FailoverClient,
   from: string,

@@ -6,7 +6,7 @@
  */
 
 import type { ObservedServer } from "./rules/state.ts";
-import { Failure } from "../model/failure.ts";
+import { Failure, messageOf } from "../model/failure.ts";
 import type { ServerView } from "../model/server-view.ts";
 import type { Replication } from "../ports/connector.ts";
 import { connectPatienceMs } from "../health/probes/connect-time.ts";
@@ -17,8 +17,7 @@ import {
   borrowIdle,
 } from "../health/probes/borrowed-connection.ts";
 import { noResponse } from "../pool/pool-failure.ts";
-import { type Bound, withTimeout } from "../async/wait.ts";
-import { messageOf } from "./run-failover.ts";
+import { boundOf, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 
@@ -208,7 +207,10 @@ export class ServerSession {
       const limitMs = pool.counts.connectMs === undefined
         ? ASK_MS
         : connectPatienceMs(this.#client, this.endpoint, ASK_MS);
-      const connection = await openConnection(connector.direct ?? connector, this.#bound(limitMs));
+      const connection = await openConnection(
+        connector.direct ?? connector,
+        boundOf(this.#client, limitMs),
+      );
       if (this.#closed) connection.destroy();
       this.#borrowed = asBorrowed(this.#client.scope, this.endpoint, connection);
     }
@@ -220,13 +222,9 @@ export class ServerSession {
   #within<T>(work: Promise<T>, limitMs: number): Promise<T> {
     return withTimeout(
       work,
-      this.#bound(limitMs),
+      boundOf(this.#client, limitMs),
       () => noResponse(`Endpoint "${this.endpoint.id}" did not answer within ${limitMs} ms`),
     );
-  }
-
-  #bound(limitMs: number): Bound {
-    return { clock: this.#client.runtime.clock, limitMs, cancels: this.#client.cancels };
   }
 
   /** Turns an error into a `Failure`. A connection that broke, or on which something still runs, is closed. */

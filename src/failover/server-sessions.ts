@@ -101,8 +101,6 @@ export class ServerSessions {
         const promotion = { to: step.id, from: this.from.id, epoch, deadlineAt };
         return await callPromoteHook(this.client, hook, promotion);
       }
-      default:
-        return step satisfies never;
     }
   }
 

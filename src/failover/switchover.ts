@@ -5,6 +5,8 @@
  * @module
  */
 
+import { boundOf } from "../async/wait.ts";
+import { messageOf } from "../model/failure.ts";
 import { FailoverError } from "../errors.ts";
 import { nextFailoverStep } from "./rules/plan.ts";
 import { nextSwitchoverStep } from "./rules/switchover.ts";
@@ -20,7 +22,7 @@ import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { emitFailover, FAILOVER_TIMEOUT_MS, messageOf, runFailover } from "./run-failover.ts";
+import { emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
 
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
@@ -105,7 +107,7 @@ async function demote(
   if (hook !== undefined) {
     try {
       await callHook(
-        { clock: client.runtime.clock, limitMs: DEMOTE_TIMEOUT_MS, cancels: client.cancels },
+        boundOf(client, DEMOTE_TIMEOUT_MS),
         () => new Error(`it took more than ${DEMOTE_TIMEOUT_MS} ms`),
         (signal) => hook(from.id, { to: to.id, epoch, signal }),
       );

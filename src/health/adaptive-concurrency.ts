@@ -160,7 +160,7 @@ function moveLimit(
   for (let n = Math.min(missed, MOST_MISSED); n > 0; n--) {
     endpoint.limit = stepLimit(endpoint.limit, quiet, limits);
   }
-  if (endpoint.limit === before) return;
+  if (endpoint.limit.value === before.value) return;
   endpoint.serviceTimes.learns = learnsUsual(endpoint.limit, limits);
   const [from, to] = [allowed(before, limits), allowed(endpoint.limit, limits)];
   if (from === to) return;

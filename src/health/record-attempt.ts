@@ -95,8 +95,6 @@ export function reportFailure(
         sweepIfDue(client, operation.now);
       }
       return reportOvertaken(client, endpoint, operation.circuitRound);
-    default:
-      return outcome.scope satisfies never;
   }
 }
 

@@ -78,8 +78,6 @@ function carryOut(
       // Calls avoid the endpoint because it is down (`routing/eligible.ts`): nothing else is to be
       // done.
       return;
-    default:
-      return rung satisfies never;
   }
 }
 

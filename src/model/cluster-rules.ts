@@ -5,13 +5,6 @@
  * @module
  */
 
-import {
-  CIRCUIT_NUMBERS,
-  HOLDFAST_NUMBERS,
-  OUTLIER_NUMBERS,
-  SHARING_NUMBERS,
-} from "./generated/defaults.ts";
-
 /** All quorum rules. */
 export interface ClusterRules {
   /**
@@ -60,18 +53,18 @@ export interface ClusterRules {
   readonly syncsPerSecond: number;
 }
 
-/** The defaults, with sources in {@link ClusterRules}. */
+/** The defaults, with sources in {@link ClusterRules}. A test compares them with those of the options. */
 export const CLUSTER_DEFAULTS: ClusterRules = {
-  quorumRatio: SHARING_NUMBERS.quorumRatio,
+  quorumRatio: 0.5,
   hearingMs: 1_000,
   evidenceMs: 30_000,
-  cooldownMs: CIRCUIT_NUMBERS.cooldownMs,
-  maxCooldownMs: CIRCUIT_NUMBERS.maxCooldownMs,
+  cooldownMs: 1_000,
+  maxCooldownMs: 30_000,
   trialTimeoutMs: 10_000,
-  rampMs: HOLDFAST_NUMBERS.rampMs,
-  maxEjectedRatio: OUTLIER_NUMBERS.maxEjectedRatio,
-  panicRatio: OUTLIER_NUMBERS.panicRatio,
-  quietSyncMs: SHARING_NUMBERS.quietSyncMs,
-  busySyncMs: SHARING_NUMBERS.busySyncMs,
-  syncsPerSecond: SHARING_NUMBERS.syncsPerSecond,
+  rampMs: 10_000,
+  maxEjectedRatio: 0.5,
+  panicRatio: 0.5,
+  quietSyncMs: 10_000,
+  busySyncMs: 1_000,
+  syncsPerSecond: 200,
 };

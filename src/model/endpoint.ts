@@ -79,14 +79,6 @@ export function hostNameOf(id: string): string | undefined {
 }
 
 const PRIMARY_WORDS: ReadonlySet<string> = new Set(["primary", "master", "writer"]);
-const REPLICA_WORDS: ReadonlySet<string> = new Set([
-  "replica",
-  "slave",
-  "secondary",
-  "standby",
-  "reader",
-  "readReplica",
-]);
 
 /** The words that options accept for a role. */
 export type RoleName =
@@ -119,8 +111,9 @@ export const ROLE_WORDS: readonly RoleName[] = [
 /** Translates a role word to role and access; `undefined`: the word is unknown. */
 export function parseRole(word: string): { role: Role; access: Access } | undefined {
   if (PRIMARY_WORDS.has(word)) return { role: "primary", access: "readWrite" };
-  if (REPLICA_WORDS.has(word)) return { role: "replica", access: "readWrite" };
   if (word === "readOnly") return { role: "replica", access: "readOnly" };
   if (word === "writeOnly") return { role: "primary", access: "writeOnly" };
-  return undefined;
+  return ROLE_WORDS.includes(word as RoleName)
+    ? { role: "replica", access: "readWrite" }
+    : undefined;
 }

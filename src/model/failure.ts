@@ -160,3 +160,8 @@ export function isSyncWait(
     ? /wait for synchronous replication/i.test(message)
     : routine === "SyncRepWaitForLSN";
 }
+
+/** The message of whatever was thrown. */
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}

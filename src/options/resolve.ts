@@ -7,15 +7,13 @@
 import type { CircuitOptions } from "../health/rules/circuit-breaker.ts";
 import { STRATEGY_NAMES, strategyFor } from "../routing/balance/mod.ts";
 import type { Strategy } from "../routing/balance/strategy.ts";
-import { OUTLIER_DEFAULTS } from "../health/rules/outlier-detection.ts";
 import type { ConfiguredEndpoint, Settings } from "../client/settings.ts";
 import { CLUSTER_DEFAULTS } from "../model/cluster-rules.ts";
 import { type QueryLogOptions, withQueryLog } from "../observability/query-log.ts";
 import type { ClientTracer } from "../observability/state.ts";
 import type { Tracer } from "../ports/trace.ts";
-import { BUDGET_DEFAULTS } from "../call/rules/retry-budget.ts";
 import type { TimeoutStrategy } from "../call/rules/execution.ts";
-import { RetryStrategy } from "../call/rules/retry-strategy.ts";
+import { DEFAULT_RETRY } from "../call/rules/retry-strategy.ts";
 import type { readAlerts } from "./alerts.ts";
 import { readBuffer } from "./buffer.ts";
 import { readEndpoints } from "./endpoints.ts";
@@ -65,10 +63,10 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
       timeout,
       RULES["execution.timeout"],
     ),
-    retry: read(retry, readRetry) ?? RetryStrategy.exponential(),
+    retry: read(retry, readRetry) ?? DEFAULT_RETRY,
   };
   const circuit = read(given["circuit"], readCircuit) ?? group("circuit");
-  const outlier = { ...OUTLIER_DEFAULTS, ...group("outlier") };
+  const outlier = group("outlier");
   const recovery = group("recovery");
   const logQueries = read(given["logQueries"], readQueryLog);
   const tracer = read(given["tracer"], readTracer);
@@ -79,7 +77,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
     balance: read(given["balance"], readBalance) ?? powerOfTwoChoices,
     execution,
     circuit,
-    retryBudget: { ...group("retryBudget"), ttlMs: BUDGET_DEFAULTS.ttlMs },
+    retryBudget: group("retryBudget"),
     hedge: read(given["hedge"], readHedge),
     pool: {
       ...group("pool"),

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { messageOf } from "../model/failure.ts";
 import { UsageError } from "../errors.ts";
 import { type HandedBookmark, readBookmark } from "./bookmark.ts";
 import { checkedOptions, type SessionDefaults, type SessionOptions } from "./call.ts";
@@ -44,7 +45,7 @@ export function readSession(options: SessionOptions): ReadSession {
     // made when an endpoint fails, which would be too late to report it.
     waitUntil(Promise.resolve());
   } catch (cause) {
-    const said = cause instanceof Error ? cause.message : String(cause);
+    const said = messageOf(cause);
     throw new UsageError(
       `waitUntil does not work as it was given (${
         said.slice(0, MAX_SAID)

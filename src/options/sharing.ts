@@ -97,12 +97,6 @@ function isStore(value: unknown): value is Store {
     return methods.every((method) => typeof store[method] === "function");
   };
   if (typeof store["name"] !== "string" || !can("sync")) return false;
-  switch (store["consistency"]) {
-    case "advisory":
-      return true;
-    case "strong":
-      return can("claim", "command");
-    default:
-      return false;
-  }
+  const { consistency } = store;
+  return consistency === "advisory" || (consistency === "strong" && can("claim", "command"));
 }

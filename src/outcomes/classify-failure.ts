@@ -45,10 +45,6 @@ function byOrigin(failure: Failure, dialect: Dialect): Outcome {
       return judgeNetwork(failure);
     case "server":
       return dialect === "postgres" ? judgePostgres(failure) : judgeMysql(failure);
-    default: {
-      const unknown: never = failure.origin;
-      return unknown;
-    }
   }
 }
 

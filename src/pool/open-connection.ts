@@ -5,7 +5,7 @@
  * @module
  */
 
-import { Failure } from "../model/failure.ts";
+import { Failure, messageOf } from "../model/failure.ts";
 import type {
   Connection,
   ConnectOptions,
@@ -74,7 +74,7 @@ export async function openConnection(
     );
   } catch (thrown) {
     if (thrown instanceof Failure) throw thrown;
-    throw connectFailure(undefined, thrown instanceof Error ? thrown.message : String(thrown));
+    throw connectFailure(undefined, messageOf(thrown));
   }
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { type Permits, queued } from "./rules/permits.ts";
-import { Failure } from "../model/failure.ts";
+import { Failure, messageOf } from "../model/failure.ts";
 
 /** The code of a failure because the queue is full. */
 export const QUEUE_FULL = "QUEUE_FULL";
@@ -67,7 +67,7 @@ export function asFailure(thrown: unknown): Failure {
   return new Failure({
     origin: "network",
     phase: "sent",
-    message: thrown instanceof Error ? thrown.message : String(thrown),
+    message: messageOf(thrown),
     connection: "broken",
   });
 }

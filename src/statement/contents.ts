@@ -89,8 +89,6 @@ export function inspect(span: Span, rules: Rules): Contents {
       case "number":
       case "param":
         break;
-      default:
-        return token.kind satisfies never;
     }
     // `U&"…" UESCAPE '!' (…)`
     const isEscaped = token.kind === "encoded" && isWord(tokens[at + 1], "uescape");

@@ -53,8 +53,6 @@ export function findQuestionMarks(tokens: readonly Token[]): Edit[] {
       case "executable":
         afterValue = true;
         break;
-      default:
-        return token.kind satisfies never;
     }
   }
   return edits;

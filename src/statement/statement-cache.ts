@@ -196,11 +196,10 @@ export function refusalTogether(
 /** Records that a text writes, because a replica refused it. From now on it goes to the primary. */
 export function learnWrite(plans: Plans, plan: Plan, dialect: Dialect): void {
   if (plan.isOneOff !== true && plans[dialect].get(plan.text) !== plan) return;
-  const because = "a replica refused to run it";
   plans[dialect].set(plan.text, {
     ...plan,
     isOneOff: false,
     usesLeft: 1,
-    classification: { ...plan.classification, intent: "write", because },
+    classification: { ...plan.classification, intent: "write" },
   });
 }

@@ -178,7 +178,7 @@ export function planOfBatch(statements: readonly Statement[]): Plan {
     // Counted as one: if a batch fails nothing is kept, as with a single statement.
     statements: 1,
     leavesState: statements.some((one) => one.classification.leavesState),
-    because: "it is a batch",
+    because: "",
   };
   return {
     text,

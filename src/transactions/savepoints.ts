@@ -10,8 +10,9 @@
  * @module
  */
 
+import type { TransactionConnection } from "./transaction-connection.ts";
 import { UsageError } from "../errors.ts";
-import type { AsyncLocal, Clock, Timer } from "../ports/runtime.ts";
+import type { AsyncLocal, Timer } from "../ports/runtime.ts";
 import { type Caller, callerOf, ownerOf, type Scope } from "./rules/savepoint-scope.ts";
 import { SavepointStack } from "./savepoint-stack.ts";
 
@@ -27,17 +28,12 @@ const MAX_IDLE_MS = 1_000;
 
 /** What savepoints need of their transaction. */
 export interface SavepointHost {
-  readonly clock: Clock;
+  readonly connection: TransactionConnection;
   readonly context: AsyncLocal<Scope> | undefined;
   /** Runs `task` after all that was asked for before, and before all that is asked for later. */
   inTurn<T>(task: () => Promise<T>): Promise<T>;
-  /** The end of the last task; never rejects. */
-  last(): Promise<unknown>;
   /** Sends a statement at once. */
   send(text: string): Promise<unknown>;
-  isOpen(): boolean;
-  /** Throws if the connection is lost. */
-  refuseIfLost(): void;
 }
 
 /** Made with a transaction's first savepoint. */
@@ -121,7 +117,7 @@ export class Savepoints {
       const value = await this.#work(scope, work);
       await this.#inTurn(async () => {
         // A release that sends no statement would not notice.
-        this.#host.refuseIfLost();
+        this.#host.connection.refuseIfLost();
         if (this.#stack.hasLost(scope)) {
           throw new UsageError(`The savepoint was rolled back: ${OVERLAPPED}`);
         }
@@ -130,7 +126,9 @@ export class Savepoints {
       return value;
     } catch (error) {
       scope.state = "undone";
-      if (this.#host.isOpen()) await this.#inTurn(() => this.#stack.rollBack(scope));
+      if (this.#host.connection.state === "open") {
+        await this.#inTurn(() => this.#stack.rollBack(scope));
+      }
       throw error;
     }
   }
@@ -168,10 +166,10 @@ export class Savepoints {
   /** Statements that were asked for beside a savepoint go first, so that its rollback cannot undo them. */
   async #letOthersGoAhead(): Promise<void> {
     for (let ahead = 0; ahead < MAX_AHEAD; ahead++) {
-      const last = this.#host.last();
+      const last = this.#host.connection.lastTurn;
       await last;
       await microtasks();
-      if (last === this.#host.last()) return;
+      if (last === this.#host.connection.lastTurn) return;
     }
   }
 
@@ -193,7 +191,7 @@ export class Savepoints {
     this.#idleTimer?.cancel();
     this.#idleTimer = undefined;
     if (this.#waiting.size === 0 || this.#tasks > 0) return;
-    this.#idleTimer = this.#host.clock.background(MAX_IDLE_MS, () => {
+    this.#idleTimer = this.#host.connection.clock.background(MAX_IDLE_MS, () => {
       for (const start of this.#waiting) start();
     });
   }

@@ -97,13 +97,10 @@ export class OpenTransaction {
   savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
     if (this.connection.exclusiveUse) return Promise.reject(this.connection.refusal());
     this.#savepoints ??= new Savepoints({
-      clock: this.client.runtime.clock,
+      connection: this.connection,
       context: this.client.runtime.asyncLocal?.(),
       inTurn: (task) => forAnyCaller(this.#inTurn(task)),
-      last: () => this.connection.lastTurn,
       send: (text) => this.#runNow({ text, params: [] }),
-      isOpen: () => this.connection.state === "open",
-      refuseIfLost: () => this.connection.refuseIfLost(),
     });
     return this.#savepoints.run(handle, work);
   }
@@ -187,8 +184,6 @@ export class OpenTransaction {
           "This holdfast was closed during the transaction; nothing of it is kept",
           facts,
         );
-      default:
-        return how satisfies never;
     }
   }
 

@@ -35,17 +35,10 @@ export interface HedgeSituation {
 }
 
 /** Send the second attempt, wait, or leave the first one alone. */
-export type HedgeDecision =
-  | { readonly action: "send" }
-  /** Decide again at `until`. */
-  | { readonly action: "wait"; readonly until: number }
-  | { readonly action: "leave" };
+export type HedgeDecision = "send" | "wait" | "leave";
 
 /** A timer that fires this late shows that our own process was busy (our choice). */
 const STALL_MS = 10;
-
-const SEND: HedgeDecision = { action: "send" };
-const LEAVE: HedgeDecision = { action: "leave" };
 
 /**
  * Whether the second attempt is sent. After a pause of the whole process (garbage collection, a long function) answers may
@@ -53,9 +46,8 @@ const LEAVE: HedgeDecision = { action: "leave" };
  */
 export function decideHedge(situation: HedgeSituation): HedgeDecision {
   const { now, dueAt, attempt, maxAttempts, elsewhere, budget } = situation;
-  if (attempt >= maxAttempts || !elsewhere || !budget) return LEAVE;
-  if (now - dueAt > STALL_MS) return { action: "wait", until: now + 1 };
-  return SEND;
+  if (attempt >= maxAttempts || !elsewhere || !budget) return "leave";
+  return now - dueAt > STALL_MS ? "wait" : "send";
 }
 
 /**

@@ -16,12 +16,10 @@ export interface BudgetOptions {
   readonly ratio: number;
   /** Retries per second granted whatever the load. @default {10}, Finagle */
   readonly minRetriesPerSecond: number;
-  /** How long a call or a retry is remembered. @default {10000}, Finagle */
-  readonly ttlMs: number;
 }
 
 /** As in Finagle, calls and retries are remembered for 10 s. */
-export const BUDGET_DEFAULTS = { ttlMs: 10_000 };
+const TTL_MS = 10_000;
 
 /** Corrects the rounding of `ratio × calls`: five calls at 0.2 have to give one retry. */
 const ROUNDING = 1e-9;
@@ -38,11 +36,11 @@ export interface Budget {
 
 /** A new budget, with nothing but its reserve. */
 export function createBudget(
-  { ratio, minRetriesPerSecond, ttlMs }: BudgetOptions,
+  { ratio, minRetriesPerSecond }: BudgetOptions,
   now: number,
 ): Budget {
-  const reserve = minRetriesPerSecond * (ttlMs / 1_000);
-  return { ratio, reserve, recent: createWindow(ttlMs), since: now };
+  const reserve = minRetriesPerSecond * (TTL_MS / 1_000);
+  return { ratio, reserve, recent: createWindow(TTL_MS), since: now };
 }
 
 /** Counts one call. Not one attempt: retries must not allow further retries. */

@@ -52,10 +52,6 @@ function rawDelay(
       if (typeof delaysMs === "function") return delaysMs(failedAttempt);
       return delaysMs[Math.min(failedAttempt, delaysMs.length) - 1] ?? 0;
     }
-    default: {
-      const unknown: never = strategy;
-      return unknown;
-    }
   }
 }
 

@@ -138,11 +138,11 @@ export const RetryStrategy: RetryPresets = {
   exponential(options: ExponentialOptions = {}): RetryStrategy {
     return {
       type: "exponential",
-      initialDelayMs: options.initialDelayMs ?? 100,
-      maxDelayMs: options.maxDelayMs ?? 1_000,
-      multiplier: options.multiplier ?? 2,
-      jitter: options.jitter ?? "full",
-      maxAttempts: options.maxAttempts ?? 3,
+      initialDelayMs: options.initialDelayMs ?? DEFAULT_RETRY.initialDelayMs,
+      maxDelayMs: options.maxDelayMs ?? DEFAULT_RETRY.maxDelayMs,
+      multiplier: options.multiplier ?? DEFAULT_RETRY.multiplier,
+      jitter: options.jitter ?? DEFAULT_RETRY.jitter,
+      maxAttempts: options.maxAttempts ?? DEFAULT_RETRY.maxAttempts,
     };
   },
 
@@ -161,3 +161,13 @@ export const RetryStrategy: RetryPresets = {
     return { type: "fixed", intervalMs: 0, maxAttempts: 1 };
   },
 };
+
+/** The strategy of a client that names none. It does not need the presets in its bundle. */
+export const DEFAULT_RETRY = {
+  type: "exponential",
+  initialDelayMs: 100,
+  maxDelayMs: 1_000,
+  multiplier: 2,
+  jitter: "full",
+  maxAttempts: 3,
+} as const;

@@ -35,7 +35,7 @@ export type Decision =
   | { readonly action: "retry"; readonly where: "elsewhere" | "here"; readonly delayMs: number }
   /** Refused as read-only: find the primary and run it there. `decide-retry.ts` limits how often. */
   | { readonly action: "reroute" }
-  /** No further attempt; `because` is the reason in the error's message. */
+  /** No further attempt; `because` is the reason in the message of an `UnavailableError`. Other errors name none. */
   | { readonly action: "fail"; readonly because: string };
 
 const REROUTE: Decision = { action: "reroute" };
@@ -56,13 +56,10 @@ const ELSEWHERE: Decision = { action: "retry", where: "elsewhere", delayMs: 0 };
 export function decide(situation: Situation): Decision {
   const { outcome } = situation;
   const { kind } = outcome;
-  const never = NEVER_AGAIN[kind];
-  if (never !== undefined) return fail(never);
+  if (NEVER_AGAIN[kind]) return fail();
   if (outcome.executed === "yes") return fail("it has already run");
   if (situation.inTransaction) return fail("only the whole transaction can run again");
-  if (outcome.executed === "unknown" && situation.safe === "write") {
-    return fail("it may already have run, and running it twice could do harm");
-  }
+  if (outcome.executed === "unknown" && situation.safe === "write") return fail();
   // `!(… > 0)` and not `<= 0`: NaN has to fail as well.
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");
   if (kind === "readOnly") return REROUTE;
@@ -93,16 +90,16 @@ type Passing =
   | "misconfigured"
   | "readOnly";
 
-/** Why no endpoint gets another attempt after a kind of failure. Every kind has to be decided here. */
+/** The kinds of failure after which no endpoint gets another attempt. Every kind has to be decided here. */
 export const NEVER_AGAIN:
-  & { readonly [K in Exclude<OutcomeKind, Passing>]: string }
+  & { readonly [K in Exclude<OutcomeKind, Passing>]: true }
   & { readonly [K in Passing]?: never } = {
-    cancelled: "the server ended it on request or by its own timeout",
-    aborted: "the caller's signal fired",
-    statement: "the statement itself is at fault",
-    unreplicated: "it has already run",
+    cancelled: true,
+    aborted: true,
+    statement: true,
+    unreplicated: true,
   };
 
-function fail(because: string): Decision {
+function fail(because = ""): Decision {
   return { action: "fail", because };
 }

@@ -102,8 +102,8 @@ class HedgedRead<R> implements OverdueListener {
       elsewhere: (mayCopy || current.lease === undefined) && elsewhere(client, view),
       budget: balance(client.budget, now) >= 1,
     });
-    if (decision.action === "wait") return decision.until;
-    if (decision.action === "leave" && running.size === 1) return Infinity;
+    if (decision === "wait") return now + 1;
+    if (decision === "leave" && running.size === 1) return Infinity;
     const watch = running.get(current) as SilenceWatch;
     const isLast = [...running.keys()].at(-1) === current;
     // A database is woken only as a fallback for one that has failed, not for one that is slow or wakes up itself.
@@ -112,7 +112,7 @@ class HedgedRead<R> implements OverdueListener {
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));
     const lookAt = now + watch.look(now, isBrief);
-    if (decision.action === "leave") return lookAt;
+    if (decision === "leave") return lookAt;
     const delayMs = this.#delayMs ?? Infinity;
     if (isLast && [...running.values()].every(({ silence }) => silence !== undefined)) {
       const afterMs = Math.round(now - this.#first.waitsSince);

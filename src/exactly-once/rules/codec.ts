@@ -14,9 +14,7 @@ const MAX_DEPTH = 100;
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** The value cannot be stored. The message names the place in it and what stands there. */
-export class Unkeepable extends Error {
-  override readonly name = "Unkeepable";
-}
+export class Unkeepable extends Error {}
 
 /** The value as text. Throws an {@link Unkeepable}. */
 export function encode(value: unknown): string {
@@ -112,7 +110,7 @@ function fromJson(json: Json, makers: Makers): unknown {
     case "object":
       return fromEntries(is as { readonly [key: string]: Json }, makers);
     default:
-      throw new Unkeepable("It was kept by a later version");
+      throw new Unkeepable(); // A later version has stored it.
   }
 }
 

@@ -82,8 +82,6 @@ export function stepBuffering(
     case "tick":
       if (buffer.phase !== "buffering" || now < endsAt(buffer, limits)) return buffer;
       return { ...buffer, phase: "idle", noneBefore: endsAt(buffer, limits) + limits.minBetweenMs };
-    default:
-      return event satisfies never;
   }
 }
 

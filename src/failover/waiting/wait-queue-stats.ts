@@ -26,6 +26,6 @@ export interface BufferStats {
 
 /** The present statistics. */
 export function bufferStats({ buffer: { phase }, waiting, bytes, counts }: WaitQueue): BufferStats {
-  const { admitted, refused, expired, lastPauseMs } = counts;
-  return { phase, waiting, bytes, admitted, refused, expired, lastPauseMs };
+  const { atBegin: _, ...totals } = counts;
+  return { phase, waiting, bytes, ...totals };
 }

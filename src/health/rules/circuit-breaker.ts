@@ -153,8 +153,6 @@ export function admits(circuit: Circuit, now: number, options: CircuitOptions): 
       return circuit.trials < options.halfOpenTrials || areTrialsLost(circuit, now, options);
     case "isolated":
       return false;
-    default:
-      return circuit satisfies never;
   }
 }
 
@@ -203,8 +201,6 @@ export function stepCircuit(
       if (event.round !== undefined && event.round !== round) return circuit;
       if (circuit.phase === "closed") return applyToClosed(circuit, event, now, options);
       return circuit.phase === "halfOpen" ? applyToTrial(circuit, event, now, options) : circuit;
-    default:
-      return event satisfies never;
   }
 }
 

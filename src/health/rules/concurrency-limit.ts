@@ -135,19 +135,17 @@ export function allowed(deadline: Limit, options: LimitOptions): number {
   return Math.floor(within(deadline.value, options));
 }
 
-/** Applies one event to a limit. The same reference means that nothing changed. */
+/** Applies one event to a limit.  */
 export function stepLimit(deadline: Limit, event: LimitEvent, options: LimitOptions): Limit {
   switch (event.type) {
     case "refused": {
       // Fifty refusals at one instant count once (TCP: one decrease per round trip).
       const factor = deadline.refused ? 1 : REFUSED_FACTOR;
       const from = Math.min(deadline.value, event.open ?? Infinity);
-      return changed(deadline, { value: within(from * factor, options), refused: true });
+      return { value: within(from * factor, options), refused: true };
     }
     case "window":
-      return changed(deadline, afterWindow(deadline, event, options));
-    default:
-      return event satisfies never;
+      return afterWindow(deadline, event, options);
   }
 }
 
@@ -165,8 +163,6 @@ export function reasonOf(before: Limit, after: Limit, event: LimitEvent): string
   if (after.value === before.value) return undefined;
   if (event.type === "refused") return "the server refused: it is full";
   if (after.value < before.value) {
-    // If answers are in time, only a smaller pool lowers the limit.
-    if (event.slowness <= 1) return "the pool's size changed";
     return `answers take ${event.slowness.toFixed(1)} times as long as usual`;
   }
   if (after.rest !== undefined) return "answers are no faster with fewer at once";
@@ -269,10 +265,4 @@ function floorOf({ min, max }: LimitOptions): number {
 
 function within(value: number, options: LimitOptions): number {
   return Math.max(floorOf(options), Math.min(value, options.max));
-}
-
-function changed(before: Limit, after: Limit): Limit {
-  const isSame = after.value === before.value && after.refused === before.refused &&
-    after.rest === before.rest && after.descent === before.descent;
-  return isSame ? before : after;
 }

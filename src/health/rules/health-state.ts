@@ -62,8 +62,6 @@ export function stepHealth(health: Health, event: HealthEvent, options: HealthOp
       return failed(health, event.by, options);
     case "recovered":
       return freshHealth;
-    default:
-      return event satisfies never;
   }
 }
 

@@ -20,7 +20,6 @@
  * @module
  */
 
-import { OUTLIER_NUMBERS } from "../../model/generated/defaults.ts";
 import { nthDraw } from "../../time/backoff.ts";
 
 /** When an endpoint is an outlier, and how long it stays away. */
@@ -41,28 +40,16 @@ export interface OutlierOptions {
   readonly failureRatio: number;
   /** Calls within a sweep that are enough for a judgement. @default {5} */
   readonly minimumCalls: number;
-  /**
-   * A second bad sweep later than this after the first counts as a first one again. @default
-   * {10000}
-   */
-  readonly confirmWithinMs: number;
   /** The first ejection's length; the nth is n times as long. @default {5000}; Envoy 30000 */
   readonly baseEjectionMs: number;
   /** The longest ejection. @default {300000}, as Envoy */
   readonly maxEjectionMs: number;
-  /**
-   * After this time in good health, one ejection is forgotten. @default {30000}: longer than a slow
-   * start
-   */
-  readonly forgetAfterMs: number;
 }
 
-/** The defaults, with sources in {@link OutlierOptions}. */
-export const OUTLIER_DEFAULTS: OutlierOptions = {
-  ...OUTLIER_NUMBERS,
-  confirmWithinMs: 10_000,
-  forgetAfterMs: 30_000,
-};
+/** A second bad sweep later than this after the first counts as a first one again. */
+const CONFIRM_WITHIN_MS = 10_000;
+/** After this time in good health, one ejection is forgotten. It is longer than a slow start. */
+const FORGET_AFTER_MS = 30_000;
 
 /**
  * Ejections end up to a fifth earlier, by a random draw: many processes must not return to the
@@ -155,7 +142,7 @@ export function sweep(
   const standings = new Map<string, OutlierRecord>();
   for (const { id } of observations) {
     const before = standingOf(state, id) ?? { ejections: 0, wellSince: now };
-    standings.set(id, out(id) ? before : aged(returnedOf(before, now), now, options));
+    standings.set(id, out(id) ? before : aged(returnedOf(before, now), now));
   }
   for (const { id, because } of findings) {
     const standing = standings.get(id);
@@ -206,16 +193,16 @@ function returnedOf(standing: OutlierRecord, now: number): OutlierRecord {
  * Forgets what is old: a suspicion that no second sweep confirmed, and one ejection for each
  * `forgetAfterMs` in good health (gRPC A50 and Envoy: one per sweep of 10 s).
  */
-function aged(standing: OutlierRecord, now: number, options: OutlierOptions): OutlierRecord {
+function aged(standing: OutlierRecord, now: number): OutlierRecord {
   const { ejections, suspectAt, wellSince } = standing;
   if (suspectAt !== undefined) {
-    return now - suspectAt > options.confirmWithinMs ? { ejections, wellSince } : standing;
+    return now - suspectAt > CONFIRM_WITHIN_MS ? { ejections, wellSince } : standing;
   }
-  const spans = ejections === 0 ? 0 : Math.floor((now - wellSince) / options.forgetAfterMs);
+  const spans = ejections === 0 ? 0 : Math.floor((now - wellSince) / FORGET_AFTER_MS);
   if (spans < 1) return standing;
   return {
     ejections: Math.max(0, ejections - spans),
-    wellSince: wellSince + spans * options.forgetAfterMs,
+    wellSince: wellSince + spans * FORGET_AFTER_MS,
   };
 }
 

@@ -120,7 +120,7 @@ export interface Observation {
   readonly historyChanges?: number;
 }
 
-/** Computes the metrics. */
+/** Computes the metrics. A mean or a ratio of nothing is `NaN`, which a rule takes as unknown. */
 export function alertMetricsOf(
   { endpoints, running, retryBudget, secondPrimaries, historyChanges }: Observation,
 ): AlertMetrics {
@@ -131,23 +131,22 @@ export function alertMetricsOf(
   const calls = sum(endpoints.map((e) => e.window.calls));
   const lags = endpoints.map((e) => e.lagMs).filter((lagMs) => lagMs !== undefined);
   const stoppedReplicas = endpoints.filter((e) => e.replicationStopped).length;
-  const some = endpoints.length > 0;
   return {
     totalEndpoints: endpoints.length,
     availableEndpoints: available.length,
-    ...(some ? { availableRatio: available.length / endpoints.length } : {}),
+    availableRatio: available.length / endpoints.length,
     availablePrimaries: available.filter((e) => e.role === "primary").length,
     secondPrimaries,
     historyChanges,
-    ...(answering.length > 0 ? { avgResponseMs: mean(answering.map((e) => e.latencyMs)) } : {}),
-    ...(some ? { avgScore: mean(endpoints.map((e) => e.score)) } : {}),
-    ...(some ? { lowestScore: Math.min(...endpoints.map((e) => e.score)) } : {}),
+    avgResponseMs: mean(answering.map((e) => e.latencyMs)),
+    avgScore: mean(endpoints.map((e) => e.score)),
+    ...(endpoints.length > 0 ? { lowestScore: Math.min(...endpoints.map((e) => e.score)) } : {}),
     ...(lags.length > 0 ? { highestLagMs: Math.max(...lags) } : {}),
     stoppedReplicas,
     totalConnections: sum(endpoints.map((e) => e.pool.size)),
     waitingCallers: sum(endpoints.map((e) => e.pool.waiting)),
     runningCalls: running,
-    ...(calls > 0 ? { failedRatio: sum(endpoints.map((e) => e.window.failures)) / calls } : {}),
+    failedRatio: sum(endpoints.map((e) => e.window.failures)) / calls,
     retryBudget,
     ...missingOf(endpoints),
   };

@@ -12,14 +12,10 @@ import { weightOf } from "./weight.ts";
 /**
  * The candidate at `index`.
  *
- * @throws {RangeError} when there is none: a {@link Strategy} always gets at least one candidate
+ * A {@link Strategy} always gets at least one candidate
  */
 export function candidateAt(candidates: readonly Member[], index: number): Member {
-  const member = candidates[index];
-  if (member === undefined) {
-    throw new RangeError(`No candidate ${index} among ${candidates.length}`);
-  }
-  return member;
+  return candidates[index] as Member;
 }
 
 /** A whole number from 0 to `count − 1`, all equally likely. */

@@ -89,8 +89,6 @@ function tiersOfMode(members: readonly Member[], preference: ReadPreference): re
       return [...secondaries(members, preference), readers(members, "primary")];
     case "nearest":
       return nearest(members, preference);
-    default:
-      return mode satisfies never;
   }
 }
 

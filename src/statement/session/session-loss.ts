@@ -87,8 +87,6 @@ function wordedState(by: string, state: SessionState, dialect: Dialect): string 
         `db.transaction(), or on ${KEEP}`;
     case "other":
       return `${by} changes its connection alone, and the next statement may run on another one. Use ${KEEP}`;
-    default:
-      return state satisfies never;
   }
 }
 
@@ -107,7 +105,5 @@ function wordedMemory(by: string, memory: SessionMemory): string {
     case "warnings":
     case "variable":
       return `${read}: ${together}`;
-    default:
-      return memory satisfies never;
   }
 }

@@ -166,8 +166,6 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
       return updateMember(topology, event.id, (m) => (m.draining ? { ...m, draining: false } : m));
     case "removed":
       return remove(topology, event.id);
-    default:
-      return event satisfies never;
   }
 }
 

@@ -33,8 +33,8 @@ describe("hedgeDelayMs()", () => {
 
 describe("decideHedge()", () => {
   test("decideHedge() sends a hedge that is due and allowed", () => {
-    expect(decideHedge(DUE)).toEqual({ action: "send" });
-    expect(decideHedge({ ...DUE, attempt: 2 })).toEqual({ action: "send" });
+    expect(decideHedge(DUE)).toBe("send");
+    expect(decideHedge({ ...DUE, attempt: 2 })).toBe("send");
   });
 
   test.each<[string, Partial<HedgeSituation>]>([
@@ -42,13 +42,13 @@ describe("decideHedge()", () => {
     ["no other endpoint is eligible", { elsewhere: false }],
     ["the budget is empty", { budget: false }],
   ])("decideHedge() sends no hedge when %s", (_, change) => {
-    expect(decideHedge({ ...DUE, ...change })).toEqual({ action: "leave" });
+    expect(decideHedge({ ...DUE, ...change })).toBe("leave");
   });
 
-  test("decideHedge() waits 1 ms for unread responses if its timer fired late", () => {
-    expect(decideHedge({ ...DUE, now: 110 })).toEqual({ action: "send" });
-    expect(decideHedge({ ...DUE, now: 150 })).toEqual({ action: "wait", until: 151 });
-    expect(decideHedge({ ...DUE, dueAt: 151, now: 152 })).toEqual({ action: "send" });
+  test("decideHedge() waits for unread responses if its timer fired late", () => {
+    expect(decideHedge({ ...DUE, now: 110 })).toBe("send");
+    expect(decideHedge({ ...DUE, now: 150 })).toBe("wait");
+    expect(decideHedge({ ...DUE, dueAt: 151, now: 152 })).toBe("send");
   });
 });
 

@@ -2,14 +2,13 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   balance,
-  BUDGET_DEFAULTS,
   createBudget,
   deposit,
   withdraw,
 } from "../../../../src/call/rules/retry-budget.ts";
 import { RETRY_BUDGET_NUMBERS } from "../../../../src/model/generated/defaults.ts";
 
-const DEFAULTS = { ...RETRY_BUDGET_NUMBERS, ...BUDGET_DEFAULTS };
+const DEFAULTS = RETRY_BUDGET_NUMBERS;
 
 describe("createBudget()", () => {
   test("createBudget() allows 100 retries by default: 10 a second over 10 s, as Finagle does", () => {

@@ -126,16 +126,8 @@ describe("decide()", () => {
   });
 
   test.each<[Partial<Situation> & { kind?: OutcomeKind; executed?: Executed }, string]>([
-    [{ kind: "statement" }, "the statement itself is at fault"],
-    [{ kind: "aborted" }, "the caller's signal fired"],
-    [{ kind: "cancelled" }, "the server ended it on request or by its own timeout"],
     [{ executed: "yes" }, "it has already run"],
-    [{ kind: "unreplicated", executed: "yes" }, "it has already run"],
     [{ inTransaction: true }, "only the whole transaction can run again"],
-    [
-      { executed: "unknown", safe: "write" },
-      "it may already have run, and running it twice could do harm",
-    ],
     [{ remainingMs: 0 }, "the deadline has passed"],
     [{ attempt: 3 }, "all attempts are used up"],
     [{ budget: false }, "the retry budget is empty"],

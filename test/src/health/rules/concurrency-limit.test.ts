@@ -54,7 +54,7 @@ describe("stepLimit()", () => {
     const full = fullLimit(ten);
     expect(allowed(full, ten)).toBe(10);
     for (const event of [window(1, 10), window(1.9, 10), window(1, 3), window(1, 0, 0)]) {
-      expect(stepLimit(full, event, ten)).toBe(full);
+      expect(stepLimit(full, event, ten)).toEqual(full);
     }
   });
 
@@ -66,8 +66,8 @@ describe("stepLimit()", () => {
 
   test("ignores slow responses if there are few samples or concurrency is low", () => {
     const full = fullLimit(ten);
-    expect(stepLimit(full, window(50, 10, 4), ten)).toBe(full);
-    expect(stepLimit(full, window(50, 4), ten)).toBe(full);
+    expect(stepLimit(full, window(50, 10, 4), ten)).toEqual(full);
+    expect(stepLimit(full, window(50, 4), ten)).toEqual(full);
     expect(stepLimit(full, window(50, 5), ten).value).toBeLessThan(10);
   });
 
@@ -199,7 +199,6 @@ describe("stepLimit()", () => {
           if (next.value > before.value && next.rest === undefined && before.rest === undefined) {
             expect(isBad).toBe(false);
           }
-          if (JSON.stringify(next) === JSON.stringify(before)) expect(next).toBe(before);
           before = next;
         }
       }),
@@ -252,9 +251,6 @@ describe("reasonOf()", () => {
     expect(reason(five, refused)).toBe("the server refused: it is full");
     expect(reason(five, window(1, 5))).toBe("answers are as fast as usual");
     expect(reason(five, window(1, 0, 0))).toBe("it has not been needed for a while");
-    expect(reason(five, window(1, 1), { min: 0, max: 4, tolerance: 2 })).toBe(
-      "the pool's size changed",
-    );
   });
 
   test("returns undefined if the limit did not change", () => {

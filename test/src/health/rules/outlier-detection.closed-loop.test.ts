@@ -3,11 +3,11 @@
  * and how does it come back?
  */
 
+import { OUTLIER_NUMBERS } from "../../../../src/model/generated/defaults.ts";
 import { expect, test } from "vitest";
 import {
   isEjected,
   noOutliers,
-  OUTLIER_DEFAULTS,
   type Outliers,
   sweep,
 } from "../../../../src/health/rules/outlier-detection.ts";
@@ -57,7 +57,7 @@ function run(
       latencyMs: tookMs / Math.max(1, calls),
     }));
     const sighting = { observations, allowedEjections: 1, random: 0.5 };
-    const swept = sweep(state, sighting, now, OUTLIER_DEFAULTS);
+    const swept = sweep(state, sighting, now, OUTLIER_NUMBERS);
     state = swept.state;
     const atSecond = second + 1;
     for (const id of swept.returned) told.push({ atSecond, change: "returned", id });

@@ -4,7 +4,7 @@ import {
   isEjected,
   noOutliers,
   type Observation,
-  OUTLIER_DEFAULTS as defaults,
+  OUTLIER_NUMBERS as defaults,
   type Outliers,
   sweep,
   type SweepResult,

@@ -66,10 +66,6 @@ describe("strategyFor()", () => {
       expect(strategyFor(name)([only], draw)).toBe(only);
       expect(only.load.credit).toBe(0);
     });
-
-    test(`strategyFor("${name}") throws a RangeError without candidates`, () => {
-      expect(() => strategyFor(name)([], drawOf())).toThrow(RangeError);
-    });
   }
 
   test("strategyFor() passes custom weights to weightedRoundRobin", () => {
