@@ -12,7 +12,7 @@ import { redact } from "../outcomes/redact.ts";
 import { LocalFailure, unsent } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./state.ts";
-import { remainingMs } from "./operation.ts";
+import { countedAttempts, remainingMs } from "./operation.ts";
 import type { AttemptError, RunningAttempt } from "./running-attempt.ts";
 import { closedUnderway } from "./prepare-operation.ts";
 import { elsewhere, whyNoLonger } from "../routing/select-endpoint.ts";
@@ -58,7 +58,7 @@ export function keepsWaiting(
   served: number,
   now: number,
 ): boolean {
-  const { scope, tried, attempts, reroutes, waits } = operation;
+  const { scope, tried } = operation;
   const { client } = scope;
   const { pool: { isAcquireTimeoutGiven, acquireTimeoutMs }, execution } = client.settings;
   if (isAcquireTimeoutGiven) return false;
@@ -68,7 +68,7 @@ export function keepsWaiting(
   const isRefused = refusal !== undefined && refusal.origin !== "network" &&
     pool.size < permits.most;
   if (served === 0 && (isCold(permits) || isRefused)) return false;
-  return attempts - reroutes - waits >= execution.retry.maxAttempts ||
+  return countedAttempts(operation) >= execution.retry.maxAttempts ||
     !elsewhere(client, { ...operation, now, tried: [...tried, endpoint.id] });
 }
 

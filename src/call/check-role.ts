@@ -5,6 +5,7 @@
  * @module
  */
 
+import { isUnasked } from "../topology/first-round.ts";
 import { wait } from "../async/wait.ts";
 import { probe } from "../health/probes/probe.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
@@ -49,7 +50,7 @@ export function stillToAsk(operation: Operation): HealthEndpoint[] | undefined {
     return undefined;
   }
   operation.hasAskedRoles = true;
-  return all.filter(({ member: { said, absence } }) => said === undefined && absence === undefined);
+  return all.filter(isUnasked);
 }
 
 /** Whether a replica could answer the call, but must not. A lone one serves what it would serve a bare driver. */

@@ -15,7 +15,6 @@ import type { ClassifiedFailure, Operation } from "./state.ts";
 
 /** Internal: the caller gets the error that `to-error.ts` makes of it. */
 export class LocalFailure extends Error {
-  override readonly name = "LocalFailure";
   readonly outcome: Outcome;
   /** The earlier failure of the connection, if that is the reason. */
   readonly earlier: Failure | undefined;

@@ -178,3 +178,8 @@ export function sendPipelined(
   if (batch !== undefined) return batch.runPipelined?.(lease.connection, pipeline) === true;
   return send(lease.connection, requestOf(operation, lease.connection), pipeline);
 }
+
+/** The attempts that count towards `maxAttempts`. */
+export function countedAttempts({ attempts, reroutes, waits }: Operation): number {
+  return attempts - reroutes - waits;
+}

@@ -29,7 +29,7 @@ import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { causeOf, saidBy } from "../outcomes/error-details.ts";
 import type { CallClient, ClassifiedFailure, Operation } from "./state.ts";
-import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
+import { lastErrorOf, mainError, saidOf } from "../health/unavailable-reason.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { LastError } from "../topology/state.ts";
 import { secretsOf } from "./operation.ts";
@@ -182,7 +182,7 @@ export function noEndpointError(
   const among = nowhere.because === "circuits" ? nowhere.members : client.topology.members;
   const errors = among.flatMap((member) => lastErrorOfMember(client, member) ?? []);
   // A refused login says more than a host that is down.
-  const lastError = errors.find(({ kind }) => kind === "misconfigured") ?? errors[0];
+  const lastError = mainError(errors);
   const facts: ErrorFacts = {
     ...factsOf(operation),
     ...(lastError === undefined ? {} : { kind: lastError.kind, ...saidOf(lastError) }),

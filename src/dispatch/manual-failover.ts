@@ -4,6 +4,7 @@
  * @module
  */
 
+import { primaryOf } from "../topology/rules/members.ts";
 import { declaredId } from "../model/endpoint.ts";
 import type { FailoverReport } from "../failover/failover-report.ts";
 import { inScope } from "../client/open-scope.ts";
@@ -33,7 +34,7 @@ export async function changePrimary(
     throw new UsageError(`Endpoint "${to}" is being removed: it cannot become the primary`);
   }
   const source = endpointOf(client, from);
-  const primary = client.topology.members.find(({ role }) => role === "primary")?.endpoint.id;
+  const primary = primaryOf(client.topology)?.endpoint.id;
   return await inScope(client, async (scope) => {
     const isOther = primary !== undefined && declaredId(primary) !== from;
     if (isOther && !(primary === target.id && await probeBoth(scope, source, target))) {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { primaryOf } from "../topology/rules/members.ts";
 import { declaredId } from "../model/endpoint.ts";
 import { UsageError } from "../errors.ts";
 import { changePrimary } from "./switchover.ts";
@@ -24,7 +25,7 @@ export function failbackEndpoints(
 ): { readonly from: string; readonly to: string } {
   const home = declaredPrimary(client);
   if (home === undefined) throw new UsageError("No endpoint was declared as the primary");
-  const primary = client.topology.members.find(({ role }) => role === "primary")?.endpoint.id;
+  const primary = primaryOf(client.topology)?.endpoint.id;
   const [from, to] = [primary && declaredId(primary), declaredId(home.id)];
   if (from !== undefined && from !== to) return { from, to };
   throw new UsageError(

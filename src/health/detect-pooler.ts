@@ -20,7 +20,6 @@
 import type { RawRow } from "../model/result.ts";
 import type { Connection, Connector } from "../ports/connector.ts";
 import { openConnection } from "../pool/open-connection.ts";
-import { noResponse } from "../pool/pool-failure.ts";
 import { type Bound, boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
 import { RAW, sendText } from "../pool/send.ts";
@@ -164,6 +163,6 @@ function inTime<T>(connection: Connection, answer: Promise<T>, bound: Bound): Pr
   return withTimeout(answer, bound, () => {
     // A test that still runs would delay the next statement.
     connection.destroy();
-    return noResponse("The endpoint did not answer in time");
+    return new Error();
   });
 }

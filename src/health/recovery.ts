@@ -66,19 +66,9 @@ function carryOut(
     attempt,
     because: REASONS[rung],
   });
-  switch (rung) {
-    case "refresh":
-      return endpoint.pool.clear("recovery");
-    case "rebuildPool":
-      return endpoint.pool.rebuild(endpoint.connector);
-    case "rebuildClient":
-      endpoint.connector = renewClient(endpoint.connector);
-      return endpoint.pool.rebuild(endpoint.connector);
-    case "isolate":
-      // Calls avoid the endpoint because it is down (`routing/eligible.ts`): nothing else is to be
-      // done.
-      return;
-  }
+  if (rung === "rebuildClient") endpoint.connector = renewClient(endpoint.connector);
+  if (rung === "refresh") endpoint.pool.clear("recovery");
+  else if (rung !== "isolate") endpoint.pool.rebuild(endpoint.connector);
 }
 
 /** If a new client cannot be made, the old one stays, and the next step is due all the same. */

@@ -70,3 +70,10 @@ export function refusedLogin(endpoint: HealthEndpoint): LastError | undefined {
   const isFull = error?.kind === "overloaded" && saidOf(error).sqlState !== undefined;
   return isFull || isLoginError(error) ? error : undefined;
 }
+
+/** The error to report for several endpoints: a wrong configuration comes first. */
+export function mainError<E extends { readonly kind: string }>(
+  errors: readonly E[],
+): E | undefined {
+  return errors.find(({ kind }) => kind === "misconfigured") ?? errors[0];
+}

@@ -14,7 +14,7 @@ import {
   UsageError,
 } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import { lastErrorOf, saidOf } from "../health/unavailable-reason.ts";
+import { lastErrorOf, mainError, saidOf } from "../health/unavailable-reason.ts";
 import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { saidBy } from "../outcomes/error-details.ts";
@@ -56,7 +56,7 @@ export function noPrimary(client: SessionClient): HoldfastError {
   const message =
     `db.listen() needs a primary that answers and is not isolated; known are ${known}`;
   const errors = [...client.endpoints.values()].flatMap((one) => lastErrorOf(one) ?? []);
-  const last = errors.find(({ kind }) => kind === "misconfigured") ?? errors[0];
+  const last = mainError(errors);
   return last === undefined
     ? new NoEndpointError(message)
     : new UnavailableError(message, { kind: last.kind, ...saidOf(last) });

@@ -74,7 +74,7 @@ function wordsOf(span: Span, text: string): readonly string[] {
   };
   for (let at = span.from; at < span.to; at++) {
     const token = span.tokens[at];
-    const scope = scopes.at(-1) ?? { isQuery: false, inList: false };
+    const scope = scopes.at(-1) as (typeof scopes)[number];
     const word = wordAt(span, at);
     if (isMark(token, "(")) scopes.push({ isQuery: false, inList: false });
     else if (isMark(token, ")") && scopes.length > 1) scopes.pop();

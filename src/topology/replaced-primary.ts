@@ -6,6 +6,7 @@
  * @module
  */
 
+import { findMember } from "./rules/members.ts";
 import { isBarred } from "../model/role-event.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { Member, Topology } from "../model/topology.ts";
@@ -22,7 +23,7 @@ export function noteReplacedPrimaries(
   const present = members.map(reportAsPrimary).find((report) => report !== undefined);
   for (const member of members) {
     const endpoint = client.endpoints.get(member.endpoint.id);
-    const was = before.members.find((one) => one.endpoint.id === member.endpoint.id);
+    const was = findMember(before, member.endpoint.id);
     if (endpoint === undefined || was === undefined) continue;
     const last = endpoint.lastAsPrimary;
     const report = reportAsPrimary(member);

@@ -191,7 +191,7 @@ export class Savepoints {
     this.#idleTimer?.cancel();
     this.#idleTimer = undefined;
     if (this.#waiting.size === 0 || this.#tasks > 0) return;
-    this.#idleTimer = this.#host.connection.clock.background(MAX_IDLE_MS, () => {
+    this.#idleTimer = this.#host.connection.client.runtime.clock.background(MAX_IDLE_MS, () => {
       for (const start of this.#waiting) start();
     });
   }

@@ -14,7 +14,7 @@ import { delayBefore } from "../rules/retry-delay.ts";
 import { elsewhere } from "../../routing/select-endpoint.ts";
 import { recordLostCopy, treatAsWrite } from "./second-copy.ts";
 import { toError } from "../to-error.ts";
-import { remainingMs } from "../operation.ts";
+import { countedAttempts, remainingMs } from "../operation.ts";
 import type { ClassifiedFailure, Operation } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
 import { lastingCause } from "../../outcomes/lasting.ts";
@@ -67,7 +67,7 @@ export function decideRetry(
   const decision = decide({
     isLasting,
     outcome,
-    attempt: operation.attempts - operation.reroutes - operation.waits,
+    attempt: countedAttempts(operation),
     maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
     safe: operation.safety,
     inTransaction: operation.pinnedConnection?.lease !== undefined,

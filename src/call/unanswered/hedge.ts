@@ -6,6 +6,7 @@
  * @module
  */
 
+import { countedAttempts } from "../operation.ts";
 import { ClosedError } from "../../errors.ts";
 import type { Answer } from "../../model/result.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
@@ -97,7 +98,7 @@ class HedgedRead<R> implements OverdueListener {
     const decision = decideHedge({
       dueAt,
       now,
-      attempt: operation.attempts - operation.reroutes - operation.waits,
+      attempt: countedAttempts(operation),
       maxAttempts: client.settings.execution.retry.maxAttempts,
       elsewhere: (mayCopy || current.lease === undefined) && elsewhere(client, view),
       budget: balance(client.budget, now) >= 1,

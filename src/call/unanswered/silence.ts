@@ -6,6 +6,7 @@
  * @module
  */
 
+import { answeredAt } from "../../topology/split-brain.ts";
 import { isAlive } from "../../health/probes/probe.ts";
 import { isSuspect } from "../../health/suspicion.ts";
 import { isCold } from "../../pool/rules/permits.ts";
@@ -102,10 +103,10 @@ export class SilenceWatch {
 
   /** A pooler accepts logins without its server: they are no sign of life once a statement or a check was sent. */
   #heardAt(): number {
-    const { endpoint, operation, lease } = this.#attempt;
+    const { endpoint, pool, lease } = this.#attempt;
     const countsLogins = lease === undefined && this.#check === "unasked";
-    const progressAt = countsLogins ? operation.scope.poolOf(endpoint).progressAt : -Infinity;
-    return Math.max(endpoint.answeredAt, endpoint.shared.probedAt, progressAt);
+    const progressAt = countsLogins ? pool.progressAt : -Infinity;
+    return Math.max(answeredAt(endpoint), progressAt);
   }
 
   #awakeMs(since: number, now: number): number {

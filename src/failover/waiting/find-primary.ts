@@ -4,6 +4,7 @@
  * @module
  */
 
+import { isUnasked } from "../../topology/first-round.ts";
 import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/wait.ts";
 import { admitWaiting } from "./wait-queue.ts";
@@ -35,8 +36,7 @@ export function connectDuringSearch(scope: FailoverScope): void {
   const { client: { endpoints }, pending } = scope;
   const [endpoint] = endpoints.values();
   if (endpoints.size > 1 || endpoint === undefined || pending.primarySearch === undefined) return;
-  const { role, said, absence } = endpoint.member;
-  if (role !== "unknown" || said !== undefined || absence !== undefined) return;
+  if (endpoint.member.role !== "unknown" || !isUnasked(endpoint)) return;
   const pool = scope.poolOf(endpoint);
   void pool.growTowards(pool.permits.most - 1, "first need");
 }

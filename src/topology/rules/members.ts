@@ -91,3 +91,8 @@ export function isSame(one: Member, other: Member): boolean {
 export function isAlike(one: object | undefined, other: object | undefined): boolean {
   return one === other || JSON.stringify(one) === JSON.stringify(other);
 }
+
+/** The first member that has the role of the primary. */
+export function primaryOf({ members }: Topology): Member | undefined {
+  return members.find(({ role }) => role === "primary");
+}

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { primaryOf } from "./members.ts";
 import { declaredId } from "../../model/endpoint.ts";
 import { isBarred, type ReturnState } from "../../model/role-event.ts";
 import type { Member, Topology } from "../../model/topology.ts";
@@ -205,10 +206,6 @@ function explainUnproven(topology: Topology, member: Member, leader: Member | un
 
 function transactions(count: number): string {
   return `${count} ${count === 1 ? "transaction" : "transactions"}`;
-}
-
-function primaryOf({ members }: Topology): Member | undefined {
-  return members.find(({ role }) => role === "primary");
 }
 
 function explainDiverged(timeline: number, epoch: number): string {
