@@ -31,7 +31,7 @@ export interface OptionProblem {
 export class OptionError extends HoldfastError {
   override readonly name = "OptionError";
   /** Every invalid option. */
-  readonly problems: readonly OptionProblem[];
+  declare readonly problems: readonly OptionProblem[];
 
   constructor(problems: readonly OptionProblem[]) {
     const lines = problems.map((p) => `  ${p.path}: got ${p.value}, allowed is ${p.allowed}`);
@@ -53,9 +53,9 @@ export class UsageError extends HoldfastError {
 export class ParameterError extends HoldfastError {
   override readonly name = "ParameterError";
   /** The number of parameters that the statement needs. */
-  readonly expected: number;
+  declare readonly expected: number;
   /** The number of parameters that were given. */
-  readonly given: number;
+  declare readonly given: number;
 
   constructor(message: string, expected: number, given: number) {
     super("PARAMETER", message);
@@ -95,7 +95,7 @@ export class AbortedError extends HoldfastError {
 export class DeadlineError extends HoldfastError {
   override readonly name = "DeadlineError";
   /** The timeout that applied, in milliseconds. */
-  readonly timeoutMs: number;
+  declare readonly timeoutMs: number;
   constructor(message: string, timeoutMs: number, facts: ErrorFacts = {}) {
     super("DEADLINE", message, facts);
     this.timeoutMs = timeoutMs;
@@ -132,7 +132,7 @@ export type NoPrimaryReason =
 export class NoPrimaryError extends HoldfastError {
   override readonly name = "NoPrimaryError";
   /** Why the call did not wait for a primary, or stopped waiting. */
-  readonly because: NoPrimaryReason;
+  declare readonly because: NoPrimaryReason;
   constructor(message: string, because: NoPrimaryReason, facts: ErrorFacts = {}) {
     super("NO_PRIMARY", message, facts);
     this.because = because;
@@ -210,19 +210,19 @@ export class QueryError extends HoldfastError {
   /** The database's error code: a SQLSTATE such as `23505`. */
   declare readonly sqlState: string | undefined;
   /** The database's secondary message, such as the key that violated a constraint. */
-  readonly detail: string | undefined;
+  declare readonly detail: string | undefined;
   /** The database's suggestion for what to do. */
-  readonly hint: string | undefined;
+  declare readonly hint: string | undefined;
   /** The position of the error in the SQL text, from 1. */
-  readonly position: number | undefined;
+  declare readonly position: number | undefined;
   /** The schema of the object that the error is about, if there is one. */
-  readonly schema: string | undefined;
+  declare readonly schema: string | undefined;
   /** The table that the error is about, if there is one. */
-  readonly table: string | undefined;
+  declare readonly table: string | undefined;
   /** The column that the error is about, if there is one. */
-  readonly column: string | undefined;
+  declare readonly column: string | undefined;
   /** The violated constraint, if there is one. */
-  readonly constraint: string | undefined;
+  declare readonly constraint: string | undefined;
 
   constructor(
     message: string,
@@ -254,7 +254,7 @@ export class FailoverError extends HoldfastError {
 export class StoreError extends HoldfastError {
   override readonly name = "StoreError";
   /** Whether the store is overloaded. If so, wait before you try again. */
-  readonly overloaded: boolean;
+  declare readonly overloaded: boolean;
   constructor(message: string, facts: ErrorFacts & { readonly overloaded?: boolean } = {}) {
     super("STORE", message, facts);
     this.overloaded = facts.overloaded ?? false;

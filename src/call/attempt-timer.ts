@@ -34,7 +34,7 @@ export class AttemptTimer implements Entry, WatchedWork {
    * When the statement could begin: the wait for a connection is not part of the endpoint's latency. Measured in
    * `deadlineTimers.awake` time, so that a busy event loop of our own is not part of it either.
    */
-  runAt: number;
+  declare runAt: number;
   /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
   #acquireBy: number | undefined = undefined;
   /** How many callers the queue had served when that wait began. */

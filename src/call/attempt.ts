@@ -33,14 +33,14 @@ import { AttemptTimer } from "./attempt-timer.ts";
 
 /** An attempt with a connection of its own. `begin-attempt.ts` says when a call gets another kind. */
 export class Attempt<R> implements Waiter {
-  readonly endpoint: HealthEndpoint;
-  readonly operation: Operation;
-  readonly pool: Pool;
-  readonly timer: AttemptTimer;
+  declare readonly endpoint: HealthEndpoint;
+  declare readonly operation: Operation;
+  declare readonly pool: Pool;
+  declare readonly timer: AttemptTimer;
   /** One of the two is called once, or none if the attempt is cancelled. */
   resolve!: (answer: Answer<R>) => void;
   reject!: (reason: AttemptError) => void;
-  waitsSince: number;
+  declare waitsSince: number;
   lease: Lease | undefined = undefined;
   isSettled = false;
 

@@ -128,9 +128,9 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
  * stay until a full collection.
  */
 class CallStatement implements Statement {
-  readonly text;
-  readonly params;
-  readonly classification;
+  declare readonly text;
+  declare readonly params;
+  declare readonly classification;
 
   constructor(call: Call, plan: Plan) {
     const isAsGiven = call.isScript === true || call.native !== undefined;
@@ -142,36 +142,36 @@ class CallStatement implements Statement {
 
 /** A class for the same reason. */
 class CallOperation implements Operation {
-  readonly scope;
-  readonly statement;
-  readonly batch;
-  readonly transfer;
-  readonly plan;
-  work: Operation["work"];
-  safety: Operation["safety"];
-  readonly mayWrite;
-  mayOnlyRead;
-  readonly preference;
-  readonly bookmark;
-  readonly startedAt;
-  now;
-  readonly timeoutMs;
-  deadlineAt;
-  readonly signal;
-  readonly trace;
-  readonly pinnedConnection;
-  readonly options;
-  readonly settings;
-  readonly isolate;
-  readonly isScript;
-  readonly native;
-  readonly isIdempotent;
-  readonly mayCommit;
-  isSecondCopy;
+  declare readonly scope;
+  declare readonly statement;
+  declare readonly batch;
+  declare readonly transfer;
+  declare readonly plan;
+  declare work: Operation["work"];
+  declare safety: Operation["safety"];
+  declare readonly mayWrite;
+  declare mayOnlyRead;
+  declare readonly preference;
+  declare readonly bookmark;
+  declare readonly startedAt;
+  declare now;
+  declare readonly timeoutMs;
+  declare deadlineAt;
+  declare readonly signal;
+  declare readonly trace;
+  declare readonly pinnedConnection;
+  declare readonly options;
+  declare readonly settings;
+  declare readonly isolate;
+  declare readonly isScript;
+  declare readonly native;
+  declare readonly isIdempotent;
+  declare readonly mayCommit;
+  declare isSecondCopy;
   firstCopy = undefined;
-  readonly hasIdempotencyKey;
-  readonly hedge;
-  readonly refusesHedge;
+  declare readonly hasIdempotencyKey;
+  declare readonly hedge;
+  declare readonly refusesHedge;
   laggingReplicas = NONE;
   isPositionChecked = false;
   attemptBeganAt = 0;
@@ -180,7 +180,7 @@ class CallOperation implements Operation {
   reroutes = 0;
   waits = 0;
   lostAttempts = 0;
-  breaks;
+  declare breaks;
   ticket = undefined;
   searched = false;
   tried = NONE;

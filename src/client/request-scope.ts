@@ -28,13 +28,13 @@ export interface ScopeList {
 
 /** The scope of one request, which all its sessions share. */
 export class RequestScope implements IoScope {
-  readonly client: ClientState;
+  declare readonly client: ClientState;
   readonly cancels: CancelSet = new Set();
   readonly pending: IoScope["pending"] = nothingPending();
   readonly isRequest = true;
   /** Whether its request is the running one. */
-  readonly isHere: () => boolean;
-  waitUntil: WaitUntil | undefined;
+  declare readonly isHere: () => boolean;
+  declare waitUntil: WaitUntil | undefined;
   subscriptions: Subscriptions | undefined;
   isClosing = false;
   readonly #pools = new Map<EndpointState, RequestPool>();

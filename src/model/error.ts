@@ -85,20 +85,20 @@ export class HoldfastError extends Error {
   /** The name of the error's class, such as `QueryError`. */
   override readonly name: string = "HoldfastError";
   /** The stable error code, such as `DEADLINE`; docs/errors.md lists them all. */
-  readonly code: ErrorCode;
+  declare readonly code: ErrorCode;
   /**
    * Whether the statement took effect. `no`: it did not, and is safe to run again. `unknown`: it may have been
    * committed. `yes`: it ran.
    */
-  readonly executed: Executed;
+  declare readonly executed: Executed;
   /** The id of the last attempt's endpoint, if there was an attempt. */
-  readonly endpoint: string | undefined;
+  declare readonly endpoint: string | undefined;
   /** The number of attempts. */
-  readonly attempts: number;
+  declare readonly attempts: number;
   /** What kind of failure ended the last attempt. */
-  readonly kind: OutcomeKind | undefined;
+  declare readonly kind: OutcomeKind | undefined;
   /** How long to wait before another try, if that is known. */
-  readonly retryAfterMs: number | undefined;
+  declare readonly retryAfterMs: number | undefined;
   /** The database's error code: a SQLSTATE such as `23505`, or MySQL's error number. */
   readonly sqlState?: string | undefined;
   /** PostgreSQL's severity: `ERROR`, or `FATAL` if the server closed the connection. */

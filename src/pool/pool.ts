@@ -49,24 +49,24 @@ import type { PoolParts } from "./pool-parts.ts";
 
 /** The connection pool of one endpoint. */
 export class Pool implements PoolParts {
-  readonly permits: Permits;
+  declare readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
-  readonly waiters: WaitQueue<Waiter>;
-  readonly clock: Clock;
-  readonly keeps: boolean;
-  readonly offset: number;
-  readonly limits: PoolLimits;
-  readonly watch: PoolWatch;
-  readonly counts: PoolCounts;
+  declare readonly waiters: WaitQueue<Waiter>;
+  declare readonly clock: Clock;
+  declare readonly keeps: boolean;
+  declare readonly offset: number;
+  declare readonly limits: PoolLimits;
+  declare readonly watch: PoolWatch;
+  declare readonly counts: PoolCounts;
   /** All open connections: idle, in use, and lent ones. */
   readonly leases: Set<Lease> = new Set();
   readonly #idle: IdleConnections;
   readonly #sessions: IdleSessions | undefined;
   readonly #factory: ConnectionFactory;
-  readonly closer: GracefulClose;
-  readonly pipelines: Pipelines;
-  readonly bulkhead: Bulkhead;
+  declare readonly closer: GracefulClose;
+  declare readonly pipelines: Pipelines;
+  declare readonly bulkhead: Bulkhead;
   /** For the calls that use the pool, or wait for it. */
   readonly abortListeners: AbortListeners = new AbortListeners();
   readonly #placements: SerialExecutor<Lease> = new SerialExecutor(

@@ -29,7 +29,7 @@ export interface RequestPoolEnvironment extends PoolEnvironment {
 
 /** A pool that follows what other requests find out about its endpoint. */
 export class RequestPool extends Pool {
-  readonly waitUntil: WaitUntil;
+  declare readonly waitUntil: WaitUntil;
   readonly earlyReads: EarlyReads = new EarlyReads(this);
   readonly #endpoint: PoolEndpoint;
   readonly #onRelease: () => void;

@@ -79,7 +79,7 @@ export function sendAhead(
 
 /** One or more calls, up to the first one that is refused unsent. Only the first may be BEGIN, and only the last COMMIT. */
 export class Steps {
-  readonly operations: readonly [Operation, ...Operation[]];
+  declare readonly operations: readonly [Operation, ...Operation[]];
   failed: FailedStep & { readonly thrown: unknown } | undefined;
   readonly #scope: SessionScope;
   readonly #endpoint: HealthEndpoint;

@@ -45,8 +45,8 @@ interface AskedStatement extends QueuedStatement {
 
 /** The transaction that the caller's function works with. */
 export class OpenTransaction {
-  readonly client: SessionClient;
-  readonly connection: TransactionConnection;
+  declare readonly client: SessionClient;
+  declare readonly connection: TransactionConnection;
   #savepoints: Savepoints | undefined;
   readonly #session: SessionUseInTransaction;
   /** The statements of the last turn, while it has not begun and others may join it. */
