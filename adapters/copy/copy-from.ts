@@ -4,13 +4,14 @@
  * @module
  */
 
+import { runCopy } from "./run-copy.ts";
 import { withCallerStack } from "../../src/async/caller-stack.ts";
 import type { Result } from "../../src/model/result.ts";
 import type { Sql } from "../../src/options/statement.ts";
 import { isSqlFragment } from "../../src/statement/tag/fragment.ts";
 import type { RunInside } from "../../src/streaming/host.ts";
 import { readTransferOptions, type TransferOptions } from "../../src/streaming/options.ts";
-import { activityOn, runTransfer } from "../../src/streaming/run-transfer.ts";
+import { activityOn } from "../../src/streaming/run-transfer.ts";
 import { CopyIn } from "./copy-in.ts";
 import { withoutData } from "./redact.ts";
 import { type CopyTable, RowEncoder } from "./rows.ts";
@@ -67,7 +68,7 @@ export async function copyFrom(
   };
   activity.start();
   try {
-    const running = runTransfer(host, { plan, options, activity, work });
+    const running = runCopy(host, { plan, options, activity, work });
     if (!activity.isStopped) void source.send(ready, rows);
     const result = await running;
     if (result === undefined) throw activity.reason as Error; // the COPY was stopped early

@@ -4,12 +4,13 @@
  * @module
  */
 
+import { runCopy } from "./run-copy.ts";
 import { addFrames } from "../../src/async/caller-stack.ts";
 import type { Sql } from "../../src/options/statement.ts";
 import { BufferedIterator } from "../../src/streaming/buffered-iterator.ts";
 import { isPlainRead, type RunInside } from "../../src/streaming/host.ts";
 import { readTransferOptions, type TransferOptions } from "../../src/streaming/options.ts";
-import { activityOn, runTransfer } from "../../src/streaming/run-transfer.ts";
+import { activityOn } from "../../src/streaming/run-transfer.ts";
 import { CopyOut } from "./copy-out.ts";
 import { planOfCopy } from "./statement.ts";
 import { type CopyTarget, hostOf } from "./target.ts";
@@ -46,7 +47,7 @@ export function copyTo(
       // statement is then always refused, even if the data fits into the buffer. A COPY that may write also waits.
       if (host.kind !== "session" || !isPlainRead(plan, options)) await sink.drained();
     };
-    return runTransfer(host, { plan, options, activity, work });
+    return runCopy(host, { plan, options, activity, work });
   });
   // No stack leads from `pull` to the reader of a web stream.
   const caller = new Error();

@@ -47,7 +47,7 @@ export interface CallClient extends RoutingClient {
   readonly hooks: CallHooks;
   readonly budget: Budget;
   /** Is called when `running` becomes 0. */
-  onIdle: (() => void) | undefined;
+  onIdle?: (() => void) | undefined;
 }
 
 /** The owner of connections: the process, or one request in Workers. */

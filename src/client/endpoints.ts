@@ -46,9 +46,6 @@ import { outward, watchHosts } from "./host-events.ts";
 import { splitHosts } from "./split-hosts.ts";
 import { MIN_INTERVAL_MS, noProbes } from "../health/rules/probe-schedule.ts";
 
-/** The time span of the quantiles in the statistics. */
-const SKETCH_SPAN_MS = 10_000;
-
 /** How long `close()` waits for health checks under way: a login and a few round trips (our choice). */
 const PROBE_CLOSE_MS = 100;
 
@@ -76,7 +73,6 @@ export function createClientState(
     topology: { epoch: 0, members: [] },
     routes: createRoutes(),
     replicationPositions: createReplicationPositions(),
-    runningFailover: undefined,
     hooks: CALL_HOOKS,
     waitQueue: createWaitQueue(settings.buffer),
     failoverMemory: createFailoverMemory(),
@@ -88,7 +84,6 @@ export function createClientState(
     panic: false,
     sharedState: undefined,
     afterRequest: undefined,
-    sharedMonitoring: undefined,
     tickedUntil: 0,
     isMonitoring: false,
     monitor: {
@@ -105,7 +100,6 @@ export function createClientState(
     requestWatchdog: runtime.persistentIO ? undefined : new RequestWatchdog(),
     running: 0,
     failedCalls: 0,
-    onIdle: undefined,
   };
   // A capability alone reads the state that it adds.
   const client = bare as ClientState;
@@ -188,24 +182,20 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     member,
     circuit: closedCircuit,
     window: createWindow(client.settings.circuit.windowMs),
-    latencySketch: createSketch(SKETCH_SPAN_MS, clock.now()),
+    latencySketch: createSketch(clock.now()),
     answeredWhenOvertaken: -1,
     answered: 0,
     answeredAt: -Infinity,
     measuresConnectAt: -Infinity,
-    stalledSince: undefined,
     failed: 0,
     lastFailure: undefined,
     lastError: undefined,
-    unavailableReason: undefined,
-    outage: undefined,
     sharedProbe: { since: undefined, ended: 0, result: undefined },
     health: freshHealth,
     healthSince: clock.now(),
     suspicion: undefined,
     ladder: noLadder,
     vitals: {},
-    refusesWritesSince: undefined,
     canTransact: undefined,
     warnings: [],
     pace: freshPace(),
@@ -214,21 +204,13 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     sweep: { calls: 0, failures: 0, elapsedMs: 0 },
     ejectedUntil: 0,
     ramp: undefined,
-    recoveryTimer: undefined,
     promotionAttempts: noPromotionAttempts,
     askedToPromote: [],
     positionHistory: NO_HISTORY,
     positions: new Map(),
-    missedBookmark: undefined,
-    withheldClaim: undefined,
     roleCheck: { checkedAt: -Infinity, stage: "asking", stageAt: -Infinity },
     reportsNoPosition: false,
-    rejoinStatus: undefined,
     wantedAt: -Infinity,
-    lastToldRole: undefined,
-    poolerTest: undefined,
-    lastAsPrimary: undefined,
-    replacement: undefined,
     probes: noProbes(),
     shared: createEndpointSharedState(),
   };

@@ -32,7 +32,7 @@ export interface FailoverMemory {
   isFailingBack?: boolean;
   /** Since when the declared primary has been a healthy replica. */
   healthyReplicaSince?: number | undefined;
-  slowPrimaryWatch: SlowPrimaryWatch | undefined;
+  slowPrimaryWatch?: SlowPrimaryWatch | undefined;
 }
 
 export function createFailoverMemory(): FailoverMemory {
@@ -43,6 +43,5 @@ export function createFailoverMemory(): FailoverMemory {
     reconciledAt: -Infinity,
     isReconciling: false,
     failedAttempts: 0,
-    slowPrimaryWatch: undefined,
   };
 }

@@ -172,17 +172,17 @@ export interface WaitQueue {
   waiting: number;
   bytes: number;
   /** The request that searches for the primary for all: it is the first to have a connection there. */
-  searcher: WaitingCall | undefined;
+  searcher?: WaitingCall | undefined;
   readonly tickets: Set<AdmissionTicket>;
   readonly abortListeners: AbortListeners;
   /** The last primary, if it reports itself a replica since and there is no other primary. */
-  lostPrimary: LostPrimary | undefined;
+  lostPrimary?: LostPrimary | undefined;
   /** Endpoints that refused a write as the primary. */
   readonly refusals: Map<HealthEndpoint, WriteRefusals>;
   /** Endpoints that became the primary during the search: their circuits' failures are from before. */
   readonly newPrimaries: Set<HealthEndpoint>;
   /** When the search for the primary began; `undefined`: there is none. */
-  searchingSince: number | undefined;
+  searchingSince?: number | undefined;
   /** The primary's probe that the last round found under way, and whether another one runs beside it. */
   readonly overtaking: { lastSeen: Promise<unknown> | undefined; isUnderWay: boolean };
   /** When the last round of probes began. */
@@ -192,7 +192,7 @@ export interface WaitQueue {
   fullProbes?: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
   /** When a call last began to wait that had made no attempt. */
   untriedAt?: number;
-  nextRoundTimer: Timer | undefined;
+  nextRoundTimer?: Timer | undefined;
   readonly counts: WaitQueueCounts;
 }
 

@@ -174,7 +174,7 @@ export interface HealthClient extends TopologyClient {
   /** The number of running calls. */
   running: number;
   /** `undefined`: this process does all its probes itself. */
-  sharedMonitoring: SharedMonitoring | undefined;
+  sharedMonitoring?: SharedMonitoring | undefined;
   /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
   awaitSharedState?(scope: HealthScope, how?: "join"): Promise<void> | undefined;
   /** Absent: the client has not been used yet. */
@@ -186,7 +186,7 @@ export interface HealthClient extends TopologyClient {
   /**
    * Receives a primary that does not answer a probe soon, if this process may have to replace it.
    */
-  readonly failoverMemory: { slowPrimaryWatch: SlowPrimaryWatch | undefined };
+  readonly failoverMemory: { slowPrimaryWatch?: SlowPrimaryWatch | undefined };
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -204,12 +204,12 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** From when a slow connect may be measured again (`connect-time.ts`). */
   measuresConnectAt: number;
   /** Since when its probes fail although its server may be running (`stall.ts`). */
-  stalledSince: number | undefined;
+  stalledSince?: number | undefined;
   lastFailure: OutcomeKind | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
-  unavailableReason: LastError | undefined;
+  unavailableReason?: LastError | undefined;
   /** The outage that calls wait for; `undefined`: there was none. */
-  outage: Outage | undefined;
+  outage?: Outage | undefined;
   /** The probes of all requests. */
   readonly sharedProbe: SharedProbe;
   /** Whether it is believed to be alive, and since when. */
@@ -235,7 +235,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /**
    * Since when it reports that it is the primary but takes no writes; `undefined`: it takes them.
    */
-  refusesWritesSince: number | undefined;
+  refusesWritesSince?: number | undefined;
   /** Whether its last transaction check succeeded; `undefined`: not checked. */
   canTransact: boolean | undefined;
   /** The warnings of the last full probe. */
@@ -253,11 +253,11 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Its slow start, if it came back a while ago. */
   ramp: Ramp | undefined;
   /** The timer of the recovery's next step, if there is one. */
-  recoveryTimer: Timer | undefined;
+  recoveryTimer?: Timer | undefined;
   /** When a call last wanted it. */
   wantedAt: number;
   /** The last role that a connection reported unasked. */
-  lastToldRole: Role | undefined;
+  lastToldRole?: Role | undefined;
   readonly probes: ProbeHistory;
   readonly shared: ProbeTimes;
 }

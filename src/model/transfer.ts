@@ -55,8 +55,8 @@ export interface Progress {
 export interface ExclusiveUse {
   /** The message for such a statement. */
   readonly refusal: string;
-  /** Its transaction must not be committed without it. */
-  readonly writes: boolean;
+  /** The message for a commit, if its transaction must not be committed without it. */
+  readonly commitRefusal?: string | undefined;
   /** Ends it, because its transaction or reservation ends. */
   stop(): void;
 }

@@ -12,7 +12,7 @@ import { sum as sumOf } from "./rules/alert-metrics.ts";
 export interface AlertingState {
   state: AlertState;
   readonly deliveries: readonly AlertDelivery[];
-  nextLook: Timer | undefined;
+  nextLook?: Timer | undefined;
   /**
    * How long the event loop was blocked when checks were due. That time is left out of the rules'
    * durations, because nothing was observed in it.
@@ -35,7 +35,6 @@ export function createAlertingState(deliveries: readonly AlertDelivery[]): Alert
   return {
     state: QUIET,
     deliveries,
-    nextLook: undefined,
     blockedMs: 0,
     dueAt: -Infinity,
   };

@@ -14,9 +14,6 @@ import {
   quantiles,
 } from "../observability/rules/latency.ts";
 
-/** The time that the wait times cover. */
-const SPAN_MS = 10_000;
-
 /** How long callers waited for a connection. */
 export interface AcquireStats {
   /** Calls that had to wait for a connection, since the start. */
@@ -93,7 +90,7 @@ export function createCounts(now: number): PoolCounts {
     pipelined: 0,
     closed: {},
     waited: 0,
-    waits: createSketch(SPAN_MS, now),
+    waits: createSketch(now),
     connectMs: undefined,
     refusal: undefined,
     isFull: false,

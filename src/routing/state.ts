@@ -47,7 +47,7 @@ export interface RoutingClient extends HealthClient {
   /** How many endpoints may suspend when idle (serverless databases): periodic probes would keep them awake. */
   sleepers: number;
   /** The running failover: its old primary is fenced, and calls that need a primary wait for its end. */
-  runningFailover: RunningFailover | undefined;
+  runningFailover?: RunningFailover | undefined;
 }
 
 /** The parts of a call's state that server selection uses. */

@@ -103,7 +103,7 @@ function rewrite(text: string, edits: readonly Edit[], marks: readonly number[])
       isAfterWord = isWordPart(text.charCodeAt(start - 1));
     }
     from = end;
-    if (!isMark && edit.becomes === "operator") {
+    if (end - start === "??".length) {
       written += "?";
       isAfterWord = false;
       continue;

@@ -19,12 +19,10 @@
 import { closesValue, opensValue } from "./keywords.ts";
 import { isMark, isName, isWord, type Token } from "./span.ts";
 
-/** A change to the text. */
+/** A `?` that becomes a numbered placeholder, or an escaped `??` that becomes the operator `?`. */
 export interface Edit {
   readonly start: number;
   readonly end: number;
-  /** `placeholder`: it becomes a numbered one. `operator`: an escaped `??` becomes one question mark. */
-  readonly becomes: "placeholder" | "operator";
 }
 
 /** The changes to a text without `$n`, in the order of the text. */
@@ -76,7 +74,7 @@ function readOperator(
   let afterValue = before;
   for (let i = 0; i < text.length; i++) {
     if (text[i] === "?" && text[i + 1] === "?") {
-      edits.push({ start: start + i, end: start + i + 2, becomes: "operator" });
+      edits.push({ start: start + i, end: start + i + 2 });
       afterValue = false;
       i++;
     } else if (
@@ -85,7 +83,7 @@ function readOperator(
     ) {
       afterValue = false;
     } else {
-      edits.push({ start: start + i, end: start + i + 1, becomes: "placeholder" });
+      edits.push({ start: start + i, end: start + i + 1 });
       afterValue = true;
     }
   }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { ExclusiveUse } from "../model/transfer.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { ReserveTerms } from "../transactions/reserved-statement.ts";
 import type { ScopeSource } from "../client/client-state.ts";
@@ -41,6 +42,8 @@ export interface TransferCall<T> {
   readonly plan: Plan;
   readonly options: TransferOptions;
   readonly activity: Activity;
+  /** Set for a COPY: what it refuses on a pinned connection. */
+  readonly copy?: Omit<ExclusiveUse, "stop">;
   /** Runs again after a failure, until `activity.hasBegun`. A transaction of its own is committed when it resolves. */
   readonly work: (run: RunInside) => Promise<T>;
 }

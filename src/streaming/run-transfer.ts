@@ -18,9 +18,6 @@ import {
 } from "./host.ts";
 import { runOnOwnConnection } from "./own-connection.ts";
 
-const IN_COPY =
-  "A COPY is running on this connection, which takes no other statement until its end. Await the COPY first, or use " +
-  "another connection";
 const IN_STREAM =
   "A stream is open on this connection, in a transaction of its own. To run other statements in its loop, begin a " +
   "transaction before it";
@@ -50,14 +47,13 @@ export async function runTransfer<T>(
 
 async function runOnPinned<T>(
   host: Exclude<TransferHost, SessionHost>,
-  { plan, options: { timeoutMs, signal }, activity, work }: TransferCall<T>,
+  { plan, options: { timeoutMs, signal }, activity, work, copy }: TransferCall<T>,
 ): Promise<T | undefined> {
   const { owner } = host;
-  const isCopy = plan.classification.queryType === "copy";
   // A `begin` or `commit` that was not awaited decides whether a transaction is open.
   const earlier = host.kind === "reserved" && !owner.exclusiveUse && host.owner.flushBegin();
   // A COPY takes the connection before it waits: its source is running already.
-  if (earlier && !isCopy) await earlier;
+  if (earlier && !copy) await earlier;
   refuseConnector(owner.client, plan, owner.endpointId);
   if (owner.exclusiveUse !== undefined) throw new UsageError(owner.exclusiveUse.refusal);
   const isIdle = (): boolean => host.kind === "reserved" && host.owner.transactionState === "idle";
@@ -66,11 +62,11 @@ async function runOnPinned<T>(
     // Its clean-up has to be sent after the signal has fired.
     return host.owner.run({ ...call, timeoutMs, signal: activity.isStopped ? undefined : signal });
   };
-  if (!isIdle() && !isCopy) return await work(run);
+  if (!isIdle() && !copy) return await work(run);
   let isEnding = false;
   const use: ExclusiveUse = owner.exclusiveUse = {
-    refusal: isCopy ? IN_COPY : IN_STREAM,
-    writes: plan.classification.intent !== "read",
+    refusal: IN_STREAM,
+    ...copy,
     stop: () => {
       if (isEnding) return;
       activity.stop(

@@ -49,7 +49,7 @@ export interface TopologyEndpoint extends PoolEndpoint {
   answeredAt: number;
   readonly shared: { readonly probedAt: number };
   /** Its claim to be the primary, while that is not applied (`same-server.ts`). */
-  withheldClaim: WithheldClaim | undefined;
+  withheldClaim?: WithheldClaim | undefined;
   /** When it was last asked for its role. */
   readonly roleCheck: RoleCheck;
   /** Set once it was presumed to be the primary: how a call checks that (`presumed-primary.ts`). */
@@ -63,11 +63,11 @@ export interface TopologyEndpoint extends PoolEndpoint {
   /** The role in which it was asked for its position and reported none. */
   reportsNoPosition: Member["role"] | false;
   /** The last bookmark that it did not reach in time. */
-  missedBookmark: MissedBookmark | undefined;
+  missedBookmark?: MissedBookmark | undefined;
   /**
    * The last status report while it got no calls because of its role; `undefined`: there was none.
    */
-  rejoinStatus: RejoinStatus | undefined;
+  rejoinStatus?: RejoinStatus | undefined;
   /** Why its last attempt failed; `undefined`: it has answered since, or was not asked yet. */
   lastError: LastError | undefined;
 }

@@ -114,9 +114,8 @@ export class OpenTransaction {
 
   /** Runs the deferred statements, and commits. If the connection is lost now, the outcome is unknown. */
   commit(): Promise<void> {
-    if (this.connection.exclusiveUse?.writes === true) {
-      const message =
-        "The transaction was rolled back, because its function returned during a COPY. Await copyFrom()";
+    const message = this.connection.exclusiveUse?.commitRefusal;
+    if (message !== undefined) {
       return this.rollback().then(() => Promise.reject(new UsageError(message)));
     }
     this.connection.exclusiveUse?.stop();

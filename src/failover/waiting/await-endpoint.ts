@@ -13,7 +13,7 @@ import { POLL_MS } from "../../health/probes/cross-request-probe.ts";
 import { whyNoEndpoint } from "../../routing/select-endpoint.ts";
 import { tiersFor } from "../../routing/selection-cache.ts";
 import { endsAt } from "../rules/buffering.ts";
-import { waitEndsAt } from "../rules/wait-policies.ts";
+import { DISCOVERY, waitEndsAt } from "../rules/wait-policies.ts";
 import { connectDuringSearch, searchPrimary } from "./find-primary.ts";
 import { hasAnswered, refusingPrimary, unheardEndpoint } from "./primary-availability.ts";
 import { ensureRounds, runRoundIfDue } from "./probe-rounds.ts";
@@ -73,7 +73,7 @@ async function waitInQueue(
 ): Promise<void> {
   const { operation, policy } = call;
   const { runningFailover, requestWatchdog } = client;
-  if (policy.awaits === "endpoint") ensureRounds(client);
+  if (policy !== DISCOVERY) ensureRounds(client);
   else if (runningFailover === undefined) {
     connectDuringSearch(operation.scope);
     void searchPrimary(operation.scope);
@@ -96,7 +96,7 @@ async function waitInQueue(
     const endpoint = client.endpoints.get(id);
     return endpoint !== undefined && !hasAnswered(client, endpoint);
   });
-  if (policy.awaits === "search") {
+  if (policy === DISCOVERY) {
     const unheard = unheardEndpoint(client);
     const retry = unheard && retryLogin(unheard, operation);
     operation.searched = retry === undefined;

@@ -7,7 +7,7 @@
 
 import type { AdmissionTicket } from "../../call/state.ts";
 import { type BufferingEvent, mayAdmit, notBuffering, stepBuffering } from "../rules/buffering.ts";
-import type { WaitPolicy } from "../rules/wait-policies.ts";
+import { DISCOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
 import type {
   BufferSettings,
   FailoverClient,
@@ -33,17 +33,13 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     others: new Queue(),
     waiting: 0,
     bytes: 0,
-    searcher: undefined,
     tickets: new Set(),
     abortListeners: new AbortListeners(),
-    lostPrimary: undefined,
     refusals: new Map(),
     newPrimaries: new Set(),
-    searchingSince: undefined,
     overtaking: { lastSeen: undefined, isUnderWay: false },
     roundAt: -Infinity,
     subrequests: { count: 0, inRound: 0, roundAt: -Infinity },
-    nextRoundTimer: undefined,
     counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0, atBegin: undefined },
   };
 }
@@ -185,10 +181,10 @@ function isSameWait(one: WaitingCall, other: WaitingCall): boolean {
 /** Whether what a call waits for has come, if that is not a primary. */
 function mayGoOn(
   client: FailoverClient,
-  { awaits }: WaitPolicy,
+  policy: WaitPolicy,
   operation: FailoverOperation,
 ): boolean {
-  if (awaits === "search") {
+  if (policy === DISCOVERY) {
     return client.runningFailover === undefined &&
       operation.scope.pending.primarySearch === undefined;
   }

@@ -32,7 +32,7 @@ const LOST_MS = 15_000;
 /** The scheduled checks of one endpoint so far. */
 export interface ProbeHistory {
   /** The start of the check under way, and the end of the last one. */
-  runningSince: number | undefined;
+  runningSince?: number | undefined;
   endedAt: number;
   /** When the endpoint last came into doubt. */
   doubtedAt: number;
@@ -67,7 +67,6 @@ export interface ProbeFacts extends Readonly<ProbeHistory> {
 
 export function noProbes(): ProbeHistory {
   return {
-    runningSince: undefined,
     endedAt: -Infinity,
     doubtedAt: -Infinity,
     requestedAt: Infinity,

@@ -17,7 +17,6 @@ const SCALE: number = 1 / Math.log(GROWTH);
 
 /** Plain counters, changed in place because every answer adds to them. */
 export interface LatencySketch {
-  readonly spanMs: number;
   /** Since the start: how many times were recorded, and their sum. */
   count: number;
   totalMs: number;
@@ -29,10 +28,12 @@ export interface LatencySketch {
   previous: Uint32Array;
 }
 
-/** An empty histogram over the last one to two `spanMs`. */
-export function createSketch(spanMs: number, now: number): LatencySketch {
+/** The time after which a histogram begins a new count. */
+export const SPAN_MS = 10_000;
+
+/** An empty histogram over the last one to two `SPAN_MS`. */
+export function createSketch(now: number): LatencySketch {
   return {
-    spanMs,
     count: 0,
     totalMs: 0,
     rotatedAt: now,
@@ -45,7 +46,7 @@ export function createSketch(spanMs: number, now: number): LatencySketch {
 
 /** Records one answer time. */
 export function note(sketch: LatencySketch, elapsedMs: number, now: number): void {
-  if (now - sketch.rotatedAt >= sketch.spanMs) rotate(sketch, now);
+  if (now - sketch.rotatedAt >= SPAN_MS) rotate(sketch, now);
   const index = elapsedMs <= FLOOR_MS
     ? 0
     : Math.min(BUCKETS - 1, Math.ceil(Math.log(elapsedMs / FLOOR_MS) * SCALE));
@@ -68,7 +69,7 @@ export function quantiles(
 export function noted(sketches: readonly LatencySketch[], now: number): number {
   let total = 0;
   for (const sketch of sketches) {
-    if (now - sketch.rotatedAt >= sketch.spanMs) rotate(sketch, now);
+    if (now - sketch.rotatedAt >= SPAN_MS) rotate(sketch, now);
     total += sketch.count - sketch.previousFrom;
   }
   return total;
@@ -94,7 +95,7 @@ function countAt(sketches: readonly LatencySketch[], index: number): number {
 function rotate(sketch: LatencySketch, now: number): void {
   const spare = sketch.previous;
   // After a pause longer than a span, the current half is outdated too.
-  const stale = now - sketch.rotatedAt >= 2 * sketch.spanMs;
+  const stale = now - sketch.rotatedAt >= 2 * SPAN_MS;
   sketch.previous = stale ? spare : sketch.current;
   sketch.current = stale ? sketch.current : spare;
   sketch.current.fill(0);

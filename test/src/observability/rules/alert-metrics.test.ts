@@ -65,7 +65,7 @@ describe("alertMetricsOf()", () => {
     });
   });
 
-  test("omits latency and failure ratio before any traffic", () => {
+  test("knows no latency and no failure ratio before any traffic", () => {
     const idle: Observed = { ...WELL, latencyMs: 0, p50Ms: 0, window: { calls: 0, failures: 0 } };
     const reading = read(idle);
     expect(reading.avgResponseMs).toBeNaN();
@@ -78,8 +78,8 @@ describe("alertMetricsOf()", () => {
     expect(read(OUT).avgResponseMs).toBeNaN();
   });
 
-  test("omits availableRatio and has no NaN when there are no endpoints", () => {
-    expect(Object.values(read()).some(Number.isNaN)).toBe(false);
+  test("knows no ratio and no score when there are no endpoints", () => {
+    expect(read().lowestScore).toBeUndefined();
     expect(read().availableRatio).toBeNaN();
   });
 

@@ -1,12 +1,15 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { createSketch, note, quantiles } from "../../../../src/observability/rules/latency.ts";
-
-const SPAN = 10_000;
+import {
+  createSketch,
+  note,
+  quantiles,
+  SPAN_MS,
+} from "../../../../src/observability/rules/latency.ts";
 
 describe("quantiles()", () => {
   test("returns 0 without samples", () => {
-    expect(quantiles([createSketch(SPAN, 0)], [0.5, 0.99], 0)).toEqual([0, 0]);
+    expect(quantiles([createSketch(0)], [0.5, 0.99], 0)).toEqual([0, 0]);
   });
 
   test("is within 5% of the exact quantiles", () => {
@@ -16,7 +19,7 @@ describe("quantiles()", () => {
     });
     fc.assert(
       fc.property(times, fc.constantFrom(0.5, 0.95, 0.99), (values, q) => {
-        const sketch = createSketch(SPAN, 0);
+        const sketch = createSketch(0);
         for (const value of values) note(sketch, value, 0);
         const sorted = values.toSorted((a, b) => a - b);
         const exact = sorted[Math.ceil(q * sorted.length) - 1] ?? 0;
@@ -27,23 +30,23 @@ describe("quantiles()", () => {
   });
 
   test("drops samples older than two spans", () => {
-    const sketch = createSketch(SPAN, 0);
+    const sketch = createSketch(0);
     note(sketch, 5_000, 0);
-    note(sketch, 1, SPAN + 1);
-    const [both = 0] = quantiles([sketch], [1], SPAN + 2);
-    const [recent = 0] = quantiles([sketch], [1], 2 * SPAN + 2);
+    note(sketch, 1, SPAN_MS + 1);
+    const [both = 0] = quantiles([sketch], [1], SPAN_MS + 2);
+    const [recent = 0] = quantiles([sketch], [1], 2 * SPAN_MS + 2);
     expect(both).toBeGreaterThan(4_000);
     expect(recent).toBeLessThan(2);
   });
 
   test("drops all samples after a long idle period", () => {
-    const sketch = createSketch(SPAN, 0);
+    const sketch = createSketch(0);
     note(sketch, 5_000, 0);
-    expect(quantiles([sketch], [0.5], 3 * SPAN)).toEqual([0]);
+    expect(quantiles([sketch], [0.5], 3 * SPAN_MS)).toEqual([0]);
   });
 
   test("note() keeps extremes in its first and last bucket", () => {
-    const sketch = createSketch(SPAN, 0);
+    const sketch = createSketch(0);
     note(sketch, 0, 0);
     note(sketch, 1e12, 0);
     const [low = 0, high = 0] = quantiles([sketch], [0.5, 1], 0);
