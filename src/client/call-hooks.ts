@@ -18,7 +18,7 @@ import type { FailoverClient, FailoverOperation } from "../failover/state.ts";
 import type { ClientState } from "./client-state.ts";
 import { probeAfterCall } from "../health/probes/monitor.ts";
 
-export const CALL_HOOKS: CallHooks = {
+const CALL_HOOKS: CallHooks = {
   beforeSelection: (client: FailoverClient, operation: FailoverOperation) =>
     client.waitQueue.buffer.phase === "buffering"
       ? awaitEndpoint(client, operation, waitBeforeSelection(client, operation))
@@ -36,9 +36,9 @@ export const CALL_HOOKS: CallHooks = {
 };
 
 /** The hooks of all capabilities. Of each hook but `ended` only one capability makes use. */
-export function combineHooks(own: CallHooks, client: ClientState): CallHooks {
-  const all = [own, ...client.capabilities.map((one) => one.callHooks?.(client) ?? {})];
-  const hooks = Object.assign({}, ...all) as CallHooks; // `own` has what is required
+export function combineHooks(client: ClientState): CallHooks {
+  const all = [CALL_HOOKS, ...client.capabilities.map((one) => one.callHooks?.(client) ?? {})];
+  const hooks = Object.assign({}, ...all) as CallHooks; // `CALL_HOOKS` has what is required
   const ending = all.filter((one) => one.ended !== undefined);
   if (ending.length > 1) {
     hooks.ended = (scope, operation) => {

@@ -40,7 +40,7 @@ import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { cancelAll, wait } from "../async/wait.ts";
 import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
 import { updateTopology } from "../topology/update-topology.ts";
-import { CALL_HOOKS, combineHooks } from "./call-hooks.ts";
+import { combineHooks } from "./call-hooks.ts";
 import type { Capability, ClientState, EndpointState } from "./client-state.ts";
 import { outward, watchHosts } from "./host-events.ts";
 import { splitHosts } from "./split-hosts.ts";
@@ -58,7 +58,7 @@ export function createClientState(
 ): ClientState {
   const now = runtime.clock.now();
   const dialect = configs[0]?.connector.dialect ?? "postgres";
-  const bare: Omit<ClientState, "scope" | "tokenTexts"> = {
+  const bare: Omit<ClientState, "scope" | "hooks" | "tokenTexts"> = {
     runtime,
     settings,
     capabilities,
@@ -73,7 +73,6 @@ export function createClientState(
     topology: { epoch: 0, members: [] },
     routes: createRoutes(),
     replicationPositions: createReplicationPositions(),
-    hooks: CALL_HOOKS,
     waitQueue: createWaitQueue(settings.buffer),
     failoverMemory: createFailoverMemory(),
     searchedAt: -Infinity,
@@ -85,7 +84,6 @@ export function createClientState(
     sharedState: undefined,
     afterRequest: undefined,
     tickedUntil: 0,
-    isMonitoring: false,
     monitor: {
       timer: undefined,
       wakeAt: Infinity,
@@ -106,7 +104,7 @@ export function createClientState(
   for (const capability of capabilities) Object.assign(client, capability.state?.(client));
   Object.assign(client, {
     scope: new ProcessScope(client),
-    hooks: combineHooks(CALL_HOOKS, client),
+    hooks: combineHooks(client),
   });
   if (settings.observer !== undefined) client.bus.on("*", outward(client, settings.observer));
   for (const config of configs) addEndpoint(client, config, configs.length === 1);
@@ -183,7 +181,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     circuit: closedCircuit,
     window: createWindow(client.settings.circuit.windowMs),
     latencySketch: createSketch(clock.now()),
-    answeredWhenOvertaken: -1,
     answered: 0,
     answeredAt: -Infinity,
     measuresConnectAt: -Infinity,
@@ -196,7 +193,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     suspicion: undefined,
     ladder: noLadder,
     vitals: {},
-    canTransact: undefined,
     warnings: [],
     pace: freshPace(),
     limit: fullLimit(bounds),
@@ -209,7 +205,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     positionHistory: NO_HISTORY,
     positions: new Map(),
     roleCheck: { checkedAt: -Infinity, stage: "asking", stageAt: -Infinity },
-    reportsNoPosition: false,
     wantedAt: -Infinity,
     probes: noProbes(),
     shared: createEndpointSharedState(),

@@ -78,7 +78,6 @@ export class ProcessScope implements IoScope, ScopeSource {
 export function nothingPending(): IoScope["pending"] {
   return {
     probes: new Map(),
-    primarySearch: undefined,
     positionQueries: { underway: undefined, next: undefined },
     idleQueries: new WeakMap(),
     confirmation: { renewAt: -Infinity, topology: undefined, round: undefined },

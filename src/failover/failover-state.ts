@@ -25,7 +25,7 @@ export interface FailoverMemory {
   lastPromoteCall?: { readonly to: string; readonly epoch: number; readonly at: number };
   /** When the cluster's reconciliation last began, and whether it is under way. */
   reconciledAt: number;
-  isReconciling: boolean;
+  isReconciling?: boolean;
   /** How many in a row have not brought `recovery.synchronous` into force. */
   failedAttempts: number;
   /** Whether an automatic failback is under way. */
@@ -41,7 +41,6 @@ export function createFailoverMemory(): FailoverMemory {
     postponed: 0,
     standbyNames: new Map(),
     reconciledAt: -Infinity,
-    isReconciling: false,
     failedAttempts: 0,
   };
 }

@@ -114,7 +114,7 @@ export interface FailoverScope extends SharingScope {
   readonly client: FailoverClient;
   readonly pending: SharingScope["pending"] & {
     /** A search for the primary. */
-    primarySearch: Promise<void> | undefined;
+    primarySearch?: Promise<void> | undefined;
   };
 }
 

@@ -169,7 +169,7 @@ export interface HealthClient extends TopologyClient {
    */
   tickedUntil: number;
   /** Whether endpoints are probed at intervals, by timers or by `tick()`. */
-  isMonitoring: boolean;
+  isMonitoring?: boolean;
   readonly monitor: Monitor;
   /** The number of running calls. */
   running: number;
@@ -197,7 +197,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   readonly window: CallWindow;
   readonly latencySketch: LatencySketch;
   /** The number of its answers when a hedged read last overtook it. */
-  answeredWhenOvertaken: number;
+  answeredWhenOvertaken?: number;
   /** The number of attempts that were answered, and of those that failed for any reason. */
   answered: number;
   failed: number;
@@ -237,7 +237,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
    */
   refusesWritesSince?: number | undefined;
   /** Whether its last transaction check succeeded; `undefined`: not checked. */
-  canTransact: boolean | undefined;
+  canTransact?: boolean | undefined;
   /** The warnings of the last full probe. */
   warnings: readonly VitalSign[];
   /** Its recent and its usual answer times. */

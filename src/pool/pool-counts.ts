@@ -79,7 +79,7 @@ export interface PoolCounts {
   /** Whether the last failed connect, a probe's included, reached the server (`reached.ts`). */
   wasReached: boolean;
   /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
-  hasFullReport: boolean;
+  hasFullReport?: boolean;
   /** When a health check last found the server full. */
   probeRefusedAt: number;
 }
@@ -96,7 +96,6 @@ export function createCounts(now: number): PoolCounts {
     isFull: false,
     fullPause: undefined,
     wasReached: false,
-    hasFullReport: false,
     probeRefusedAt: -Infinity,
   };
 }

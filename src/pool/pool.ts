@@ -44,7 +44,6 @@ import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { IdleSessions } from "./idle-sessions.ts";
-import { SerialExecutor } from "../async/serial-executor.ts";
 import type { PoolParts } from "./pool-parts.ts";
 
 /** The connection pool of one endpoint. */
@@ -69,10 +68,10 @@ export class Pool implements PoolParts {
   declare readonly bulkhead: Bulkhead;
   /** For the calls that use the pool, or wait for it. */
   readonly abortListeners: AbortListeners = new AbortListeners();
-  readonly #placements: SerialExecutor<Lease> = new SerialExecutor(
-    (lease) => this.#placeNow(lease),
-    () => this.#serveWaiting(),
-  );
+  /** Connections that were returned while another one was placed. */
+  readonly #unplaced: Lease[] = [];
+  #isPlacing = false;
+  #isServingDue = false;
   /** The clock as it was last read when a connection was returned: reading it costs time. */
   #now = 0;
   /** When a connect last made a step; `-Infinity`: the connector has reported none. */
@@ -388,7 +387,8 @@ export class Pool implements PoolParts {
    * for the rest.
    */
   #serveWaiting(): void {
-    if (this.#placements.deferIfBusy()) return;
+    this.#isServingDue = this.#isPlacing;
+    if (this.#isPlacing) return;
     while (mayServe(this.permits)) {
       const now = this.clock.now();
       if (!mayValidate(this.permits) && this.isIdleInDoubt) break;
@@ -401,7 +401,17 @@ export class Pool implements PoolParts {
   /** Finds a place for a connection that counts as neither in use nor idle. */
   #place(lease: Lease, now: number): void {
     this.#now = now;
-    this.#placements.run(lease);
+    // A caller may return its connection at once. As nested calls, a few thousand of these would overflow the stack.
+    if (this.#isPlacing) return void this.#unplaced.push(lease);
+    this.#isPlacing = true;
+    try {
+      for (let next: Lease | undefined = lease; next !== undefined; next = this.#unplaced.pop()) {
+        this.#placeNow(next);
+      }
+    } finally {
+      this.#isPlacing = false;
+    }
+    if (this.#isServingDue) this.#serveWaiting();
   }
 
   /**

@@ -118,10 +118,6 @@ export function endOfLine(text: string, start: number, atReturn: boolean): numbe
 
 /** The end of a block comment. They nest in PostgreSQL, but not in MySQL. */
 export function endOfComment(text: string, start: number, nested: boolean): number {
-  if (!nested) {
-    const close = text.indexOf("*/", start + 2);
-    return close < 0 ? OPEN : close + 2;
-  }
   let depth = 1;
   for (let at = start + 2; at < text.length - 1; at++) {
     const code = text.charCodeAt(at);
@@ -129,7 +125,7 @@ export function endOfComment(text: string, start: number, nested: boolean): numb
     if (code === STAR && next === SLASH) {
       at++;
       if (--depth === 0) return at + 1;
-    } else if (code === SLASH && next === STAR) {
+    } else if (nested && code === SLASH && next === STAR) {
       at++;
       depth++;
     }

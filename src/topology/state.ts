@@ -61,7 +61,7 @@ export interface TopologyEndpoint extends PoolEndpoint {
    */
   readonly positions: Map<string, ReplicationPosition>;
   /** The role in which it was asked for its position and reported none. */
-  reportsNoPosition: Member["role"] | false;
+  reportsNoPosition?: Member["role"] | false;
   /** The last bookmark that it did not reach in time. */
   missedBookmark?: MissedBookmark | undefined;
   /**

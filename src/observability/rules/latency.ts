@@ -96,8 +96,8 @@ function rotate(sketch: LatencySketch, now: number): void {
   const spare = sketch.previous;
   // After a pause longer than a span, the current half is outdated too.
   const stale = now - sketch.rotatedAt >= 2 * SPAN_MS;
-  sketch.previous = stale ? spare : sketch.current;
-  sketch.current = stale ? sketch.current : spare;
+  sketch.previous = sketch.current;
+  sketch.current = spare;
   sketch.current.fill(0);
   if (stale) sketch.previous.fill(0);
   sketch.previousFrom = stale ? sketch.count : sketch.currentFrom;
