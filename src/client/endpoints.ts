@@ -190,7 +190,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     sharedProbe: { since: undefined, ended: 0, result: undefined },
     health: freshHealth,
     healthSince: clock.now(),
-    suspicion: undefined,
     ladder: noLadder,
     vitals: {},
     warnings: [],

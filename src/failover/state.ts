@@ -153,7 +153,7 @@ export interface WaitingCall extends Wait, WatchedWork {
   readonly operation: FailoverOperation;
   readonly bytes: number;
   state: "waiting" | "admitted" | "left";
-  wake: (() => void) | undefined;
+  wake?: (() => void) | undefined;
 }
 
 /** A primary that became a replica: a failover is under way, or its address leads to another server for a while. */

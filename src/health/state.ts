@@ -218,7 +218,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** By the shared state it may not follow the primary. That counts until it has answered a check. */
   mayBeOutdated?: boolean;
   /** Since when other processes suspect it, and until when that holds without news from the store. */
-  suspicion: { readonly since: number; readonly until: number } | undefined;
+  suspicion?: { readonly since: number; readonly until: number } | undefined;
   /** The recovery under way. */
   ladder: Ladder;
   /** The measurements of the last full probe. */
@@ -310,5 +310,5 @@ export interface ServiceTimes {
   /** Those of them that took about the usual time of their text. */
   usualCalls: number;
   /** Called when a window has closed. */
-  onWindow: ((now: number) => void) | undefined;
+  onWindow?: ((now: number) => void) | undefined;
 }

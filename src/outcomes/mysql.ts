@@ -8,7 +8,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
-import { isDemoted, isOfStatement, VITESS_LOGIN_REFUSALS, vitessOutcomes } from "./vitess.ts";
+import { isDemoted, isOfStatement, vitessOutcomes } from "./vitess.ts";
 import {
   CANCELLED,
   CONFLICT,
@@ -45,7 +45,7 @@ export function judgeMysql(failure: Failure): Outcome {
 /** Judges an error during login. No statement has run then, whatever the code is. */
 function judgeLogin(code: string | undefined): Outcome {
   if (code === undefined) return UNAVAILABLE;
-  if (loginRefusals().has(code) || VITESS_LOGIN_REFUSALS.has(code)) return MISCONFIGURED;
+  if (loginRefusals().has(code)) return MISCONFIGURED;
   const known = mysqlOutcomes().get(code) ?? vitessOutcomes().get(code) ?? UNAVAILABLE;
   return known.isThere ? known : known.kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
 }
@@ -71,6 +71,9 @@ const loginRefusals = lazy((): ReadonlySet<string> =>
     "3118", // the account is locked
     "3159", // TLS is required
     "3955", // blocked after failed logins
+    // Vitess
+    "UNAUTHENTICATED",
+    "PERMISSION_DENIED",
   ])
 );
 

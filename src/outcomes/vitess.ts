@@ -45,12 +45,6 @@ export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>
   ])
 );
 
-/** The codes that refuse a login. */
-export const VITESS_LOGIN_REFUSALS: ReadonlySet<string> = new Set([
-  "UNAUTHENTICATED",
-  "PERMISSION_DENIED",
-]);
-
 /** Whether the code is that of a refusal during a change of primary. */
 export function isReparent(code = ""): boolean {
   return vitessOutcomes().get(code) === NO_PRIMARY;

@@ -70,7 +70,7 @@ export interface PoolCounts {
   /** Whether it failed because the server has too many connections. */
   isFull: boolean;
   /** If so: how many did in a row, when the last one did, and until when not even a new caller may log in. */
-  fullPause: {
+  fullPause?: {
     readonly failure: Failure;
     readonly count: number;
     readonly at: number;
@@ -94,7 +94,6 @@ export function createCounts(now: number): PoolCounts {
     connectMs: undefined,
     refusal: undefined,
     isFull: false,
-    fullPause: undefined,
     wasReached: false,
     probeRefusedAt: -Infinity,
   };

@@ -97,7 +97,6 @@ export function joinQueue(
     bytes: isCounted(policy) ? sizeOf(operation) : 0,
     until,
     state: "waiting",
-    wake: undefined,
     onAbandoned: () => leaveQueue(client, call),
   };
   client.requestWatchdog?.sweep(operation.now);

@@ -274,3 +274,17 @@ test("stats() reports the acquire times of callers that had to wait", async () =
   expect(acquire.p99Ms).toBeGreaterThan(35);
   expect(acquire.p99Ms).toBeLessThan(45);
 });
+
+test("release() does not grow the stack when each waiting caller returns its connection at once", async () => {
+  const b = new Bench({ max: 1, maxQueue: 20_000 });
+  const first = await b.get();
+  for (let n = 0; n < 20_000; n++) {
+    b.pool.acquire({
+      waitsSince: 0,
+      granted: (lease) => b.release(lease),
+      refused: () => {},
+    }, 0);
+  }
+  b.release(first);
+  expect(b.pool.stats()).toMatchObject({ idle: 1, waiting: 0, acquire: { waited: 20_001 } });
+});

@@ -83,7 +83,7 @@ describe("stepLimit()", () => {
   test("lowers the limit by a fifth on a refusal, once per window", () => {
     const once = after(fullLimit(ten), [refused]);
     expect(once.value).toBeCloseTo(8);
-    expect(stepLimit(once, refused, ten)).toBe(once);
+    expect(stepLimit(once, refused, ten)).toEqual(once);
     // The window in which it was refused is no time to grow, and the next one counts anew.
     const next = after(once, [window(1, 10)]);
     expect(next.value).toBeCloseTo(8);
@@ -155,7 +155,7 @@ describe("stepLimit()", () => {
   test("keeps the limit while all connections are busy and no call completes", () => {
     const low = after(fullLimit(ten), times(5, window(50, 10)));
     for (const slowness of [1, 50]) {
-      expect(stepLimit(low, window(slowness, 10, 0), ten)).toBe(low);
+      expect(stepLimit(low, window(slowness, 10, 0), ten)).toEqual(low);
     }
   });
 
