@@ -171,7 +171,7 @@ export function checkStatement(client: SessionClient, { text, params }: BoundTex
 
 /** The plan of the statements as a whole. */
 export function planOfBatch(statements: readonly Statement[]): Plan {
-  const text = `(a batch of ${statements.length} statements)`;
+  const text = "batch";
   const classification: Classification = {
     intent: "write",
     queryType: "other",
