@@ -185,7 +185,6 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     answeredAt: -Infinity,
     measuresConnectAt: -Infinity,
     failed: 0,
-    lastFailure: undefined,
     lastError: undefined,
     sharedProbe: { since: undefined, ended: 0, result: undefined },
     health: freshHealth,

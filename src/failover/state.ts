@@ -184,7 +184,7 @@ export interface WaitQueue {
   /** When the search for the primary began; `undefined`: there is none. */
   searchingSince?: number | undefined;
   /** The primary's probe that the last round found under way, and whether another one runs beside it. */
-  readonly overtaking: { lastSeen: Promise<unknown> | undefined; isUnderWay: boolean };
+  readonly overtaking: { lastSeen?: Promise<unknown> | undefined; isUnderWay?: boolean };
   /** When the last round of probes began. */
   roundAt: number;
   readonly subrequests: Subrequests;

@@ -205,7 +205,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   measuresConnectAt: number;
   /** Since when its probes fail although its server may be running (`stall.ts`). */
   stalledSince?: number | undefined;
-  lastFailure: OutcomeKind | undefined;
+  lastFailure?: OutcomeKind | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
   unavailableReason?: LastError | undefined;
   /** The outage that calls wait for; `undefined`: there was none. */

@@ -68,7 +68,7 @@ export interface PoolCounts {
   /** The failure of the last connect; `undefined`: it succeeded. */
   refusal: Failure | undefined;
   /** Whether it failed because the server has too many connections. */
-  isFull: boolean;
+  isFull?: boolean;
   /** If so: how many did in a row, when the last one did, and until when not even a new caller may log in. */
   fullPause?: {
     readonly failure: Failure;
@@ -93,7 +93,6 @@ export function createCounts(now: number): PoolCounts {
     waits: createSketch(now),
     connectMs: undefined,
     refusal: undefined,
-    isFull: false,
     wasReached: false,
     probeRefusedAt: -Infinity,
   };

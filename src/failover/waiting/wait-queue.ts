@@ -37,7 +37,7 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     abortListeners: new AbortListeners(),
     refusals: new Map(),
     newPrimaries: new Set(),
-    overtaking: { lastSeen: undefined, isUnderWay: false },
+    overtaking: {},
     roundAt: -Infinity,
     subrequests: { count: 0, inRound: 0, roundAt: -Infinity },
     counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0, atBegin: undefined },
