@@ -240,7 +240,7 @@ function findingOf(
 }
 
 function failureRatioOf({ calls, failures }: Observation): number {
-  return calls === 0 ? 0 : failures / calls;
+  return failures / calls;
 }
 
 function median(values: readonly number[]): number {
