@@ -21,7 +21,7 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
     // The query is not examined, because only a superuser's runs at all. A WHERE is.
     const leavesState = isQuery || inspect({ ...span, from: at }, rules).finding.leavesState;
     return {
-      ...write(wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server"),
+      ...classified("write", "copy", wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server"),
       leavesState,
     };
   }
@@ -33,7 +33,7 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
     beginsQuery(wordAt(span, first));
   return understood
     ? { ...finding, queryType: "copy" }
-    : write("COPY of something that is not a query");
+    : classified("write", "copy", "COPY of something that is not a query");
 }
 
 function endOfSource(span: Span): number {
@@ -52,6 +52,3 @@ export function copyDirections(text: string): string[] {
   });
 }
 
-function write(because: string): StatementFinding {
-  return classified("write", "copy", because);
-}

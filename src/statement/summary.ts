@@ -89,7 +89,7 @@ function wordsOf(span: Span, text: string): readonly string[] {
       target(at + 1);
       break; // the definition itself adds little
     } else if (word === "into") target(at + 1);
-    else if (word === "join" || (word === "from" && scope.isQuery && isClause(span, at))) {
+    else if (word === "join" || (word === "from" && scope.isQuery && wordAt(span, at - 1) !== "distinct")) {
       scope.inList = true;
       target(at + 1);
     } else if (LIST_ENDS.test(word)) scope.inList = false;
@@ -114,10 +114,6 @@ function isDefinition(span: Span, at: number, word: string): boolean {
     /^(?:create|alter|drop)$/.test(wordAt(span, span.from));
 }
 
-/** Whether FROM is a clause, unlike in `a is distinct from b`. */
-function isClause(span: Span, at: number): boolean {
-  return wordAt(span, at - 1) !== "distinct";
-}
 
 /** The name of a table, with its schema if there is one. A function call or a subquery has none. */
 function nameAt(span: Span, from: number, text: string): string | undefined {

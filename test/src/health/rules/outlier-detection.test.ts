@@ -1,10 +1,10 @@
+import { OUTLIER_NUMBERS as defaults } from "../../../../src/model/generated/defaults.ts";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   isEjected,
   noOutliers,
   type Observation,
-  OUTLIER_NUMBERS as defaults,
   type Outliers,
   sweep,
   type SweepResult,
