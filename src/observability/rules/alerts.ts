@@ -180,16 +180,13 @@ function stepRule(
   if (before === undefined || before.phase === "pending") {
     if (!isAlarming(rule, value)) return undefined;
     const pending = before ?? enter("pending");
-    return lasted(pending, now, forMs) ? enter("firing") : pending;
+    return now - pending.since >= forMs ? enter("firing") : pending;
   }
   if (!isOver(rule, value)) return before.phase === "firing" ? before : enter("firing");
   const clearing = before.phase === "clearing" ? before : enter("clearing");
-  return lasted(clearing, now, clearForMs) ? undefined : clearing;
+  return now - clearing.since >= clearForMs ? undefined : clearing;
 }
 
-function lasted({ since }: RuleState, now: number, forMs: number): boolean {
-  return now - since >= forMs;
-}
 
 function isAlarming({ when, threshold }: AlertRule, value: number): boolean {
   return when === "above" ? value > threshold : value < threshold;
