@@ -83,14 +83,11 @@ export function selectHedgeEndpoint(
     others,
     outlierFilter(client, operation) ?? UNTRIED,
   );
-  if (chosen === undefined || (!isSilent && waitingCalls(operation, chosen) > 0)) return undefined;
+  if (chosen === undefined || (!isSilent && operation.scope.poolOf(chosen).permits.waiting > 0)) return undefined;
   noteChosen(client, chosen, operation);
   return chosen;
 }
 
-function waitingCalls({ scope }: RoutingOperation, endpoint: HealthEndpoint): number {
-  return scope.poolOf(endpoint).permits.waiting;
-}
 
 function idsOfNonReplicas({ topology }: RoutingClient): readonly string[] {
   return topology.members.filter((m) => !isOnlyReplica(m)).map((m) => m.endpoint.id);
