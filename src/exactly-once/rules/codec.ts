@@ -42,7 +42,7 @@ function toJson(value: unknown, path: string, depth: number): Json {
     case "number":
       return Number.isFinite(value) && !Object.is(value, -0)
         ? value
-        : tagged("number", show(value));
+        : tagged("number", Object.is(value, -0) ? "-0" : String(value));
     case "bigint":
       return tagged("bigint", String(value));
     case "undefined":
@@ -131,9 +131,6 @@ function isBuffer(value: Uint8Array): boolean {
   return "readUInt8" in value;
 }
 
-function show(value: number): string {
-  return Object.is(value, -0) ? "-0" : String(value);
-}
 
 function bytesOf(hex: string): Uint8Array {
   return Uint8Array.from({ length: hex.length / 2 }, (_, at) => {
