@@ -6,6 +6,7 @@
  * @module
  */
 
+import { isWriteVerb } from "../keywords.ts";
 import type { Dialect } from "../../model/statement.ts";
 import { stateOf } from "../functions/effects.ts";
 import { createsTemporary, isHeld, queryIn, selectsIntoTemporary } from "./clauses.ts";
@@ -117,7 +118,6 @@ const MEMORY: ReadonlyMap<string, SessionMemory> = new Map([
 /** Keywords before a parenthesis that are not in the tables of `keywords.ts`. */
 const NO_CALL = /^(?:exists|filter|over|insert|materialized|recursive|row|rows|set|interval|cast)$/;
 const ADVANCES = /^(?:nextval|setval)$/;
-const WRITES = /^(?:insert|update|delete|merge|replace)$/;
 
 /** How a query uses its session. */
 interface Found {
@@ -165,7 +165,7 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
     if (word === "from" || word === "join") {
       found.isLarger ||= at >= found.lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
     } else if (word === "where") found.isLarger ||= at >= found.lockEnd && sources.size > 0;
-    else if (WRITES.test(word) && wordAt(span, at - 1) !== "for") noteWork(found, at);
+    else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") noteWork(found, at);
     else if (word === "returning") found.makes = true;
     else if (word === "into" && dialect === "postgres" && selectsIntoTemporary(span, at)) {
       return leaves("temporary", "SELECT INTO TEMPORARY", mayWrite(span, dialect));
