@@ -83,11 +83,12 @@ export function selectHedgeEndpoint(
     others,
     outlierFilter(client, operation) ?? UNTRIED,
   );
-  if (chosen === undefined || (!isSilent && operation.scope.poolOf(chosen).permits.waiting > 0)) return undefined;
+  if (chosen === undefined || (!isSilent && operation.scope.poolOf(chosen).permits.waiting > 0)) {
+    return undefined;
+  }
   noteChosen(client, chosen, operation);
   return chosen;
 }
-
 
 function idsOfNonReplicas({ topology }: RoutingClient): readonly string[] {
   return topology.members.filter((m) => !isOnlyReplica(m)).map((m) => m.endpoint.id);

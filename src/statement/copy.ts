@@ -21,7 +21,11 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
     // The query is not examined, because only a superuser's runs at all. A WHERE is.
     const leavesState = isQuery || inspect({ ...span, from: at }, rules).finding.leavesState;
     return {
-      ...classified("write", "copy", wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server"),
+      ...classified(
+        "write",
+        "copy",
+        wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server",
+      ),
       leavesState,
     };
   }
@@ -51,4 +55,3 @@ export function copyDirections(text: string): string[] {
     return wordAt(span, span.from) === "copy" ? `${wordAt(span, at)} ${wordAt(span, at + 1)}` : [];
   });
 }
-

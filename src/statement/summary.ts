@@ -89,7 +89,9 @@ function wordsOf(span: Span, text: string): readonly string[] {
       target(at + 1);
       break; // the definition itself adds little
     } else if (word === "into") target(at + 1);
-    else if (word === "join" || (word === "from" && scope.isQuery && wordAt(span, at - 1) !== "distinct")) {
+    else if (
+      word === "join" || (word === "from" && scope.isQuery && wordAt(span, at - 1) !== "distinct")
+    ) {
       scope.inList = true;
       target(at + 1);
     } else if (LIST_ENDS.test(word)) scope.inList = false;
@@ -113,7 +115,6 @@ function isDefinition(span: Span, at: number, word: string): boolean {
   return at > span.from && OBJECTS.test(word) &&
     /^(?:create|alter|drop)$/.test(wordAt(span, span.from));
 }
-
 
 /** The name of a table, with its schema if there is one. A function call or a subquery has none. */
 function nameAt(span: Span, from: number, text: string): string | undefined {

@@ -131,7 +131,6 @@ function isBuffer(value: Uint8Array): boolean {
   return "readUInt8" in value;
 }
 
-
 function bytesOf(hex: string): Uint8Array {
   return Uint8Array.from({ length: hex.length / 2 }, (_, at) => {
     return Number.parseInt(hex.slice(2 * at, 2 * at + 2), 16);

@@ -187,7 +187,6 @@ function stepRule(
   return now - clearing.since >= clearForMs ? undefined : clearing;
 }
 
-
 function isAlarming({ when, threshold }: AlertRule, value: number): boolean {
   return when === "above" ? value > threshold : value < threshold;
 }

@@ -165,8 +165,9 @@ function readQuery(span: Span, text: string, dialect: Dialect): SessionUse {
     if (word === "from" || word === "join") {
       found.isLarger ||= at >= found.lockEnd && made.has(span.tokens[at + 1]?.text ?? "");
     } else if (word === "where") found.isLarger ||= at >= found.lockEnd && sources.size > 0;
-    else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") noteWork(found, at);
-    else if (word === "returning") found.makes = true;
+    else if ((isWriteVerb(word) || word === "replace") && wordAt(span, at - 1) !== "for") {
+      noteWork(found, at);
+    } else if (word === "returning") found.makes = true;
     else if (word === "into" && dialect === "postgres" && selectsIntoTemporary(span, at)) {
       return leaves("temporary", "SELECT INTO TEMPORARY", mayWrite(span, dialect));
     }
