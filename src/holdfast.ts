@@ -448,7 +448,7 @@ export class Holdfast implements AsyncDisposable {
     await this.#close(readEndTimeout(options));
   }
 
-  #close(timeoutMs?: number): Promise<void> {
+  #close(timeoutMs: number = this.#client.settings.closeTimeoutMs): Promise<void> {
     if (this.#client.deferredCalls > 0) {
       return deferCall(this.#client, () => this.#close(timeoutMs));
     }
