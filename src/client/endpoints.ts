@@ -40,14 +40,11 @@ import { createDeadlineTimers } from "../async/deadline-timers.ts";
 import { cancelAll, wait } from "../async/wait.ts";
 import { createWaitQueue } from "../failover/waiting/wait-queue.ts";
 import { updateTopology } from "../topology/update-topology.ts";
-import { CALL_HOOKS, combineHooks } from "./call-hooks.ts";
+import { combineHooks } from "./call-hooks.ts";
 import type { Capability, ClientState, EndpointState } from "./client-state.ts";
 import { outward, watchHosts } from "./host-events.ts";
 import { splitHosts } from "./split-hosts.ts";
 import { MIN_INTERVAL_MS, noProbes } from "../health/rules/probe-schedule.ts";
-
-/** The time span of the quantiles in the statistics. */
-const SKETCH_SPAN_MS = 10_000;
 
 /** How long `close()` waits for health checks under way: a login and a few round trips (our choice). */
 const PROBE_CLOSE_MS = 100;
@@ -61,7 +58,7 @@ export function createClientState(
 ): ClientState {
   const now = runtime.clock.now();
   const dialect = configs[0]?.connector.dialect ?? "postgres";
-  const bare: Omit<ClientState, "scope" | "tokenTexts"> = {
+  const bare: Omit<ClientState, "scope" | "hooks" | "tokenTexts"> = {
     runtime,
     settings,
     capabilities,
@@ -76,8 +73,6 @@ export function createClientState(
     topology: { epoch: 0, members: [] },
     routes: createRoutes(),
     replicationPositions: createReplicationPositions(),
-    runningFailover: undefined,
-    hooks: CALL_HOOKS,
     waitQueue: createWaitQueue(settings.buffer),
     failoverMemory: createFailoverMemory(),
     searchedAt: -Infinity,
@@ -88,9 +83,7 @@ export function createClientState(
     panic: false,
     sharedState: undefined,
     afterRequest: undefined,
-    sharedMonitoring: undefined,
     tickedUntil: 0,
-    isMonitoring: false,
     monitor: {
       timer: undefined,
       wakeAt: Infinity,
@@ -105,14 +98,13 @@ export function createClientState(
     requestWatchdog: runtime.persistentIO ? undefined : new RequestWatchdog(),
     running: 0,
     failedCalls: 0,
-    onIdle: undefined,
   };
   // A capability alone reads the state that it adds.
   const client = bare as ClientState;
   for (const capability of capabilities) Object.assign(client, capability.state?.(client));
   Object.assign(client, {
     scope: new ProcessScope(client),
-    hooks: combineHooks(CALL_HOOKS, client),
+    hooks: combineHooks(client),
   });
   if (settings.observer !== undefined) client.bus.on("*", outward(client, settings.observer));
   for (const config of configs) addEndpoint(client, config, configs.length === 1);
@@ -188,25 +180,17 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     member,
     circuit: closedCircuit,
     window: createWindow(client.settings.circuit.windowMs),
-    latencySketch: createSketch(SKETCH_SPAN_MS, clock.now()),
-    answeredWhenOvertaken: -1,
+    latencySketch: createSketch(clock.now()),
     answered: 0,
     answeredAt: -Infinity,
     measuresConnectAt: -Infinity,
-    stalledSince: undefined,
     failed: 0,
-    lastFailure: undefined,
     lastError: undefined,
-    unavailableReason: undefined,
-    outage: undefined,
     sharedProbe: { since: undefined, ended: 0, result: undefined },
     health: freshHealth,
     healthSince: clock.now(),
-    suspicion: undefined,
     ladder: noLadder,
     vitals: {},
-    refusesWritesSince: undefined,
-    canTransact: undefined,
     warnings: [],
     pace: freshPace(),
     limit: fullLimit(bounds),
@@ -214,21 +198,12 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     sweep: { calls: 0, failures: 0, elapsedMs: 0 },
     ejectedUntil: 0,
     ramp: undefined,
-    recoveryTimer: undefined,
     promotionAttempts: noPromotionAttempts,
     askedToPromote: [],
     positionHistory: NO_HISTORY,
     positions: new Map(),
-    missedBookmark: undefined,
-    withheldClaim: undefined,
     roleCheck: { checkedAt: -Infinity, stage: "asking", stageAt: -Infinity },
-    reportsNoPosition: false,
-    rejoinStatus: undefined,
     wantedAt: -Infinity,
-    lastToldRole: undefined,
-    poolerTest: undefined,
-    lastAsPrimary: undefined,
-    replacement: undefined,
     probes: noProbes(),
     shared: createEndpointSharedState(),
   };

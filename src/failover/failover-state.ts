@@ -25,14 +25,14 @@ export interface FailoverMemory {
   lastPromoteCall?: { readonly to: string; readonly epoch: number; readonly at: number };
   /** When the cluster's reconciliation last began, and whether it is under way. */
   reconciledAt: number;
-  isReconciling: boolean;
+  isReconciling?: boolean;
   /** How many in a row have not brought `recovery.synchronous` into force. */
   failedAttempts: number;
   /** Whether an automatic failback is under way. */
   isFailingBack?: boolean;
   /** Since when the declared primary has been a healthy replica. */
   healthyReplicaSince?: number | undefined;
-  slowPrimaryWatch: SlowPrimaryWatch | undefined;
+  slowPrimaryWatch?: SlowPrimaryWatch | undefined;
 }
 
 export function createFailoverMemory(): FailoverMemory {
@@ -41,8 +41,6 @@ export function createFailoverMemory(): FailoverMemory {
     postponed: 0,
     standbyNames: new Map(),
     reconciledAt: -Infinity,
-    isReconciling: false,
     failedAttempts: 0,
-    slowPrimaryWatch: undefined,
   };
 }

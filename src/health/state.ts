@@ -169,12 +169,12 @@ export interface HealthClient extends TopologyClient {
    */
   tickedUntil: number;
   /** Whether endpoints are probed at intervals, by timers or by `tick()`. */
-  isMonitoring: boolean;
+  isMonitoring?: boolean;
   readonly monitor: Monitor;
   /** The number of running calls. */
   running: number;
   /** `undefined`: this process does all its probes itself. */
-  sharedMonitoring: SharedMonitoring | undefined;
+  sharedMonitoring?: SharedMonitoring | undefined;
   /** Waits while calls would, for the state of other processes. With `"join"`, only if a call has begun to. */
   awaitSharedState?(scope: HealthScope, how?: "join"): Promise<void> | undefined;
   /** Absent: the client has not been used yet. */
@@ -186,7 +186,7 @@ export interface HealthClient extends TopologyClient {
   /**
    * Receives a primary that does not answer a probe soon, if this process may have to replace it.
    */
-  readonly failoverMemory: { slowPrimaryWatch: SlowPrimaryWatch | undefined };
+  readonly failoverMemory: { slowPrimaryWatch?: SlowPrimaryWatch | undefined };
 }
 
 /** An endpoint, as far as this folder and those below know it. */
@@ -197,19 +197,19 @@ export interface HealthEndpoint extends TopologyEndpoint {
   readonly window: CallWindow;
   readonly latencySketch: LatencySketch;
   /** The number of its answers when a hedged read last overtook it. */
-  answeredWhenOvertaken: number;
+  answeredWhenOvertaken?: number;
   /** The number of attempts that were answered, and of those that failed for any reason. */
   answered: number;
   failed: number;
   /** From when a slow connect may be measured again (`connect-time.ts`). */
   measuresConnectAt: number;
   /** Since when its probes fail although its server may be running (`stall.ts`). */
-  stalledSince: number | undefined;
-  lastFailure: OutcomeKind | undefined;
+  stalledSince?: number | undefined;
+  lastFailure?: OutcomeKind | undefined;
   /** Why it was last unavailable: kept until its circuit closes (`unavailable-reason.ts`). */
-  unavailableReason: LastError | undefined;
+  unavailableReason?: LastError | undefined;
   /** The outage that calls wait for; `undefined`: there was none. */
-  outage: Outage | undefined;
+  outage?: Outage | undefined;
   /** The probes of all requests. */
   readonly sharedProbe: SharedProbe;
   /** Whether it is believed to be alive, and since when. */
@@ -218,7 +218,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** By the shared state it may not follow the primary. That counts until it has answered a check. */
   mayBeOutdated?: boolean;
   /** Since when other processes suspect it, and until when that holds without news from the store. */
-  suspicion: { readonly since: number; readonly until: number } | undefined;
+  suspicion?: { readonly since: number; readonly until: number } | undefined;
   /** The recovery under way. */
   ladder: Ladder;
   /** The measurements of the last full probe. */
@@ -235,9 +235,9 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /**
    * Since when it reports that it is the primary but takes no writes; `undefined`: it takes them.
    */
-  refusesWritesSince: number | undefined;
+  refusesWritesSince?: number | undefined;
   /** Whether its last transaction check succeeded; `undefined`: not checked. */
-  canTransact: boolean | undefined;
+  canTransact?: boolean | undefined;
   /** The warnings of the last full probe. */
   warnings: readonly VitalSign[];
   /** Its recent and its usual answer times. */
@@ -253,11 +253,11 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** Its slow start, if it came back a while ago. */
   ramp: Ramp | undefined;
   /** The timer of the recovery's next step, if there is one. */
-  recoveryTimer: Timer | undefined;
+  recoveryTimer?: Timer | undefined;
   /** When a call last wanted it. */
   wantedAt: number;
   /** The last role that a connection reported unasked. */
-  lastToldRole: Role | undefined;
+  lastToldRole?: Role | undefined;
   readonly probes: ProbeHistory;
   readonly shared: ProbeTimes;
 }
@@ -310,5 +310,5 @@ export interface ServiceTimes {
   /** Those of them that took about the usual time of their text. */
   usualCalls: number;
   /** Called when a window has closed. */
-  onWindow: ((now: number) => void) | undefined;
+  onWindow?: ((now: number) => void) | undefined;
 }

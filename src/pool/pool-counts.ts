@@ -14,9 +14,6 @@ import {
   quantiles,
 } from "../observability/rules/latency.ts";
 
-/** The time that the wait times cover. */
-const SPAN_MS = 10_000;
-
 /** How long callers waited for a connection. */
 export interface AcquireStats {
   /** Calls that had to wait for a connection, since the start. */
@@ -71,9 +68,9 @@ export interface PoolCounts {
   /** The failure of the last connect; `undefined`: it succeeded. */
   refusal: Failure | undefined;
   /** Whether it failed because the server has too many connections. */
-  isFull: boolean;
+  isFull?: boolean;
   /** If so: how many did in a row, when the last one did, and until when not even a new caller may log in. */
-  fullPause: {
+  fullPause?: {
     readonly failure: Failure;
     readonly count: number;
     readonly at: number;
@@ -82,7 +79,7 @@ export interface PoolCounts {
   /** Whether the last failed connect, a probe's included, reached the server (`reached.ts`). */
   wasReached: boolean;
   /** Whether the server has refused a connection as full since `health/full-server.ts` last acted on that. */
-  hasFullReport: boolean;
+  hasFullReport?: boolean;
   /** When a health check last found the server full. */
   probeRefusedAt: number;
 }
@@ -93,13 +90,10 @@ export function createCounts(now: number): PoolCounts {
     pipelined: 0,
     closed: {},
     waited: 0,
-    waits: createSketch(SPAN_MS, now),
+    waits: createSketch(now),
     connectMs: undefined,
     refusal: undefined,
-    isFull: false,
-    fullPause: undefined,
     wasReached: false,
-    hasFullReport: false,
     probeRefusedAt: -Infinity,
   };
 }

@@ -44,35 +44,34 @@ import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import { IdleSessions } from "./idle-sessions.ts";
-import { SerialExecutor } from "../async/serial-executor.ts";
 import type { PoolParts } from "./pool-parts.ts";
 
 /** The connection pool of one endpoint. */
 export class Pool implements PoolParts {
-  readonly permits: Permits;
+  declare readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
-  readonly waiters: WaitQueue<Waiter>;
-  readonly clock: Clock;
-  readonly keeps: boolean;
-  readonly offset: number;
-  readonly limits: PoolLimits;
-  readonly watch: PoolWatch;
-  readonly counts: PoolCounts;
+  declare readonly waiters: WaitQueue<Waiter>;
+  declare readonly clock: Clock;
+  declare readonly keeps: boolean;
+  declare readonly offset: number;
+  declare readonly limits: PoolLimits;
+  declare readonly watch: PoolWatch;
+  declare readonly counts: PoolCounts;
   /** All open connections: idle, in use, and lent ones. */
   readonly leases: Set<Lease> = new Set();
   readonly #idle: IdleConnections;
   readonly #sessions: IdleSessions | undefined;
   readonly #factory: ConnectionFactory;
-  readonly closer: GracefulClose;
-  readonly pipelines: Pipelines;
-  readonly bulkhead: Bulkhead;
+  declare readonly closer: GracefulClose;
+  declare readonly pipelines: Pipelines;
+  declare readonly bulkhead: Bulkhead;
   /** For the calls that use the pool, or wait for it. */
   readonly abortListeners: AbortListeners = new AbortListeners();
-  readonly #placements: SerialExecutor<Lease> = new SerialExecutor(
-    (lease) => this.#placeNow(lease),
-    () => this.#serveWaiting(),
-  );
+  /** Connections that were returned while another one was placed. */
+  readonly #unplaced: Lease[] = [];
+  #isPlacing = false;
+  #isServingDue = false;
   /** The clock as it was last read when a connection was returned: reading it costs time. */
   #now = 0;
   /** When a connect last made a step; `-Infinity`: the connector has reported none. */
@@ -388,7 +387,8 @@ export class Pool implements PoolParts {
    * for the rest.
    */
   #serveWaiting(): void {
-    if (this.#placements.deferIfBusy()) return;
+    this.#isServingDue = this.#isPlacing;
+    if (this.#isPlacing) return;
     while (mayServe(this.permits)) {
       const now = this.clock.now();
       if (!mayValidate(this.permits) && this.isIdleInDoubt) break;
@@ -401,7 +401,17 @@ export class Pool implements PoolParts {
   /** Finds a place for a connection that counts as neither in use nor idle. */
   #place(lease: Lease, now: number): void {
     this.#now = now;
-    this.#placements.run(lease);
+    // A caller may return its connection at once. As nested calls, a few thousand of these would overflow the stack.
+    if (this.#isPlacing) return void this.#unplaced.push(lease);
+    this.#isPlacing = true;
+    try {
+      for (let next: Lease | undefined = lease; next !== undefined; next = this.#unplaced.pop()) {
+        this.#placeNow(next);
+      }
+    } finally {
+      this.#isPlacing = false;
+    }
+    if (this.#isServingDue) this.#serveWaiting();
   }
 
   /**

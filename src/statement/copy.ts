@@ -21,7 +21,11 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
     // The query is not examined, because only a superuser's runs at all. A WHERE is.
     const leavesState = isQuery || inspect({ ...span, from: at }, rules).finding.leavesState;
     return {
-      ...write(wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server"),
+      ...classified(
+        "write",
+        "copy",
+        wordAt(span, at) === "from" ? "COPY … FROM" : "COPY … TO a place on the server",
+      ),
       leavesState,
     };
   }
@@ -33,7 +37,7 @@ export function readCopy(span: Span, rules: Rules): StatementFinding {
     beginsQuery(wordAt(span, first));
   return understood
     ? { ...finding, queryType: "copy" }
-    : write("COPY of something that is not a query");
+    : classified("write", "copy", "COPY of something that is not a query");
 }
 
 function endOfSource(span: Span): number {
@@ -50,8 +54,4 @@ export function copyDirections(text: string): string[] {
     const at = endOfSource(span);
     return wordAt(span, span.from) === "copy" ? `${wordAt(span, at)} ${wordAt(span, at + 1)}` : [];
   });
-}
-
-function write(because: string): StatementFinding {
-  return classified("write", "copy", because);
 }

@@ -74,7 +74,7 @@ function wordsOf(span: Span, text: string): readonly string[] {
   };
   for (let at = span.from; at < span.to; at++) {
     const token = span.tokens[at];
-    const scope = scopes.at(-1) ?? { isQuery: false, inList: false };
+    const scope = scopes.at(-1) as (typeof scopes)[number];
     const word = wordAt(span, at);
     if (isMark(token, "(")) scopes.push({ isQuery: false, inList: false });
     else if (isMark(token, ")") && scopes.length > 1) scopes.pop();
@@ -89,7 +89,9 @@ function wordsOf(span: Span, text: string): readonly string[] {
       target(at + 1);
       break; // the definition itself adds little
     } else if (word === "into") target(at + 1);
-    else if (word === "join" || (word === "from" && scope.isQuery && isClause(span, at))) {
+    else if (
+      word === "join" || (word === "from" && scope.isQuery && wordAt(span, at - 1) !== "distinct")
+    ) {
       scope.inList = true;
       target(at + 1);
     } else if (LIST_ENDS.test(word)) scope.inList = false;
@@ -112,11 +114,6 @@ function isOperation(span: Span, at: number, word: string): boolean {
 function isDefinition(span: Span, at: number, word: string): boolean {
   return at > span.from && OBJECTS.test(word) &&
     /^(?:create|alter|drop)$/.test(wordAt(span, span.from));
-}
-
-/** Whether FROM is a clause, unlike in `a is distinct from b`. */
-function isClause(span: Span, at: number): boolean {
-  return wordAt(span, at - 1) !== "distinct";
 }
 
 /** The name of a table, with its schema if there is one. A function call or a subquery has none. */

@@ -171,14 +171,14 @@ export function checkStatement(client: SessionClient, { text, params }: BoundTex
 
 /** The plan of the statements as a whole. */
 export function planOfBatch(statements: readonly Statement[]): Plan {
-  const text = `(a batch of ${statements.length} statements)`;
+  const text = "batch";
   const classification: Classification = {
     intent: "write",
     queryType: "other",
     // Counted as one: if a batch fails nothing is kept, as with a single statement.
     statements: 1,
     leavesState: statements.some((one) => one.classification.leavesState),
-    because: "it is a batch",
+    because: "",
   };
   return {
     text,

@@ -45,8 +45,8 @@ interface AskedStatement extends QueuedStatement {
 
 /** The transaction that the caller's function works with. */
 export class OpenTransaction {
-  readonly client: SessionClient;
-  readonly connection: TransactionConnection;
+  declare readonly client: SessionClient;
+  declare readonly connection: TransactionConnection;
   #savepoints: Savepoints | undefined;
   readonly #session: SessionUseInTransaction;
   /** The statements of the last turn, while it has not begun and others may join it. */
@@ -97,13 +97,10 @@ export class OpenTransaction {
   savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
     if (this.connection.exclusiveUse) return Promise.reject(this.connection.refusal());
     this.#savepoints ??= new Savepoints({
-      clock: this.client.runtime.clock,
+      connection: this.connection,
       context: this.client.runtime.asyncLocal?.(),
       inTurn: (task) => forAnyCaller(this.#inTurn(task)),
-      last: () => this.connection.lastTurn,
       send: (text) => this.#runNow({ text, params: [] }),
-      isOpen: () => this.connection.state === "open",
-      refuseIfLost: () => this.connection.refuseIfLost(),
     });
     return this.#savepoints.run(handle, work);
   }
@@ -117,9 +114,8 @@ export class OpenTransaction {
 
   /** Runs the deferred statements, and commits. If the connection is lost now, the outcome is unknown. */
   commit(): Promise<void> {
-    if (this.connection.exclusiveUse?.writes === true) {
-      const message =
-        "The transaction was rolled back, because its function returned during a COPY. Await copyFrom()";
+    const message = this.connection.exclusiveUse?.commitRefusal;
+    if (message !== undefined) {
       return this.rollback().then(() => Promise.reject(new UsageError(message)));
     }
     this.connection.exclusiveUse?.stop();
@@ -187,8 +183,6 @@ export class OpenTransaction {
           "This holdfast was closed during the transaction; nothing of it is kept",
           facts,
         );
-      default:
-        return how satisfies never;
     }
   }
 

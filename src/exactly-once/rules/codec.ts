@@ -14,9 +14,7 @@ const MAX_DEPTH = 100;
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** The value cannot be stored. The message names the place in it and what stands there. */
-export class Unkeepable extends Error {
-  override readonly name = "Unkeepable";
-}
+export class Unkeepable extends Error {}
 
 /** The value as text. Throws an {@link Unkeepable}. */
 export function encode(value: unknown): string {
@@ -44,7 +42,7 @@ function toJson(value: unknown, path: string, depth: number): Json {
     case "number":
       return Number.isFinite(value) && !Object.is(value, -0)
         ? value
-        : tagged("number", show(value));
+        : tagged("number", Object.is(value, -0) ? "-0" : String(value));
     case "bigint":
       return tagged("bigint", String(value));
     case "undefined":
@@ -112,7 +110,7 @@ function fromJson(json: Json, makers: Makers): unknown {
     case "object":
       return fromEntries(is as { readonly [key: string]: Json }, makers);
     default:
-      throw new Unkeepable("It was kept by a later version");
+      throw new Unkeepable(); // A later version has stored it.
   }
 }
 
@@ -131,10 +129,6 @@ function isDate(value: object): value is { getTime(): number } {
 /** By a method that only a Buffer has: the class is not known here. */
 function isBuffer(value: Uint8Array): boolean {
   return "readUInt8" in value;
-}
-
-function show(value: number): string {
-  return Object.is(value, -0) ? "-0" : String(value);
 }
 
 function bytesOf(hex: string): Uint8Array {
