@@ -58,7 +58,7 @@ export function decide(situation: Situation): Decision {
   const { kind } = outcome;
   if (NEVER_AGAIN[kind]) return fail();
   if (outcome.executed === "yes") return fail("it has already run");
-  if (situation.inTransaction) return fail();
+  if (situation.inTransaction) return fail("only the whole transaction can run again");
   if (outcome.executed === "unknown" && situation.safe === "write") return fail();
   // `!(… > 0)` and not `<= 0`: NaN has to fail as well.
   if (!(situation.remainingMs > 0)) return fail("the deadline has passed");

@@ -93,8 +93,8 @@ function judge(
   if (response === "lives") return { is: "alive" };
   const isLate = now - investigation.beganAt >= MOST_MS;
   if (answering < needed) {
-    // The plan of the failover refuses too, and gives the reason.
-    return isLate ? { is: "doubtful", because: "no quorum" } : { is: "open" };
+    const because = `${answering} of its replicas answer, and ${needed} are needed to decide`;
+    return isLate ? { is: "doubtful", because } : { is: "open" };
   }
   const receiving = replicas.filter((one) => one.receiving);
   const [first] = receiving;

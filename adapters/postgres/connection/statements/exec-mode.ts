@@ -8,14 +8,12 @@
 
 import { copyRefused } from "../../protocol/failure.ts";
 import { typesToLookUp } from "../../types/domains.ts";
-import type { TypeMap } from "../../types/type-map.ts";
 import { BYTEA, isUserDefinedType, STRING_TYPES } from "../../types/type-oids.ts";
 import { typeHint } from "../../types/typed-value.ts";
-import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
 import { factsOf, TextFacts } from "../sql/text-facts.ts";
 import type { Step } from "../step.ts";
-import { type Description, type Descriptions, schemaVersion } from "./descriptions.ts";
+import { type Description, schemaVersion } from "./descriptions.ts";
 import { encode } from "./encode.ts";
 import {
   areTypesStable,
@@ -27,7 +25,7 @@ import {
 import { Plan, Statement } from "./plan.ts";
 import { type SessionTracker, setsZone } from "./session-tracker.ts";
 import type { StatementCache } from "./statement-cache.ts";
-import { asTrial } from "./trial.ts";
+import { asTrial, type TrialContext } from "./trial.ts";
 import { MAX_CHECKED_PARAMS, MAX_CHECKED_STATEMENTS } from "./type-check.ts";
 import { isQuery } from "../sql/preparable.ts";
 
@@ -41,16 +39,12 @@ import { isQuery } from "../sql/preparable.ts";
 export type Risk = "none" | "refusal" | "rerun";
 
 /** The connection state on which the choice of a mode depends. */
-export interface PlanningContext {
-  readonly pipeline: Pick<Pipeline, "inTransaction" | "trialSavepoints">;
+export interface PlanningContext extends TrialContext {
   readonly isHyperdrive: boolean;
-  readonly types: TypeMap;
   readonly status: SessionStatus;
   readonly cache: StatementCache;
-  readonly descriptions: Descriptions;
   /** The connector's option `prepare`. */
   readonly prepares: boolean;
-  readonly now: number;
   /** Provides the cache key of the settings under which the next statement is parsed. */
   readonly settings: Pick<SessionTracker, "keyWith" | "hasUsualPlans">;
 }

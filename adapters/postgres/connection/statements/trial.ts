@@ -14,7 +14,8 @@ import type { TypeMap } from "../../types/type-map.ts";
 import { isQuery } from "../sql/preparable.ts";
 import type { Step } from "../step.ts";
 import { encode } from "./encode.ts";
-import type { PlanningContext } from "./exec-mode.ts";
+import type { Pipeline } from "../pipeline.ts";
+import type { Descriptions } from "./descriptions.ts";
 import { canBeGuessed, isPlain } from "./parameter-types.ts";
 import { Plan, type Statement } from "./plan.ts";
 
@@ -24,6 +25,14 @@ export const ENDS_SAVEPOINT: RegExp = /^\s*(?:commit|end|rollback|release)\b/i;
 /** The most trials in a transaction (our choice). Beyond 64 subtransactions that wrote, every snapshot gets slower. */
 const MAX_SAVEPOINTS = 16;
 
+/** The connection state on which a trial depends. */
+export interface TrialContext {
+  readonly pipeline: Pick<Pipeline, "inTransaction" | "trialSavepoints">;
+  readonly types: TypeMap;
+  readonly descriptions: Descriptions;
+  readonly now: number;
+}
+
 /**
  * The plan that replaces a Describe. `untyped`: the values whose type is not declared. Returns `undefined` for a
  * statement that can be neither undone nor explained, such as a CALL outside a transaction.
@@ -32,7 +41,7 @@ export function asTrial(
   step: Step,
   described: Plan,
   untyped: readonly unknown[],
-  { pipeline, types, descriptions, now }: PlanningContext,
+  { pipeline, types, descriptions, now }: TrialContext,
 ): Plan | undefined {
   const { facts, statement, declared } = described;
   const { key, description } = statement as Statement; // a Describe has one
