@@ -28,7 +28,7 @@ import type { Stats } from "./client/stats-types.ts";
 import { suspensionOf } from "./client/suspension.ts";
 import { noteWatched, readEndTimeout } from "./client/usage.ts";
 import { closedError } from "./call/prepare-operation.ts";
-import { UsageError } from "./errors.ts";
+import { BookmarkError, UsageError } from "./errors.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "./listening/types.ts";
 import { EVENT_TYPES, type EventType, type HoldfastEvent } from "./model/event.ts";
 import type { Result, Row } from "./model/result.ts";
@@ -264,6 +264,18 @@ export class Holdfast implements AsyncDisposable {
     }
     const { Bookmarks } = required(this.#has, "readYourWrites");
     return new Session(source, this.#has, defaults, new Bookmarks(source, handed));
+  }
+
+  /** @internal A session with the bookmark of an HTTP request, which is ignored if it is invalid. */
+  requestSession(options: SessionOptions, bookmark: string | undefined): Session {
+    try {
+      const session = this.session(bookmark ? { ...options, bookmark } : options);
+      if (bookmark) session.internals.bookmarks?.ignoreIfInvalid();
+      return session;
+    } catch (error) {
+      if (error instanceof BookmarkError) return this.session(options);
+      throw error;
+    }
   }
 
   /**

@@ -430,7 +430,6 @@ export class Session implements AsyncDisposable {
   /** The call, once the session's bookmark is checked. That check counts for the call's timeout. */
   async #ready<C extends BookmarkedCall>(make: () => C): Promise<C> {
     this.#scope();
-    startBackgroundTasks(this.#client);
     return await (this.#bookmarks as Bookmarks).readyFor(make); // without them a session is ready
   }
 

@@ -7,11 +7,10 @@
 
 import type { Context, MiddlewareHandler, Next } from "hono";
 import { type Holdfast, type Session, type SessionOptions, UsageError } from "../../mod.ts";
-import { carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
+import { bookmarkSoon, carriedBy, headerFor } from "../requests/bookmark-carrier.ts";
 import { responseWith } from "../requests/exchange.ts";
 import { exchangeOf, respond } from "../requests/frameworks.ts";
 import { withBodyIn } from "../requests/lazy-body.ts";
-import { bookmarkSoon, sessionWith } from "../requests/request-session.ts";
 import { hasSettings, type RequestSettings, settingsOf } from "../requests/request-settings.ts";
 import { inRequest } from "../requests/same-request.ts";
 import { contextOf, type HonoSessionOptions } from "./session-of.ts";
@@ -83,7 +82,7 @@ export function holdfastMiddleware(
       if (thrown instanceof Response) return respond(c, thrown);
       throw thrown;
     }
-    const opened = sessionWith(db, {
+    const opened = db.requestSession({
       ...chosen,
       ...contextOf(c),
       timeoutMs,

@@ -6,7 +6,6 @@
 
 import type { Context } from "hono";
 import type { Holdfast, Session, SessionOptions } from "../../mod.ts";
-import { sessionWith } from "../requests/request-session.ts";
 
 /** The session options other than the execution context and the bookmark, which come from the request. */
 export type HonoSessionOptions = Pick<
@@ -24,7 +23,7 @@ export function sessionOf(
   options: HonoSessionOptions,
   bookmark?: string,
 ): Session {
-  return sessionWith(db, { ...options, ...contextOf(c) }, bookmark);
+  return db.requestSession({ ...options, ...contextOf(c) }, bookmark);
 }
 
 /** The request's execution context, if any. Node, Deno and Bun have none, and there Hono's getter throws. */

@@ -5,6 +5,8 @@
  * @module
  */
 
+import type { Session } from "../../src/session.ts";
+
 /** Selects the cookie `__Host-holdfast-bookmark`, the header `holdfast-bookmark`, or no bookmark. */
 export type BookmarkCarrier = "cookie" | "header" | "none";
 
@@ -47,3 +49,14 @@ export function headerFor(
 
 /** The header that carries a session's bookmark in requests and responses. */
 export const BOOKMARK_HEADER = "holdfast-bookmark";
+
+/** How long a response waits for its bookmark (our choice). After this time it is sent without the bookmark. */
+const BOOKMARK_MS = 1_000;
+
+/**
+ * Returns the session's bookmark, or `undefined` after a failure or timeout. Never rejects, because the writes are
+ * committed either way.
+ */
+export function bookmarkSoon(session: Session): Promise<string | undefined> {
+  return session.bookmarkIfAvailable(BOOKMARK_MS).catch(() => undefined);
+}

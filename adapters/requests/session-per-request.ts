@@ -13,6 +13,7 @@ import type { Session } from "../../src/session.ts";
 import { readIn } from "../../src/sessions/lazy-result.ts";
 import {
   type BookmarkCarrier,
+  bookmarkSoon,
   carriedBy,
   headerFor,
   type ResponseHeader,
@@ -29,7 +30,6 @@ import {
 import { h3EventIn, runH3Handler } from "./h3.ts";
 import { withBodyIn } from "./lazy-body.ts";
 import { addHeaderTo } from "./node-response.ts";
-import { bookmarkSoon, sessionWith } from "./request-session.ts";
 import {
   hasSettings,
   refuseRequest,
@@ -211,7 +211,7 @@ async function handle(
     const chosen = hasSettings(defaults) ? await settingsOf(defaults, args) : undefined;
     // The cast is safe: `chosen` replaces any `role` or `settings` function with its result.
     const options = { ...defaults, ...chosen, ...(ctx && { ctx }) } as SessionOptions;
-    session = adopt(sessionWith(db, options, carried));
+    session = adopt(db.requestSession(options, carried));
   } catch (error) {
     if (!hasSettings(defaults)) throw error;
     return await refuseRequest(error, exchange, args);

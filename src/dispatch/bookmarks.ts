@@ -10,6 +10,7 @@ import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
 import { checkBookmark, isUndecided, verify, writtenBy } from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
 import type { Call } from "../call/prepare-operation.ts";
+import { startBackgroundTasks } from "../client/background-tasks.ts";
 import { query } from "../call/query.ts";
 import { wait } from "../async/wait.ts";
 import {
@@ -118,6 +119,7 @@ export class Bookmarks {
       if (says === JUST_WRITTEN) this.own.takeUnplaced();
       else if (mayDefer && isUndecided(scope, says)) return;
       else {
+        startBackgroundTasks(scope.client);
         const hasPositions = await checkBookmark(scope, says);
         this.own.take(says, writtenBy(scope, says));
         if (!hasPositions) this.own.takeUnplaced();

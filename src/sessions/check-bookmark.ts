@@ -53,6 +53,15 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   let told = isReachable ? await askPrimary(scope) : "unreachable";
   if (told === "unreachable" || (told !== "untold" && isUndecided(scope, bookmark))) {
     await searchPrimary(scope);
+    // The search ends soon after an old primary has answered, and the new one may be farther away.
+    const { probes } = scope.pending;
+    for (
+      let left = probes.size;
+      left > 0 && probes.size > 0 && isUndecided(scope, bookmark);
+      left--
+    ) {
+      await Promise.race(probes.values());
+    }
     told = await askPrimary(scope);
   }
   const refusal = whyInvalid(scope, bookmark);
@@ -61,10 +70,9 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   const { timeline } = replicationPositions.history;
   if (isCurrent(scope, bookmark)) return true;
   throw new UnavailableError(
-    `The bookmark is of a newer primary (${bookmark.timeline}) than any that is ` +
-      (told === "unreachable"
-        ? "known here, and none was found: nothing is read or written"
-        : `found here (${timeline}): nothing is read or written there`),
+    told === "unreachable"
+      ? "No primary answered, so the bookmark could not be checked: nothing is read or written"
+      : `The bookmark is of a newer primary (${bookmark.timeline}) than any that is found here (${timeline}): nothing is read or written there`,
     { kind: "unavailable" },
   );
 }

@@ -35,7 +35,7 @@ import { PROBE_NUMBERS } from "../../model/generated/defaults.ts";
 /** An interval varies by up to this share to either side. */
 const JITTER_RATIO = 0.1;
 
-/** How long the first check waits for the first call's connection: a login and a statement, also from afar (our choice). */
+/** How long the first check waits for the first call's connection, apart from a login that has succeeded (our choice). */
 const FIRST_CALL_MS = 1_000;
 
 /** Listens to the events that bring a check forward. */
@@ -135,9 +135,10 @@ export async function runDueProbes(
 function firstCheckAt(client: HealthClient, endpoint: HealthEndpoint): number {
   const { endpoints, usage, runtime } = client, { probes, pool } = endpoint;
   const waits = runtime.background && probes.endedAt === -Infinity &&
-    probes.runningSince === undefined && pool.keeps && pool.size > 0 && !pool.hasIdle &&
+    probes.runningSince === undefined && pool.keeps && pool.size > 0 &&
+    (!pool.hasIdle || endpoint.wantedAt > endpoint.answeredAt && client.running > 0) &&
     (endpoints.size === 1 || reportsAtLogin(client, endpoint));
-  return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS : -Infinity;
+  return waits ? (usage?.startedAt ?? 0) + FIRST_CALL_MS + (pool.counts.connectMs ?? 0) : -Infinity;
 }
 
 function dueAt(client: HealthClient, endpoint: HealthEndpoint, now: number): number {

@@ -82,6 +82,19 @@ describe("a bookmark", () => {
     expect((await other.clock.runUntil(late.query(INSERT))).servedBy).toBe("b");
   });
 
+  test("from a newer primary that is far waits for it, although the old primary answers at once", async () => {
+    const s = placed({ readPreference: "primary" });
+    const place = s.b.place;
+    Object.assign(s.b, {
+      role: "primary",
+      generation: 2,
+      latencyMs: 600,
+      place: () => ({ ...place?.(), timeline: 2 }),
+    });
+    const bookmark = `hf1.${BigInt(s.stream.system).toString(36)}.2.1`;
+    expect(await servedBy(s, s.db.session({ bookmark }))).toBe("b");
+  });
+
   test("from a newer primary blocks writes on an old primary that reports no position", async () => {
     const s = placed();
     s.stream.timeline = 2;

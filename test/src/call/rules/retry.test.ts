@@ -127,6 +127,7 @@ describe("decide()", () => {
 
   test.each<[Partial<Situation> & { kind?: OutcomeKind; executed?: Executed }, string]>([
     [{ executed: "yes" }, "it has already run"],
+    [{ inTransaction: true }, "only the whole transaction can run again"],
     [{ remainingMs: 0 }, "the deadline has passed"],
     [{ attempt: 3 }, "all attempts are used up"],
     [{ budget: false }, "the retry budget is empty"],
