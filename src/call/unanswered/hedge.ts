@@ -107,7 +107,7 @@ class HedgedRead<R> implements OverdueListener {
     if (decision === "leave" && running.size === 1) return Infinity;
     const watch = running.get(current) as SilenceWatch;
     const isLast = [...running.keys()].at(-1) === current;
-    // A database is woken only as a fallback for one that has failed, not for one that is slow or wakes up itself.
+    // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.
     const asleep = [...client.endpoints.values()].filter((one) => mayBeAsleep(one, now));
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
@@ -120,7 +120,7 @@ class HedgedRead<R> implements OverdueListener {
       const isSent = mayCopy && this.#send(isBrief ? amongAwake : view, afterMs, true);
       if (!isSent && running.size === 1) moveIfUnsent(current, watch.silence);
     } else if (now < operation.now + delayMs) return Math.min(lookAt, operation.now + delayMs);
-    else if (operation.safety === "read" && crashes === 0) this.#send(amongAwake, delayMs, false);
+    else if (operation.safety === "read" && crashes === 0) this.#send(view, delayMs, false);
     this.#delayMs = undefined;
     return lookAt;
   }

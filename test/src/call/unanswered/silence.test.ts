@@ -206,11 +206,18 @@ describe("among databases that scale to zero", () => {
     return s;
   }
 
-  test.each([{}, { hedge: { afterMs: 50 } }])("a read with %j wakes only one", async (options) => {
+  test("a read wakes only one", async () => {
     const s = await sleeping();
     s.b.latencyMs = 3_000;
-    expect((await s.clock.runUntil(s.db.query(READ, [], options))).servedBy).toBe("b");
+    expect((await s.clock.runUntil(s.db.query(READ))).servedBy).toBe("b");
     expect([s.a.connects, s.c.connects]).toEqual([0, 0]);
+  });
+
+  test("the option hedge still sends its copy", async () => {
+    const s = await sleeping();
+    s.b.latencyMs = 3_000;
+    const reading = s.db.query(READ, [], { hedge: { afterMs: 50 } });
+    expect((await s.clock.runUntil(reading)).servedBy).toBe("c");
   });
 
   test("a peer that is awake gets the second copy", async () => {

@@ -93,8 +93,8 @@ export class Deployment {
     const { current, usage } = this.#world;
     const isReplica = server === this.replica;
     const reached = isReplica && this.cutOff.includes(current.region) ? this.#unreachable : server;
-    // The driver ends each login with a query, which is empty behind Hyperdrive. It may be billed, so it is counted.
-    usage.statements++;
+    // The driver ends each login with a query, except behind Hyperdrive.
+    if (!this.#plan.hyperdrive) usage.statements++;
     const isSilent = reached.condition === "silent" && !this.#plan.hyperdrive;
     // Only its caller tells a check that never gets a connection from a read.
     if (isSilent && new Error().stack?.includes("probe-connection")) this.checks++;
