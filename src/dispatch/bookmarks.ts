@@ -129,7 +129,10 @@ export class Bookmarks {
       if (this.#handed !== handed) return;
       this.#given = undefined;
       this.#isSigned = false;
-      if (this.#unchecked) Object.assign(this.#unchecked, { isDropped: true, pinnedUntil: 0 });
+      if (this.#unchecked) {
+        this.#unchecked.isDropped = true;
+        this.#unchecked.pinnedUntil = 0;
+      }
     }
     if (this.#unchecked) this.#unchecked.check = undefined;
     this.#handed = this.#unchecked = undefined;

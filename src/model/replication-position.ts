@@ -48,7 +48,7 @@ export interface Bookmark {
   readonly timeline: number;
   readonly position: bigint;
   /** Until when a replica that reports no position must not serve the read. Absent: it never may. */
-  readonly pinnedUntil?: number;
+  pinnedUntil?: number;
   /**
    * @internal While a caller's bookmark is not known to be valid here: has the primary decide, and rejects with the call's
    * error. Until then only a server's own position counts, also that of the primary.

@@ -6,7 +6,6 @@
  */
 
 import { CREDENTIALS_FAILED } from "../../model/failure.ts";
-import type { OutcomeKind } from "../../model/outcome.ts";
 import { spareAttempts } from "../../health/hosts.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decide } from "../rules/retry.ts";
@@ -102,12 +101,19 @@ export function decideRetry(
     return client.hooks.reroute(client, operation, endpoint, cause);
   }
   withdraw(client.budget, now);
-  return beginRetry(endpoint, operation, outcome.kind, decision.delayMs);
+  client.bus.emit({
+    type: "retry",
+    endpoint: endpoint.id,
+    kind: outcome.kind,
+    attempt: operation.attempts,
+    delayMs: decision.delayMs,
+  });
+  return pause(operation, decision.delayMs);
 }
 
 /**
  * A login that was to tell the endpoint's role has failed, which counts as an attempt. Calls share the next login, so they
- * take nothing from the retry budget. `undefined`: no retry follows.
+ * take nothing from the retry budget, and its event is `probe`, not `retry`. `undefined`: no retry follows.
  */
 export function retryLogin(
   endpoint: HealthEndpoint,
@@ -128,25 +134,13 @@ export function retryLogin(
   if (!mayRetry) return undefined;
   // As the attempts of a write, these count for the circuit breaker, and do not take the endpoint down.
   endpoint.health = { ...endpoint.health, failures: 0 };
-  return beginRetry(endpoint, operation, kind, delayMs);
+  return pause(operation, delayMs);
 }
 
-/** Reports a retry, and waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */
-async function beginRetry(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  kind: OutcomeKind,
-  delayMs: number,
-): Promise<void> {
+/** Waits for `delayMs`. Rejects when the caller's signal fires or the client is closed. */
+async function pause(operation: Operation, delayMs: number): Promise<void> {
   const { client } = operation.scope;
   operation.delayMs = delayMs;
-  client.bus.emit({
-    type: "retry",
-    endpoint: endpoint.id,
-    kind,
-    attempt: operation.attempts,
-    delayMs,
-  });
   const how = delayMs > 0 ? await wait(operation.scope, operation.signal, delayMs) : "late";
   // Also after a delay of 0: a call that retries at once would otherwise never see that its deadline has passed.
   operation.now = client.runtime.clock.now();
