@@ -178,7 +178,9 @@ test("scripted() without a clock uses the global timers for its latency", async 
   try {
     let connected = false;
     const connecting = scripted({ latencyMs: 200 }).connect().then(() => connected = true);
-    await vi.advanceTimersByTimeAsync(199);
+    // Stays in one turn of the event loop, because the clock pairs each fake timer with a real one.
+    vi.advanceTimersByTime(199);
+    await new Promise((resolve) => process.nextTick(resolve));
     expect(connected).toBe(false);
     await vi.advanceTimersByTimeAsync(1);
     await connecting;

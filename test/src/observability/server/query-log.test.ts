@@ -10,7 +10,7 @@ import { Pool } from "../../../../adapters/pg/mod.ts";
 import { postgres } from "../../../../adapters/postgres/mod.ts";
 import { scripted } from "../../../../adapters/connectors/scripted/mod.ts";
 import {
-  createHoldfast,
+  createHoldfastOn,
   type Holdfast,
   type HoldfastOptions,
   type LoggedQuery,
@@ -21,6 +21,7 @@ import {
   type Tracer,
 } from "../../../../mod.ts";
 import { whyNoCluster } from "../../../support/cluster/mod.ts";
+import { virtualRuntime } from "../../../support/virtual.ts";
 import { startDouble } from "../../../adapters/connectors/neon/double.ts";
 import { ground } from "../../../adapters/pg/ground.ts";
 
@@ -195,18 +196,17 @@ describe.skipIf(whyNoCluster())("logQueries", () => {
   );
 });
 
-test("logQueries.slowMs leaves out faster statements", async ({ onTestFinished }) => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const connector = scripted(), write = vi.fn<(query: LoggedQuery) => void>();
-  await using db = createHoldfast({
+test("logQueries.slowMs leaves out faster statements", async () => {
+  const runtime = virtualRuntime(), { clock } = runtime;
+  const connector = scripted({ clock }), write = vi.fn<(query: LoggedQuery) => void>();
+  await using db = createHoldfastOn(runtime, {
     endpoints: [{ id: "a", role: "primary", connector }],
     logQueries: { slowMs: 100, write },
   });
   for (connector.latencyMs of [10, 150]) {
     await Promise.all([
       db.query(`table t${connector.latencyMs}`),
-      vi.advanceTimersByTimeAsync(400),
+      clock.advance(400),
     ]);
   }
   expect(write.mock.calls).toMatchObject([[{ text: "table t150", elapsedMs: 150, endpoint: "a" }]]);
