@@ -55,14 +55,14 @@ export async function askAnyPrimary(scope: SessionScope): Promise<PositionAnswer
 }
 
 /** The endpoint to ask. It may only be presumed to be the primary, because its answer tells the role too. */
-export function primaryOf(client: SessionClient): FailoverEndpoint | undefined {
+export function presumedPrimary(client: SessionClient): FailoverEndpoint | undefined {
   if (!hasDoubtedRole(client)) presumePrimary(client);
   return [...client.endpoints.values()].find(({ member }) => isWriter(member) && !member.draining);
 }
 
 /** Opens the first connection to a primary that has not reported yet: its login brings the report. `false`: that failed. */
 export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
-  const endpoint = primaryOf(scope.client);
+  const endpoint = presumedPrimary(scope.client);
   if (endpoint?.connector.runsSteps !== true || endpoint.member.said !== undefined) return true;
   endpoint.roleCheck.isWanted = true;
   const lease = await takeLease(scope, endpoint).catch(() => undefined);
@@ -73,7 +73,7 @@ export async function logInToPrimary(scope: SessionScope): Promise<boolean> {
 }
 
 async function ask(scope: SessionScope): Promise<PositionAnswer> {
-  const endpoint = primaryOf(scope.client);
+  const endpoint = presumedPrimary(scope.client);
   if (endpoint === undefined || scope.over) return "unreachable";
   if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
   try {

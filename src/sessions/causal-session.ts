@@ -14,7 +14,7 @@ import { type Bookmark, later } from "../model/replication-position.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import { isWriter } from "../topology/replication-positions.ts";
 import type { ClusterHistory } from "../topology/state.ts";
-import { askAnyPrimary, askPrimary, primaryOf } from "./ask-primary.ts";
+import { askAnyPrimary, askPrimary, presumedPrimary } from "./ask-primary.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { stateOfWrites, worse, type WritesState, type Written } from "./rules/lost-writes.ts";
@@ -255,7 +255,7 @@ export class OwnWrites {
   async #askInPause(scope: SessionScope): Promise<void> {
     for (let left = MAX_PAUSES; left > 0; left--) {
       await wait(scope, undefined, PAUSE_MS);
-      const primary = primaryOf(this.#client);
+      const primary = presumedPrimary(this.#client);
       if (scope.over || !primary || scope.poolOf(primary).permits.inUse === 0) break;
     }
     this.#dueIn = undefined;

@@ -29,7 +29,7 @@ import {
 } from "../topology/replication-positions.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
 import { remainingMs } from "../call/operation.ts";
-import { askPrimary, notePrimary, primaryOf } from "./ask-primary.ts";
+import { askPrimary, notePrimary, presumedPrimary } from "./ask-primary.ts";
 import { isCurrent } from "./check-bookmark.ts";
 import { learnTimelines } from "./replica-timeline.ts";
 import type { SessionClient, SessionOperation } from "./state.ts";
@@ -177,7 +177,7 @@ export function skipStaleReplica(
     operation.laggedAt = operation.now;
   }
   // A search for the primary would wake every compute.
-  primaryOf(client);
+  presumedPrimary(client);
   operation.isPositionChecked = false;
   operation.attempts--;
   reportOvertaken(client, endpoint, operation.circuitRound);
