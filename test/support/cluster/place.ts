@@ -76,12 +76,24 @@ export function makeFolder(who: Identity, onDisk: boolean = false): string {
 }
 
 /**
- * A port nobody listens on. Taken from below the kernel's ephemeral range (32768 on Linux, 49152 on
- * macOS), or an outgoing connection could sit on it while a killed node is down.
+ * The ports of one of vitest's two workers, in random order. None is repeated before all are used, because tests rely on
+ * a port staying closed: that of a killed node, or one that is to refuse connections. For the same reason they lie below
+ * the kernel's ephemeral range (32768 on Linux, 49152 on macOS).
  */
+export function* portsOf(worker: number): Generator<number, never> {
+  for (;;) {
+    const left = Array.from({ length: 6_000 }, (_, i) => 20_000 + 2 * i + worker % 2);
+    while (left.length > 0) yield* left.splice(Math.floor(Math.random() * left.length), 1);
+  }
+}
+
+let ports: Generator<number, never> | undefined;
+
+/** A port nobody listens on. */
 export async function freePort(): Promise<number> {
+  ports ??= portsOf(Number(process.env["VITEST_POOL_ID"] ?? process.pid));
   for (let tries = 0; tries < 200; tries++) {
-    const port = 20_000 + Math.floor(Math.random() * 12_000);
+    const port = ports.next().value;
     const free = await new Promise<boolean>((resolve) => {
       const server = createServer();
       server.once("error", () => resolve(false));

@@ -25,23 +25,15 @@ export const ROLE = "app";
 export const SUPERUSER = "postgres";
 
 export async function choosePorts(): Promise<Ports> {
-  // Nothing listens until all are chosen, so a port could be drawn twice.
-  const taken = new Set<number>();
-  const next = async (): Promise<number> => {
-    const port = await freePort();
-    if (taken.has(port)) return await next();
-    taken.add(port);
-    return port;
-  };
   const members: MemberPorts[] = [];
   for (const name of ["a", "b", "c"]) {
-    members.push({ name, postgres: await next(), api: await next() });
+    members.push({ name, postgres: await freePort(), api: await freePort() });
   }
   return {
-    etcd: { clients: await next(), peers: await next() },
+    etcd: { clients: await freePort(), peers: await freePort() },
     members,
-    haproxy: { primary: await next(), replicas: await next(), stats: await next() },
-    pgbouncer: await next(),
+    haproxy: { primary: await freePort(), replicas: await freePort(), stats: await freePort() },
+    pgbouncer: await freePort(),
   };
 }
 
