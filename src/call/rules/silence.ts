@@ -13,6 +13,8 @@ const ASK_MS = 150;
 const SLOWER = 2;
 /** A database that scales to zero is still awake this long after an answer: Neon's shortest setting. */
 const AWAKE_MS = 60_000;
+/** The part of a read's timeout that is kept for waking a second database (our choice). Each gets half of the rest. */
+export const WAKE_RESERVE_MS = 1_000;
 
 /** The wait before an endpoint that is as good: for a step of a connect, RFC 8305's Connection Attempt Delay. */
 const PEER_MS = { connect: 250, check: 200 };

@@ -11,7 +11,7 @@ import { ClosedError } from "../../errors.ts";
 import type { Answer } from "../../model/result.ts";
 import { balance, withdraw } from "../rules/retry-budget.ts";
 import { decideHedge, endsHedge } from "../rules/hedge.ts";
-import { LOOK_MS, mayBeAsleep } from "../rules/silence.ts";
+import { LOOK_MS, mayBeAsleep, WAKE_RESERVE_MS } from "../rules/silence.ts";
 import type { Attempt } from "../attempt.ts";
 import type { AttemptError } from "../running-attempt.ts";
 import { endpointSilent, noLongerServes } from "../attempt-failures.ts";
@@ -108,7 +108,9 @@ class HedgedRead<R> implements OverdueListener {
     const watch = running.get(current) as SilenceWatch;
     const isLast = [...running.keys()].at(-1) === current;
     // Without the option `hedge`, a database is woken only for one that has failed, not for one that wakes up itself.
-    const asleep = [...client.endpoints.values()].filter((one) => mayBeAsleep(one, now));
+    // A frozen one looks the same, so it must not use up the timeout.
+    const hasTime = operation.deadlineAt - now > now - this.#first.waitsSince + WAKE_RESERVE_MS;
+    const asleep = [...client.endpoints.values()].filter((one) => hasTime && mayBeAsleep(one, now));
     const amongAwake = { ...view, tried: [...tried, ...asleep.map(({ id }) => id)] };
     // Only the last attempt leads to another one, so only its wait depends on which endpoint that would get.
     const isBrief = !isLast || (mayCopy && hasPeer(client, current.endpoint, amongAwake));

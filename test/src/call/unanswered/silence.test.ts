@@ -213,6 +213,18 @@ describe("among databases that scale to zero", () => {
     expect([s.a.connects, s.c.connects]).toEqual([0, 0]);
   });
 
+  test.each([
+    ["at its login", (end: ScriptedConnector) => void (end.condition = "silent")],
+    ["after its login", silentAfterLogin],
+  ])("one that is silent %s does not use up a short timeout", async (_, silence) => {
+    for (const timeoutMs of [500, 1_000, 1_500, 3_000, 5_000, 8_000]) {
+      const s = await sleeping();
+      silence(s.b);
+      expect((await s.clock.runUntil(s.db.query(READ, [], { timeoutMs }))).servedBy).toBe("c");
+      expect(s.a.connects).toBe(0);
+    }
+  });
+
   test("the option hedge still sends its copy", async () => {
     const s = await sleeping();
     s.b.latencyMs = 3_000;
