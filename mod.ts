@@ -107,6 +107,7 @@ export type {
   Report,
   RoleClaim,
   Snapshot,
+  StateChange,
 } from "./src/model/shared-state.ts";
 export type { ClusterRules } from "./src/model/cluster-rules.ts";
 export type { Access, Endpoint, Role, RoleName, Tags } from "./src/model/endpoint.ts";

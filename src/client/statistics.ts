@@ -30,6 +30,7 @@ export function readStats(client: ClientState): Stats {
     endpoints: all,
     total: totalStats(endpoints, all, now),
     primary: all.find((one) => one.role === "primary")?.id,
+    ...(client.topology.disputed && { disputed: client.topology.disputed }),
     epoch: client.topology.epoch,
     running: client.running,
     failedCalls: client.failedCalls,

@@ -149,6 +149,8 @@ export interface Stats {
   readonly total: TotalStats;
   /** The id of the primary, as far as is known. */
   readonly primary: string | undefined;
+  /** Present while writes are refused, because nothing shows which of these primaries is the right one. */
+  readonly disputed?: readonly string[];
   /** The highest primary generation seen (PostgreSQL: timeline); 0: none yet. */
   readonly epoch: number;
   /** Calls in progress. */

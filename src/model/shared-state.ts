@@ -43,6 +43,16 @@ export interface LagReport {
   readonly agoMs: number;
 }
 
+/** A change of a server's state, as the store has recorded it. */
+export interface StateChange {
+  /** `back` ends `down`, and `released` ends `isolated`. `primary`: the server became the primary. */
+  readonly change: "down" | "back" | "primary" | "isolated" | "released";
+  /** The time since the change. An outage begins with its first failure. */
+  readonly agoMs: number;
+  /** The reason, in a few words. */
+  readonly because: string;
+}
+
 /** One process's report about one endpoint. */
 export interface EndpointReport {
   readonly id: string;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { StateChange } from "../model/shared-state.ts";
 import type { CachedEndpoint } from "./rules/merge.ts";
 import { isFresh } from "./shared-state.ts";
 import type { SharedState } from "./state.ts";
@@ -30,6 +31,8 @@ export interface SharingStats {
    * too many are already excluded.
    */
   readonly held: readonly string[];
+  /** The last changes of state that the store has recorded, the latest first. Absent: there is none. */
+  readonly changes?: readonly (StateChange & { readonly endpoint: string })[];
   /** Syncs with the store since the start. */
   readonly syncs: number;
   /** Failed syncs since the start, including those whose write the store refused. */
