@@ -13,7 +13,7 @@ import { pause, PLATFORM_CLOCK } from "../wire/wait.ts";
 
 /** The JSON body of a webhook request. */
 export interface WebhookPayload {
-  /** The message id, also sent as the `webhook-id` header. Retries keep the id, so a receiver can drop duplicates. */
+  /** The message id, also sent as the `webhook-id` header. Retries and copies keep the id, so a receiver can drop duplicates. */
   readonly id: string;
   /** The name of the alert rule. */
   readonly rule: string;
@@ -25,6 +25,8 @@ export interface WebhookPayload {
   readonly threshold: number;
   /** A human-readable description of the alert. */
   readonly says: string;
+  /** The replica, for a rule that is checked for each one. */
+  readonly endpoint?: string;
   /** When the alert fired or was resolved, in ISO 8601. */
   readonly at: string;
   /** The sender's name, if the option `source` is set. */
@@ -79,7 +81,7 @@ async function deliver(
   alert: Alert,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const id = `msg_${runtime.unique()}`;
+  const id = `msg_${alert.id ?? runtime.unique()}`;
   const body = JSON.stringify(payloadOf(id, alert, settings, runtime.now()));
   for (let tries = 1;; tries++) {
     const request = await signedRequest(runtime, settings, id, body);
@@ -96,7 +98,7 @@ async function deliver(
 
 function payloadOf(
   id: string,
-  { rule, phase, value, threshold, says, agoMs }: Alert,
+  { rule, phase, value, threshold, says, endpoint, agoMs }: Alert,
   { source }: WebhookSettings,
   now: number,
 ): WebhookPayload {
@@ -107,6 +109,7 @@ function payloadOf(
     value,
     threshold,
     says: says.slice(0, MAX_TEXT_LENGTH),
+    ...(endpoint === undefined ? {} : { endpoint }),
     at: new Date(now - agoMs).toISOString(),
     ...(source === undefined ? {} : { source }),
   };

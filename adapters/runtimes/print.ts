@@ -1,5 +1,5 @@
 /**
- * The default output of the query log.
+ * The default output of the query log and of warnings.
  *
  * @module
  */
@@ -8,4 +8,9 @@
 export function print(line: string): void {
   // oxlint-disable-next-line no-console -- the application has asked for it with `logQueries`
   console.log(line);
+}
+
+export function warn(line: string): void {
+  // oxlint-disable-next-line no-console -- `warnings: false` turns it off
+  console.warn(line);
 }

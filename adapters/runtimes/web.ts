@@ -8,7 +8,7 @@
  */
 
 import type { Runtime } from "../../src/ports/runtime.ts";
-import { print } from "./print.ts";
+import { print, warn } from "./print.ts";
 import { asyncLocal } from "./async-local.ts";
 import { bufferOf } from "./buffer-of.ts";
 import { bodyIn } from "./body-context.ts";
@@ -28,6 +28,7 @@ export const webRuntime: Runtime = {
   asyncLocal,
   bodyIn,
   print,
+  warn,
   persistentIO: true,
   background: true,
   invocation: vercelInvocation,

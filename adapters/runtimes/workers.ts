@@ -9,7 +9,7 @@
  */
 
 import type { Clock, Runtime } from "../../src/ports/runtime.ts";
-import { print } from "./print.ts";
+import { print, warn } from "./print.ts";
 import { asyncLocalClass, builtinModule, isolateLocal } from "./async-local.ts";
 import { replaceBody } from "./body-context.ts";
 import { bufferOf } from "./buffer-of.ts";
@@ -76,6 +76,7 @@ export const workersRuntime: Runtime = {
   asyncLocal: isolateLocal,
   bodyIn: replaceBody,
   print,
+  warn,
   persistentIO: false,
   background: false,
   here,
@@ -93,6 +94,7 @@ export const durableObjectRuntime: Runtime = {
   asyncLocal: isolateLocal,
   bodyIn: replaceBody,
   print,
+  warn,
   persistentIO: true,
   background: false,
   signer: webSigner,

@@ -1,18 +1,24 @@
 /**
- * Alerting: checks the alert rules at an interval, emits an event for each change, and delivers it
- * to the configured sinks.
+ * Alerting: checks the alert rules at an interval, against what this client knows.
  *
  * @module
  */
 
-import { type AlertChange, stepAlerts } from "../observability/rules/alerts.ts";
-import { alertMetricsOf } from "../observability/rules/alert-metrics.ts";
+import { shownHealth } from "../health/suspicion.ts";
+import { failureOf, refusalOf, refusedLogin } from "../health/unavailable-reason.ts";
+import { allDelivered } from "../observability/alert-state.ts";
+import {
+  type AlertMetricName,
+  type AlertMetrics,
+  alertMetricsOf,
+} from "../observability/rules/alert-metrics.ts";
+import { type AlertChange, QUIET, stepAlerts } from "../observability/rules/alerts.ts";
+import { countsAsPrimary } from "../sharing/shared-alerts.ts";
 import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.ts";
-import { POLL_MS } from "../health/probes/cross-request-probe.ts";
-import { isDelivering } from "../observability/alert-state.ts";
+import { OF_ONE_PROCESS, raise, shareAlerts } from "./alert-routing.ts";
+import type { ClientState, EndpointState } from "./client-state.ts";
 import { readStats } from "./statistics.ts";
-import { wait } from "../async/wait.ts";
-import type { ClientState } from "./client-state.ts";
+import type { Stats } from "./stats-types.ts";
 
 /**
  * How long a change of history is alarming (our choice): several checks of a scheduler that runs
@@ -22,6 +28,8 @@ const HISTORY_ALERT_MS = 300_000;
 
 /** Starts the timer, if the runtime allows work between requests. */
 export function startAlerting(client: ClientState): void {
+  const { sharedState, alerting } = client;
+  if (sharedState !== undefined && alerting.deliveries.length > 0) shareAlerts(client, sharedState);
   if (client.runtime.background && client.settings.alerts.rules.length > 0) schedule(client);
 }
 
@@ -46,50 +54,71 @@ export async function checkAlerts(client: ClientState): Promise<void> {
   const { alerting, settings } = client;
   const now = client.runtime.clock.now() - alerting.blockedMs;
   const changedAt = client.topology.historyChange?.at ?? -Infinity;
-  const reading = alertMetricsOf({
-    ...readStats(client),
-    secondPrimaries: secondPrimaries(client.topology).length,
-    historyChanges: client.runtime.clock.now() - changedAt < HISTORY_ALERT_MS ? 1 : 0,
-  });
-  const { state, changes } = stepAlerts(alerting.state, reading, now, settings.alerts.rules);
-  alerting.state = state;
-  for (const change of changes.map((one) => withAdvice(client, one))) {
-    client.bus.emit({ type: "alert", ...change });
-    for (const delivery of alerting.deliveries) delivery.take(change);
+  const stats = readStats(client);
+  const readings = new Map<string, Partial<AlertMetrics>>([[
+    "",
+    alertMetricsOf({
+      ...stats,
+      secondPrimaries: secondPrimaries(client.topology).length,
+      historyChanges: client.runtime.clock.now() - changedAt < HISTORY_ALERT_MS ? 1 : 0,
+    }),
+  ]]);
+  for (const one of client.endpoints.values()) {
+    if (isDownReplica(client, one)) readings.set(one.id, { replicaDown: 1 });
+  }
+  for (const endpoint of new Set([...readings.keys(), ...alerting.states.keys()])) {
+    const { state, changes } = stepAlerts(
+      alerting.states.get(endpoint) ?? QUIET,
+      readings.get(endpoint) ?? { replicaDown: 0 },
+      now,
+      settings.alerts.rules,
+    );
+    if (state.length > 0) alerting.states.set(endpoint, state);
+    else alerting.states.delete(endpoint);
+    for (const change of changes) {
+      const of = settings.alerts.rules.find(({ name }) => name === change.rule)?.of;
+      const named = { ...change, ...(endpoint && { endpoint }) };
+      const says = [change.says, ...detailsOf(client, stats, named, of)].join(". ");
+      raise(client, { ...named, says }, of);
+    }
   }
   await allDelivered(client);
 }
 
-/**
- * Adds what a rule's text cannot know: which writes may be gone, or which servers are second
- * primaries and what to do about each.
- */
-function withAdvice(client: ClientState, change: AlertChange): AlertChange {
-  const { settings: { alerts }, topology } = client;
-  const rule = alerts.rules.find(({ name }) => name === change.rule);
-  if (change.phase !== "firing") return change;
-  if (rule?.of === "historyChanges" && topology.historyChange !== undefined) {
-    return { ...change, says: `${change.says}. ${topology.historyChange.because}` };
-  }
-  if (rule?.of !== "secondPrimaries") return change;
-  const told = secondPrimaries(topology).map((member) =>
-    `Endpoint "${member.endpoint.id}": ${stillPrimary(topology, member)}`
-  );
-  return { ...change, says: [change.says, ...told].join(". ") };
+function isDownReplica(client: ClientState, endpoint: EndpointState): boolean {
+  return shownHealth(client, endpoint) === "down" && !countsAsPrimary(client, endpoint) &&
+    endpoint.circuit.phase !== "isolated" && !endpoint.member.draining;
 }
 
-/**
- * Waits for all deliveries. Where promises belong to a request, it polls, because a delivery may
- * belong to another request.
- */
-export async function allDelivered(client: ClientState): Promise<void> {
-  if (client.requestWatchdog === undefined) {
-    const underway = client.alerting.deliveries.flatMap(({ running }) => running ?? []);
-    return void (await Promise.all(underway));
+/** What a rule's text cannot know: which servers it is about, and what is wrong with them. */
+function detailsOf(
+  { topology, endpoints }: ClientState,
+  stats: Stats,
+  { phase, endpoint }: AlertChange,
+  of: AlertMetricName | undefined,
+): readonly string[] {
+  if (endpoint !== undefined) {
+    const one = endpoints.get(endpoint);
+    const because = one && (refusalOf(refusedLogin(one)) ?? failureOf(one));
+    const isDown = phase === "firing";
+    return [
+      `Endpoint "${endpoint}" ${
+        isDown ? `is down: ${because ?? "it does not answer"}` : "no longer counts as down"
+      }`,
+    ];
   }
-  while (isDelivering(client.alerting) && !client.over) {
-    await wait(client, undefined, POLL_MS);
+  if (phase !== "firing" || OF_ONE_PROCESS.includes(of)) return [];
+  if (of === "historyChanges") {
+    return topology.historyChange ? [topology.historyChange.because] : [];
   }
+  if (of === "secondPrimaries") {
+    return secondPrimaries(topology).map((member) =>
+      `Endpoint "${member.endpoint.id}": ${stillPrimary(topology, member)}`
+    );
+  }
+  return stats.endpoints.filter(({ because }) => because.length > 0).map((
+    { id, health, because },
+  ) => `Endpoint "${id}"${health === "down" ? " is down" : `: ${because.join(", ")}`}`);
 }
 
 /** For `tick()`: checks the rules if it is time. */

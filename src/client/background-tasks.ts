@@ -5,6 +5,7 @@
  * @module
  */
 
+import { watchFaults } from "./fault-warnings.ts";
 import { coldStartWaitMs } from "../sharing/shared-state.ts";
 import { watchFullServer } from "../health/full-server.ts";
 import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.ts";
@@ -19,6 +20,7 @@ export function startBackgroundTasks(client: ClientState): void {
   if (client.hasBackgroundTasks || client.closed) return;
   client.hasBackgroundTasks = true;
   client.usage = beginUsage(client);
+  if (client.settings.warnings !== false) watchFaults(client);
   watchRecovery(client);
   watchPrimary(client);
   for (const capability of client.capabilities) capability.start?.(client);

@@ -23,11 +23,11 @@ const PATIENCE_MS = 300;
 /** A result is recent for two checks at the default interval, with their jitter. */
 const RECENT_MS = 22_000;
 
-/** What the result is for. */
-export type HealthQuestion = "readiness" | "statistics";
+/** What the result is for. A stream of statistics and readiness are asked all day, and add no sync to the schedule. */
+export type HealthQuestion = "readiness" | "statistics" | "stream";
 
 /**
- * Checks the endpoints whose last result is too old. Resolves to whether a primary can serve a call.
+ * Reads the store, and checks the endpoints whose last result is too old. Resolves to whether a primary can serve a call.
  * `keep` gets the checks, which may go on after that.
  */
 export async function checkHealth(
@@ -35,25 +35,52 @@ export async function checkHealth(
   question: HealthQuestion,
   keep: (work: Promise<unknown>) => void,
 ): Promise<boolean> {
+  if (client.sharedState !== undefined && !client.closed) {
+    startBackgroundTasks(client);
+    await new Promise((resolve, reject) => {
+      keep(inCallerScope(client, (scope) => readStore(scope, question, resolve)).catch(reject));
+    });
+  }
   const all = [...client.endpoints.values()];
   const due = all.filter((one) => ageMs(client, one) > maxAgeMs(client, one, question));
   if (due.length > 0 && !client.closed) {
     startBackgroundTasks(client);
     await new Promise((resolve, reject) => {
-      keep(inCallerScope(client, (scope) => check(scope, due, resolve)).catch(reject));
+      keep(inCallerScope(client, (scope) => check(scope, due, question, resolve)).catch(reject));
     });
   }
   return !client.closed && all.some(canServeWrites);
 }
 
-async function check(
+async function readStore(
   scope: IoScope,
-  due: readonly EndpointState[],
+  question: HealthQuestion,
   answer: (value: unknown) => void,
 ): Promise<void> {
   const { client } = scope;
-  const isKnown = [...client.endpoints.values()].some((one) =>
-    mayBePrimary(one) && ageMs(client, one) < RECENT_MS
+  const reading = client.refreshSharedState?.(
+    scope,
+    question === "statistics" ? READY_MS : Infinity,
+  );
+  // A slow store must not make a process look unready.
+  if (question === "readiness") answer(await wait(scope, undefined, PATIENCE_MS, reading));
+  answer(await reading);
+}
+
+async function check(
+  scope: IoScope,
+  due: readonly EndpointState[],
+  question: HealthQuestion,
+  answer: (value: unknown) => void,
+): Promise<void> {
+  const { client } = scope;
+  const isRecent = (one: EndpointState): boolean =>
+    ageMs(client, one) < RECENT_MS || (question !== "readiness" && one.downSince !== undefined);
+  const isKnown = [...client.endpoints.values()].some((one) => mayBePrimary(one) && isRecent(one));
+  // Until its check ends, such an endpoint would be shown as healthy.
+  const unknown = due.filter((one) =>
+    question !== "readiness" && !isRecent(one) && one.suspicion === undefined &&
+    one.circuit.phase === "closed"
   );
   let resolve: (contest: unknown) => void;
   const found = new Promise((settle) => resolve = settle);
@@ -71,6 +98,7 @@ async function check(
     if (canServeWrites(one)) resolve(awaitContest(scope));
   }));
   const checks = Promise.all([probing, runDueProbes(scope)]);
+  await Promise.all(unknown.map((one) => probe(scope, one)));
   if (!isKnown) await Promise.race([found, checks]);
   answer(await wait(scope, undefined, PATIENCE_MS, checks));
   await checks;
@@ -89,7 +117,10 @@ function maxAgeMs(client: ClientState, endpoint: EndpointState, question: Health
   if (connector.scalesToZero === true && !(isForReadiness && lastError)) return Infinity;
   const isSought = mayBePrimary(endpoint) || ![...client.endpoints.values()].some(canServeWrites);
   if (isForReadiness && isSought) return READY_MS;
-  if (member.draining || client.sharedMonitoring?.isMonitoredElsewhere(endpoint)) return Infinity;
+  // A new client checks once for itself: the store knows nothing of refused logins, or of the last seconds.
+  const isLeftToOthers = ageMs(client, endpoint) < Infinity &&
+    client.sharedMonitoring?.isMonitoredElsewhere(endpoint);
+  if (member.draining || isLeftToOthers) return Infinity;
   // Longer than an interval with its jitter, so that the periodic checks come first.
   return 1.2 * client.settings.probe.intervalMs || Infinity;
 }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { refusedLogin, saidOf } from "../health/unavailable-reason.ts";
+import { codeOf, refusalOf, refusedLogin } from "../health/unavailable-reason.ts";
 import { share } from "../health/rules/slow-start.ts";
 import { quantiles } from "../observability/rules/latency.ts";
 import { isAvailable, sum as sumOf } from "../observability/rules/alert-metrics.ts";
@@ -18,7 +18,7 @@ import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
 import type { BookmarkStats, EndpointStats, Stats, TotalStats } from "./stats-types.ts";
-import { isSuspect } from "../health/suspicion.ts";
+import { shownHealth } from "../health/suspicion.ts";
 
 /** Reads all statistics. */
 export function readStats(client: ClientState): Stats {
@@ -69,11 +69,13 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
   const { endpoint: declared, load } = member;
   const [p50Ms = 0, p95Ms = 0, p99Ms = 0] = quantiles([endpoint.latencySketch], QUANTILES, now);
   const refused = refusedLogin(endpoint);
-  const { sqlState, networkCode } = saidOf(refused);
-  const code = sqlState ?? networkCode ?? refused?.kind;
-  // Only the server's words are shown: those of an application's password function may hold a secret.
-  const refusal = sqlState === undefined ? code : `${sqlState}, ${refused?.message}`;
-  const signs = { ...scoreInput(endpoint, now), refusal };
+  const code = codeOf(refused) ?? refused?.kind;
+  const health = shownHealth(client, endpoint);
+  const signs = {
+    ...scoreInput(endpoint, now),
+    ...(health === "down" && refused === undefined && { suspicion: health }),
+    refusal: refusalOf(refused),
+  };
   const { windowMs } = client.settings.circuit;
   return {
     id: declared.host?.name ?? endpoint.id,
@@ -86,11 +88,7 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     because: because(signs),
     ...(code !== undefined && { loginError: code }),
     ...(signs.hasStopped === true && { replicationStopped: true }),
-    health: refused !== undefined
-      ? "down"
-      : endpoint.health.state === "alive" && isSuspect(client, endpoint)
-      ? "suspect"
-      : endpoint.health.state,
+    health,
     ejected: now < endpoint.ejectedUntil,
     share: shareOf(endpoint, now),
     recovery: endpoint.ladder.last?.rung,

@@ -35,7 +35,7 @@ export interface EndpointStats {
    * the score is 0.
    */
   readonly because: readonly string[];
-  /** Whether the endpoint is alive, as far as is known. With a `loginError` it is `down`. */
+  /** Whether the endpoint is alive, as far as is known. It is also `down` with a `loginError`, or if the store has recorded that. */
   readonly health: HealthState;
   /** The error code, such as `28P01` or `53300`, while logins are refused and no connection is open. */
   readonly loginError?: string;
@@ -103,7 +103,7 @@ export interface EndpointStats {
 export interface TotalStats {
   /** The number of endpoints. */
   readonly endpoints: number;
-  /** Endpoints that have a closed circuit and no `loginError`, and are not ejected, being removed, `outdated` or `foreign`. */
+  /** Endpoints that have a closed circuit and no `loginError`, and are not down, ejected, being removed, `outdated` or `foreign`. */
   readonly available: number;
   /** Successful attempts since the start. */
   readonly answered: number;

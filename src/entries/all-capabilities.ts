@@ -5,9 +5,10 @@
  * @module
  */
 
+import { sharedFiring } from "../client/alert-routing.ts";
 import { Bookmarks } from "../dispatch/bookmarks.ts";
 import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
-import { allDelivered, checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
+import { checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
 import type {
   Alerts,
   Capabilities,
@@ -33,7 +34,12 @@ import type { ListeningScope } from "../listening/state.ts";
 import { changePrimary } from "../dispatch/manual-failover.ts";
 import { lazy } from "../model/lazy.ts";
 import { AlertDelivery } from "../observability/alert-delivery.ts";
-import { createAlertingState, isDelivering } from "../observability/alert-state.ts";
+import {
+  alertStats,
+  allDelivered,
+  createAlertingState,
+  isDelivering,
+} from "../observability/alert-state.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readSharing } from "../options/sharing.ts";
@@ -126,6 +132,9 @@ export const alerts: Alerts = {
     ),
   }),
   start: startAlerting,
+  stats: (client) => ({
+    alerts: alertStats(client.alerting, sharedFiring(client).map(({ rule }) => rule)),
+  }),
   afterProbes: ({ client }) => checkAlertsIfDue(client),
   dueAt: ({ alerting, runtime, settings }) =>
     settings.alerts.rules.length > 0 && !runtime.background ? alerting.dueAt : Infinity,
@@ -134,7 +143,7 @@ export const alerts: Alerts = {
   cut: ({ requestWatchdog, alerting }) => {
     // The deliveries of another request are not cancelled.
     if (requestWatchdog !== undefined) return;
-    for (const one of alerting.deliveries) one.cut();
+    for (const one of [alerting.claims, ...alerting.deliveries]) one?.cut();
   },
 };
 

@@ -5,6 +5,8 @@
  * @module
  */
 
+import type { HealthState } from "../model/event.ts";
+import { refusedLogin } from "./unavailable-reason.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 
@@ -15,6 +17,21 @@ export function isSuspect(client: HealthClient, endpoint: HealthEndpoint): boole
   if (isUnverified(endpoint)) return true;
   return suspicion !== undefined && answeredAt(endpoint) <= suspicion.since &&
     client.runtime.clock.now() < suspicion.until;
+}
+
+/** Whether this process knows only failures of the endpoint. A database that wakes up may fail at first. */
+export function hasOnlyFailed(endpoint: HealthEndpoint): boolean {
+  return endpoint.health.failures > 0 && answeredAt(endpoint) === -Infinity &&
+    endpoint.connector.scalesToZero !== true;
+}
+
+/** The health that an operator is shown. A new client does not live to see the failures that take an endpoint down. */
+export function shownHealth(client: HealthClient, endpoint: HealthEndpoint): HealthState {
+  const { health: { state }, downSince = -Infinity, roleCheck } = endpoint;
+  const isDown = refusedLogin(endpoint) !== undefined || answeredAt(endpoint) < downSince ||
+    (hasOnlyFailed(endpoint) && roleCheck.checkedAt > -Infinity);
+  if (isDown) return "down";
+  return state === "alive" && isSuspect(client, endpoint) ? "suspect" : state;
 }
 
 /** Whether a health check follows a failure. If none does, only calls can end a suspicion. */

@@ -71,6 +71,24 @@ export function refusedLogin(endpoint: HealthEndpoint): LastError | undefined {
   return isFull || isLoginError(error) ? error : undefined;
 }
 
+export function codeOf(error: LastError | undefined): string | undefined {
+  const { sqlState, networkCode } = saidOf(error);
+  return sqlState ?? networkCode;
+}
+
+/** Why a login was refused. Only the server's words are shown: those of an application's password function may hold a secret. */
+export function refusalOf(error: LastError | undefined): string | undefined {
+  const { sqlState, networkCode } = saidOf(error);
+  return sqlState === undefined ? networkCode ?? error?.kind : `${sqlState}, ${error?.message}`;
+}
+
+/** How the endpoint fails, without its address or the server's words. */
+export function failureOf(endpoint: HealthEndpoint): string | undefined {
+  if (endpoint.health.failures === 0) return undefined;
+  const code = codeOf(endpoint.lastError);
+  return code === undefined ? "it does not answer" : `connections fail (${code})`;
+}
+
 /** The error to report for several endpoints: a wrong configuration comes first. */
 export function mainError<E extends { readonly kind: string }>(
   errors: readonly E[],

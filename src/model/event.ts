@@ -240,8 +240,10 @@ export interface AlertEventRecord {
   readonly value: number;
   /** The rule's threshold. */
   readonly threshold: number;
-  /** The rule's message. */
+  /** The rule's message, and the servers that it is about. */
   readonly says: string;
+  /** The replica, for a rule that is checked for each one. */
+  readonly endpoint?: string;
 }
 
 /** The checks of a full probe, in their order. */

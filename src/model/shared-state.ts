@@ -53,6 +53,22 @@ export interface StateChange {
   readonly because: string;
 }
 
+/** @internal A process's wish to send an alert for all. */
+export interface AlertClaim {
+  /** A hash of the rule, and of the database or server. */
+  readonly key: string;
+  readonly phase: "firing" | "resolved";
+  /** The number of the last alert that the process knows of. Absent: it goes by its own findings. */
+  readonly after?: number;
+}
+
+/** @internal The last claim of an alert that the store has granted. */
+export interface SentAlert extends Omit<AlertClaim, "after"> {
+  readonly number: number;
+  readonly by: string;
+  readonly agoMs: number;
+}
+
 /** One process's report about one endpoint. */
 export interface EndpointReport {
   readonly id: string;
@@ -70,6 +86,8 @@ export interface EndpointReport {
   readonly silent?: boolean;
   /** The time since the first of the attempts that have failed in a row. */
   readonly silentForMs?: number;
+  /** How the last attempt has failed, in a few words and without an address. */
+  readonly failure?: string;
   /** The process is ready to check the endpoint for all: the store grants it a trial that is due. */
   readonly checks?: boolean;
   /** The time since the endpoint was found not to follow the primary. */
@@ -96,6 +114,8 @@ export interface Report {
   /** The reporter does not report at each interval. A store whose writes cost need not record a report that changes nothing. */
   readonly occasional?: boolean;
   readonly endpoints: readonly EndpointReport[];
+  /** @internal A report with a claim says nothing else. */
+  readonly alert?: AlertClaim;
   /** @internal The servers behind the sender's ids. */
   readonly servers?: readonly ServerName[];
 }
@@ -139,6 +159,8 @@ export interface EndpointSnapshot {
   readonly ramp?: { readonly elapsedMs: number; readonly overMs: number };
   readonly role?: RoleClaim;
   readonly lag?: LagReport;
+  /** The last changes of its state, the latest first. */
+  readonly changes?: readonly StateChange[];
   /** An operator removed the endpoint: it gets no new calls. */
   readonly removed?: boolean;
 }
@@ -174,12 +196,16 @@ export interface Snapshot {
   readonly probes: boolean;
   readonly endpoints: readonly EndpointSnapshot[];
   readonly assignment?: Assignment;
+  /** @internal */
+  readonly alerts?: readonly SentAlert[];
   /** @internal The servers behind the ids. */
   readonly servers?: readonly KnownServer[];
   /** The store did not record the report, so it does not count the reporter yet. */
   readonly unrecorded?: boolean;
   /** Why the store could be read but not written. */
   readonly refusal?: string;
+  /** @internal The write was refused because another process had just written, which is no fault. */
+  readonly isContended?: boolean;
 }
 
 /** An operator's command to all processes. */

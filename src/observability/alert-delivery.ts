@@ -6,7 +6,6 @@
  */
 
 import type { AlertChange } from "./rules/alerts.ts";
-import type { AlertSink } from "../ports/observer.ts";
 import type { Clock } from "../ports/runtime.ts";
 import { beginWait, cancelAll, type CancelSet } from "../async/wait.ts";
 import { Queue } from "../async/queue.ts";
@@ -28,8 +27,8 @@ const LOST_MS = 5_000;
 const MAX_WAITING = 100;
 
 /** An alert in the queue, and when it happened. */
-interface QueuedAlert {
-  readonly change: AlertChange;
+interface QueuedAlert<T> {
+  readonly change: T;
   readonly at: number;
 }
 
@@ -49,11 +48,13 @@ export interface FailedDelivery {
   readonly why: string;
 }
 
+type Sink<T> = (alert: T & { readonly agoMs: number }, signal: AbortSignal) => void | Promise<void>;
+
 /** The queue of one sink. */
-export class AlertDelivery implements Deliveries {
-  readonly #sink: AlertSink;
+export class AlertDelivery<T = AlertChange> implements Deliveries {
+  readonly #sink: Sink<T>;
   readonly #clock: Clock;
-  readonly #waiting = new Queue<QueuedAlert>();
+  readonly #waiting = new Queue<QueuedAlert<T>>();
   /** Settles when every delivery is over, and never rejects; `undefined`: none is under way. */
   running: Promise<void> | undefined;
   readonly #cancels: CancelSet = new Set();
@@ -68,7 +69,7 @@ export class AlertDelivery implements Deliveries {
   dropped = 0;
   lastFailure: FailedDelivery | undefined;
 
-  constructor(sink: AlertSink, clock: Clock) {
+  constructor(sink: Sink<T>, clock: Clock) {
     this.#sink = sink;
     this.#clock = clock;
   }
@@ -77,7 +78,7 @@ export class AlertDelivery implements Deliveries {
    * Queues an alert. If the queue is full, the oldest is dropped: the newest describes the present
    * state.
    */
-  take(change: AlertChange): void {
+  take(change: T): void {
     if (this.#waiting.size >= MAX_WAITING) {
       this.#waiting.take();
       this.dropped++;
@@ -120,7 +121,7 @@ export class AlertDelivery implements Deliveries {
   }
 
   /** Delivers one alert. Resolves with the reason if that fails. */
-  #deliver({ change, at }: QueuedAlert): Promise<string | undefined> {
+  #deliver({ change, at }: QueuedAlert<T>): Promise<string | undefined> {
     this.#startedAt = this.#clock.now();
     return new Promise((resolve) => {
       const controller = new AbortController();

@@ -4,13 +4,29 @@
  * @module
  */
 
-import { type AlertState, firing, QUIET } from "./rules/alerts.ts";
+import type { RequestWatchdog } from "../async/request-watchdog.ts";
+import { wait } from "../async/wait.ts";
+import { type AlertChange, type AlertState, firing } from "./rules/alerts.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { AlertDelivery, Deliveries } from "./alert-delivery.ts";
 import { sum as sumOf } from "./rules/alert-metrics.ts";
 
+/** An alert that may have to be claimed in the store. */
+export interface SharedAlert {
+  readonly change: AlertChange;
+  /** For an alert about a recorded change that no process has claimed: the number of the alert before it, or 0. */
+  readonly after: number | undefined;
+}
+
 export interface AlertingState {
-  state: AlertState;
+  /** The rules of the client under "", and those of a replica under its id. */
+  readonly states: Map<string, AlertState>;
+  /** The last phase of each alert that an event has reported. */
+  readonly emitted: Map<string, AlertChange["phase"]>;
+  /** The firing rules whose alert was not sent, because another one says the same. */
+  readonly inhibited: Set<string>;
+  /** With a store and a sink: the queue before those of the sinks. */
+  claims?: AlertDelivery<SharedAlert>;
   readonly deliveries: readonly AlertDelivery[];
   nextLook?: Timer | undefined;
   /**
@@ -33,7 +49,9 @@ export interface AlertStats extends Deliveries {
 /** The state at the start. Starts nothing. */
 export function createAlertingState(deliveries: readonly AlertDelivery[]): AlertingState {
   return {
-    state: QUIET,
+    states: new Map(),
+    emitted: new Map(),
+    inhibited: new Set(),
     deliveries,
     blockedMs: 0,
     dueAt: -Infinity,
@@ -41,16 +59,38 @@ export function createAlertingState(deliveries: readonly AlertDelivery[]): Alert
 }
 
 /** Whether any delivery is under way. */
-export function isDelivering({ deliveries }: AlertingState): boolean {
-  return deliveries.some(({ isBusy }) => isBusy);
+export function isDelivering({ deliveries, claims }: AlertingState): boolean {
+  return claims?.isBusy === true || deliveries.some(({ isBusy }) => isBusy);
 }
 
-export function alertStats({ state, deliveries }: AlertingState): AlertStats {
+const POLL_MS = 10;
+
+type Deliverer = Parameters<typeof wait>[0] & {
+  readonly alerting: AlertingState;
+  readonly requestWatchdog: RequestWatchdog | undefined;
+  readonly over: boolean;
+};
+
+/** Waits for all deliveries. Where promises belong to a request, it polls, because a delivery may belong to another one. */
+export async function allDelivered(client: Deliverer): Promise<void> {
+  const { alerting, requestWatchdog } = client;
+  while (isDelivering(alerting) && !client.over) {
+    await (requestWatchdog === undefined
+      ? [alerting.claims, ...alerting.deliveries].find((one) => one?.isBusy)?.running
+      : wait(client, undefined, POLL_MS));
+  }
+}
+
+/** `shared`: the rules that fire by the store's record. */
+export function alertStats(
+  { states, deliveries }: AlertingState,
+  shared: readonly string[] = [],
+): AlertStats {
   const sum = (key: keyof Deliveries): number => sumOf(deliveries.map((one) => one[key]));
   const failures = deliveries.flatMap(({ lastFailure }) => lastFailure ?? []);
   const last = failures.toSorted((a, b) => b.at - a.at)[0];
   return {
-    firing: firing(state),
+    firing: [...new Set([...firing([...states.values()].flat()), ...shared])],
     lastFailure: last?.why,
     delivered: sum("delivered"),
     failed: sum("failed"),

@@ -22,6 +22,8 @@ export class EventBus {
   readonly #pending: HoldfastEvent[] = [];
   /** How many listeners the application has added. */
   audience = 0;
+  /** How many of them receive every event. */
+  loggers = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -44,11 +46,15 @@ export class EventBus {
    */
   listen(type: EventType | "*", listener: (event: never) => void): () => void {
     const stop = this.on(type, listener);
-    this.audience++;
+    const count = (by: number): void => {
+      this.audience += by;
+      if (type === "*") this.loggers += by;
+    };
+    count(1);
     let listens = true;
     return () => {
       stop();
-      if (listens) this.audience--;
+      if (listens) count(-1);
       listens = false;
     };
   }

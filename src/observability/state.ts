@@ -46,6 +46,8 @@ export type ClientTracer = (
 export interface ObservabilitySettings {
   readonly tracer: ClientTracer | undefined;
   readonly alerts: AlertSettings;
+  /** `undefined`: unless a listener receives every event. */
+  readonly warnings: boolean | undefined;
 }
 
 /** A client, as far as this folder knows it. */

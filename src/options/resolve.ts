@@ -100,6 +100,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
       read(given["requireTenant"], has.sessionSettings.readRequired),
     closeTimeoutMs,
     observer,
+    warnings: given.warnings ?? (observer && false),
     logQueries,
     tracer: logQueries ? withQueryLog(tracer, logQueries) : tracer,
   } satisfies Settings;
@@ -112,7 +113,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
 type Given =
   & Record<string, unknown>
   & Pick<HoldfastOptions, "pool" | "probe">
-  & Pick<Settings, "rampMs" | "closeTimeoutMs" | "observer">;
+  & Pick<Settings, "rampMs" | "closeTimeoutMs" | "observer" | "warnings">;
 
 /** Refuses what the rule of a single option cannot express. */
 function refuseContradictions(inspector: Inspector, settings: Settings): void {

@@ -336,6 +336,11 @@ export interface HoldfastOptions {
   readonly closeTimeoutMs?: number;
   /** Receives every event. */
   readonly observer?: Observer;
+  /**
+   * Whether `console.warn` gets one line when a server or the store fails, and one when it is back.
+   * @default {true, unless `observer` or a listener receives every event}
+   */
+  readonly warnings?: boolean;
   /** Traces every call and its attempts: `toOpenTelemetry()` from `holdfast/opentelemetry`. */
   readonly tracer?: Tracer;
   /**

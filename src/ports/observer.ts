@@ -13,6 +13,8 @@ export type Observer = (event: HoldfastEvent) => void;
 export interface Alert extends Omit<AlertEventRecord, "type"> {
   /** The time since the alert fired or was resolved. It may have waited for the delivery of earlier alerts. */
   readonly agoMs: number;
+  /** Present if a store has recorded the alert. Copies have the same id; the all-clear has another. */
+  readonly id?: string;
 }
 
 /**

@@ -81,6 +81,8 @@ export interface Runtime {
   readonly instances?: Instances;
   /** @internal Prints a line of the query log. */
   readonly print?: (line: string) => void;
+  /** Writes a warning. Absent: there are none. */
+  readonly warn?: (line: string) => void;
   /** Makes a signer for a secret. Absent: nothing can be signed. */
   readonly signer?: (secret: string) => Signer;
   /** @internal A web stream or `Response` that is read inside `run`. `undefined`: binding its methods has to do. */

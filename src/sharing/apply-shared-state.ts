@@ -5,6 +5,7 @@
  * @module
  */
 
+import { openChange } from "./rules/changes.ts";
 import { recordLag } from "../health/rules/replication-lag.ts";
 import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
@@ -43,6 +44,8 @@ function applyAll(client: SharingClient, sharedState: SharedState, cached: Cache
   for (const entry of withHosts(client, cached.endpoints)) {
     const endpoint = client.endpoints.get(entry.id);
     if (endpoint === undefined) continue;
+    const open = openChange(endpoint.shared.changes = entry.changes ?? []);
+    endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
     applyRemoval(client, endpoint, entry);
     applyLag(client, sharedState, endpoint, entry);
     applyCircuit(client, endpoint, entry, { share: sharedState, cached });

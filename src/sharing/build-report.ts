@@ -11,7 +11,7 @@
  * @module
  */
 
-import { isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
+import { failureOf, isLoginError, lastErrorOf } from "../health/unavailable-reason.ts";
 import { type EndpointReport, type Report, SHARED_STATE_FORMAT } from "../model/shared-state.ts";
 import { drawReporter, isSteady } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
@@ -61,11 +61,13 @@ function endpointReportOf(
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
   const { lagMs } = member.load;
+  const failure = failureOf(endpoint);
   const knowsLag = lagMs !== undefined && shared.ownLag;
   return {
     id: endpoint.id,
     ...findingOf(endpoint, now),
     ...silenceOf(endpoint, now),
+    ...(failure && { failure }),
     ...(role === "outdated" && member.said && { outdatedAgoMs: now - member.said.at }),
     ...(knowsRole
       ? {

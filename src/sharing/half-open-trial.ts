@@ -40,7 +40,7 @@ export async function runTrials(scope: SharingScope, sharedState: SharedState): 
 export function endTrial(
   { runtime, settings }: SharingClient,
   sharedState: SharedState,
-  { id, shared, lastError }: SharingEndpoint,
+  { id, shared, lastError, downSince }: SharingEndpoint,
   passed: boolean,
 ): void {
   if (shared.granted?.isRunning !== true) return;
@@ -49,8 +49,9 @@ export function endTrial(
   const now = runtime.clock.now();
   const entry = sharedState.cached?.endpoints.find((one) => one.id === id);
   const ageMs = now - (entry?.suspectSince ?? entry?.openedAt ?? now);
-  // In a long outage the store expects a failure.
-  if (!passed && agedPauseMs(ageMs, settings.sharing.rules) > 0) return;
+  // In a long outage that it knows of, the store expects a failure.
+  const isKnown = downSince !== undefined || entry?.phase !== "closed";
+  if (!passed && isKnown && agedPauseMs(ageMs, settings.sharing.rules) > 0) return;
   shared.trial = { token: shared.granted.token, passed };
   sharedState.hasNews = true;
   sharedState.dueAt = now;

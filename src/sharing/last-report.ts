@@ -5,6 +5,7 @@
  * @module
  */
 
+import { allDelivered } from "../observability/alert-state.ts";
 import { wait } from "../async/wait.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
@@ -63,6 +64,7 @@ async function finish(client: SharingClient, sharedState: SharedState): Promise<
   if (hasNews && circuit.phase === "closed" && circuit.failures === 0) {
     await sync(client, sharedState);
   }
+  await allDelivered(client);
 }
 
 /** Whether a check is under way whose result others need: a trial, one after a failure or a doubt about the role, or one that is overdue. */

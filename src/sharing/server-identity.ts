@@ -20,6 +20,11 @@ function namesOf({ endpoints }: SharingClient): readonly ServerName[] | undefine
   );
 }
 
+/** What all clients call the endpoint's server. */
+export function serverOf(client: SharingClient, id: string): string {
+  return namesOf(client)?.find((one) => one.id === id)?.server || id;
+}
+
 /** The store, as this client uses it. */
 export function withServerNames(
   client: SharingClient,
@@ -63,7 +68,7 @@ function translated(client: SharingClient, answer: Snapshot): Snapshot {
 }
 
 /** Each database has leases of its own. The first one shares them with earlier releases. */
-function leaseName(client: SharingClient, name: string): string {
+export function leaseName(client: SharingClient, name: string): string {
   const [database = 1] = databasesOf(
     namesOf(client) ?? [],
     client.sharedState?.untranslated?.servers ?? [],

@@ -45,6 +45,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     coldFor: undefined,
     circuit: closedCircuit,
     isStoreLost: false,
+    hasWarned: false,
     hasNews: false,
     isApplying: false,
     lastRoleCommand: undefined,
@@ -64,6 +65,7 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
 
 export function createEndpointSharedState(): EndpointSharedState {
   return {
+    changes: [],
     adopted: undefined,
     granted: undefined,
     failingSince: -Infinity,

@@ -47,6 +47,13 @@ export interface SharingStats {
 
 export function sharingStats(sharedState: SharedState, now: number): SharingStats {
   const { cached, store, counts } = sharedState;
+  const changes = cached?.endpoints.flatMap(({ id, changes: own = [] }) =>
+    own.map((one) => ({
+      ...one,
+      endpoint: id,
+      agoMs: Math.round(one.agoMs + now - cached.takenAt),
+    }))
+  ).toSorted((one, other) => one.agoMs - other.agoMs);
   return {
     store: store.name,
     state: stateOf(sharedState, now),
@@ -55,6 +62,7 @@ export function sharingStats(sharedState: SharedState, now: number): SharingStat
     fleet: cached?.fleet ?? 0,
     out: idsOf(sharedState, ({ phase, removed }) => phase !== "closed" || removed),
     held: idsOf(sharedState, ({ held }) => held),
+    ...(changes?.[0] && { changes }),
     ...counts,
     claims: counts.granted,
     prober: proberOf(sharedState),

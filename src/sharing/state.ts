@@ -7,7 +7,7 @@
 import type { CallClient, CallScope, CallSettings, Operation } from "../call/state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ClusterRules } from "../model/cluster-rules.ts";
-import type { Snapshot } from "../model/shared-state.ts";
+import type { Snapshot, StateChange } from "../model/shared-state.ts";
 import type { Timer } from "../ports/runtime.ts";
 import type { Store } from "../ports/store.ts";
 import type { Circuit } from "../health/rules/circuit-breaker.ts";
@@ -37,6 +37,10 @@ export interface SharingClient extends CallClient {
   readonly scope: SharingScope;
   /** The shared state; `undefined`: there is no store. */
   readonly sharedState: SharedState | undefined;
+  /** Called when a snapshot has been applied. */
+  afterSnapshot?: () => void;
+  /** Syncs if that is due, or the snapshot is older than `maxAgeMs`. Never rejects. */
+  refreshSharedState?(scope: SharingScope, maxAgeMs: number): Promise<void>;
   /** Work to be done once the background work of a request is over. Never rejects. */
   afterRequest: ((scope: SharingScope) => Promise<void>) | undefined;
   /**
@@ -92,6 +96,8 @@ export interface SharedState {
   circuit: Circuit;
   /** The circuit breaker of the store has opened, and no sync has succeeded since. */
   isStoreLost: boolean;
+  /** A warning has said that the store fails. */
+  hasWarned: boolean;
   /** There is something to report that other processes do not know. */
   hasNews: boolean;
   /**
@@ -131,6 +137,8 @@ export interface ShareCounts {
 
 /** The part that belongs to one endpoint. */
 export interface EndpointSharedState {
+  /** The recorded changes, with their ages in the last snapshot. */
+  changes: readonly StateChange[];
   /** What the last snapshot led to here. */
   adopted: AdoptedState | undefined;
   /** The token of the last trial that was granted to this process, and whether it still runs. */

@@ -5,6 +5,8 @@
  * @module
  */
 
+import { allDelivered, isDelivering } from "../observability/alert-state.ts";
+import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
@@ -33,6 +35,7 @@ const MAX_IDLE_INTERVALS = 60;
 export function startSharing(client: SharingClient, sharedState: SharedState): void {
   // Most findings come after the call is over: from a probe that runs beside it.
   client.afterRequest = syncIfUrgent;
+  client.refreshSharedState = (scope, maxAgeMs) => refresh(scope, sharedState, maxAgeMs);
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
     waitMs: () => coldStartWaitMs(client),
@@ -59,9 +62,11 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.bus.on("probe", ({ endpoint: id, ok }) => {
     const endpoint = client.endpoints.get(id);
     if (ok && endpoint?.member.said === undefined && hasDoubtedRole(client)) hurry();
-    if (ok && endpoint?.suspicion !== undefined && endpoint.shared.granted?.isRunning !== true) {
-      hurry();
-    }
+    if (!ok || endpoint === undefined || endpoint.shared.granted?.isRunning === true) return;
+    if (
+      endpoint.suspicion !== undefined ||
+      endpoint.shared.probedAt < (endpoint.downSince ?? -Infinity)
+    ) hurry();
   });
   // A server that hangs closes no connection. The coordinator, which may have to replace that
   // server, would not notice it without this report.
@@ -117,7 +122,10 @@ export function syncWithCall(scope: SharingScope, now: number, answeredBy?: Heal
   const { sharedState } = client;
   if (sharedState === undefined) return;
   sharedState.calledAt = now;
-  if (answeredBy?.suspicion !== undefined && answeredBy.answeredAt > answeredBy.suspicion.since) {
+  // The evidence of an outage may expire before its end is recorded. Then the first answer is news.
+  const since = answeredBy?.suspicion?.since ??
+    (answeredBy?.answered === 1 ? answeredBy.downSince : undefined);
+  if (since !== undefined && answeredBy !== undefined && answeredBy.answeredAt > since) {
     answeredBy.suspicion = undefined;
     syncSoon(client, sharedState);
   }
@@ -137,6 +145,7 @@ async function syncFully(
   const now = client.runtime.clock.now();
   if (sharedState.prober === "mine" && !isFresh(sharedState, now)) sharedState.prober = "none";
   await sync(client, sharedState);
+  if (isDelivering(client.alerting)) scope.detach(() => allDelivered(client));
   if (client.over || client.suspension?.stopsProbes === true) return;
   if (client.runtime.background) schedule(client, sharedState);
   const tryAndReport = async (own: SharingScope): Promise<void> => {
@@ -225,4 +234,20 @@ export async function syncIfDue(scope: SharingScope): Promise<void> {
   const isDue = client.runtime.coordinates === true ||
     isSyncDue(client, sharedState, client.runtime.clock.now());
   if (isDue) await syncFully(scope, sharedState, true);
+}
+
+/** For an operator's question. A sync that is under way may belong to another request, so its end is polled. */
+async function refresh(
+  scope: SharingScope,
+  sharedState: SharedState,
+  maxAgeMs: number,
+): Promise<void> {
+  const { client, runtime: { clock } } = scope;
+  if (clock.now() - sharedState.syncedAt > maxAgeMs && !sharedState.isStoreLost) {
+    sharedState.dueAt = clock.now();
+  }
+  if (isSyncDue(client, sharedState, clock.now())) return await syncFully(scope, sharedState);
+  while (!client.over && isSyncing(client, sharedState, clock.now())) {
+    await wait(client, undefined, POLL_MS);
+  }
 }

@@ -9,6 +9,7 @@
  * @module
  */
 
+import { warn } from "../observability/warnings.ts";
 import { admits, type CircuitEvent, stepCircuit } from "../health/rules/circuit-breaker.ts";
 import { isLeftToOthers, nextSyncAt, urgentSyncAt } from "./rules/reporting.ts";
 import { readSnapshot } from "./rules/codec.ts";
@@ -82,10 +83,17 @@ export function newsDueAt(
 }
 
 /** A refused write counts as a failure, though the state that was read stays in use. */
-function noteRefusal(client: SharingClient, sharedState: SharedState, { refusal }: Snapshot): void {
+function noteRefusal(
+  client: SharingClient,
+  sharedState: SharedState,
+  { refusal, isContended }: Snapshot,
+): void {
   if (refusal === undefined) return;
   sharedState.counts.failures++;
-  if (refusal !== sharedState.refusal) emitStoreEvent(client, sharedState, "lost", refusal);
+  if (refusal !== sharedState.refusal) {
+    emitStoreEvent(client, sharedState, "lost", refusal);
+    if (isContended !== true) warn(client, refusal);
+  }
   sharedState.refusal = refusal;
 }
 
@@ -138,6 +146,7 @@ export function receiveSnapshot(
   sharedState.cached = merge(before, snapshot, client.runtime.clock.now());
   if (sharedState.cached !== before) applySnapshot(client, sharedState, sharedState.cached);
   else forgetOldLag(client, sharedState);
+  client.afterSnapshot?.();
 }
 
 /** Forgets the results of trials that the store has received. */
@@ -153,6 +162,8 @@ function forgetReportedTrials(client: SharingClient, { endpoints }: Report): voi
 function succeed(client: SharingClient, sharedState: SharedState, startedAt: number): void {
   sharedState.answeredAt = startedAt;
   stepStoreCircuit(client, sharedState, { type: "success" });
+  if (sharedState.hasWarned) warn(client, `the ${sharedState.store.name} store is back`);
+  sharedState.hasWarned = false;
   if (!sharedState.isStoreLost) return;
   sharedState.isStoreLost = false;
   emitStoreEvent(client, sharedState, "found", "it answers again");
@@ -177,16 +188,17 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   const spreadMs = (sharedState.cached?.spreadMs ?? 0) * random();
   const pauseUntil = circuit.phase === "open" ? circuit.until : now + 1_000 * (0.5 + random() / 2);
   sharedState.dueAt = pauseUntil + spreadMs;
+  // The text of an error from elsewhere may contain a secret, such as an address with a password.
+  const because = isHoldfastError(error) ? error.message : "its client failed";
+  // A client that makes one call ends before the circuit opens.
+  if (!sharedState.hasWarned && (circuit.phase === "open" || sharedState.cached === undefined)) {
+    sharedState.hasWarned = true;
+    warn(client, `the ${sharedState.store.name} store fails, so no state is shared: ${because}`);
+  }
   if (sharedState.isStoreLost || circuit.phase !== "open") return;
   sharedState.isStoreLost = true;
   dropReportedStates(client);
-  // The text of an error from elsewhere may contain a secret, such as an address with a password.
-  emitStoreEvent(
-    client,
-    sharedState,
-    "lost",
-    isHoldfastError(error) ? error.message : "its client failed",
-  );
+  emitStoreEvent(client, sharedState, "lost", because);
 }
 
 /**
@@ -195,6 +207,8 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
  */
 function dropReportedStates(client: SharingClient): void {
   for (const endpoint of client.endpoints.values()) {
+    endpoint.downSince = undefined;
+    endpoint.shared.changes = [];
     const { adopted } = endpoint.shared;
     if (adopted === undefined || adopted.kind === "isolated") continue;
     endpoint.shared.adopted = undefined;

@@ -66,7 +66,9 @@ async function sendEvents(
       last = id;
     }
     if (now >= statsAt) {
-      const stats = `{"at":${now},"stats":${statsText(await freshStats(db, c))}}`;
+      const stats = `{"at":${now},"stats":${
+        statsText(await freshStats(db, c, statsAt === 0 ? "statistics" : "stream"))
+      }}`;
       await stream.writeSSE({ event: "stats", data: stats });
       statsAt = now + statsMs;
     }

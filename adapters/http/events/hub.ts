@@ -5,6 +5,7 @@
  * @module
  */
 
+import { EVENT_TYPES } from "../../../src/model/event.ts";
 import type { EventType, Holdfast, HoldfastEvent } from "../../../mod.ts";
 import type { AuditRecord } from "./audit.ts";
 
@@ -39,7 +40,10 @@ export class EventHub {
   #lastId = 0;
 
   constructor(db: Holdfast) {
-    db.on("*", (event: HoldfastEvent) => this.#append(event.type, { at: Date.now(), event }));
+    // A listener for "*" would count as the application's logger, and turn the warnings off.
+    for (const type of EVENT_TYPES) {
+      db.on(type, (event: HoldfastEvent) => this.#append(type, { at: Date.now(), event }));
+    }
   }
 
   /** Adds an audit record as an event. */

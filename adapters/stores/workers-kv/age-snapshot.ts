@@ -8,18 +8,17 @@ import type { EndpointSnapshot, Snapshot } from "../../../src/model/shared-state
 
 /** Returns the snapshot as it would be `byMs` later, if no event had occurred. */
 export function ageSnapshot(snapshot: Snapshot, byMs: number): Snapshot {
-  const { assignment } = snapshot;
+  const { assignment, alerts } = snapshot;
   return {
     ...snapshot,
     endpoints: snapshot.endpoints.map((one) => ageEndpoint(one, byMs)),
-    ...(assignment === undefined
-      ? {}
-      : { assignment: { ...assignment, agoMs: assignment.agoMs + byMs } }),
+    ...(assignment && { assignment: aged(assignment, byMs) }),
+    ...(alerts && { alerts: alerts.map((one) => aged(one, byMs)) }),
   };
 }
 
 function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot {
-  const { ramp, role, lag, openForMs, remainingMs, suspectForMs, ...rest } = endpoint;
+  const { ramp, role, lag, changes, openForMs, remainingMs, suspectForMs, ...rest } = endpoint;
   const elapsedMs = ramp && ramp.elapsedMs + byMs;
   return {
     ...rest,
@@ -29,7 +28,12 @@ function ageEndpoint(endpoint: EndpointSnapshot, byMs: number): EndpointSnapshot
     ...(ramp === undefined || elapsedMs === undefined || elapsedMs >= ramp.overMs
       ? {}
       : { ramp: { ...ramp, elapsedMs } }),
-    ...(role === undefined ? {} : { role: { ...role, agoMs: role.agoMs + byMs } }),
-    ...(lag === undefined ? {} : { lag: { ...lag, agoMs: lag.agoMs + byMs } }),
+    ...(role && { role: aged(role, byMs) }),
+    ...(lag && { lag: aged(lag, byMs) }),
+    ...(changes && { changes: changes.map((one) => aged(one, byMs)) }),
   };
+}
+
+function aged<T extends { readonly agoMs: number }>(one: T, byMs: number): T {
+  return { ...one, agoMs: one.agoMs + byMs };
 }

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { pause } from "../../wire/wait.ts";
 import { encodeCluster, readReport } from "../../../src/sharing/rules/codec.ts";
 import { stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
@@ -49,6 +50,7 @@ export interface WorkersKvStore extends Store {
 }
 
 const NAME = "workers-kv";
+const RATE_LIMIT = "KV's limit is reached";
 const MAX_KEY_LENGTH = 100;
 /** The smallest `cacheTtl` that Cloudflare accepts. */
 const MIN_CACHE_S = 30;
@@ -102,6 +104,11 @@ export function workersKv(
     if (report === undefined) throw new StoreError("The workers-kv store was given no report.");
     const rules = withSlowerSyncs(terms?.rules ?? CLUSTER_DEFAULTS, cacheTtl);
     const random = terms?.random ?? Math.random();
+    // The claim of an alert follows the write of its change, and no later sync may come.
+    const isClaim = report.alert !== undefined;
+    if (isClaim && Date.now() - writtenAt < WRITE_EVERY_MS) {
+      await pause(WRITE_EVERY_MS, terms?.signal);
+    }
     const text = await read("state");
     const { cluster, now } = newer(
       readStoredState({ text, mark: "", now: Date.now() }, NAME),
@@ -124,7 +131,15 @@ export function workersKv(
     // What was read is of use even if the write fails, and each report repeats the isolate's observations.
     return await write("state", encodeCluster(after)).then(
       () => snapshot,
-      (error: StoreError) => ({ ...snapshot, refusal: error.message }),
+      ({ message }: StoreError) => {
+        // The alert is not sent, so no later write may say that it was.
+        if (isClaim) local = undefined;
+        return {
+          ...snapshot,
+          refusal: message,
+          ...(message.includes(RATE_LIMIT) && { isContended: true }),
+        };
+      },
     );
   }
 
@@ -165,7 +180,7 @@ function storeErrorOf(thrown: unknown, done: string): StoreError {
   // KV's message is "KV put() limit exceeded for the day."
   const limit = /for the day/i.test(String(thrown))
     ? "KV's daily quota is used up until 00:00 UTC"
-    : "KV's limit is reached";
+    : RATE_LIMIT;
   return new StoreError(
     `The workers-kv store could not be ${done}${overloaded ? `: ${limit}` : ""}. ` +
       "Meanwhile each isolate relies on its own health checks.",

@@ -4,14 +4,14 @@
  * @module
  */
 
-import type { CircuitPhase } from "../../model/event.ts";
+import type { CircuitPhase, HealthState } from "../../model/event.ts";
 import { isBarred, type ObservedRole } from "../../model/role-event.ts";
 
 /** The metrics that alert rules can observe. An absent metric is unknown, such as a response time without traffic. */
 export interface AlertMetrics {
   /** Endpoints declared or added, including those that are being removed. */
   readonly totalEndpoints: number;
-  /** Endpoints that have a closed circuit and no `loginError`, and are not ejected, being removed, `outdated` or `foreign`. */
+  /** Endpoints that have a closed circuit and no `loginError`, and are not down, ejected, being removed, `outdated` or `foreign`. */
   readonly availableEndpoints: number;
   /** The share of available endpoints, 0 to 1; absent: there is no endpoint. */
   readonly availableRatio?: number;
@@ -34,6 +34,8 @@ export interface AlertMetrics {
   readonly highestLagMs?: number;
   /** Replicas that have stopped replicating. */
   readonly stoppedReplicas?: number;
+  /** 1 while a replica is down or refuses logins, else 0. A rule is checked for each replica by itself. */
+  readonly replicaDown?: number;
   /** Connections open in this process. */
   readonly totalConnections: number;
   /** Callers waiting for a connection. */
@@ -72,6 +74,7 @@ const EVERY_NAME: Readonly<Record<AlertMetricName, true>> = {
   failedRatio: true,
   retryBudget: true,
   missingPrimaries: true,
+  replicaDown: true,
 };
 
 /** Every name, for an error message. */
@@ -87,6 +90,7 @@ export interface Standing {
   /** Out of use, because it did worse than its peers (outlier detection). */
   readonly ejected: boolean;
   readonly loginError?: string;
+  readonly health?: HealthState;
 }
 
 /**
@@ -94,8 +98,11 @@ export interface Standing {
  * one that is down has that after each pause. So an endpoint counts again when its circuit has
  * closed.
  */
-export function isAvailable({ draining, role, circuit, ejected, loginError }: Standing): boolean {
-  return circuit === "closed" && !ejected && !draining && !isBarred(role) && !loginError;
+export function isAvailable(
+  { draining, role, circuit, ejected, loginError, health }: Standing,
+): boolean {
+  return circuit === "closed" && !ejected && !draining && !isBarred(role) && !loginError &&
+    health !== "down";
 }
 
 /** What the metrics need of an endpoint's statistics. */

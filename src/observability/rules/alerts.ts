@@ -8,6 +8,7 @@
  * @module
  */
 
+import type { Alert } from "../../ports/observer.ts";
 import type { AlertMetricName, AlertMetrics } from "./alert-metrics.ts";
 import { ALERT_RULE_NUMBERS } from "../../model/generated/defaults.ts";
 
@@ -40,7 +41,7 @@ export interface AlertRule {
 }
 
 /**
- * The default rules: the three of the availability guide, and four more. To add yours:
+ * The default rules: the three of the availability guide, and five more. To add yours:
  * `[...DEFAULT_ALERTS, mine]`.
  */
 export const DEFAULT_ALERTS: readonly AlertRule[] = [
@@ -99,6 +100,13 @@ export const DEFAULT_ALERTS: readonly AlertRule[] = [
     when: "above",
     threshold: 0,
   },
+  {
+    name: "replicaDown",
+    says: "a replica is down",
+    of: "replicaDown",
+    when: "above",
+    threshold: 0,
+  },
 ];
 
 /** The state of a rule that is not quiet. */
@@ -117,13 +125,7 @@ export interface RuleState {
 export type AlertState = readonly RuleState[];
 
 /** An alert that began to fire, or ended. */
-export interface AlertChange {
-  readonly rule: string;
-  readonly phase: "firing" | "resolved";
-  readonly value: number;
-  readonly threshold: number;
-  readonly says: string;
-}
+export type AlertChange = Omit<Alert, "agoMs">;
 
 export interface AlertStep {
   readonly state: AlertState;
@@ -139,7 +141,7 @@ export const QUIET: AlertState = [];
  */
 export function stepAlerts(
   state: AlertState,
-  reading: AlertMetrics,
+  reading: Partial<AlertMetrics>,
   now: number,
   rules: readonly AlertRule[],
 ): AlertStep {
@@ -152,11 +154,17 @@ export function stepAlerts(
     const after = isKnown ? stepRule(before, value, now, rule) : before;
     if (after !== undefined) next.push(after);
     if (!isKnown || fires(before) === fires(after)) continue;
-    const { name, threshold, says } = rule;
-    const phase = fires(after) ? "firing" : "resolved";
-    changes.push({ rule: name, phase, value, threshold, says });
+    changes.push(changeFor(rule, fires(after), value));
   }
   return { state: next, changes };
+}
+
+export function changeFor(
+  { name, threshold, says }: AlertRule,
+  isFiring: boolean,
+  value: number,
+): AlertChange {
+  return { rule: name, phase: isFiring ? "firing" : "resolved", value, threshold, says };
 }
 
 /** The names of the rules that are firing. */

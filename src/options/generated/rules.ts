@@ -54,6 +54,7 @@ export const RULES: Readonly<Record<Group, Readonly<Record<string, Rule>>>> = {
     requireTenant: {},
     closeTimeoutMs: { default: 5_000, unit: "ms", range: [0, 2_147_483_647] },
     observer: { type: "function" },
+    warnings: { type: "boolean" },
     tracer: {},
     logQueries: {},
   },

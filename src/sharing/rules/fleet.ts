@@ -43,7 +43,11 @@ export function recordReporter(
 ): Fleet {
   const { reporter, seq, prober = false } = report;
   const present: Presence = { reporter, seq, at: now, prober };
-  const others = fleet.reporters.filter((one) => one.reporter !== reporter);
+  // Older ones count for nothing, and stores bill by size.
+  const keptMs = 2 * Math.max(COVER_MS, rules.evidenceMs);
+  const others = fleet.reporters.filter((one) =>
+    one.reporter !== reporter && now - one.at < keptMs
+  );
   return {
     // The latest reporter is first, so that the oldest one is dropped.
     reporters: [present, ...others].slice(0, MAX_REPORTERS),

@@ -36,6 +36,8 @@ export interface CachedEndpoint {
   readonly role: SharedEndpoint["role"];
   readonly lag: SharedEndpoint["lag"];
   readonly removed: boolean;
+  /** Their ages are those at `takenAt`. */
+  readonly changes?: EndpointSnapshot["changes"];
 }
 
 /** What the store says of the whole. */
@@ -50,6 +52,7 @@ export interface CachedSnapshot {
   readonly probes: boolean;
   readonly endpoints: readonly CachedEndpoint[];
   readonly assignment: Assigned | undefined;
+  readonly alerts?: Snapshot["alerts"];
 }
 
 /**
@@ -73,6 +76,7 @@ export function merge(
     probes,
     endpoints: snapshot.endpoints.map((one) => onOwnClock(one, now)),
     assignment: assignment && withInstant(assignment, now),
+    alerts: snapshot.alerts,
   };
 }
 
@@ -102,5 +106,6 @@ function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
     role: role && withInstant(role, now),
     lag: lag && withInstant(lag, now),
     removed,
+    changes: told.changes,
   };
 }

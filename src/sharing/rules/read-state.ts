@@ -58,7 +58,9 @@ export const ASSIGNED: Schema<Assigned> = {
   at: [readNumber, 0],
 };
 
-const CLUSTER: Schema<Omit<Cluster, "otherAssignments" | "servers" | "lists">> = {
+const CLUSTER: Schema<
+  Omit<Cluster, "otherAssignments" | "servers" | "lists" | "changes" | "alerts">
+> = {
   v: [readFormat, REQUIRED],
   origin: [readId, REQUIRED],
   version: [readCount, REQUIRED],

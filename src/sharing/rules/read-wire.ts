@@ -13,13 +13,17 @@ import {
   type LagReport,
   type Report,
   type RoleClaim,
+  type SentAlert,
   SHARED_STATE_FORMAT,
   type Snapshot,
+  type StateChange,
 } from "../../model/shared-state.ts";
 import type { Role } from "../../model/endpoint.ts";
 import {
   field,
   fieldsOf,
+  readAmount,
+  readBy,
   readCount,
   readFlag,
   readId,
@@ -29,7 +33,7 @@ import {
   REQUIRED,
   type Schema,
 } from "./read-json.ts";
-import { MAX_ENDPOINTS, MAX_REASON_LENGTH } from "./state.ts";
+import { MAX_ALERTS, MAX_CHANGES, MAX_ENDPOINTS, MAX_REASON_LENGTH } from "./state.ts";
 
 /** Every format version that this code can read counts as the present one. */
 export function readFormat(value: unknown): number | undefined {
@@ -46,6 +50,36 @@ export function toReason(value: unknown): string | undefined {
   return typeof value === "string" ? value.slice(0, MAX_REASON_LENGTH) : undefined;
 }
 
+/** The rule for a text of this form. */
+function matching<T extends string>(form: RegExp): (value: unknown) => T | undefined {
+  return (value) => typeof value === "string" && form.test(value) ? value as T : undefined;
+}
+
+const readKey = matching(/^\w{1,13}$/);
+const readPhase = matching<SentAlert["phase"]>(/^(firing|resolved)$/);
+
+const CHANGE: Schema<StateChange> = {
+  change: [matching(/^(down|back|primary|isolated|released)$/), REQUIRED],
+  agoMs: [readAmount, 0],
+  because: [toReason, ""],
+};
+
+const SENT_ALERT: Schema<SentAlert> = {
+  key: [readKey, REQUIRED],
+  phase: [readPhase, REQUIRED],
+  number: [readCount, 0],
+  by: [readReporter, REQUIRED],
+  agoMs: [readAmount, 0],
+};
+
+/** The rule for a list that may be absent. */
+function listOf<T>(schema: Schema<T> & object, limit: number): (value: unknown) => T[] | undefined {
+  return (value) =>
+    Array.isArray(value)
+      ? value.slice(0, limit).flatMap((one) => readBy<T>(schema, one) ?? [])
+      : undefined;
+}
+
 const ROLE: Schema<RoleClaim> = {
   role: [toRole, REQUIRED],
   generation: readCount,
@@ -60,6 +94,8 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   agoMs: readMs,
   silent: readFlag,
   silentForMs: readMs,
+  // It becomes part of a stored id.
+  failure: matching(/^[\w (),]{1,60}$/),
   checks: readFlag,
   outdatedAgoMs: readMs,
   role: ROLE,
@@ -81,6 +117,7 @@ export const REPORT: Schema<Omit<Report, "servers">> = {
   prober: readFlag,
   looks: readFlag,
   occasional: readFlag,
+  alert: { key: [readKey, REQUIRED], phase: [readPhase, REQUIRED], after: readCount },
   endpoints: [(list) => readList(list, MAX_ENDPOINTS, ENDPOINT_REPORT, "id"), []],
 };
 
@@ -105,6 +142,7 @@ const ENDPOINT_SNAPSHOT: Schema<EndpointSnapshot> = {
   role: ROLE,
   lag: LAG,
   removed: readFlag,
+  changes: listOf<StateChange>(CHANGE, MAX_CHANGES),
 };
 
 /** A store's answer. */
@@ -125,8 +163,10 @@ export const SNAPSHOT: Schema<Omit<Snapshot, "servers">> = {
     back: readFlag,
     agoMs: [readMs, 0],
   },
+  alerts: listOf<SentAlert>(SENT_ALERT, MAX_ALERTS),
   unrecorded: readFlag,
   refusal: toReason,
+  isContended: readFlag,
 };
 
 /** An operator's command; `undefined`: it is invalid. */

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { changesOf } from "./changes.ts";
 import {
   type EndpointSnapshot,
   SHARED_STATE_FORMAT,
@@ -23,7 +24,7 @@ export function snapshotOf(
   rules: ClusterRules,
   probes: boolean = false,
 ): Snapshot {
-  const { fleet, origin, version, assignment } = cluster;
+  const { fleet, origin, version, assignment, alerts } = cluster;
   const spread = spreadMs(fleet, now, rules);
   const pace = syncPaceMs(cluster, now, rules);
   return withShownIds(cluster, {
@@ -34,7 +35,8 @@ export function snapshotOf(
     spreadMs: Math.ceil(spread),
     fleet: Math.round(size(fleet, now)),
     probes,
-    endpoints: cluster.endpoints.map((one) => entryOf(one, now)),
+    endpoints: cluster.endpoints.map((one) => entryOf(one, cluster, now)),
+    ...(alerts && { alerts: alerts.map((one) => withAge(one, now)) }),
     ...(assignment === undefined ? {} : { assignment: withAge(assignment, now) }),
   });
 }
@@ -61,9 +63,10 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
   return Math.max(rules.busySyncMs, Math.min(rules.quietSyncMs, PACE_SHARE * ageMs));
 }
 
-function entryOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
+function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
   const trial = trialOf(circuit, now) ?? suspicion?.trial;
+  const changes = changesOf(cluster, id).map(({ key: _, ...one }) => withAge(one, now));
   return {
     id,
     ...phaseOf(endpoint, now),
@@ -79,6 +82,7 @@ function entryOf(endpoint: SharedEndpoint, now: number): EndpointSnapshot {
     ...(role === undefined ? {} : { role: withAge(role, now) }),
     ...(lag === undefined ? {} : { lag: withAge(lag, now) }),
     ...(removed === true ? { removed } : {}),
+    ...(changes[0] && { changes }),
   };
 }
 

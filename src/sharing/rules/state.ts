@@ -10,7 +10,7 @@
  */
 
 import type { Role } from "../../model/endpoint.ts";
-import type { KnownServer } from "../../model/shared-state.ts";
+import type { KnownServer, SentAlert, StateChange } from "../../model/shared-state.ts";
 
 /** The most endpoints that are shared. */
 export const MAX_ENDPOINTS = 64;
@@ -30,6 +30,10 @@ export const MAX_ACCUSERS = 128;
 export const MAX_ACCUSERS_IN_ALL = 224;
 /** The most reporters that are stored by name, the latest ones. */
 export const MAX_REPORTERS = 32;
+/** The most changes of state that are kept. With them a small fleet's state still fits one read unit of Deno KV, 4 KiB. */
+export const MAX_CHANGES = 32;
+/** The most alerts whose last claim is kept: one for each recorded outage, and one for each default rule. */
+export const MAX_ALERTS = 40;
 /** A longer id is invalid. */
 export const MAX_ID_LENGTH = 128;
 /**
@@ -168,6 +172,16 @@ export interface StoredServer extends KnownServer {
   readonly key: string;
 }
 
+export interface StoredChange extends Omit<StateChange, "agoMs"> {
+  /** A hash of the endpoint's key. The change outlasts an endpoint that is forgotten for lack of traffic. */
+  readonly key: string;
+  readonly at: number;
+}
+
+export interface StoredAlert extends Omit<SentAlert, "agoMs"> {
+  readonly at: number;
+}
+
 export interface Cluster {
   readonly v: number;
   readonly origin: string;
@@ -186,4 +200,7 @@ export interface Cluster {
   readonly servers?: readonly StoredServer[];
   /** Hashes of the latest lists of endpoints that processes have reported. */
   readonly lists?: readonly string[];
+  /** Of all databases, the latest first. */
+  readonly changes?: readonly StoredChange[];
+  readonly alerts?: readonly StoredAlert[];
 }

@@ -5,6 +5,8 @@
  * @module
  */
 
+import { claimAlert } from "./alert-claim.ts";
+import { recordChanges } from "./changes.ts";
 import { type Report, SHARED_STATE_FORMAT } from "../../model/shared-state.ts";
 import type { ClaimRequest } from "../../ports/store.ts";
 import { applyCommand } from "./command.ts";
@@ -46,11 +48,19 @@ export function stepSharedState(
   now: number,
   context: StepContext,
 ): Cluster {
+  if (event.type === "report" && event.report.alert !== undefined) {
+    return claimAlert(before, event.report.alert, event.report.reporter, now);
+  }
   return stepByServer(
     onClock(before, now, context.rules),
     event,
     now,
-    (part, translated) => stepDatabase(part, translated, now, context),
+    (part, translated) => {
+      const after = stepDatabase(part, translated, now, context);
+      if (after === part && event.type !== "tick") return part;
+      const step = { before: part, event: translated, now, rules: context.rules };
+      return withVersion(part, recordChanges(after, step));
+    },
   );
 }
 
@@ -67,14 +77,9 @@ function stepDatabase(
       return claim(cluster, event.request, now, context);
     case "command":
       // An operator may remove the endpoint that was to replace another one.
-      return withVersion(
-        cluster,
-        decideAll(applyCommand(cluster, event.command, now, context), now, context),
-      );
+      return decideAll(applyCommand(cluster, event.command, now, context), now, context);
     case "tick":
-      return withVersion(cluster, decideAll(cluster, now, context));
-    default:
-      return event satisfies never;
+      return decideAll(cluster, now, context);
   }
 }
 
@@ -100,7 +105,7 @@ function report(cluster: Cluster, received: Report, now: number, context: StepCo
     // A coordinator checks suspects unasked, and may be the one that cannot reach them.
     if (received.prober !== true) after = grantCheck(after, request, now, context);
   }
-  return withVersion(cluster, after);
+  return after;
 }
 
 /** Grants the check of a suspect endpoint, if one is due. */
@@ -146,7 +151,7 @@ function withVersion(before: Cluster, after: Cluster): Cluster {
 }
 
 function isNews(before: Cluster, after: Cluster): boolean {
-  if (before.assignment !== after.assignment) return true;
+  if (before.assignment !== after.assignment || before.changes !== after.changes) return true;
   if (before.endpoints.length !== after.endpoints.length) return true;
   return after.endpoints.some((one, i) => {
     const was = before.endpoints[i];

@@ -7,6 +7,7 @@
  * @module
  */
 
+import { isRecordId, recordIds, recordsIn } from "../record-codec.ts";
 import type { KnownServer } from "../../../model/shared-state.ts";
 import {
   field,
@@ -24,7 +25,9 @@ import {
 import { ASSIGNED, toCluster } from "../read-state.ts";
 import {
   type Cluster,
+  MAX_ALERTS,
   MAX_ASSIGNMENTS,
+  MAX_CHANGES,
   MAX_ENDPOINTS,
   MAX_SERVERS,
   type StoredServer,
@@ -52,8 +55,7 @@ const SERVER: Schema<KnownServer> = {
 
 /** The state as it is written. */
 export function toStored(cluster: Cluster): object {
-  const { servers, ...rest } = cluster;
-  if (servers === undefined) return cluster;
+  const { servers = [], alerts, changes, ...rest } = cluster;
   const rows = servers.map(({ server, database, key, id }) => {
     const head = `@server ${server} ${database}`;
     const whole = `${head} ${key === id ? "" : digest(key)} ${id}`;
@@ -61,7 +63,8 @@ export function toStored(cluster: Cluster): object {
       ? { id: whole }
       : { id: `${head} ${digest(key)} `, ...(key === id ? {} : { longId: id }) };
   });
-  return { ...rest, endpoints: [...rest.endpoints, ...rows] };
+  const records = recordIds(alerts, changes).map((id) => ({ id }));
+  return { ...rest, endpoints: [...rest.endpoints, ...rows, ...records] };
 }
 
 function itemsOf(fields: Fields, name: string, limit: number): readonly unknown[] {
@@ -76,9 +79,15 @@ function textOf(entry: unknown, name: string): string {
 /** The state that was written; `undefined`: it is unusable. */
 export function fromStored(value: unknown): Cluster | undefined {
   const fields = fieldsOf(value) ?? {};
-  const entries = itemsOf(fields, "endpoints", MAX_ENDPOINTS + MAX_SERVERS);
+  const entries = itemsOf(
+    fields,
+    "endpoints",
+    MAX_ENDPOINTS + MAX_SERVERS + MAX_ALERTS + MAX_CHANGES,
+  );
   const rows = entries.filter((one) => ROW.test(textOf(one, "id")));
-  const plain = toCluster({ ...fields, endpoints: entries.filter((one) => !rows.includes(one)) });
+  const endpoints = entries.filter((one) => !rows.includes(one) && !isRecordId(textOf(one, "id")));
+  const read = toCluster({ ...fields, endpoints });
+  const plain = read && { ...read, ...recordsIn(entries.map((one) => textOf(one, "id"))) };
   if (plain === undefined || rows.length === 0) return plain;
   const others = itemsOf(fields, "otherAssignments", MAX_ASSIGNMENTS).flatMap((one) =>
     readBy(ASSIGNED, one) ?? []

@@ -29,6 +29,7 @@ export interface DeploymentPlan {
 }
 
 export class Deployment {
+  readonly primary: ScriptedConnector;
   /** The first replica, `db2`, to which the faults happen. */
   readonly replica: ScriptedConnector;
   /** The regions whose packets to that replica are dropped. */
@@ -45,7 +46,7 @@ export class Deployment {
   constructor(world: World, plan: DeploymentPlan) {
     this.#world = world;
     this.#plan = plan;
-    this.#addServer("primary");
+    this.primary = this.#addServer("primary");
     this.replica = this.#addServer("replica");
     for (let more = 1; more < plan.replicas; more++) this.#addServer("replica");
     this.#unreachable = scripted({ clock: world.clock, latencyMs: LATENCY_MS });

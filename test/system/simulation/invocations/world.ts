@@ -72,6 +72,7 @@ export class World implements Disposable {
   readonly agenda: Agenda = new Agenda();
   readonly usage: Usage = new Usage();
   readonly random: Random;
+  readonly warnings: string[] = [];
   /** Its timers belong to the running invocation. */
   readonly clock: Clock = {
     now: () => this.agenda.now,
@@ -91,6 +92,7 @@ export class World implements Disposable {
     this.#replace(Date, { now: () => EPOCH_MS + Math.floor(clock.now()) });
     this.#replace(performance, { now: () => clock.now() });
     this.#replace(Math, { random });
+    this.#replace(console, { warn: (line: string) => this.warnings.push(line) });
     this.#replace(globalThis, {
       navigator: { userAgent: platform === "workers" ? "Cloudflare-Workers" : "Node.js" },
       setTimeout: (wake: () => void, delayMs: number) => clock.after(delayMs, wake),

@@ -1,0 +1,14 @@
+/**
+ * The warnings of a client without a logger: one line for each change of state.
+ *
+ * @module
+ */
+
+import type { ObservabilityClient } from "./state.ts";
+
+/** Writes the line, unless the application has a logger or has turned warnings off. */
+export function warn({ settings, bus, runtime, over }: ObservabilityClient, line: string): void {
+  if (over || !(settings.warnings ?? bus.loggers === 0)) return;
+  // A server's message may have line breaks.
+  runtime.warn?.(`holdfast: ${line.replaceAll(/\p{Cc}+/gu, " ")}`);
+}

@@ -1,0 +1,129 @@
+/**
+ * The store's record of the last changes of state. It compares each endpoint with its last recorded change, and not with
+ * the state before the event, so it also notices what a process of an earlier release has changed.
+ *
+ * @module
+ */
+
+import type { ClusterRules } from "../../model/cluster-rules.ts";
+import type { EndpointReport } from "../../model/shared-state.ts";
+import type { ClusterEvent } from "./event.ts";
+import { findDown } from "./evidence.ts";
+import { digest } from "./identity/server-name.ts";
+import { type Cluster, MAX_CHANGES, type SharedEndpoint, type StoredChange } from "./state.ts";
+
+/**
+ * Two failures this far apart, without an answer to any process in between, are an outage. By default every process
+ * reports within this time. Workers KV has no other evidence from clients that make one call.
+ */
+const OUTAGE_MS = 15_000;
+
+const BY_OPERATOR = "by an operator";
+
+interface Step {
+  readonly before: Cluster;
+  readonly event: ClusterEvent;
+  readonly now: number;
+  readonly rules: ClusterRules;
+}
+
+type NewChange = readonly [change: StoredChange["change"], because: string, at?: number];
+
+/** The changes of one endpoint, the latest first. */
+export function changesOf({ changes = [] }: Cluster, id: string): readonly StoredChange[] {
+  const key = changes.length > 0 && digest(id);
+  return changes.filter((one) => one.key === key);
+}
+
+/** Among the changes of one endpoint, the outage or isolation that has not ended. */
+export function openChange<T extends Pick<StoredChange, "change">>(
+  changes: readonly T[],
+): T | undefined {
+  const last = changes.find(({ change }) => change !== "primary");
+  return last?.change === "down" || last?.change === "isolated" ? last : undefined;
+}
+
+/** Records what has changed. The same reference: nothing has. */
+export function recordChanges(after: Cluster, step: Step): Cluster {
+  let cluster = after;
+  for (const endpoint of after.endpoints) {
+    const was = step.before.endpoints.find(({ id }) => id === endpoint.id) ?? endpoint;
+    const found = [changeOf(endpoint, was, after, step), promotionOf(endpoint, was, after, step)];
+    for (const [change, because, at = step.now] of found.filter((one) => one !== undefined)) {
+      const key = digest(endpoint.id);
+      cluster = withChange(cluster, { key, change, at: Math.floor(at), because });
+    }
+  }
+  return cluster;
+}
+
+function changeOf(
+  endpoint: SharedEndpoint,
+  was: SharedEndpoint,
+  cluster: Cluster,
+  { event, now, rules }: Step,
+): NewChange | undefined {
+  const { id, circuit, removed, heldSince, suspicion, accusers, answeredAt = -Infinity } = endpoint;
+  const changes = changesOf(cluster, id);
+  const open = openChange(changes);
+  const isIsolated = removed === true || circuit.phase === "isolated";
+  if (isIsolated !== (open?.change === "isolated")) {
+    return [isIsolated ? "isolated" : "released", BY_OPERATOR];
+  }
+  if (isIsolated) return undefined;
+  const told = event.type === "report"
+    ? event.report.endpoints.find((one) => one.id === id)
+    : undefined;
+  const outSince = circuit.phase === "open" ? circuit.since : heldSince;
+  const isDown = outSince !== undefined || failsAgain(endpoint, told, now) ||
+    (accusers.every(({ lastAt }) => lastAt >= answeredAt) &&
+      findDown(endpoint, cluster.fleet, now, rules) !== undefined);
+  if (open !== undefined) {
+    const isBack = !isDown && suspicion === undefined &&
+      answeredAt > Math.min(open.at + 1, now - 1);
+    return isBack ? ["back", "it answers again"] : undefined;
+  }
+  if (!isDown) return undefined;
+  const since = Math.min(was.suspicion?.since ?? now, outSince ?? now);
+  const at = Math.max(since, answeredAt, changes[0]?.at ?? since);
+  return ["down", told?.failure ?? "it does not answer", at];
+}
+
+function failsAgain(
+  { suspicion }: SharedEndpoint,
+  told: EndpointReport | undefined,
+  now: number,
+): boolean {
+  return now - (told?.silentForMs ?? Infinity) - (suspicion?.since ?? now) >= OUTAGE_MS;
+}
+
+/** The first primary that the store hears of is no change. */
+function promotionOf(
+  { id, role }: SharedEndpoint,
+  was: SharedEndpoint,
+  cluster: Cluster,
+  { before }: Step,
+): NewChange | undefined {
+  const { assignment, changes = [], endpoints } = cluster;
+  const isAssigned = assignment?.to === id && assignment.number !== before.assignment?.number;
+  const isPromoted = role?.role === "primary" && was.role?.role !== "primary" &&
+    before.endpoints.some((one) => one === was ? one.role : one.role?.role === "primary");
+  if (!isAssigned && !isPromoted) return undefined;
+  // A failover is commanded, and then reported.
+  const last = changes.find(({ change, key }) =>
+    change === "primary" && endpoints.some((one) => digest(one.id) === key)
+  );
+  if (last?.key === digest(id)) return undefined;
+  return ["primary", isAssigned ? "by a failover" : "it was promoted"];
+}
+
+/** A full record drops its oldest change that has ended. One that has not would only be recorded again. */
+function withChange(cluster: Cluster, change: StoredChange): Cluster {
+  const all = [change, ...cluster.changes ?? []];
+  const open = cluster.endpoints.map(({ id }) =>
+    openChange(changesOf({ ...cluster, changes: all }, id))
+  );
+  const dropped = all.length > MAX_CHANGES && all.findLast((one) => !open.includes(one));
+  if (dropped === undefined) return cluster;
+  return { ...cluster, changes: all.filter((one) => one !== dropped) };
+}
