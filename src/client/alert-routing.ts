@@ -13,7 +13,7 @@ import type { SharedState } from "../sharing/state.ts";
 import type { ClientState } from "./client-state.ts";
 
 /** These metrics are about no server, so each process sends its own alerts. */
-export const OF_ONE_PROCESS: readonly (AlertMetricName | undefined)[] = [
+const OF_ONE_PROCESS: readonly (AlertMetricName | undefined)[] = [
   "totalConnections",
   "waitingCallers",
   "runningCalls",

@@ -12,10 +12,15 @@ import {
   type AlertMetrics,
   alertMetricsOf,
 } from "../observability/rules/alert-metrics.ts";
-import { type AlertChange, QUIET, stepAlerts } from "../observability/rules/alerts.ts";
-import { countsAsPrimary } from "../sharing/shared-alerts.ts";
+import {
+  type AlertChange,
+  namesServers,
+  QUIET,
+  stepAlerts,
+} from "../observability/rules/alerts.ts";
+import { countsAsReplica } from "../sharing/shared-alerts.ts";
 import { secondPrimaries, stillPrimary } from "../topology/rules/rejoin-status.ts";
-import { OF_ONE_PROCESS, raise, shareAlerts } from "./alert-routing.ts";
+import { raise, shareAlerts } from "./alert-routing.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
 import { readStats } from "./statistics.ts";
 import type { Stats } from "./stats-types.ts";
@@ -86,7 +91,7 @@ export async function checkAlerts(client: ClientState): Promise<void> {
 }
 
 function isDownReplica(client: ClientState, endpoint: EndpointState): boolean {
-  return shownHealth(client, endpoint) === "down" && !countsAsPrimary(client, endpoint) &&
+  return shownHealth(client, endpoint) === "down" && countsAsReplica(client, endpoint) &&
     endpoint.circuit.phase !== "isolated" && !endpoint.member.draining;
 }
 
@@ -94,7 +99,7 @@ function isDownReplica(client: ClientState, endpoint: EndpointState): boolean {
 function detailsOf(
   { topology, endpoints }: ClientState,
   stats: Stats,
-  { phase, endpoint }: AlertChange,
+  { phase, endpoint, says }: AlertChange,
   of: AlertMetricName | undefined,
 ): readonly string[] {
   if (endpoint !== undefined) {
@@ -107,7 +112,7 @@ function detailsOf(
       }`,
     ];
   }
-  if (phase !== "firing" || OF_ONE_PROCESS.includes(of)) return [];
+  if (phase !== "firing") return [];
   if (of === "historyChanges") {
     return topology.historyChange ? [topology.historyChange.because] : [];
   }
@@ -116,6 +121,7 @@ function detailsOf(
       `Endpoint "${member.endpoint.id}": ${stillPrimary(topology, member)}`
     );
   }
+  if (!namesServers({ says })) return [];
   return stats.endpoints.filter(({ because }) => because.length > 0).map((
     { id, health, because },
   ) => `Endpoint "${id}"${health === "down" ? " is down" : `: ${because.join(", ")}`}`);

@@ -60,7 +60,7 @@ async function readStore(
   const { client } = scope;
   const reading = client.refreshSharedState?.(
     scope,
-    question === "statistics" ? READY_MS : Infinity,
+    question === "statistics",
   );
   // A slow store must not make a process look unready.
   if (question === "readiness") answer(await wait(scope, undefined, PATIENCE_MS, reading));

@@ -10,5 +10,5 @@ import type { ObservabilityClient } from "./state.ts";
 export function warn({ settings, bus, runtime, over }: ObservabilityClient, line: string): void {
   if (over || !(settings.warnings ?? bus.loggers === 0)) return;
   // A server's message may have line breaks.
-  runtime.warn?.(`holdfast: ${line.replaceAll(/\p{Cc}+/gu, " ")}`);
+  runtime.warn?.(`holdfast: ${line.replaceAll(/\s+/g, " ")}`);
 }

@@ -5,8 +5,14 @@
  * @module
  */
 
+import { isInUse } from "../health/hosts.ts";
 import { SHARED_STATE_FORMAT } from "../model/shared-state.ts";
-import { type AlertChange, type AlertRule, changeFor } from "../observability/rules/alerts.ts";
+import {
+  type AlertChange,
+  type AlertRule,
+  changeFor,
+  namesServers,
+} from "../observability/rules/alerts.ts";
 import { ALERT_RULE_NUMBERS } from "../model/generated/defaults.ts";
 import type { SharedAlert } from "../observability/alert-state.ts";
 import { openChange } from "./rules/changes.ts";
@@ -29,6 +35,11 @@ export function countsAsPrimary({ topology }: SharingClient, { member }: Sharing
       !topology.members.some(({ role }) => role === "primary"));
 }
 
+/** The unused hosts of an endpoint serve no reads, and do not count. */
+export function countsAsReplica(client: SharingClient, endpoint: SharingEndpoint): boolean {
+  return !countsAsPrimary(client, endpoint) && isInUse(client, endpoint);
+}
+
 /** The alerts that follow from the last snapshot. */
 export function outageAlerts(client: SharingClient): readonly SharedAlert[] {
   const all = [...client.endpoints.values()];
@@ -43,7 +54,7 @@ export function outageAlerts(client: SharingClient): readonly SharedAlert[] {
       return (one && alertFor(client, rule, one, true)) ?? [];
     }
     if (rule.of !== "replicaDown") return [];
-    return all.flatMap((one) => alertFor(client, rule, one, !primaries.includes(one)) ?? []);
+    return all.flatMap((one) => alertFor(client, rule, one, countsAsReplica(client, one)) ?? []);
   });
 }
 
@@ -55,16 +66,18 @@ function alertFor(
 ): SharedAlert | undefined {
   const last = openChange(changes) ?? changes[0];
   if (last === undefined) return undefined;
+  const isOfReplica = rule.of === "replicaDown";
   const isFiring = last.change === "down" ||
-    (last.change === "isolated" && rule.of === "missingPrimaries");
+    (last.change === "isolated" && !isOfReplica);
   // No later client may come to send the all-clear, so by default it does not wait.
   const { forMs = ALERT_RULE_NUMBERS.forMs } = rule;
   const clearForMs = rule.clearForMs ?? 0;
   if (isFiring ? !mayFire || last.agoMs < forMs : last.agoMs < clearForMs) return undefined;
   const change = {
     ...changeFor(rule, isFiring, Number(isFiring)),
-    says: `${rule.says}. Endpoint "${id}" is ${last.change}: ${last.because}`,
-    ...(rule.of === "replicaDown" && { endpoint: id }),
+    ...((isOfReplica || namesServers(rule)) &&
+      { says: `${rule.says}. Endpoint "${id}" is ${last.change}: ${last.because}` }),
+    ...(isOfReplica && { endpoint: id }),
   };
   const key = keyOf(client, change);
   const sent = client.sharedState?.cached?.alerts?.find((one) => one.key === key);

@@ -39,8 +39,8 @@ export interface SharingClient extends CallClient {
   readonly sharedState: SharedState | undefined;
   /** Called when a snapshot has been applied. */
   afterSnapshot?: () => void;
-  /** Syncs if that is due, or the snapshot is older than `maxAgeMs`. Never rejects. */
-  refreshSharedState?(scope: SharingScope, maxAgeMs: number): Promise<void>;
+  /** Syncs for an operator: ahead of the schedule if `isUrgent`. Never rejects. */
+  refreshSharedState?(scope: SharingScope, isUrgent: boolean): Promise<void>;
   /** Work to be done once the background work of a request is over. Never rejects. */
   afterRequest: ((scope: SharingScope) => Promise<void>) | undefined;
   /**

@@ -26,6 +26,10 @@ const WITH_THIS_CALL_MS = 5_000;
 /** The most syncs in a row that repeat a report, where no timer runs between requests. */
 const MAX_FOLLOW_UPS = 3;
 
+/** The least time between two syncs for operators' requests, and for one stream, whose request has 50 subrequests on a free plan. */
+const ASKED_GAP_MS = 1_000;
+const WATCHED_GAP_MS = 2_000;
+
 /** The longest pause of a client without calls, in intervals: ten minutes by default (our choice). */
 const MAX_IDLE_INTERVALS = 60;
 
@@ -35,7 +39,7 @@ const MAX_IDLE_INTERVALS = 60;
 export function startSharing(client: SharingClient, sharedState: SharedState): void {
   // Most findings come after the call is over: from a probe that runs beside it.
   client.afterRequest = syncIfUrgent;
-  client.refreshSharedState = (scope, maxAgeMs) => refresh(scope, sharedState, maxAgeMs);
+  client.refreshSharedState = (scope, isUrgent) => refresh(scope, sharedState, isUrgent);
   client.sharedMonitoring = {
     isMonitoredElsewhere: (endpoint: SharingEndpoint) => isMonitoredElsewhere(client, endpoint),
     waitMs: () => coldStartWaitMs(client),
@@ -240,13 +244,14 @@ export async function syncIfDue(scope: SharingScope): Promise<void> {
 async function refresh(
   scope: SharingScope,
   sharedState: SharedState,
-  maxAgeMs: number,
+  isUrgent: boolean,
 ): Promise<void> {
   const { client, runtime: { clock } } = scope;
-  if (clock.now() - sharedState.syncedAt > maxAgeMs && !sharedState.isStoreLost) {
-    sharedState.dueAt = clock.now();
+  const isOld = clock.now() - sharedState.syncedAt >= (isUrgent ? ASKED_GAP_MS : WATCHED_GAP_MS);
+  if (isOld && isUrgent && !sharedState.isStoreLost) sharedState.dueAt = clock.now();
+  if (isOld && isSyncDue(client, sharedState, clock.now())) {
+    return await syncFully(scope, sharedState);
   }
-  if (isSyncDue(client, sharedState, clock.now())) return await syncFully(scope, sharedState);
   while (!client.over && isSyncing(client, sharedState, clock.now())) {
     await wait(client, undefined, POLL_MS);
   }

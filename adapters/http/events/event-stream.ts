@@ -66,10 +66,8 @@ async function sendEvents(
       last = id;
     }
     if (now >= statsAt) {
-      const stats = `{"at":${now},"stats":${
-        statsText(await freshStats(db, c, statsAt === 0 ? "statistics" : "stream"))
-      }}`;
-      await stream.writeSSE({ event: "stats", data: stats });
+      const stats = statsText(await freshStats(db, c, statsAt === 0 ? "statistics" : "stream"));
+      await stream.writeSSE({ event: "stats", data: `{"at":${Date.now()},"stats":${stats}}` });
       statsAt = now + statsMs;
     }
     if (now >= aliveAt) {

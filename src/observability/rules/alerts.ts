@@ -159,6 +159,11 @@ export function stepAlerts(
   return { state: next, changes };
 }
 
+/** Whether the servers are added to this message. Programs may match the messages of their own rules. */
+export function namesServers({ says }: { readonly says: string }): boolean {
+  return DEFAULT_ALERTS.some((one) => one.says === says);
+}
+
 export function changeFor(
   { name, threshold, says }: AlertRule,
   isFiring: boolean,

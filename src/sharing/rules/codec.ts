@@ -17,7 +17,8 @@ import { readBy, type Rule } from "./read-json.ts";
 import { quietly } from "../../model/quietly.ts";
 
 export function encodeCluster(cluster: Cluster): string {
-  return JSON.stringify(toStored(cluster));
+  // Every release reads a missing flag as false.
+  return JSON.stringify(toStored(cluster)).replaceAll(',"prober":false', "");
 }
 
 /**

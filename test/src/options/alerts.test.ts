@@ -45,6 +45,7 @@ describe("HoldfastOptions.alerts", () => {
       "secondPrimary",
       "historyChanged",
       "replicationStopped",
+      "replicaDown",
     ]);
     expect({ deliver, intervalMs }).toEqual({ deliver: [], intervalMs: 5_000 });
   });

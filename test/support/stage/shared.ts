@@ -117,7 +117,9 @@ export interface SharedStage {
 
 /** All isolates have the place's powers; by default they are as in a Worker that keeps its sockets. */
 export function sharedStage(
-  allows: Partial<Pick<Runtime, "persistentIO" | "background" | "coordinates" | "invocation">> = {},
+  allows: Partial<
+    Pick<Runtime, "persistentIO" | "background" | "coordinates" | "invocation" | "warn">
+  > = {},
 ): SharedStage {
   const first = virtualRuntime(7);
   const { clock } = first;

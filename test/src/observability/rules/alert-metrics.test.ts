@@ -88,9 +88,9 @@ describe("alertMetricsOf()", () => {
     expect(read(WELL).missingPrimaries).toBeUndefined();
   });
 
-  test("gives the numbers that ALERT_METRIC_NAMES lists", () => {
+  test("gives the numbers that ALERT_METRIC_NAMES lists, except that of one replica", () => {
     expect(Object.keys(read({ ...WELL, role: "primary", lagMs: 5 })).sort()).toEqual(
-      [...ALERT_METRIC_NAMES].sort(),
+      ALERT_METRIC_NAMES.filter((name) => name !== "replicaDown").sort(),
     );
   });
 });

@@ -1,0 +1,171 @@
+/** What an operator learns from clients that share a store: statistics, alerts and warnings. */
+
+import { describe, expect, test } from "vitest";
+import { type Alert, DEFAULT_ALERTS, type Holdfast, type HoldfastOptions } from "../../../mod.ts";
+import { sharedStage } from "../../support/stage/shared.ts";
+
+function fleet() {
+  const lines: string[] = [], alerts: Alert[] = [];
+  const stage = sharedStage({ background: true, warn: (line) => lines.push(line) });
+  const { clock } = stage;
+  const deliver = (alert: Alert): void => void alerts.push(alert);
+  const client = (options: object = {}): Holdfast =>
+    stage.isolate(
+      { observer: undefined, alerts: { deliver }, ...options } as unknown as HoldfastOptions,
+    );
+  return {
+    ...stage,
+    lines,
+    deliver,
+    client,
+    sent: (rule = "replicaDown") =>
+      alerts.filter((one) => one.rule === rule).map(({ phase, endpoint = "" }) =>
+        `${phase} ${endpoint}`.trim()
+      ),
+    /** Each client reads once a second. */
+    async use(seconds: number, ...clients: Holdfast[]) {
+      for (let i = 0; i < seconds; i++) {
+        for (const db of clients) db.query("select 1").catch(() => {});
+        await clock.advance(1_000);
+      }
+    },
+    async shown(db = client()) {
+      await clock.runUntil(db.checkHealth("statistics", () => {}));
+      return db.stats();
+    },
+  };
+}
+
+describe("a new client's statistics", () => {
+  test("have the fleet's outage, isolation and alert", async () => {
+    const f = fleet(), db = f.client();
+    await f.use(2, db);
+    await f.clock.runUntil(db.command({ type: "isolate", endpoint: "c" }));
+    f.a.condition = "silent";
+    await f.use(60, db);
+    expect(await f.shown()).toMatchObject({
+      endpoints: [{ health: "down" }, { health: "alive" }, { circuit: "isolated" }],
+      total: { available: 1 },
+      alerts: { firing: ["noPrimary"] },
+      sharing: { state: "fresh", changes: [{ change: "down" }, { change: "isolated" }] },
+    });
+  });
+
+  test.each(["refusing", "silent"] as const)(
+    "have a %s server that the store does not know of",
+    async (fault) => {
+      const f = fleet();
+      f.b.condition = fault;
+      expect((await f.shown()).endpoints.map(({ health }) => health)).toEqual([
+        "alive",
+        "down",
+        "alive",
+      ]);
+    },
+  );
+
+  test("come without the store if it hangs", async () => {
+    const f = fleet();
+    f.store.mood = "hangs";
+    expect(await f.shown()).toMatchObject({ total: { available: 3 }, sharing: { state: "cold" } });
+  });
+});
+
+describe("alerts", () => {
+  test.each(["a store", "no store", "a failing store"])(
+    "name each replica that dies, with %s",
+    async (store) => {
+      const f = fleet(), db = f.client(store === "no store" ? { store: undefined } : {});
+      await f.use(2, db);
+      if (store === "a failing store") f.store.mood = "refuses";
+      for (const step of [() => f.b.die(), () => f.c.die(), () => f.b.revive()]) {
+        step();
+        await f.use(60, db);
+      }
+      expect(f.sent()).toEqual(["firing b", "firing c", "resolved b"]);
+      expect(f.lines.filter((line) => line.includes("endpoint"))).toEqual([
+        expect.stringContaining('"b" is down'),
+        expect.stringContaining('"c" is down'),
+        'holdfast: endpoint "b" is back',
+      ]);
+    },
+  );
+
+  test("are left to the client that has a sink, which waits for its rule's forMs", async () => {
+    const f = fleet();
+    const rules = DEFAULT_ALERTS.map((rule) => ({ ...rule, forMs: 40_000 }));
+    const clients = [f.client({ alerts: {} }), f.client({ alerts: { rules, deliver: f.deliver } })];
+    f.b.die();
+    await f.use(35, ...clients);
+    expect(f.sent()).toEqual([]);
+    await f.use(20, ...clients);
+    expect(f.sent()).toEqual(["firing b"]);
+  });
+
+  test("get their all-clear from another client after the sender has ended", async () => {
+    const f = fleet(), first = f.client();
+    f.b.die();
+    await f.use(20, first);
+    await f.clock.runUntil(first.close());
+    f.b.revive();
+    await f.use(40, f.client());
+    expect(f.sent()).toEqual(["firing b", "resolved b"]);
+  });
+
+  test("are not sent for a restart of three seconds, or for an isolated replica", async () => {
+    const f = fleet(), db = f.client();
+    await f.use(2, db);
+    await f.clock.runUntil(db.command({ type: "isolate", endpoint: "c" }));
+    f.b.die();
+    f.c.die();
+    await f.use(3, db);
+    f.b.revive();
+    await f.use(40, db);
+    expect(f.sent()).toEqual([]);
+  });
+
+  test("about one process come from each process", async () => {
+    const f = fleet();
+    const rule = { name: "own", says: "x", of: "totalConnections", when: "above", threshold: 0 };
+    const options = { alerts: { rules: [rule], deliver: f.deliver } };
+    await f.use(20, f.client(options), f.client(options));
+    expect(f.sent("own")).toEqual(["firing", "firing"]);
+  });
+});
+
+describe("warnings", () => {
+  test("tell of a store that fails for a client of one call", async () => {
+    const f = fleet(), db = f.client();
+    f.store.mood = "refuses";
+    await f.clock.runUntil(db.query("select 1").then(() => db.close()));
+    expect(f.lines).toEqual([expect.stringContaining("the staged store fails")]);
+  });
+
+  test("tell once of a store that stays away, and of its return", async () => {
+    const f = fleet(), db = f.client();
+    f.store.mood = "refuses";
+    await f.use(60, db);
+    f.store.mood = "well";
+    await f.use(60, db);
+    expect(f.lines.slice(1)).toEqual(["holdfast: the staged store is back"]);
+  });
+
+  test("are not repeated by clients that learn of the outage from the store", async () => {
+    const f = fleet();
+    f.b.die();
+    await f.use(5, f.client());
+    for (let i = 0; i < 5; i++) await f.use(3, f.client());
+    expect(f.lines).toHaveLength(1);
+  });
+
+  test("are absent while all is well, with a logger, and if they are turned off", async () => {
+    const f = fleet(), healthy = f.client(), logging = f.client({ store: undefined });
+    await f.use(30, healthy);
+    await f.clock.runUntil(healthy.close());
+    logging.on("*", () => {});
+    f.b.die();
+    f.store.mood = "refuses";
+    await f.use(20, logging, f.client({ observer: () => {} }), f.client({ warnings: false }));
+    expect(f.lines).toEqual([]);
+  });
+});
