@@ -451,7 +451,7 @@ const config: OxlintConfig = {
       message: "A query builder's adapter uses mod.ts, and how connectors read values.",
     }),
     forbidImports([
-      "adapters/http/{results/*,sql/reply,read-only/read}.ts",
+      "adapters/http/{results/*,sql/reply,read-only/read,events/hub}.ts",
       "adapters/kysely/connection.ts",
     ], {
       group: [
@@ -466,7 +466,8 @@ const config: OxlintConfig = {
         "**/postgres/*/**",
         "!**/postgres/types/**",
       ],
-      message: "What reads rows as they arrive uses model/ and stream(), and mod.ts for the rest.",
+      message:
+        "What reads rows or events as they arrive uses model/ and stream(), and mod.ts for the rest.",
     }),
     // The page knows holdfast by its types, and brings nothing but Preact.
     forbidImports(["dashboard/**/*.{ts,tsx}"], {

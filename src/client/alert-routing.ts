@@ -8,7 +8,12 @@ import { AlertDelivery } from "../observability/alert-delivery.ts";
 import type { SharedAlert } from "../observability/alert-state.ts";
 import type { AlertMetricName } from "../observability/rules/alert-metrics.ts";
 import type { AlertChange } from "../observability/rules/alerts.ts";
-import { claimDelivery, countsAsPrimary, outageAlerts } from "../sharing/shared-alerts.ts";
+import {
+  claimDelivery,
+  countsAsPrimary,
+  outageAlerts,
+  RECOVERY_MS,
+} from "../sharing/shared-alerts.ts";
 import type { SharedState } from "../sharing/state.ts";
 import type { ClientState } from "./client-state.ts";
 
@@ -22,9 +27,6 @@ const OF_ONE_PROCESS: readonly (AlertMetricName | undefined)[] = [
 
 /** A claim that the store still lacks after this time was lost: Workers KV shows a write within a minute. */
 const CLAIM_AGAIN_MS = 60_000;
-
-/** A client's own rules may notice this late that a server is back: the longest pause of a circuit breaker. */
-const RECOVERY_MS = 30_000;
 
 /** Emits a change that this process has found, and sends it unless another process does. */
 export function raise(

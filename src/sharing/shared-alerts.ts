@@ -25,6 +25,9 @@ import { ask } from "./sync.ts";
 /** No call waits for a claim, and Workers KV may have to wait a second before it writes (our choice). */
 const CLAIM_TIMEOUT_MS = 3_000;
 
+/** A client may learn this late that a server is back: the longest pause of a circuit breaker. */
+export const RECOVERY_MS = 30_000;
+
 /** An alert without an all-clear covers an outage that begins within this time (our choice). */
 const STALE_MS = 60_000;
 
@@ -82,11 +85,11 @@ function alertFor(
   const key = keyOf(client, change);
   const sent = client.sharedState?.cached?.alerts?.find((one) => one.key === key);
   const wasFiring = sent?.phase === "firing";
-  // An alert that is newer than the end of the outage is about something else, such as a refused login.
-  const isOlder = (than = Infinity): boolean => (sent?.agoMs ?? 0) >= than;
+  // An alert from well after the end of the outage is about something else, such as a refused login.
+  const isOlder = (thanMs: number): boolean => (sent?.agoMs ?? 0) >= thanMs;
   const isDue = isFiring
     ? !wasFiring || isOlder(last.agoMs + STALE_MS)
-    : wasFiring && isOlder(last.agoMs - 1);
+    : wasFiring && isOlder(last.agoMs - RECOVERY_MS);
   return { change, after: isDue ? sent?.number ?? 0 : undefined };
 }
 

@@ -66,7 +66,9 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
 function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
   const trial = trialOf(circuit, now) ?? suspicion?.trial;
-  const changes = changesOf(cluster, id).map(({ key: _, ...one }) => withAge(one, now));
+  const changes = changesOf(cluster, id).map(({ change, because, at }) =>
+    withAge({ change, because, at }, now)
+  );
   return {
     id,
     ...phaseOf(endpoint, now),
