@@ -19,15 +19,10 @@ export function unlessAborted<T>(
   const signal = given ?? AbortSignal.timeout(timeoutMs);
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(timeoutError(store, signal));
-    const settle = (then: () => void): void => {
-      signal.removeEventListener("abort", stop);
-      then();
-    };
-    signal.addEventListener("abort", stop, { once: true });
-    work.then(
-      (value) => settle(() => resolve(value)),
-      (error: unknown) =>
-        settle(() => reject(error instanceof Error ? error : new Error(String(error)))),
+    signal.addEventListener("abort", stop);
+    work.finally(() => signal.removeEventListener("abort", stop)).then(
+      resolve,
+      (error: unknown) => reject(error instanceof Error ? error : new Error(String(error))),
     );
   });
 }

@@ -16,7 +16,7 @@ import type { StoreTerms, StrongStore } from "../../../src/ports/store.ts";
 import type { Cell, CellValue } from "./cell.ts";
 import { FleetTime } from "./fleet-time.ts";
 import { lastReportTime, readStoredState } from "./stored-state.ts";
-import { cellError, checkedSwap, checkedValue } from "./check-reply.ts";
+import { cellError, checkedValue } from "./check-reply.ts";
 import {
   claimOperation,
   commandOperation,
@@ -107,7 +107,7 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
   }
 
   async function applyOperation<T>(
-    operation: StoreOperation<T>,
+    { event, answer }: StoreOperation<T>,
     context: StepContext,
     signal: AbortSignal | undefined,
   ): Promise<T> {
@@ -121,15 +121,14 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
       }
       const { mark } = present;
       const { cluster, now } = readStoredState(present, cell.name, (lastReportAt, at) => {
-        return fleetTime.at({ mark, lastReportAt }, at);
+        return fleetTime.at(mark, lastReportAt, at);
       });
-      const after = stepSharedState(cluster, operation.event, now, context);
-      const { event } = operation;
+      const after = stepSharedState(cluster, event, now, context);
       const isUnrecorded = event.type === "report" && event.report.occasional === true &&
         !isWorthRecording(cluster, after, now, context.rules);
       if (after === cluster || isUnrecorded) {
         if (isFresh) {
-          return operation.answer(after, cluster, {
+          return answer(after, cluster, {
             now,
             rules: paced(context.rules, tripMs),
             isUnrecorded,
@@ -143,14 +142,16 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
       const from = present;
       const text = encodeCluster(after);
       const { swapped, reading } = await timeRoundTrip(async () => {
-        return checkedSwap(await cell.swap(from, text, signal), cell.name);
+        const swap = await cell.swap(from, text, signal);
+        checkedValue(swap.reading, cell.name);
+        return swap;
       });
       last = { reading, receivedAt: clock.now() };
       if (swapped) {
-        fleetTime.recordWrite({ mark: reading.mark, lastReportAt: lastReportTime(after) });
+        fleetTime.recordWrite(reading.mark, lastReportTime(after));
         const rules = paced(context.rules, tripMs);
         const laterMs = Math.max(0, reading.now - from.now);
-        return operation.answer(after, cluster, { now: now + laterMs, rules });
+        return answer(after, cluster, { now: now + laterMs, rules });
       }
       present = reading;
       isFresh = true;
@@ -158,25 +159,30 @@ export function cellStore(cell: Cell, { clock = performance }: CellStoreOptions 
       await pause(pauseMs(tries - TRIES_WITHOUT_BACKOFF, tripMs, context.random), signal);
       present = undefined;
     }
-    throw conflictError(cell.name);
+    throw new StoreError(
+      `The ${cell.name} store had write conflicts ${MAX_TRIES} times in a row: too many processes share one ` +
+        "key. Raise the sync interval, or share by region (a key for each).",
+      { overloaded: true },
+    );
   }
 
-  function run<T>(
-    createOperation: () => StoreOperation<T>,
+  const method = <I, T>(operationFor: (input: I) => StoreOperation<T>) =>
+  (
+    input: I,
     { rules = CLUSTER_DEFAULTS, random = Math.random(), signal }: Partial<StoreTerms> = {},
-  ): Promise<T> {
+  ): Promise<T> => {
     const syncsPerSecond = Math.min(rules.syncsPerSecond, MAX_SYNCS_PER_SECOND);
     const context: StepContext = { random, rules: { ...rules, syncsPerSecond } };
-    const work = async (): Promise<T> => applyOperation(createOperation(), context, signal);
+    const work = async (): Promise<T> => applyOperation(operationFor(input), context, signal);
     return unlessAborted(work(), cell.name, signal);
-  }
+  };
 
   return {
     name: cell.name,
     consistency: "strong",
-    sync: (report, terms) => run(() => syncOperation(report), terms),
-    claim: (request, terms) => run(() => claimOperation(request), terms),
-    command: (command, terms) => run(() => commandOperation(command), terms),
+    sync: method(syncOperation),
+    claim: method(claimOperation),
+    command: method(commandOperation),
   };
 }
 
@@ -197,12 +203,4 @@ function pauseMs(number: number, tripMs: number, random: number): number {
   const firstMs = 2 * Math.max(MIN_BACKOFF_MS, tripMs);
   const backoff = { firstMs, maxMs: MAX_BACKOFF_MS, jitterRatio: 1 };
   return backoffMs(number + 1, nthDraw(random, number), backoff);
-}
-
-function conflictError(store: string): StoreError {
-  return new StoreError(
-    `The ${store} store had write conflicts ${MAX_TRIES} times in a row: too many processes share one ` +
-      "key. Raise the sync interval, or share by region (a key for each).",
-    { overloaded: true },
-  );
 }

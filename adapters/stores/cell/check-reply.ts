@@ -6,7 +6,7 @@
  */
 
 import { isHoldfastError, StoreError } from "../../../src/errors.ts";
-import type { CellValue, Swap } from "./cell.ts";
+import type { CellValue } from "./cell.ts";
 
 /** Returns a holdfast error unchanged, and replaces any other error with a `StoreError` that omits its message. */
 export function cellError(thrown: unknown, store: string): Error {
@@ -22,14 +22,8 @@ export function checkedValue(reading: CellValue, store: string): CellValue {
   const { text, mark, now } = reading as Partial<Record<keyof CellValue, unknown>>;
   if (text !== undefined && typeof text !== "string") throw invalidValueError(store, "text");
   if (typeof mark !== "string") throw invalidValueError(store, "mark");
-  if (typeof now !== "number" || !Number.isFinite(now)) throw invalidValueError(store, "now");
+  if (!Number.isFinite(now)) throw invalidValueError(store, "now");
   return reading;
-}
-
-/** Returns the result of a swap, or throws a `StoreError` if its value is invalid. */
-export function checkedSwap(swap: Swap, store: string): Swap {
-  checkedValue(swap.reading, store);
-  return swap;
 }
 
 function invalidValueError(store: string, field: keyof CellValue): StoreError {

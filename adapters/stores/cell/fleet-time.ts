@@ -12,34 +12,27 @@
  * @module
  */
 
-import { isWithinSkew, timeAfter } from "./stored-state.ts";
-
-/** Identifies a write: the cell's version, and the time of the latest report in the written state. */
-interface CellWrite {
-  readonly mark: string;
-  readonly lastReportAt: number;
-}
+import { MAX_SKEW_MS, timeAfter } from "./stored-state.ts";
 
 /** One process's estimate of the common time. */
 export class FleetTime {
   #behindMs = 0;
-  #lastOwnWrite: CellWrite | undefined;
+  /** The cell's version after this process's last write, and the time of the latest report in it. */
+  #ownMark: string | undefined;
+  #ownReportAt = -Infinity;
 
   /** Converts this process's time `now` to the common time, given the latest write to the cell. */
-  at({ mark, lastReportAt }: CellWrite, now: number): number {
-    if (mark !== this.#lastOwnWrite?.mark) this.#adjustOffset(lastReportAt, now);
+  at(mark: string, lastReportAt: number, now: number): number {
+    if (mark !== this.#ownMark) {
+      if (Math.abs(now - lastReportAt) <= MAX_SKEW_MS) this.#behindMs = 0;
+      else if (lastReportAt < this.#ownReportAt) this.#behindMs = now - lastReportAt;
+    }
     return timeAfter(lastReportAt, now - this.#behindMs);
   }
 
   /** Records a successful write by this process. */
-  recordWrite(written: CellWrite): void {
-    this.#lastOwnWrite = written;
-  }
-
-  #adjustOffset(lastReportAt: number, now: number): void {
-    if (isWithinSkew(lastReportAt, now)) this.#behindMs = 0;
-    else if (this.#lastOwnWrite !== undefined && lastReportAt < this.#lastOwnWrite.lastReportAt) {
-      this.#behindMs = now - lastReportAt;
-    }
+  recordWrite(mark: string, lastReportAt: number): void {
+    this.#ownMark = mark;
+    this.#ownReportAt = lastReportAt;
   }
 }

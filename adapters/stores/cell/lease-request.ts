@@ -4,7 +4,7 @@
  * @module
  */
 
-import { readId } from "../../../src/sharing/rules/read-json.ts";
+import { isId } from "../../../src/sharing/rules/read-json.ts";
 import { StoreError } from "../../../src/errors.ts";
 import type { LeaseRequest } from "../../../src/ports/store.ts";
 
@@ -24,7 +24,7 @@ export function readLease({ name, holder, ttlMs }: LeaseRequest): LeaseRequest {
 export function readHolder(
   { name, holder }: Pick<LeaseRequest, "name" | "holder">,
 ): Pick<LeaseRequest, "name" | "holder"> {
-  if (readId(name) !== undefined && readId(holder) !== undefined) return { name, holder };
+  if (isId(name) && isId(holder)) return { name, holder };
   throw new StoreError(
     "Lease and holder names are 1 to 128 characters, without control characters.",
   );

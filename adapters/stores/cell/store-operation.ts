@@ -7,7 +7,7 @@
 import { readCommand, readReport } from "../../../src/sharing/rules/codec.ts";
 import { withServers } from "../../../src/sharing/rules/identity/server-codec.ts";
 import { keyFor, stateFor } from "../../../src/sharing/rules/identity/translate-event.ts";
-import { readId, readReporter } from "../../../src/sharing/rules/read-json.ts";
+import { isId, isReporter } from "../../../src/sharing/rules/read-json.ts";
 import { trialOf } from "../../../src/sharing/rules/shared-circuit.ts";
 import { snapshotOf } from "../../../src/sharing/rules/snapshot.ts";
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
@@ -36,14 +36,7 @@ export interface StoreOperation<T> {
 export function syncOperation(input: Report): StoreOperation<Snapshot> {
   const report = readReport(input);
   if (report === undefined) throw invalidInputError("report");
-  const event = { type: "report", report } as const;
-  return {
-    event,
-    answer: (after, _before, { now, rules, isUnrecorded }) => ({
-      ...snapshotOf(stateFor(after, event), now, rules),
-      ...(isUnrecorded === true && { unrecorded: true }),
-    }),
-  };
+  return snapshotOperation({ type: "report", report });
 }
 
 /** The operation that records an operator command. Throws a `StoreError` if the command is invalid. */
@@ -55,10 +48,16 @@ export function commandOperation(input: Command): StoreOperation<Snapshot> {
         '{ type: "failover", from, to } with two endpoints; and { type: "failback" }',
     );
   }
-  const event = { type: "command", command } as const;
+  return snapshotOperation({ type: "command", command });
+}
+
+function snapshotOperation(event: ClusterEvent): StoreOperation<Snapshot> {
   return {
     event,
-    answer: (after, _before, { now, rules }) => snapshotOf(stateFor(after, event), now, rules),
+    answer: (after, _before, { now, rules, isUnrecorded }) => ({
+      ...snapshotOf(stateFor(after, event), now, rules),
+      ...(isUnrecorded && { unrecorded: true }),
+    }),
   };
 }
 
@@ -67,32 +66,24 @@ export function commandOperation(input: Command): StoreOperation<Snapshot> {
  * Throws a `StoreError` if the request is invalid.
  */
 export function claimOperation(input: ClaimRequest): StoreOperation<ClaimAnswer> {
-  const endpoint = readId(input.endpoint);
-  const reporter = readReporter(input.reporter);
-  if (endpoint === undefined || reporter === undefined) throw invalidInputError("claim");
+  const { endpoint, reporter } = input;
+  if (!isId(endpoint) || !isReporter(reporter)) throw invalidInputError("claim");
   const event = { type: "claim", request: withServers({ endpoint, reporter }, input) } as const;
   return {
     event,
-    answer: (after, before, context) =>
-      claimAnswer(after, before, keyFor(after, event, endpoint), context),
+    answer: (after, before, { now, rules }) => {
+      const key = keyFor(after, event, endpoint);
+      const circuit = after.endpoints.find((one) => one.id === key)?.circuit;
+      // Only an open circuit has a trial. This circuit is closed or isolated, or the endpoint is unknown.
+      if (circuit?.phase !== "open") return { granted: false, retryAfterMs: rules.busySyncMs };
+      const trial = trialOf(circuit, now);
+      // Each grant increments `tokens`. `after !== before` would not prove a grant: clock correction changes the state too.
+      if (after.tokens !== before.tokens && trial !== undefined) {
+        return { granted: true, token: trial.token, forMs: trial.until - now };
+      }
+      return { granted: false, retryAfterMs: Math.max(1, (trial?.until ?? circuit.until) - now) };
+    },
   };
-}
-
-function claimAnswer(
-  after: Cluster,
-  before: Cluster,
-  endpoint: string,
-  { now, rules }: OperationContext,
-): ClaimAnswer {
-  const circuit = after.endpoints.find((one) => one.id === endpoint)?.circuit;
-  // Only an open circuit has a trial. This circuit is closed or isolated, or the endpoint is unknown.
-  if (circuit?.phase !== "open") return { granted: false, retryAfterMs: rules.busySyncMs };
-  const trial = trialOf(circuit, now);
-  // Each grant increments `tokens`. `after !== before` would not prove a grant: clock correction changes the state too.
-  if (after.tokens !== before.tokens && trial !== undefined) {
-    return { granted: true, token: trial.token, forMs: trial.until - now };
-  }
-  return { granted: false, retryAfterMs: Math.max(1, (trial?.until ?? circuit.until) - now) };
 }
 
 function invalidInputError(kind: string): StoreError {

@@ -5,6 +5,7 @@
  */
 
 import { decodeCluster } from "../../../src/sharing/rules/codec.ts";
+import { fieldsOf } from "../../../src/sharing/rules/read-json.ts";
 import type { Cluster } from "../../../src/sharing/rules/state.ts";
 import { emptyCluster } from "../../../src/sharing/rules/step.ts";
 import { StoreError } from "../../../src/errors.ts";
@@ -13,7 +14,7 @@ import type { CellValue } from "./cell.ts";
 import { parseJson } from "../../wire/exact-json.ts";
 
 /** The largest difference between clocks that counts as skew (our choice). Beyond it, one clock is treated as wrong. */
-const MAX_SKEW_MS = 60_000;
+export const MAX_SKEW_MS = 60_000;
 
 /** Chooses the current time, given the time of the state's latest report and the clock's time. */
 export type ResolveTime = (lastReportAt: number, now: number) => number;
@@ -33,17 +34,15 @@ export interface StoredState {
  * early.
  */
 export function readStoredState(
-  { text, now }: CellValue,
+  { text = "{}", now }: CellValue,
   store: string,
   resolveTime: ResolveTime = timeAfter,
 ): StoredState {
-  if (text === undefined) return newCluster(now);
   const cluster = decodeCluster(text);
-  if (cluster === undefined) {
-    if (isNewer(text)) throw newerFormatError(store);
-    return newCluster(now);
-  }
-  return { cluster, now: resolveTime(lastReportTime(cluster), now) };
+  if (cluster) return { cluster, now: resolveTime(lastReportTime(cluster), now) };
+  const format = fieldsOf(parseJson(text))?.v;
+  if (typeof format === "number" && format > SHARED_STATE_FORMAT) throw newerFormatError(store);
+  return { cluster: emptyCluster(crypto.randomUUID()), now };
 }
 
 /**
@@ -55,23 +54,9 @@ export function timeAfter(lastAt: number, now: number): number {
   return lastAt - now > MAX_SKEW_MS ? now : Math.max(now, lastAt);
 }
 
-/** Whether two times differ by no more than normal clock skew. */
-export function isWithinSkew(one: number, other: number): boolean {
-  return Math.abs(one - other) <= MAX_SKEW_MS;
-}
-
-function newCluster(now: number): StoredState {
-  return { cluster: emptyCluster(crypto.randomUUID()), now };
-}
-
 /** The time of the latest report in the state. `reporters` is ordered newest first. */
 export function lastReportTime({ fleet: { reporters: [last] } }: Cluster): number {
   return last?.at ?? -Infinity;
-}
-
-function isNewer(text: string): boolean {
-  const format = (parseJson(text) as { readonly v?: unknown } | null | undefined)?.v;
-  return typeof format === "number" && format > SHARED_STATE_FORMAT;
 }
 
 /** The error for data that a newer version wrote. This process neither uses nor overwrites such data. */

@@ -5,7 +5,9 @@
  */
 
 import { StoreError } from "../../../src/errors.ts";
-import type { LeaseAnswer, LeaseRequest } from "../../../src/ports/store.ts";
+import type { Clock } from "../../../src/ports/runtime.ts";
+import type { LeasingStore } from "../../../src/ports/store.ts";
+import { readHolder, readLease } from "../cell/lease-request.ts";
 
 /** The maximum number of simultaneous leases (our choice). Acquiring more throws. holdfast itself uses one or two. */
 const MAX_LEASES = 64;
@@ -16,24 +18,16 @@ interface MemoryLease {
   readonly until: number;
 }
 
-/** Acquires and releases leases by name. */
-export interface MemoryLeases {
-  readonly acquire: (request: LeaseRequest, now: number) => LeaseAnswer;
-  readonly release: (request: Pick<LeaseRequest, "name" | "holder">) => void;
-}
-
 /** Creates an empty lease table. All leases share one counter, so a fencing token is never reused. */
-export function createLeases(): MemoryLeases {
+export function createLeases(clock: Pick<Clock, "now">): Pick<LeasingStore, "lease" | "unlease"> {
   const leases = new Map<string, MemoryLease>();
   let tokens = 0;
 
-  function dropExpired(now: number): void {
-    for (const [name, { until }] of leases) if (until <= now) leases.delete(name);
-  }
-
   return {
-    acquire({ name, holder, ttlMs }, now) {
-      dropExpired(now);
+    async lease(request) {
+      const { name, holder, ttlMs } = readLease(request);
+      const now = clock.now();
+      for (const [key, { until }] of leases) if (until <= now) leases.delete(key);
       const before = leases.get(name);
       if (before !== undefined && before.holder !== holder) {
         return { held: false, retryAfterMs: before.until - now };
@@ -45,7 +39,8 @@ export function createLeases(): MemoryLeases {
       leases.set(name, { holder, token, until: now + ttlMs });
       return { held: true, token, forMs: ttlMs };
     },
-    release({ name, holder }) {
+    async unlease(request) {
+      const { name, holder } = readHolder(request);
       if (leases.get(name)?.holder === holder) leases.delete(name);
     },
   };

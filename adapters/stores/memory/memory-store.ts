@@ -9,7 +9,6 @@ import { emptyCluster, stepSharedState } from "../../../src/sharing/rules/step.t
 import { CLUSTER_DEFAULTS } from "../../../src/model/cluster-rules.ts";
 import type { Clock } from "../../../src/ports/runtime.ts";
 import type { LeasingStore, StoreTerms } from "../../../src/ports/store.ts";
-import { readHolder, readLease } from "../cell/lease-request.ts";
 import {
   claimOperation,
   commandOperation,
@@ -35,29 +34,28 @@ const NAME = "memory";
  * Calls reject with a `StoreError` if a report, claim, command or lease request is invalid, or if the signal has fired.
  */
 export function memoryStore({ clock = performance }: MemoryStoreOptions = {}): LeasingStore {
-  const leases = createLeases();
   // Created at the first call: the state needs a random id, and Workers forbid random values at module scope.
   let cluster: Cluster | undefined;
 
-  function applyOperation<T>(
-    createOperation: () => StoreOperation<T>,
+  const method = <I, T>(operationFor: (input: I) => StoreOperation<T>) =>
+  async (
+    input: I,
     { rules = CLUSTER_DEFAULTS, random = Math.random(), signal }: Partial<StoreTerms> = {},
-  ): T {
+  ): Promise<T> => {
     throwIfAborted(NAME, signal);
-    const { event, answer } = createOperation();
+    const { event, answer } = operationFor(input);
     const now = clock.now();
     const before = cluster ?? emptyCluster(crypto.randomUUID());
     cluster = stepSharedState(before, event, now, { random, rules });
     return structuredClone(answer(cluster, before, { now, rules }));
-  }
+  };
 
   return {
     name: NAME,
     consistency: "strong",
-    sync: async (report, terms) => applyOperation(() => syncOperation(report), terms),
-    claim: async (request, terms) => applyOperation(() => claimOperation(request), terms),
-    command: async (command, terms) => applyOperation(() => commandOperation(command), terms),
-    lease: async (request) => leases.acquire(readLease(request), clock.now()),
-    unlease: async (request) => leases.release(readHolder(request)),
+    sync: method(syncOperation),
+    claim: method(claimOperation),
+    command: method(commandOperation),
+    ...createLeases(clock),
   };
 }

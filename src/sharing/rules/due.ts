@@ -6,7 +6,7 @@
  */
 
 import type { ClusterRules } from "../../model/cluster-rules.ts";
-import { evidenceValidMs, nextDecisionAt } from "./evidence.ts";
+import { evidenceValidMs } from "./evidence.ts";
 import { othersPresent } from "./fleet.ts";
 import { syncPaceMs } from "./snapshot.ts";
 import { trialOf } from "./shared-circuit.ts";
@@ -47,7 +47,8 @@ function instantsOf(
   const instants: number[] = [];
   if (circuit.phase === "open") instants.push(circuit.until, circuit.trial?.until ?? 0);
   if (ramp !== undefined) instants.push(ramp.startedAt + ramp.overMs);
-  if (accusers.length > 0) instants.push(nextDecisionAt(endpoint, rules));
+  // A large fleet is heard for this long before `findDown` decides.
+  instants.push(Math.min(...accusers.map((one) => one.firstAt)) + rules.hearingMs);
   // Evidence still counts at this very instant.
   return [...instants, ...accusers.map((one) => one.lastAt + evidenceMs + 1)];
 }

@@ -25,16 +25,9 @@
  * @module
  */
 
-import type { EndpointReport, Report } from "../../model/shared-state.ts";
 import type { ClusterRules } from "../../model/cluster-rules.ts";
 import { othersPresent, reporterCountAt, spreadMs } from "./fleet.ts";
-import {
-  type Accuser,
-  type Fleet,
-  MAX_ACCUSERS,
-  MAX_ACCUSERS_IN_ALL,
-  type SharedEndpoint,
-} from "./state.ts";
+import { type Fleet, MAX_ACCUSERS_IN_ALL, type SharedEndpoint } from "./state.ts";
 
 /** Two reports closer together than this are one finding. */
 const AGAIN_MS = 500;
@@ -50,57 +43,14 @@ const WITH_PROBER = 1 / 3;
 /** Within this many rounds of reports every process has reported, in spite of jitter. */
 const ROUNDS = 1.5;
 
-interface Situation {
-  readonly fleet: Fleet;
-  readonly now: number;
-  readonly rules: ClusterRules;
-}
-
-/** Adds a reporter that finds the endpoint down. The latest is last. */
-export function addAccuser(
-  accusers: readonly Accuser[],
-  { reporter, prober = false, looks = false }: Report,
-  now: number,
-): readonly Accuser[] {
-  const before = accusers.find((one) => one.reporter === reporter);
-  const firstAt = before?.firstAt ?? now;
-  const others = accusers.filter((one) => one !== before);
-  const own: Accuser = { reporter, firstAt, lastAt: now, prober, ...(looks ? { looks } : {}) };
-  return [...others, own].slice(-MAX_ACCUSERS);
-}
-
 /** Cuts the lists of accusers, so that all together stay within their limit. */
 export function withinBounds(endpoints: readonly SharedEndpoint[]): readonly SharedEndpoint[] {
-  const kept = endpoints.reduce((sum, one) => sum + one.accusers.length, 0);
-  if (kept <= MAX_ACCUSERS_IN_ALL) return endpoints;
+  if (endpoints.reduce((sum, one) => sum + one.accusers.length, 0) <= MAX_ACCUSERS_IN_ALL) {
+    return endpoints;
+  }
   const accused = endpoints.filter((one) => one.accusers.length > 0).length;
   const share = Math.floor(MAX_ACCUSERS_IN_ALL / accused);
-  return endpoints.map((one) => {
-    return one.accusers.length <= share ? one : { ...one, accusers: one.accusers.slice(-share) };
-  });
-}
-
-/** Removes a reporter that has had an answer from the endpoint since. */
-export function removeAccuser(
-  accusers: readonly Accuser[],
-  { reporter }: Report,
-  { agoMs = 0 }: EndpointReport,
-  now: number,
-): readonly Accuser[] {
-  const own = accusers.find((one) => one.reporter === reporter);
-  if (own === undefined || now - agoMs < own.firstAt) return accusers;
-  return accusers.filter((one) => one !== own);
-}
-
-/** Removes reporters whose last accusation is too old. Returns the same list if there are none. */
-export function recentAccusers(
-  accusers: readonly Accuser[],
-  now: number,
-  validMs: number,
-): readonly Accuser[] {
-  return accusers.every((one) => now - one.lastAt <= validMs)
-    ? accusers
-    : accusers.filter((one) => now - one.lastAt <= validMs);
+  return endpoints.map((one) => ({ ...one, accusers: one.accusers.slice(-share) }));
 }
 
 /** How long an accusation counts: in a large fleet a process does not get to repeat it soon. */
@@ -115,113 +65,65 @@ export function findDown(
   now: number,
   rules: ClusterRules,
 ): string | undefined {
-  if (endpoint.suspicion?.isConfirmed === true) {
+  const { accusers, users, answeredAt = -Infinity } = endpoint;
+  if (endpoint.suspicion?.isConfirmed) {
     return "a second process confirmed a failure, and none has had an answer since";
   }
-  const probers = endpoint.accusers.filter((one) => one.prober);
-  const isolates = endpoint.accusers.filter((one) => !one.prober);
-  const [first] = isolates;
-  if (first === undefined) return findByProber(endpoint, probers, { fleet, now, rules });
-  if (isolates.length > 1 || probers.length > 0) {
-    return findByQuorum(endpoint, isolates, { fleet, now, rules });
+  if (accusers.length > 1 && accusers.some((one) => !one.prober)) {
+    return findByQuorum(endpoint, fleet, now, rules);
   }
-  if (hasAnswersSince(endpoint, first) || !isRepeated(first)) return undefined;
-  if (othersPresent(fleet, isolates, now, rules) === 0) {
-    return "the only process found it down twice";
+  // There is one observer: a process, or monitors, however many there were one after the other.
+  const accuser = accusers.find((one) => one.lastAt - one.firstAt >= AGAIN_MS);
+  if (accuser === undefined || answeredAt > accuser.firstAt) return undefined;
+  if (!accuser.prober) {
+    if (othersPresent(fleet, accusers, now, rules) === 0) {
+      return "the only process found it down twice";
+    }
+    if (!accuser.looks) return undefined;
   }
-  return first.looks === true ? findByProber(endpoint, isolates, { fleet, now, rules }) : undefined;
-}
-
-/**
- * The case of a monitor alone: however many monitors there were, one after the other, they take out
- * no endpoint that a process uses.
- */
-function findByProber(
-  endpoint: SharedEndpoint,
-  probers: readonly Accuser[],
-  { fleet, now, rules }: Situation,
-): string | undefined {
-  const said = probers.find(isRepeated);
-  if (said === undefined || hasAnswersSince(endpoint, said)) return undefined;
-  if (reporterCountAt(endpoint.users, now) < NOBODY) {
+  if (reporterCountAt(users, now) < NOBODY) {
     return "no process uses it, and the shared health check failed twice";
   }
-  return said.lastAt - said.firstAt >= roundMs(fleet, now, rules)
+  return accuser.lastAt - accuser.firstAt >= roundMs(fleet, now, rules)
     ? "no process has had an answer since the shared health check failed"
     : undefined;
 }
 
-/**
- * The case of an endpoint without any answer. Where isolates live for a call or two, most of them
- * have not met the failure yet, so those that have are never the majority. But no process has had
- * an answer either.
- */
-function findUnanswered(
-  endpoint: SharedEndpoint,
-  isolates: readonly Accuser[],
-  { fleet, now, rules }: Situation,
-): string | undefined {
-  const firstAt = firstAccusedAt(endpoint.accusers);
-  const agrees = endpoint.accusers.length > isolates.length;
-  const silentMs = roundMs(fleet, now, rules) * (agrees ? WITH_PROBER : 1);
-  if (now - firstAt < silentMs) return undefined;
-  if ((endpoint.answeredAt ?? -Infinity) > firstAt) return undefined;
-  return `no process has had an answer since ${isolates.length} found it down`;
-}
-
-/** By then every process that gets answers has reported one. */
-export function roundMs(fleet: Fleet, now: number, rules: ClusterRules): number {
-  return ROUNDS * Math.max(rules.quietSyncMs, spreadMs(fleet, now, rules));
-}
-
-function hasAnswersSince(
-  { answeredAt = -Infinity }: SharedEndpoint,
-  { firstAt }: Accuser,
-): boolean {
-  return answeredAt > firstAt;
-}
-
 function findByQuorum(
-  endpoint: SharedEndpoint,
-  isolates: readonly Accuser[],
-  { fleet, now, rules }: Situation,
+  { accusers, users, answeredAt = -Infinity }: SharedEndpoint,
+  fleet: Fleet,
+  now: number,
+  rules: ClusterRules,
 ): string | undefined {
-  const { accusers, users } = endpoint;
-  const { hearingMs, quorumRatio } = rules;
-  const spread = spreadMs(fleet, now, rules);
-  const isLarge = spread > hearingMs;
-  if (isLarge && now - firstAccusedAt(accusers) < hearingMs) return undefined;
-  const lately = isolates.filter((one) => now - one.lastAt < hearingMs).length;
-  const reckoned = isLarge ? lately * (spread / hearingMs) : 0;
-  const accusing = Math.max(isolates.length, reckoned);
+  const isolates = accusers.filter((one) => !one.prober);
+  const prober = accusers.length > isolates.length ? 1 : 0;
+  const firstAt = Math.min(...accusers.map((one) => one.firstAt));
+  // Above 1 the fleet is large, and the count is extrapolated.
+  const scale = spreadMs(fleet, now, rules) / rules.hearingMs;
+  if (scale > 1 && now - firstAt < rules.hearingMs) return undefined;
+  const lately = isolates.filter((one) => now - one.lastAt < rules.hearingMs).length;
+  const accusing = Math.max(isolates.length, lately * scale);
   // The users are counted as of the last accusation: the others have no reason to report meanwhile,
   // and their count decays.
   const lastAt = Math.max(...isolates.map((one) => one.lastAt));
   // Rounded: between two syncs the count of two users falls below 2, and one of them would be the
   // majority.
   const using = Math.max(Math.round(reporterCountAt(users, lastAt)), accusing);
-  const prober = accusers.length > isolates.length ? 1 : 0;
-  if (accusing + prober <= quorumRatio * (using + prober)) {
-    return findUnanswered(endpoint, isolates, { fleet, now, rules });
+  if (accusing + prober > rules.quorumRatio * (using + prober)) {
+    return `${Math.round(accusing)} of about ${
+      Math.round(using)
+    } processes that use it find it down` +
+      (prober ? ", and so does the shared health check" : "");
   }
-  const share = `${Math.round(accusing)} of about ${
-    Math.round(using)
-  } processes that use it find it down`;
-  return prober > 0 ? `${share}, and so does the shared health check` : share;
+  // Where isolates live for a call or two, most of them have not met the failure yet, so those that
+  // have are never the majority. But no process has had an answer either.
+  const silentMs = roundMs(fleet, now, rules) * (prober ? WITH_PROBER : 1);
+  return now - firstAt >= silentMs && answeredAt <= firstAt
+    ? `no process has had an answer since ${isolates.length} found it down`
+    : undefined;
 }
 
-function firstAccusedAt(accusers: readonly Accuser[]): number {
-  return accusers.reduce((soonest, one) => Math.min(soonest, one.firstAt), Infinity);
-}
-
-/** When the result of `findDown` may change without another report. */
-export function nextDecisionAt(
-  { accusers }: SharedEndpoint,
-  { hearingMs }: ClusterRules,
-): number {
-  return firstAccusedAt(accusers) + hearingMs;
-}
-
-function isRepeated({ firstAt, lastAt }: Accuser): boolean {
-  return lastAt - firstAt >= AGAIN_MS;
+/** By then every process that gets answers has reported one. */
+export function roundMs(fleet: Fleet, now: number, rules: ClusterRules): number {
+  return ROUNDS * Math.max(rules.quietSyncMs, spreadMs(fleet, now, rules));
 }

@@ -5,12 +5,13 @@
  * @module
  */
 
-import type { EndpointReport, LagReport, Report, RoleClaim } from "../../model/shared-state.ts";
-import { addAccuser, removeAccuser, withinBounds } from "./evidence.ts";
-import { addReport, noReporters } from "./fleet.ts";
-import { isId } from "./read-json.ts";
-import { bringTrialForward, recover, settle, type StepContext } from "./shared-circuit.ts";
-import { AT_ONCE_MS, type Cluster, MAX_ENDPOINTS, type SharedEndpoint } from "./state.ts";
+import type { EndpointReport, Report, RoleClaim } from "../../model/shared-state.ts";
+import { changeEndpoint } from "./change-endpoint.ts";
+import { withinBounds } from "./evidence.ts";
+import { addReport } from "./fleet.ts";
+import { given } from "./read-json.ts";
+import { recover, settle, type StepContext } from "./shared-circuit.ts";
+import { AT_ONCE_MS, type Cluster, MAX_ACCUSERS, type SharedEndpoint } from "./state.ts";
 import { withSuspicion } from "./suspicion.ts";
 
 /**
@@ -33,29 +34,12 @@ export interface ReportTerms {
 
 /** The state after one report. */
 export function ingestReport(cluster: Cluster, report: Report, terms: ReportTerms): Cluster {
-  const told = new Map(report.endpoints.slice(0, MAX_ENDPOINTS).map((one) => [one.id, one]));
-  const known = cluster.endpoints.map((one) => {
-    const word = told.get(one.id);
-    told.delete(one.id);
-    return word === undefined ? one : ingestFinding(one, word, report, terms);
-  });
-  const room = Math.max(0, MAX_ENDPOINTS - known.length);
-  const strangers = [...told.values()].filter(({ id }) => isId(id)).slice(0, room);
-  const added = strangers.map((word) => {
-    return ingestFinding(newEndpoint(word.id, terms.now), word, report, terms);
-  });
-  return { ...cluster, endpoints: withinBounds([...known, ...added]) };
-}
-
-/** An endpoint that no process has reported before. */
-export function newEndpoint(id: string, now: number): SharedEndpoint {
-  return {
-    id,
-    circuit: { phase: "closed", round: 0 },
-    accusers: [],
-    users: noReporters,
-    heardAt: now,
-  };
+  const after = report.endpoints.reduce(
+    (state, word) =>
+      changeEndpoint(state, word.id, terms.now, (one) => ingestFinding(one, word, report, terms)),
+    cluster,
+  );
+  return { ...after, endpoints: withinBounds(after.endpoints) };
 }
 
 function ingestFinding(
@@ -64,9 +48,9 @@ function ingestFinding(
   report: Report,
   terms: ReportTerms,
 ): SharedEndpoint {
-  const { now, context } = terms;
+  const { now, context, coveredMs } = terms;
   let endpoint: SharedEndpoint = { ...before, heardAt: now };
-  const { saw, trial } = word;
+  const { saw, trial, role, lag } = word;
   if (trial !== undefined) {
     endpoint = settle(endpoint, { ...trial, by: report.reporter }, now, context);
   }
@@ -76,26 +60,17 @@ function ingestFinding(
   // A process that cannot reach the endpoint still uses it: when the endpoint is back, the count
   // goes on from where it was. A new process is about to use what it names. Until it has, it would
   // be missing from the users, while others already report the endpoint down.
-  const uses = saw !== undefined || terms.coveredMs === undefined;
-  if (uses && report.prober !== true && endpoint.circuit.phase === "closed") {
-    endpoint = {
-      ...endpoint,
-      users: addReport(endpoint.users, coveredInUse(endpoint, terms), now),
-    };
+  const uses = saw !== undefined || coveredMs === undefined;
+  if (uses && !report.prober && endpoint.circuit.phase === "closed") {
+    // While the endpoint was out, the count of its users did not decay. That time must not count twice.
+    const inUseMs = coveredMs && Math.min(coveredMs, now - (endpoint.circuit.since ?? -Infinity));
+    endpoint = { ...endpoint, users: addReport(endpoint.users, inUseMs, now) };
   }
-  return withLag(withOutdated(withRole(endpoint, word.role, now), word, now), word.lag, now);
-}
-
-/**
- * While the endpoint was out, no process used it and the count of its users did not decay. That
- * time must not count twice.
- */
-function coveredInUse(
-  { circuit }: SharedEndpoint,
-  { now, coveredMs }: ReportTerms,
-): number | undefined {
-  if (coveredMs === undefined || circuit.phase !== "closed") return coveredMs;
-  return circuit.since === undefined ? coveredMs : Math.min(coveredMs, now - circuit.since);
+  if (role) endpoint = withRole(endpoint, role, now);
+  if (lag && now - lag.agoMs > (endpoint.lag?.at ?? -Infinity)) {
+    endpoint = { ...endpoint, lag: { lagMs: lag.lagMs, at: now - lag.agoMs } };
+  }
+  return withOutdated(endpoint, word, now);
 }
 
 function withAnswer(
@@ -109,10 +84,15 @@ function withAnswer(
   const answered = {
     ...endpoint,
     answeredAt: Math.max(answeredAt, at),
-    accusers: removeAccuser(endpoint.accusers, report, word, now),
+    accusers: endpoint.accusers.filter((one) =>
+      one.reporter !== report.reporter || at < one.firstAt
+    ),
   };
   if (circuit.phase === "open" && at > circuit.pausedAt) {
-    return bringTrialForward(answered, now, context.rules);
+    // The next trial is due earlier, and decides. It is not due at once: if a part of the fleet gets
+    // answers all along, every trial of the others fails.
+    const until = Math.max(now, circuit.pausedAt + context.rules.cooldownMs);
+    return until < circuit.until ? { ...answered, circuit: { ...circuit, until } } : answered;
   }
   // If a part of the fleet has had answers all along, the endpoint has not come back for the
   // others.
@@ -123,41 +103,38 @@ function withAnswer(
 function withAccusation(
   endpoint: SharedEndpoint,
   { agoMs = 0 }: EndpointReport,
-  report: Report,
+  { reporter, prober = false, looks }: Report,
   { now, evidenceMs }: ReportTerms,
 ): SharedEndpoint {
   const { circuit, removed } = endpoint;
-  if (circuit.phase !== "closed" || removed === true) return endpoint;
+  if (circuit.phase !== "closed" || removed) return endpoint;
   // A process that sends no calls there any more does not notice that the endpoint is back. Without
   // a limit its report would count for ever.
   if (agoMs > evidenceMs) return endpoint;
   // The endpoint has come back since. A process that has not learned of it yet repeats what all
   // knew before.
-  if (circuit.since !== undefined && now - agoMs <= circuit.since) return endpoint;
-  return { ...endpoint, accusers: addAccuser(endpoint.accusers, report, now) };
+  if (now - agoMs <= (circuit.since ?? -Infinity)) return endpoint;
+  const firstAt = endpoint.accusers.find((one) => one.reporter === reporter)?.firstAt ?? now;
+  const others = endpoint.accusers.filter((one) => one.reporter !== reporter);
+  const latest = { reporter, firstAt, lastAt: now, prober, ...(looks && { looks }) };
+  return { ...endpoint, accusers: [...others, latest].slice(-MAX_ACCUSERS) };
 }
 
 function withRole(
   endpoint: SharedEndpoint,
-  word: RoleClaim | undefined,
+  { role, generation, agoMs }: RoleClaim,
   now: number,
 ): SharedEndpoint {
-  if (word === undefined) return endpoint;
-  const { agoMs, ...said } = word;
   const at = now - agoMs;
   const { role: known } = endpoint;
-  if (known !== undefined && known.at >= at) return endpoint;
-  if (said.role !== "primary" || known?.role !== "primary") {
-    return { ...endpoint, role: { ...said, at } };
+  if (known && known.at >= at) return endpoint;
+  if (role === "primary" && known?.role === "primary") {
+    generation ??= known.generation;
+    // Two processes that use one address may reach two servers there. Of two primaries the one of the
+    // older generation is not the primary any more, unless the other is gone, as after an upgrade.
+    if ((generation ?? 0) < (known.generation ?? 0) && at - known.at < AT_ONCE_MS) return endpoint;
   }
-  // Two processes that use one address may reach two servers there. Of two primaries the one of the
-  // older generation is not the primary any more, unless the other is gone, as after an upgrade.
-  const [told = known.generation, before = 0] = [said.generation, known.generation];
-  if (told !== undefined && told < before && at - known.at < AT_ONCE_MS) return endpoint;
-  return {
-    ...endpoint,
-    role: { role: "primary", ...(told === undefined ? {} : { generation: told }), at },
-  };
+  return { ...endpoint, role: { role, ...given("generation", generation), at } };
 }
 
 function withOutdated(
@@ -168,15 +145,4 @@ function withOutdated(
   const { outdatedAt: known = -Infinity, ...rest } = endpoint;
   const outdatedAt = Math.max(Math.min(known, now), now - outdatedAgoMs);
   return outdatedAt > (rest.role?.at ?? -Infinity) ? { ...rest, outdatedAt } : rest;
-}
-
-function withLag(
-  endpoint: SharedEndpoint,
-  word: LagReport | undefined,
-  now: number,
-): SharedEndpoint {
-  if (word === undefined) return endpoint;
-  const at = now - word.agoMs;
-  if (endpoint.lag !== undefined && endpoint.lag.at >= at) return endpoint;
-  return { ...endpoint, lag: { lagMs: word.lagMs, at } };
 }

@@ -5,8 +5,6 @@
  */
 
 import {
-  field,
-  fieldsOf,
   given,
   readAmount,
   readBy,
@@ -19,12 +17,12 @@ import {
   REQUIRED,
   type Schema,
 } from "./read-json.ts";
+import { noReporters } from "./fleet.ts";
 import { readFormat, toReason, toRole } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
   type Cluster,
-  type Fleet,
   MAX_ACCUSERS,
   MAX_ENDPOINTS,
   MAX_REPORTERS,
@@ -32,7 +30,6 @@ import {
   type ReporterCount,
   type SharedCircuit,
   type SharedEndpoint,
-  type Trial,
 } from "./state.ts";
 
 /**
@@ -63,18 +60,13 @@ const CLUSTER: Schema<Omit<Cluster, "otherAssignments" | "servers" | "lists">> =
   origin: [readId, REQUIRED],
   version: [readCount, REQUIRED],
   tokens: [readCount, 0],
-  fleet: [toFleet, REQUIRED],
+  fleet: [{
+    reporters: [(list) => readList(list, MAX_REPORTERS, PRESENCE, "reporter"), []],
+    isolates: [toMass, noReporters],
+  }, { reporters: [], isolates: noReporters }],
   endpoints: [(list) => readList(list, MAX_ENDPOINTS, ENDPOINT, "id"), []],
   assignment: ASSIGNED,
 };
-
-function toFleet(value: unknown): Fleet {
-  const fields = fieldsOf(value) ?? {};
-  return {
-    reporters: readList(field(fields, "reporters"), MAX_REPORTERS, PRESENCE, "reporter"),
-    isolates: toMass(field(fields, "isolates")),
-  };
-}
 
 const PRESENCE: Schema<Presence> = {
   reporter: [readReporter, REQUIRED],
@@ -84,16 +76,18 @@ const PRESENCE: Schema<Presence> = {
   database: readCount,
 };
 
-function toMass(value: unknown): ReporterCount {
-  const fields = fieldsOf(value) ?? {};
-  const mass = readAmount(field(fields, "mass")) ?? 0;
-  const at = readNumber(field(fields, "at")) ?? 0;
-  return { mass, at, from: Math.min(at, readNumber(field(fields, "from")) ?? at) };
+function toMass(value: unknown): ReporterCount | undefined {
+  const count = readBy<ReporterCount>({
+    mass: [readAmount, 0],
+    at: [readNumber, 0],
+    from: [readNumber, Infinity],
+  }, value);
+  return count && { ...count, from: Math.min(count.at, count.from) };
 }
 
 const ENDPOINT: Schema<SharedEndpoint> = {
   id: [readId, REQUIRED],
-  circuit: [toCircuit, REQUIRED],
+  circuit: [toCircuit, { phase: "closed", round: 0 }],
   accusers: [(list) => readList(list, MAX_ACCUSERS, toAccuser, "reporter"), []],
   heldSince: readNumber,
   suspicion: {
@@ -104,7 +98,7 @@ const ENDPOINT: Schema<SharedEndpoint> = {
     isConfirmed: readFlag,
   },
   outdatedAt: readNumber,
-  users: [toMass, REQUIRED],
+  users: [toMass, noReporters],
   // The clock correction (`store-clock.ts`) turns this into the present time.
   heardAt: [readNumber, Number.MAX_SAFE_INTEGER],
   answeredAt: readNumber,
@@ -115,42 +109,44 @@ const ENDPOINT: Schema<SharedEndpoint> = {
 };
 
 function toAccuser(value: unknown): Accuser | undefined {
-  const fields = fieldsOf(value) ?? {};
-  const reporter = readReporter(field(fields, "reporter"));
-  const lastAt = readNumber(field(fields, "lastAt"));
-  if (reporter === undefined || lastAt === undefined) return undefined;
-  const firstAt = Math.min(lastAt, readNumber(field(fields, "firstAt")) ?? lastAt);
-  const prober = field(fields, "prober") === true;
-  const looks = readFlag(field(fields, "looks"));
-  return { reporter, firstAt, lastAt, prober, ...given("looks", looks) };
+  const accuser = readBy<Accuser>({
+    reporter: [readReporter, REQUIRED],
+    firstAt: [readNumber, Infinity],
+    lastAt: [readNumber, REQUIRED],
+    prober: [readFlag, false],
+    looks: readFlag,
+  }, value);
+  return accuser && { ...accuser, firstAt: Math.min(accuser.lastAt, accuser.firstAt) };
 }
+
+/** The fields of every phase. */
+type AnyCircuit =
+  & Partial<Omit<Extract<SharedCircuit, { phase: "open" }>, "phase">>
+  & { readonly phase?: string; readonly round: number; readonly because: string };
 
 /** An unknown phase counts as closed: each process still has a circuit breaker of its own. */
-function toCircuit(value: unknown): SharedCircuit {
-  const fields = fieldsOf(value) ?? {};
-  const round = readCount(field(fields, "round")) ?? 0;
-  const phase = field(fields, "phase");
+function toCircuit(value: unknown): SharedCircuit | undefined {
+  const circuit = readBy<AnyCircuit>({
+    phase: readId,
+    round: [readCount, 0],
+    since: readNumber,
+    pausedAt: readNumber,
+    until: readNumber,
+    openings: readCount,
+    because: [toReason, ""],
+    failedBy: readReporter,
+    trial: {
+      token: [readCount, REQUIRED],
+      by: [readReporter, REQUIRED],
+      until: [readNumber, REQUIRED],
+    },
+  }, value);
+  if (circuit === undefined) return undefined;
+  const { phase, round, since, openings } = circuit;
   if (phase === "isolated") return { phase, round };
-  const since = readNumber(field(fields, "since"));
   if (phase !== "open" || since === undefined) {
-    const openings = readCount(field(fields, "openings"));
     return { phase: "closed", round, ...given("since", since), ...given("openings", openings) };
   }
-  return {
-    phase,
-    round,
-    since,
-    pausedAt: readNumber(field(fields, "pausedAt")) ?? since,
-    until: readNumber(field(fields, "until")) ?? since,
-    openings: Math.max(1, readCount(field(fields, "openings")) ?? 1),
-    because: toReason(field(fields, "because")) ?? "",
-    ...given("failedBy", readReporter(field(fields, "failedBy"))),
-    ...given("trial", readBy(TRIAL, field(fields, "trial"))),
-  };
+  const { pausedAt = since, until = since } = circuit;
+  return { ...circuit, phase, since, pausedAt, until, openings: openings || 1 };
 }
-
-const TRIAL: Schema<Trial> = {
-  token: [readCount, REQUIRED],
-  by: [readReporter, REQUIRED],
-  until: [readNumber, REQUIRED],
-};

@@ -27,44 +27,43 @@ export function agedPauseMs(ageMs: number, { maxCooldownMs }: ClusterRules): num
   return agedMs > maxCooldownMs ? agedMs : 0;
 }
 
-type Open = Extract<SharedCircuit, { phase: "open" }>;
-
 /** The trial under way; one that took too long counts as lost. */
 export function trialOf(circuit: SharedCircuit, now: number): Trial | undefined {
-  if (circuit.phase !== "open" || circuit.trial === undefined) return undefined;
-  return now < circuit.trial.until ? circuit.trial : undefined;
+  return circuit.phase === "open" && circuit.trial && now < circuit.trial.until
+    ? circuit.trial
+    : undefined;
 }
 
-/** Takes the endpoint out of use in every process. */
+/** The endpoint gets no calls any more, so its evidence and its slow start end. */
+export function takeOut(
+  { heldSince: _, ramp: __, ...rest }: SharedEndpoint,
+  circuit: SharedCircuit,
+): SharedEndpoint {
+  return { ...rest, circuit, accusers: [] };
+}
+
+/**
+ * Takes the endpoint out of use in every process. After a relapse the openings are counted on: in a network partition a
+ * monitor may pass every trial of an endpoint that no other process reaches, which would come back every few seconds.
+ */
 export function open(
   endpoint: SharedEndpoint,
   because: string,
   now: number,
   { random, rules }: StepContext,
 ): SharedEndpoint {
-  const { heldSince: _, ramp: __, ...rest } = endpoint;
-  const openings = relapses(endpoint.circuit, now) + 1;
-  const circuit: Open = {
+  const { circuit } = endpoint;
+  const isRelapse = circuit.phase === "closed" && now - (circuit.since ?? -Infinity) < RELAPSE_MS;
+  const openings = isRelapse ? (circuit.openings ?? 0) + 1 : 1;
+  return takeOut(endpoint, {
     phase: "open",
-    round: endpoint.circuit.round + 1,
+    round: circuit.round + 1,
     since: now,
     pausedAt: now,
     until: now + pauseMs(openings, random, rules),
     openings,
     because,
-  };
-  return { ...rest, circuit, accusers: [] };
-}
-
-/**
- * How often the circuit had opened without the endpoint being well for long in between. In a
- * network partition a monitor may reach an endpoint that the other processes do not reach. It
- * passes every trial, and without this count the endpoint would go out and come back every few
- * seconds.
- */
-function relapses(circuit: SharedCircuit, now: number): number {
-  if (circuit.phase !== "closed" || circuit.since === undefined) return 0;
-  return now - circuit.since < RELAPSE_MS ? circuit.openings ?? 0 : 0;
+  });
 }
 
 /**
@@ -79,12 +78,9 @@ export function letsOthersGoFirst(
   { busySyncMs }: ClusterRules,
 ): boolean {
   if (circuit.phase !== "open") return false;
-  const othersMs = OTHERS_FIRST * busySyncMs;
   // A trial that is still stored when another one is claimed was lost.
-  if (circuit.trial !== undefined) {
-    return circuit.trial.by === by && now < circuit.trial.until + othersMs;
-  }
-  return circuit.failedBy === by && now < circuit.until + othersMs;
+  const last = circuit.trial ?? { by: circuit.failedBy, until: circuit.until };
+  return last.by === by && now < last.until + OTHERS_FIRST * busySyncMs;
 }
 
 /** Grants the trial if it is due and no process has it. */
@@ -125,21 +121,6 @@ export function settle(
 }
 
 /**
- * Another process has had an answer since: the next trial is due earlier, and decides. It is not
- * due at once: if a part of the fleet gets answers all along, every trial of the others fails.
- */
-export function bringTrialForward(
-  endpoint: SharedEndpoint,
-  now: number,
-  { cooldownMs }: ClusterRules,
-): SharedEndpoint {
-  const { circuit } = endpoint;
-  if (circuit.phase !== "open") return endpoint;
-  const until = Math.max(now, circuit.pausedAt + cooldownMs);
-  return until < circuit.until ? { ...endpoint, circuit: { ...circuit, until } } : endpoint;
-}
-
-/**
  * The endpoint is down by all evidence, but stays in use: it is the last of its kind, or too many
  * are out already.
  */
@@ -157,17 +138,18 @@ export function hold(endpoint: SharedEndpoint, now: number): SharedEndpoint {
 }
 
 /** An endpoint that was held in use although it was down answers again. */
-export function recover(endpoint: SharedEndpoint, now: number): SharedEndpoint {
-  const { heldSince: _, ...rest } = endpoint;
-  const { round } = endpoint.circuit;
-  const openings = endpoint.circuit.phase === "open" ? endpoint.circuit.openings : undefined;
-  const circuit: SharedCircuit = {
-    phase: "closed",
-    round,
-    since: now,
-    ...(openings === undefined ? {} : { openings }),
+export function recover({ heldSince: _, ...rest }: SharedEndpoint, now: number): SharedEndpoint {
+  const { circuit } = rest;
+  return {
+    ...rest,
+    circuit: {
+      phase: "closed",
+      round: circuit.round,
+      since: now,
+      ...(circuit.phase === "open" && { openings: circuit.openings }),
+    },
+    accusers: [],
   };
-  return { ...rest, circuit, accusers: [] };
 }
 
 /** Takes the endpoint back into use: the slow start of all processes begins now. */
@@ -177,28 +159,11 @@ export function close(
   { rampMs }: ClusterRules,
 ): SharedEndpoint {
   const { ramp: _, ...rest } = recover(endpoint, now);
-  const back: SharedEndpoint = { ...rest, users: { ...rest.users, at: now } };
-  return rampMs > 0 ? { ...back, ramp: { startedAt: now, overMs: rampMs } } : back;
-}
-
-/** An operator takes the endpoint out of use. */
-export function isolate(endpoint: SharedEndpoint): SharedEndpoint {
-  if (endpoint.circuit.phase === "isolated") return endpoint;
-  const { heldSince: _, ramp: __, ...rest } = endpoint;
   return {
     ...rest,
-    circuit: { phase: "isolated", round: endpoint.circuit.round + 1 },
-    accusers: [],
+    users: { ...rest.users, at: now },
+    ...(rampMs > 0 && { ramp: { startedAt: now, overMs: rampMs } }),
   };
-}
-
-/** An operator releases the endpoint. */
-export function release(
-  endpoint: SharedEndpoint,
-  now: number,
-  rules: ClusterRules,
-): SharedEndpoint {
-  return endpoint.circuit.phase === "isolated" ? close(endpoint, now, rules) : endpoint;
 }
 
 export interface StepContext {

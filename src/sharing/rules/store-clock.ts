@@ -7,96 +7,67 @@
  */
 
 import type { ClusterRules } from "../../model/cluster-rules.ts";
-import type { Cluster, ReporterCount, SharedCircuit, SharedEndpoint } from "./state.ts";
+import type { Cluster, SharedEndpoint } from "./state.ts";
+import type { Fields } from "./read-json.ts";
 import { agedPauseMs } from "./shared-circuit.ts";
+
+/** The latest instant for a number, the limits of an object's fields or a list's items, or a function that corrects. */
+type Limit<T> = T extends number ? number
+  : T extends readonly (infer Item)[] ? Limit<Item> | ((item: Item) => Item)
+  : { readonly [K in keyof T]?: Limit<NonNullable<T[K]>> };
 
 /**
  * The state without any instant later than `now` allows. Returns the same reference if nothing
  * changes.
  */
 export function onClock(cluster: Cluster, now: number, rules: ClusterRules): Cluster {
-  const { fleet, assignment } = cluster;
-  const isolates = massOnClock(fleet.isolates, now);
-  const reporters = eachOf(fleet.reporters, (one) => one.at > now ? { ...one, at: now } : one);
-  const endpoints = eachOf(cluster.endpoints, (one) => endpointOnClock(one, now, rules));
-  const isAssignmentLate = assignment !== undefined && assignment.at > now;
-  const isSame = isolates === fleet.isolates && reporters === fleet.reporters &&
-    endpoints === cluster.endpoints && !isAssignmentLate;
-  if (isSame) return cluster;
-  return {
-    ...cluster,
-    fleet: { reporters, isolates },
-    endpoints,
-    ...(isAssignmentLate ? { assignment: { ...assignment, at: now } } : {}),
-  };
-}
-
-function eachOf<T>(all: readonly T[], change: (one: T) => T): readonly T[] {
-  const changed = all.map(change);
-  return changed.every((one, i) => one === all[i]) ? all : changed;
-}
-
-function massOnClock(mass: ReporterCount, now: number): ReporterCount {
-  return mass.at > now ? { ...mass, at: now, from: Math.min(mass.from, now) } : mass;
-}
-
-function endpointOnClock(
-  endpoint: SharedEndpoint,
-  now: number,
-  rules: ClusterRules,
-): SharedEndpoint {
-  const { heldSince, answeredAt, ramp, role, lag, suspicion } = endpoint;
-  const accusers = eachOf(endpoint.accusers, (one) => {
-    return one.lastAt > now ? { ...one, firstAt: Math.min(one.firstAt, now), lastAt: now } : one;
+  return clamp(cluster, {
+    fleet: { reporters: { at: now }, isolates: { at: now, from: now } },
+    assignment: { at: now },
+    endpoints: (one) => endpointOnClock(one, now, rules),
   });
-  const users = massOnClock(endpoint.users, now);
-  const circuit = circuitOnClock(endpoint.circuit, now, rules);
-  const late = [
-    endpoint.heardAt,
-    heldSince,
-    answeredAt,
-    ramp?.startedAt,
-    role?.at,
-    lag?.at,
-    suspicion?.since,
-    suspicion?.checkedAt,
-  ];
-  const isSame = accusers === endpoint.accusers && users === endpoint.users &&
-    circuit === endpoint.circuit && late.every((at) => at === undefined || at <= now);
-  if (isSame) return endpoint;
-  return {
-    ...endpoint,
-    circuit,
-    accusers,
-    users,
-    heardAt: Math.min(endpoint.heardAt, now),
-    ...(suspicion && { suspicion: { by: suspicion.by, since: Math.min(suspicion.since, now) } }),
-    ...(heldSince === undefined ? {} : { heldSince: Math.min(heldSince, now) }),
-    ...(answeredAt === undefined ? {} : { answeredAt: Math.min(answeredAt, now) }),
-    ...(ramp === undefined ? {} : { ramp: { ...ramp, startedAt: Math.min(ramp.startedAt, now) } }),
-    ...(role === undefined ? {} : { role: { ...role, at: Math.min(role.at, now) } }),
-    ...(lag === undefined ? {} : { lag: { ...lag, at: Math.min(lag.at, now) } }),
-  };
 }
 
-function circuitOnClock(circuit: SharedCircuit, now: number, rules: ClusterRules): SharedCircuit {
-  if (circuit.phase === "isolated") return circuit;
-  if (circuit.phase === "closed") {
-    return circuit.since !== undefined && circuit.since > now
-      ? { ...circuit, since: now }
-      : circuit;
+function endpointOnClock(before: SharedEndpoint, now: number, rules: ClusterRules): SharedEndpoint {
+  const ageMs = before.circuit.phase === "open" ? now - before.circuit.since : 0;
+  const after = clamp(before, {
+    circuit: {
+      since: now,
+      pausedAt: now,
+      until: now + Math.max(rules.cooldownMs, rules.maxCooldownMs, agedPauseMs(ageMs, rules)),
+      trial: { until: now + rules.trialTimeoutMs },
+    },
+    accusers: { firstAt: now, lastAt: now },
+    suspicion: { since: now, checkedAt: now },
+    users: { at: now, from: now },
+    heardAt: now,
+    heldSince: now,
+    answeredAt: now,
+    ramp: { startedAt: now },
+    role: { at: now },
+    lag: { at: now },
+  });
+  const { suspicion } = after;
+  // After a correction, a suspicion has to be checked again.
+  return after === before || suspicion === undefined
+    ? after
+    : { ...after, suspicion: { by: suspicion.by, since: suspicion.since } };
+}
+
+/** Copies only the parts that exceed their limit. */
+function clamp<T>(value: T, limit: NoInfer<Limit<T>>): T;
+function clamp(value: unknown, limit: unknown): unknown {
+  if (value === undefined) return value;
+  if (typeof limit === "number") return Math.min(value as number, limit);
+  if (Array.isArray(value)) {
+    const items = value.map((one: object) => clamp(one, limit as object));
+    return items.every((one, i) => one === value[i]) ? value : items;
   }
-  const { since, pausedAt, until, trial } = circuit;
-  const latest = now +
-    Math.max(rules.cooldownMs, rules.maxCooldownMs, agedPauseMs(now - since, rules));
-  const trialUntil = now + rules.trialTimeoutMs;
-  const isTrialLate = trial !== undefined && trial.until > trialUntil;
-  if (since <= now && pausedAt <= now && until <= latest && !isTrialLate) return circuit;
-  return {
-    ...circuit,
-    since: Math.min(since, now),
-    pausedAt: Math.min(pausedAt, now),
-    until: Math.min(until, latest),
-    ...(isTrialLate ? { trial: { ...trial, until: trialUntil } } : {}),
-  };
+  if (typeof limit === "function") return (limit as (item: unknown) => unknown)(value);
+  let fields = value as Fields;
+  for (const name in limit as Fields) {
+    const clamped = clamp(fields[name], (limit as Fields)[name] as object);
+    if (clamped !== fields[name]) fields = { ...fields, [name]: clamped };
+  }
+  return fields;
 }

@@ -25,13 +25,13 @@ export function withSuspicion(
   const { suspicion } = current;
   if (suspicion === undefined) {
     // Dated by its first failure, a process that alone cannot reach the endpoint is refuted for good.
-    return silent === true
+    return silent
       ? withoutRefuted({ ...current, suspicion: { since: now - silentForMs, by } })
       : current;
   }
   const hasFailed = trial?.passed === false && trial.token === suspicion.trial?.token &&
     by === suspicion.trial.by;
-  if (!hasFailed || suspicion.isConfirmed === true || now - suspicion.since < roundMs) {
+  if (!hasFailed || suspicion.isConfirmed || now - suspicion.since < roundMs) {
     return current;
   }
   return { ...current, suspicion: { ...suspicion, isConfirmed: true } };
@@ -42,7 +42,7 @@ export function withoutRefuted(endpoint: SharedEndpoint): SharedEndpoint {
   if (endpoint.suspicion === undefined) return endpoint;
   const { suspicion: { since }, ...rest } = endpoint;
   const { circuit, removed, answeredAt = -Infinity } = endpoint;
-  const holds = circuit.phase === "closed" && removed !== true &&
+  const holds = circuit.phase === "closed" && !removed &&
     since >= Math.max(answeredAt, circuit.since ?? -Infinity);
   return holds ? endpoint : rest;
 }

@@ -6,13 +6,7 @@
 
 import { withoutForgotten } from "../cluster-decision.ts";
 import { given } from "../read-json.ts";
-import {
-  type Cluster,
-  MAX_ASSIGNMENTS,
-  MAX_ENDPOINTS,
-  MAX_REPORTERS,
-  type Presence,
-} from "../state.ts";
+import { type Cluster, MAX_ASSIGNMENTS, MAX_ENDPOINTS, MAX_REPORTERS } from "../state.ts";
 import { assignmentsOf, serversInUse } from "./register.ts";
 
 /** The database of the state under this key; 0: no process has named its server. */
@@ -20,19 +14,20 @@ export function databaseOf({ servers }: Cluster, key: string): number {
   return servers?.find((one) => one.key === key)?.database ?? 0;
 }
 
-function isReporterOf({ database }: Presence, databases: readonly number[]): boolean {
-  return database === undefined || databases.includes(database);
-}
-
 /** The state of these databases alone. The size of the fleet stays, because it limits the load on the store. */
 export function partOf(cluster: Cluster, databases: readonly number[]): Cluster {
-  const { servers: _, assignment: __, otherAssignments: ___, fleet, endpoints, ...rest } = cluster;
-  const isOwn = (key: string): boolean => databases.includes(databaseOf(cluster, key));
+  const { servers: _, assignment: __, otherAssignments: ___, ...rest } = cluster;
+  const reporters = cluster.fleet.reporters.filter((one) =>
+    one.database === undefined || databases.includes(one.database)
+  );
   return {
     ...rest,
-    fleet: { ...fleet, reporters: fleet.reporters.filter((one) => isReporterOf(one, databases)) },
-    endpoints: endpoints.filter(({ id }) => isOwn(id)),
-    ...given("assignment", assignmentsOf(cluster).find(({ to }) => isOwn(to))),
+    fleet: { ...cluster.fleet, reporters },
+    endpoints: cluster.endpoints.filter(({ id }) => databases.includes(databaseOf(cluster, id))),
+    ...given(
+      "assignment",
+      assignmentsOf(cluster).find(({ to }) => databases.includes(databaseOf(cluster, to))),
+    ),
   };
 }
 
@@ -49,14 +44,29 @@ export function changePart(
   const others = withoutForgotten(cluster, now).endpoints.filter((one) =>
     !before.endpoints.includes(one)
   );
-  const byKey = new Map([...others, ...after.endpoints].map((one) => [one.id, one]));
-  const kept = cluster.endpoints.flatMap(({ id }) => byKey.get(id) ?? []);
+  const kept = cluster.endpoints.flatMap(({ id }) =>
+    after.endpoints.find((one) => one.id === id) ?? others.find((one) => one.id === id) ?? []
+  );
+  const database = Math.max(0, ...databases);
+  const reporters = [
+    ...after.fleet.reporters.map((one) =>
+      database === 0 || before.fleet.reporters.includes(one) ? one : { ...one, database }
+    ),
+    ...cluster.fleet.reporters.filter((one) => !before.fleet.reporters.includes(one)),
+  ].slice(0, MAX_REPORTERS).toSorted((one, other) => other.at - one.at);
+  // The first database has the field that earlier releases read.
+  const [assignment, ...otherAssignments] = [
+    ...assignmentsOf(after),
+    ...assignmentsOf(cluster).filter(({ to }) => !databases.includes(databaseOf(cluster, to))),
+  ].slice(0, MAX_ASSIGNMENTS).toSorted((one, other) =>
+    databaseOf(cluster, one.to) - databaseOf(cluster, other.to)
+  );
   const whole: Cluster = {
     ...cluster,
     ...after,
-    fleet: { ...after.fleet, reporters: mergedReporters(cluster, after, databases) },
+    fleet: { ...after.fleet, reporters },
     endpoints: [...new Set([...kept, ...after.endpoints])].slice(0, MAX_ENDPOINTS),
-    ...mergedAssignments(cluster, after, databases),
+    ...(assignment && { assignment, otherAssignments }),
   };
   if (kept.length === cluster.endpoints.length) return whole;
   const inUse = serversInUse(whole);
@@ -67,37 +77,4 @@ export function changePart(
     )
   );
   return { ...whole, servers, version: Math.max(after.version, cluster.version + 1) };
-}
-
-function mergedReporters(
-  { fleet }: Cluster,
-  part: Cluster,
-  databases: readonly number[],
-): readonly Presence[] {
-  const database = Math.max(0, ...databases);
-  const own = part.fleet.reporters.map((one): Presence =>
-    database === 0 || fleet.reporters.includes(one) ? one : { ...one, database }
-  );
-  return [...own, ...fleet.reporters.filter((one) => !isReporterOf(one, databases))].slice(
-    0,
-    MAX_REPORTERS,
-  )
-    .toSorted((one, other) => other.at - one.at);
-}
-
-/** The first database has the field that earlier releases read. */
-function mergedAssignments(
-  cluster: Cluster,
-  part: Cluster,
-  databases: readonly number[],
-): Pick<Cluster, "assignment" | "otherAssignments"> {
-  const others = assignmentsOf(cluster).filter(({ to }) =>
-    !databases.includes(databaseOf(cluster, to))
-  );
-  const [assignment, ...otherAssignments] = [...assignmentsOf(part), ...others].slice(
-    0,
-    MAX_ASSIGNMENTS,
-  )
-    .toSorted((one, other) => databaseOf(cluster, one.to) - databaseOf(cluster, other.to));
-  return assignment === undefined ? {} : { assignment, otherAssignments };
 }

@@ -54,8 +54,7 @@ export function rowsFor(
 ): readonly StoredServer[] {
   const databases = databasesOf(names, servers);
   let unused = 1;
-  const numbers = new Set(servers.map((one) => one.database));
-  while (numbers.has(unused)) unused++;
+  while (servers.some((one) => one.database === unused)) unused++;
   const database = databases.length > 0 ? Math.min(...databases) : unused;
   const matches = matchServers(names, servers.filter((one) => databases.includes(one.database)));
   const keys = servers.map(({ key }) => key);
@@ -74,10 +73,11 @@ export function register(cluster: Cluster, rows: readonly StoredServer[], now: n
   if (rows.every(isCurrent)) return cluster;
   const rowOf = (key: string): StoredServer | undefined => rows.find((one) => one.key === key);
   // A list with servers of two databases shows that they are one.
-  const joined = new Map(servers.flatMap(({ key, database }) => {
+  const joined = new Map<number, number>();
+  for (const { key, database } of servers) {
     const row = rowOf(key);
-    return row === undefined ? [] : [[database, row.database] as const];
-  }));
+    if (row) joined.set(database, row.database);
+  }
   const others = (servers.length + rows.length > MAX_SERVERS ? serversInUse(cluster) : servers)
     .filter(({ key }) => rowOf(key) === undefined)
     .map((one) => ({ ...one, database: joined.get(one.database) ?? one.database }));

@@ -13,6 +13,7 @@ import { shownIds } from "./translate-snapshot.ts";
 
 /** Whom an event is about. */
 interface Subject {
+  readonly rows: readonly StoredServer[];
   readonly databases: readonly number[];
   readonly keyOf: (id: string) => string;
 }
@@ -25,7 +26,7 @@ export function stepByServer<E extends ClusterEvent>(
   step: (part: Cluster, event: E) => Cluster,
 ): Cluster {
   if ((before.servers ?? namesIn(event)) === undefined) return step(before, event);
-  const registered = register(before, rowsOf(before, event), now);
+  const registered = register(before, senderOf(before, event)?.rows ?? [], now);
   return subjectsOf(registered, event).reduce((cluster, { databases, keyOf }) => {
     const translated = withKeys(cluster, event, keyOf) as E; // the type of the event stays
     return changePart(cluster, databases, now, (part) => step(part, translated));
@@ -35,11 +36,11 @@ export function stepByServer<E extends ClusterEvent>(
 /** The state that answers an event: that of the sender's database, or all of it for a sender without endpoints. */
 export function stateFor(cluster: Cluster, event: ClusterEvent): Cluster {
   const { servers } = cluster;
-  const databases = servers && senderOf(cluster, event)?.databases;
-  if (servers === undefined || databases === undefined || databases.length === 0) return cluster;
+  const databases = senderOf(cluster, event)?.databases ?? [];
+  if (servers === undefined || databases.length === 0) return cluster;
   // A command may name an endpoint that the sender is about to add.
   const unnamed = databases.includes(0) ? [] : partOf(cluster, [0]).endpoints
-    .filter(({ circuit, removed }) => circuit.phase === "isolated" || removed === true);
+    .filter(({ circuit, removed }) => circuit.phase === "isolated" || removed);
   const part = partOf(cluster, databases);
   return {
     ...part,
@@ -62,23 +63,9 @@ function namesIn(event: ClusterEvent): readonly ServerName[] | undefined {
     : event.command).servers;
 }
 
-/** The ids of a process that names no servers are keys. */
-function keysIn(event: ClusterEvent): readonly string[] | undefined {
-  if (event.type === "claim") return [event.request.endpoint];
-  return event.type === "report" ? event.report.endpoints.map(({ id }) => id) : undefined;
-}
-
-function rowsOf(cluster: Cluster, event: ClusterEvent): readonly StoredServer[] {
-  const names = namesIn(event);
-  if (names !== undefined) return rowsFor(cluster, names);
-  return (keysIn(event) ?? []).flatMap((id) => {
-    const row = cluster.servers?.find(({ key }) => key === id);
-    return row === undefined ? [] : [{ ...row, id }];
-  });
-}
-
 function subjectOf({ servers = [] }: Cluster, rows: readonly StoredServer[]): Subject {
   return {
+    rows,
     databases: rows.map(({ database }) => database),
     keyOf: (id) =>
       rows.find((one) => one.id === id)?.key ?? unusedId(id, servers.map(({ key }) => key)),
@@ -86,9 +73,20 @@ function subjectOf({ servers = [] }: Cluster, rows: readonly StoredServer[]): Su
 }
 
 function senderOf(cluster: Cluster, event: ClusterEvent): Subject | undefined {
-  if (namesIn(event) !== undefined) return subjectOf(cluster, rowsOf(cluster, event));
-  const keys = keysIn(event);
-  return keys && { databases: keys.map((key) => databaseOf(cluster, key)), keyOf: (id) => id };
+  const names = namesIn(event);
+  if (names) return subjectOf(cluster, rowsFor(cluster, names));
+  if (event.type === "tick" || event.type === "command") return undefined;
+  // The ids of a process that names no servers are keys.
+  const keys = event.type === "claim"
+    ? [event.request.endpoint]
+    : event.report.endpoints.map(({ id }) => id);
+  return {
+    rows: keys.flatMap((key) => cluster.servers?.find((one) => one.key === key) ?? []).map((
+      one,
+    ) => ({ ...one, id: one.key })),
+    databases: keys.map((key) => databaseOf(cluster, key)),
+    keyOf: (id) => id,
+  };
 }
 
 function subjectsOf(cluster: Cluster, event: ClusterEvent): readonly Subject[] {
