@@ -24,16 +24,16 @@ const FULL_CODES: ReadonlySet<string> = new Set([
 ]);
 
 /** Judges a failure whose origin is the client: a parameter that cannot be encoded, a limit, a signal. */
-export function judgeClient(failure: Failure): Outcome {
-  if (failure.code !== undefined && ABORT_CODES.has(failure.code)) {
+export function judgeClient({ phase, code = "" }: Failure): Outcome {
+  if (ABORT_CODES.has(code)) {
     // A signal may fire at any time. Only the phase says whether the statement was sent.
-    const executed: Executed = failure.phase === "connecting" ? "no" : "unknown";
+    const executed: Executed = phase === "connecting" ? "no" : "unknown";
     return { kind: "aborted", scope: "client", executed };
   }
-  if (failure.code !== undefined && FULL_CODES.has(failure.code)) {
+  if (FULL_CODES.has(code)) {
     return OUR_LIMIT;
   }
   // A failure of the client happens before anything is sent, except for an answer that cannot be decoded.
-  const executed: Executed = failure.phase === "answering" ? "unknown" : "no";
+  const executed: Executed = phase === "answering" ? "unknown" : "no";
   return { kind: "statement", scope: "client", executed };
 }

@@ -8,6 +8,7 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { byWord } from "../statement/word-table.ts";
 import { isDemoted, isOfStatement, vitessOutcomes } from "./vitess.ts";
 import {
   CANCELLED,
@@ -28,26 +29,20 @@ const LACKS_RESOURCE: Outcome = outcome("overloaded", "statement", "no");
 export function judgeMysql(failure: Failure): Outcome {
   const { code } = failure;
   if (isOfStatement(failure.message)) return STATEMENT;
-  if (failure.phase === "connecting") return judgeLogin(code);
+  const known = mysqlOutcomes().get(code ?? "") ?? vitessOutcomes().get(code ?? "");
+  if (failure.phase === "connecting") {
+    // No statement has run, whatever the code is.
+    if (loginRefusals().has(code ?? "")) return MISCONFIGURED;
+    return known?.isThere ? known : known?.kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
+  }
   if (isDemoted(code, failure.message)) return { ...READ_ONLY, isThere: true };
   // 1290 names the option that forbids the statement. Only one of them means a read-only server.
   if (code === "1290") return /read[-_]only/i.test(failure.message) ? READ_ONLY : STATEMENT;
   // Vitess limits the writers that wait for one row.
   if (/^[^']*hot row protection/.test(failure.message)) return LACKS_RESOURCE;
-  const known = code === undefined
-    ? undefined
-    : mysqlOutcomes().get(code) ?? vitessOutcomes().get(code);
   if (known !== undefined) return known;
   // A plain error leaves the connection open. An unknown one with a closed connection is a disconnect.
   return failure.connection === "broken" || code === undefined ? DISCONNECTED : STATEMENT;
-}
-
-/** Judges an error during login. No statement has run then, whatever the code is. */
-function judgeLogin(code: string | undefined): Outcome {
-  if (code === undefined) return UNAVAILABLE;
-  if (loginRefusals().has(code)) return MISCONFIGURED;
-  const known = mysqlOutcomes().get(code) ?? vitessOutcomes().get(code) ?? UNAVAILABLE;
-  return known.isThere ? known : known.kind === "overloaded" ? OVERLOADED : UNAVAILABLE;
 }
 
 /** Codes that refuse a login. For a running statement most of them are about other objects. */
@@ -78,59 +73,42 @@ const loginRefusals = lazy((): ReadonlySet<string> =>
 );
 
 const mysqlOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
-  new Map([
+  byWord<Outcome>([
     // 1836: "running in read-only mode". 1792 is absent, because there the caller began a read-only transaction.
     ["1836", READ_ONLY],
 
     // Lock wait timeout, deadlock, changed since the last read, XA deadlock, rolled back by the
     // group's certification, NOWAIT.
-    ["1205", CONFLICT],
-    ["1213", CONFLICT],
-    ["1020", CONFLICT],
-    ["1614", CONFLICT],
-    ["3101", CONFLICT],
-    ["3572", CONFLICT],
+    ["1205 1213", CONFLICT],
+    ["1020 1614", CONFLICT],
+    ["3101 3572", CONFLICT],
 
     // Killed, max_execution_time, MariaDB's max_statement_time.
-    ["1317", CANCELLED],
-    ["3024", CANCELLED],
-    ["1969", CANCELLED],
+    ["1317 3024 1969", CANCELLED],
 
     // The sort buffer has a fixed size for each statement.
     ["1038", STATEMENT],
     // Disk full, out of memory, out of resources, table full.
-    ["1021", LACKS_RESOURCE],
-    ["1037", LACKS_RESOURCE],
-    ["1041", LACKS_RESOURCE],
-    ["1114", LACKS_RESOURCE],
+    ["1021 1037", LACKS_RESOURCE],
+    ["1041 1114", LACKS_RESOURCE],
     // Connections, threads, and a user's own limits.
-    ["1040", OVERLOADED],
-    ["1135", OVERLOADED],
-    ["1203", OVERLOADED],
-    ["1226", OVERLOADED],
+    ["1040 1135", OVERLOADED],
+    ["1203 1226", OVERLOADED],
 
     // Shutting down, aborted, broken packets, killed sessions, lost connections: the statement may have run.
-    ["1053", DISCONNECTED],
-    ["1152", DISCONNECTED],
-    ["1158", DISCONNECTED],
-    ["1159", DISCONNECTED],
-    ["1160", DISCONNECTED],
-    ["1161", DISCONNECTED],
-    ["1184", DISCONNECTED],
-    ["1927", DISCONNECTED],
-    ["2006", DISCONNECTED],
-    ["2013", DISCONNECTED],
-    ["2055", DISCONNECTED],
-    ["3169", DISCONNECTED],
+    ["1053 1152", DISCONNECTED],
+    ["1158 1159", DISCONNECTED],
+    ["1160 1161", DISCONNECTED],
+    ["1184 1927", DISCONNECTED],
+    ["2006 2013", DISCONNECTED],
+    ["2055 3169", DISCONNECTED],
     // wait_timeout: the connection was idle for too long, and the statement reached a closed session.
     ["4031", outcome("disconnected", "client", "no")],
     // "Server isn't available".
     ["3168", UNAVAILABLE],
 
     // An error during the commit.
-    ["1180", outcome("conflict", "statement", "unknown")],
-    ["1181", outcome("conflict", "statement", "unknown")],
-    ["3100", outcome("conflict", "statement", "unknown")],
+    ["1180 1181 3100", outcome("conflict", "statement", "unknown")],
     // "Unknown error": a Vitess proxy uses it for everything, from a syntax error to a lost tablet.
     ["1105", outcome("unavailable", "statement", "unknown")],
   ])

@@ -12,33 +12,25 @@
 import { lazy } from "../model/lazy.ts";
 import type { Failure } from "../model/failure.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { byWord } from "../statement/word-table.ts";
 import { DISCONNECTED, MISCONFIGURED, OUR_LIMIT, UNAVAILABLE } from "./outcome.ts";
 
 /** Judges a failure whose origin is the network. */
-export function judgeNetwork(failure: Failure): Outcome {
-  if (failure.phase !== "connecting") return DISCONNECTED;
-  const { code } = failure;
-  if (code === undefined) return UNAVAILABLE;
+export function judgeNetwork({ phase, code = "" }: Failure): Outcome {
+  if (phase !== "connecting") return DISCONNECTED;
   return connectingOutcomes().get(code) ?? (TLS_CODE.test(code) ? MISCONFIGURED : UNAVAILABLE);
 }
 
 /** Codes during connecting that mean something else than "not reached". */
 const connectingOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
-  new Map([
+  byWord<Outcome>([
     // Out of file descriptors, local ports or buffers (errno(3), connect(2)).
-    ["EMFILE", OUR_LIMIT],
-    ["ENFILE", OUR_LIMIT],
-    ["ENOBUFS", OUR_LIMIT],
-    ["ENOMEM", OUR_LIMIT],
-    ["EADDRNOTAVAIL", OUR_LIMIT],
+    ["EMFILE ENFILE", OUR_LIMIT],
+    ["ENOBUFS ENOMEM EADDRNOTAVAIL", OUR_LIMIT],
     // An address that is invalid as it is written, or that the process may not use.
-    ["EACCES", MISCONFIGURED],
-    ["EPERM", MISCONFIGURED],
-    ["EAFNOSUPPORT", MISCONFIGURED],
-    ["ENAMETOOLONG", MISCONFIGURED],
-    ["ERR_INVALID_URL", MISCONFIGURED],
-    ["ERR_INVALID_ARG_VALUE", MISCONFIGURED],
-    ["ERR_SOCKET_BAD_PORT", MISCONFIGURED],
+    ["EACCES EPERM", MISCONFIGURED],
+    ["EAFNOSUPPORT ENAMETOOLONG", MISCONFIGURED],
+    ["ERR_INVALID_URL ERR_INVALID_ARG_VALUE ERR_SOCKET_BAD_PORT", MISCONFIGURED],
     // workerd: a TLS option it does not know, such as `rejectUnauthorized: false`.
     ["ERR_OPTION_NOT_IMPLEMENTED", MISCONFIGURED],
     // The pool object's binding belongs to another class, or its options do not contain the endpoint.
@@ -47,8 +39,7 @@ const connectingOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
     ["EPROTO", MISCONFIGURED],
     // postgres.js: the server could not prove that it knows the password, or asks for an unsupported login
     // method.
-    ["SASL_SIGNATURE_MISMATCH", MISCONFIGURED],
-    ["AUTH_TYPE_NOT_IMPLEMENTED", MISCONFIGURED],
+    ["SASL_SIGNATURE_MISMATCH AUTH_TYPE_NOT_IMPLEMENTED", MISCONFIGURED],
   ])
 );
 

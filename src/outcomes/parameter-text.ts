@@ -97,10 +97,8 @@ function textsOfElements(value: string, found: (text: string) => void): void {
 
 function textsOfObject(value: object, found: (text: string) => void, depth: number): void {
   if (isDate(value)) return textsOfDate(value, found);
+  if (value instanceof ArrayBuffer) value = new Uint8Array(value);
   if (value instanceof Uint8Array) return found(hexOf(value.subarray(0, MAX_BYTES)));
-  if (value instanceof ArrayBuffer) {
-    return found(hexOf(new Uint8Array(value).subarray(0, MAX_BYTES)));
-  }
   if (depth === 0) found(attempted(() => JSON.stringify(value)));
   if (depth === MAX_DEPTH) return;
   for (const [key, inner] of Object.entries(value)) {

@@ -11,9 +11,6 @@ import { judgePooler } from "./pooler.ts";
 import { fatalErrors, loginErrors, lookUp, statementErrors } from "./sqlstate.ts";
 import { DISCONNECTED, READ_ONLY } from "./outcome.ts";
 
-/** An error without a code: a proxy that lost its database reports no more than this. */
-const WITHOUT_CODE = DISCONNECTED;
-
 /**
  * Judges the error of a PostgreSQL server, or of a proxy in front of it.
  *
@@ -22,14 +19,15 @@ const WITHOUT_CODE = DISCONNECTED;
  * (FATAL, PANIC) the statement may have run. An ERROR rolled the statement back.
  */
 export function judgePostgres(failure: Failure): Outcome {
-  const { code } = failure;
+  const { code = "" } = failure;
   const ofPooler = judgePooler(failure);
   if (ofPooler !== undefined) return ofPooler;
   if (failure.phase === "connecting") {
     const ofNeon = code === "XX000" ? judgeNeonLogin(failure.message) : undefined;
-    return ofNeon ?? lookUp(loginErrors(), code ?? "");
+    return ofNeon ?? lookUp(loginErrors(), code);
   }
-  if (code === undefined || code === "") return WITHOUT_CODE;
+  // A proxy that lost its database reports no code.
+  if (code === "") return DISCONNECTED;
   if (endsSession(failure)) return lookUp(fatalErrors(), code);
   if (needsPrimary(failure)) return READ_ONLY;
   return lookUp(statementErrors(), code);
@@ -43,14 +41,8 @@ function endsSession(failure: Failure): boolean {
 }
 
 /** The routines that raise 55000 for one reason only: they cannot run during recovery. */
-const WAL_ROUTINES: ReadonlySet<string> = new Set([
-  "pg_current_wal_lsn",
-  "pg_current_wal_insert_lsn",
-  "pg_current_wal_flush_lsn",
-  "pg_walfile_name",
-  "pg_walfile_name_offset",
-  "pg_switch_wal",
-]);
+const WAL_ROUTINES =
+  /^pg_(?:current_wal_(?:insert_|flush_)?lsn|walfile_name(?:_offset)?|switch_wal)$/;
 
 /**
  * Whether a hot standby refused the statement, under a code that it shares with other refusals: 55000 `recovery
@@ -63,5 +55,5 @@ function needsPrimary(failure: Failure): boolean {
   if (code === "0A000") return /in a hot standby|during recovery/.test(message);
   if (code !== "55000") return false;
   return message.startsWith("recovery is in progress") ||
-    WAL_ROUTINES.has(failure.report?.routine ?? "");
+    WAL_ROUTINES.test(failure.report?.routine ?? "");
 }

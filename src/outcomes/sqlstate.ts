@@ -9,6 +9,7 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { byWord } from "../statement/word-table.ts";
 import {
   CANCELLED,
   CONFLICT,
@@ -38,20 +39,16 @@ const FOREIGN: Outcome = outcome("unavailable", "statement", "unknown");
 
 /** Errors during login: no statement was sent, so none ran. */
 export const loginErrors: () => CodeTable = lazy(() =>
-  new Map([
+  byWord<Outcome>([
     // Starting up, shutting down, in recovery, and every error of a proxy about the server behind it.
     ["", UNAVAILABLE],
     ["53", OVERLOADED],
     // Wrong password, no such role, refused by pg_hba, no such database.
-    ["28", MISCONFIGURED],
-    ["3D", MISCONFIGURED],
+    ["28 3D", MISCONFIGURED],
     // "permission denied for database", an unknown or wrong setting among the startup parameters.
-    ["42", MISCONFIGURED],
-    ["22", MISCONFIGURED],
-    ["0A", MISCONFIGURED],
+    ["42 22 0A", MISCONFIGURED],
     // "database is not currently accepting connections": datallowconn is off.
-    ["55000", MISCONFIGURED],
-    ["57P04", MISCONFIGURED],
+    ["55000 57P04", MISCONFIGURED],
     // A replica may refuse what a connector runs right after the login.
     ["25006", READ_ONLY],
   ])
@@ -63,19 +60,17 @@ export const loginErrors: () => CodeTable = lazy(() =>
  * them for a statement that it had sent before.
  */
 export const fatalErrors: () => CodeTable = lazy(() =>
-  new Map([
+  byWord<Outcome>([
     ["", DISCONNECTED],
     ["53", outcome("overloaded", "endpoint", "unknown")],
-    ["28", outcome("misconfigured", "endpoint", "unknown")],
-    ["3D", outcome("misconfigured", "endpoint", "unknown")],
+    ["28 3D", outcome("misconfigured", "endpoint", "unknown")],
     ["57P03", outcome("unavailable", "endpoint", "unknown")],
     // Only a standby drops a database under a session that uses it, and a standby executes nothing.
     ["57P04", MISCONFIGURED],
     // "terminating connection due to conflict with recovery": likewise only on a standby.
     ["40001", CONFLICT],
     // idle_in_transaction_session_timeout, transaction_timeout: the transaction is rolled back.
-    ["25P03", CANCELLED],
-    ["25P04", CANCELLED],
+    ["25P03 25P04", CANCELLED],
     // idle_session_timeout: the connection was idle for too long, and the statement reached a closed session.
     ["57P05", outcome("disconnected", "client", "no")],
   ])
@@ -83,7 +78,7 @@ export const fatalErrors: () => CodeTable = lazy(() =>
 
 /** ERROR: the statement is rolled back, and the session stays open. */
 export const statementErrors: () => CodeTable = lazy(() =>
-  new Map([
+  byWord<Outcome>([
     // All other codes (0A, 21, 22, 23, 25, 2x, 3x, 42, 44, 54, 55, P0, HV, XX): the statement itself is wrong.
     ["", STATEMENT],
 
@@ -117,11 +112,9 @@ export const statementErrors: () => CodeTable = lazy(() =>
     // An I/O error of the server's machine.
     ["58", UNAVAILABLE],
     // A file that the statement names, or an extension's library, is missing or exists already.
-    ["58P01", STATEMENT],
-    ["58P02", STATEMENT],
+    ["58P01 58P02", STATEMENT],
 
     // Data corruption: another replica may be intact, but one damaged page must not take the endpoint out.
-    ["XX001", outcome("unavailable", "statement", "no")],
-    ["XX002", outcome("unavailable", "statement", "no")],
+    ["XX001 XX002", outcome("unavailable", "statement", "no")],
   ])
 );

@@ -6,6 +6,7 @@
 
 import { lazy } from "../model/lazy.ts";
 import type { Outcome } from "../model/outcome.ts";
+import { byWord } from "../statement/word-table.ts";
 import { MISCONFIGURED, NOT_READY, OVERLOADED, READ_ONLY, STATEMENT } from "./outcome.ts";
 
 /** A tablet is gone or did not answer. The statement may have run there. */
@@ -15,32 +16,25 @@ const NO_PRIMARY = NOT_READY;
 
 /** The outcomes for a running statement. */
 export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>
-  new Map<string, Outcome>([
-    ["INVALID_ARGUMENT", STATEMENT],
-    ["NOT_FOUND", STATEMENT],
-    ["ALREADY_EXISTS", STATEMENT],
-    ["OUT_OF_RANGE", STATEMENT],
-    ["UNIMPLEMENTED", STATEMENT],
+  byWord<Outcome>([
+    ["INVALID_ARGUMENT NOT_FOUND", STATEMENT],
+    ["ALREADY_EXISTS OUT_OF_RANGE UNIMPLEMENTED", STATEMENT],
     // An ACL on a table, or a denied table: about the statement's objects.
-    ["PERMISSION_DENIED", STATEMENT],
-    ["FAILED_PRECONDITION", STATEMENT],
+    ["PERMISSION_DENIED FAILED_PRECONDITION", STATEMENT],
     ["UNAUTHENTICATED", MISCONFIGURED],
     // Cancelled on request or by the tablet's own limit. A write over several tablets may be done on others.
-    ["CANCELED", { kind: "cancelled", scope: "statement", executed: "unknown" }],
-    ["DEADLINE_EXCEEDED", { kind: "cancelled", scope: "statement", executed: "unknown" }],
+    ["CANCELED DEADLINE_EXCEEDED", { kind: "cancelled", scope: "statement", executed: "unknown" }],
     // "transaction …: ended at …": the transaction is gone, by the tablet's limit or with the tablet.
     ["ABORTED", { kind: "conflict", scope: "statement", executed: "unknown" }],
     // A tablet's pool is full, or the transaction was throttled: refused before it ran.
     ["RESOURCE_EXHAUSTED", OVERLOADED],
     ["CLUSTER_EVENT", NO_PRIMARY],
     // A tablet cannot connect to its MySQL.
-    ["2002", NO_PRIMARY],
-    ["2003", NO_PRIMARY],
+    ["2002 2003", NO_PRIMARY],
     // Vitess has answered, with an error that says neither that it is unwell nor how far the statement came.
     ["UNKNOWN", { ...STATEMENT, executed: "unknown" }],
     ["READ_ONLY", READ_ONLY],
-    ["UNAVAILABLE", LOST],
-    ["DATA_LOSS", LOST],
+    ["UNAVAILABLE DATA_LOSS", LOST],
     ["INTERNAL", { kind: "unavailable", scope: "statement", executed: "unknown" }],
   ])
 );

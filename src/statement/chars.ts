@@ -29,8 +29,3 @@ export function isDigit(code: number): boolean {
 export function isOperator(code: number): boolean {
   return "~!@#^&|`?+-*/%<>=".includes(String.fromCharCode(code));
 }
-
-/** Whether the character appears in no operator of standard SQL (manual, 4.1.3). */
-export function isOddOperator(code: number): boolean {
-  return "~!@#^&|`?%".includes(String.fromCharCode(code));
-}

@@ -12,6 +12,7 @@ import { findEffect, isListed, type Listed } from "./functions/function-rules.ts
 import { isCall, isReserved } from "./functions/calls.ts";
 import { isLocal } from "./functions/session-arguments.ts";
 import { isKnown } from "./functions/known-functions.ts";
+import { beginsQuery } from "./keywords.ts";
 import { isMark, isName, isWord, type Span, wordAt } from "./span.ts";
 import {
   addUnknownCall,
@@ -54,44 +55,27 @@ export function inspect(span: Span, rules: Rules): Contents {
   for (let at = from; at < to; at++) {
     const token = tokens[at];
     if (token === undefined) break;
-    switch (token.kind) {
-      case "word":
-        if (at > 0 && isMark(tokens[at - 1], ".")) break;
-        if (VERBS.has(token.text)) {
-          if (verb === "" && sources.scopes.length === 1) verb = token.text;
-          if (writes(span, at, rules.dialect)) finding = add(finding, verbFinding(token.text));
-        } else finding = add(finding, findClause(span, at, rules.dialect));
-        finding = add(finding, readSource(sources, span, at));
-        break;
-      case "quoted":
-        finding = add(finding, readSource(sources, span, at));
-        break;
-      case "punctuation":
-        if (token.text === "(") {
-          parentheses.push(at);
-          openScope(sources, span, at);
-        } else if (token.text === ")") {
-          opened = parentheses.pop() ?? 0;
-          finding = add(finding, closeScope(sources));
-        } else if (token.text === ":=" && rules.dialect === "mysql") {
-          finding = add(finding, ASSIGNS);
+    const { kind, text } = token;
+    if (kind === "word" && !(at > 0 && isMark(tokens[at - 1], "."))) {
+      if (VERBS.has(text)) {
+        if (sources.scopes.length === 1) verb ||= text;
+        if (writes(span, at, rules.dialect)) {
+          finding = add(finding, writing(`contains ${text.toUpperCase()}`));
         }
-        break;
-      case "variable":
-        if (!token.text.startsWith("@@")) finding = add(finding, VARIABLE);
-        break;
-      case "executable":
-        finding = add(finding, EXECUTABLE);
-        break;
-      case "encoded":
-      case "operator":
-      case "string":
-      case "number":
-      case "param":
-        break;
-    }
+      } else finding = add(finding, findClause(span, at, rules.dialect));
+      finding = add(finding, readSource(sources, span, at));
+    } else if (kind === "quoted") finding = add(finding, readSource(sources, span, at));
+    else if (isMark(token, "(")) {
+      parentheses.push(at);
+      openScope(sources, span, at);
+    } else if (isMark(token, ")")) {
+      opened = parentheses.pop() ?? 0;
+      finding = add(finding, closeScope(sources));
+    } else if (isMark(token, ":=") && rules.dialect === "mysql") finding = add(finding, ASSIGNS);
+    else if (kind === "variable" && !text.startsWith("@@")) finding = add(finding, VARIABLE);
+    else if (kind === "executable") finding = add(finding, EXECUTABLE);
     // `U&"…" UESCAPE '!' (…)`
-    const isEscaped = token.kind === "encoded" && isWord(tokens[at + 1], "uescape");
+    const isEscaped = kind === "encoded" && isWord(tokens[at + 1], "uescape");
     const next = isEscaped ? at + 3 : at + 1;
     if (next < to && isMark(tokens[next], "(") && isName(token)) {
       const called = findCall(span, at, opened, rules);
@@ -113,10 +97,6 @@ const EXECUTABLE: Finding = {
   because: "holds a comment that MySQL runs, depending on its version",
 };
 
-function verbFinding(verb: string): Finding {
-  return writing(`contains ${verb.toUpperCase()}`);
-}
-
 /**
  * Whether the word begins a part that writes. In PostgreSQL a column may be called `delete`, so the word that
  * must follow is checked too. In MySQL these words are reserved, but INSERT() and REPLACE() are functions.
@@ -124,7 +104,7 @@ function verbFinding(verb: string): Finding {
 function writes(span: Span, at: number, dialect: Dialect): boolean {
   const word = wordAt(span, at);
   const next = span.tokens[at + 1];
-  if (word === "select" || word === "values" || word === "table") return false;
+  if (beginsQuery(word)) return false;
   if (dialect === "mysql") return !isMark(next, "(") && !isWord(span.tokens[at - 1], "for");
   // Such a part begins after a parenthesis or a WITH. After AS the word can only be a column's new name.
   if (isWord(span.tokens[at - 1], "as")) return false;
@@ -141,16 +121,12 @@ const MAY_BE_TABLES: ReadonlySet<string> = new Set(["only", "values", "between",
 /** Finds row locks and INTO. */
 function findClause(span: Span, at: number, dialect: Dialect): Finding {
   const word = wordAt(span, at);
-  if (word === "for") {
-    const next = wordAt(span, at + 1);
-    const beyond = wordAt(span, at + 2);
-    const locks = next === "update" || next === "share" || next === "key" && beyond === "share" ||
-      next === "no" && beyond === "key";
-    if (locks) return writing("locks the rows it reads");
-  }
-  if (word === "lock" && dialect === "mysql" && wordAt(span, at + 1) === "in") {
-    return writing("locks the rows it reads");
-  }
+  const locks = word === "for"
+    ? /^(?:update |share |key share$|no key$)/.test(
+      `${wordAt(span, at + 1)} ${wordAt(span, at + 2)}`,
+    )
+    : word === "lock" && dialect === "mysql" && wordAt(span, at + 1) === "in";
+  if (locks) return writing("locks the rows it reads");
   if (word !== "into") return READS;
   if (dialect === "mysql") {
     return span.tokens[at + 1]?.kind === "variable" ? ASSIGNS : writing("contains INTO");

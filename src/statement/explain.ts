@@ -5,7 +5,8 @@
  */
 
 import { inspect, type Rules } from "./contents.ts";
-import { afterParenthesis, isMark, type Span, wordAt } from "./span.ts";
+import { beginsQuery } from "./keywords.ts";
+import { afterParenthesis, isMark, isName, type Span, wordAt } from "./span.ts";
 import { classified, type StatementFinding } from "./verbs.ts";
 
 /** Classifies an EXPLAIN; `readStatement` classifies the explained statement. */
@@ -15,6 +16,7 @@ export function readExplain(
   readStatement: (span: Span, rules: Rules) => StatementFinding,
 ): StatementFinding {
   const { at, runs } = rules.dialect === "mysql" ? readWords(span) : readOptions(span);
+  const explained = { ...span, from: at };
   const verb = wordAt(span, at);
   const planned: StatementFinding = classified("read", "select", "");
   if (verb === "execute") {
@@ -22,17 +24,17 @@ export function readExplain(
       ...planned,
       intent: "session",
       // The arguments are evaluated even without ANALYZE.
-      leavesState: readStatement({ ...span, from: at }, rules).leavesState,
+      leavesState: readStatement(explained, rules).leavesState,
       because: "explains a statement prepared on its connection",
     };
   }
   const changes = /^(?:insert|replace|update|delete|merge)$/.test(verb);
   if (!runs && rules.dialect === "mysql") {
     // To plan, MySQL may run a subquery of FROM and the functions in it (manual, 15.8.2).
-    return changes ? planned : { ...planned, ...inspect({ ...span, from: at }, rules).finding };
+    return changes ? planned : { ...planned, ...inspect(explained, rules).finding };
   }
   if (!runs && (changes || /^(?:select|values|table|with)?$/.test(verb))) {
-    const { finding } = inspect({ ...span, from: at }, rules);
+    const { finding } = inspect(explained, rules);
     // PostgreSQL runs nothing, but it prepares for the new table of INTO, and a standby refuses that with
     // 25006.
     return finding.intent === "ddl" ? { ...planned, ...finding } : planned;
@@ -40,7 +42,7 @@ export function readExplain(
   // An EXPLAIN cannot explain another one. Refusing it here also limits the nesting.
   const inner: StatementFinding = verb === "explain" || verb === "describe" || verb === "desc"
     ? { ...planned, intent: "unknown", because: "explains itself", leavesState: true }
-    : readStatement({ ...span, from: at }, rules);
+    : readStatement(explained, rules);
   return inner.intent === "read" ? inner : {
     ...inner,
     leavesState: inner.leavesState && (runs || verb !== "create" && verb !== "declare"),
@@ -56,30 +58,22 @@ interface Options {
 
 function readOptions(span: Span): Options {
   const open = span.from + 1;
-  if (
-    !isMark(span.tokens[open], "(") ||
-    /^(?:select|values|table|with)?$/.test(firstInside(span, open))
-  ) {
-    return readWords(span);
-  }
+  const hasOptions = isMark(span.tokens[open], "(") && isName(span.tokens[open + 1]) &&
+    !beginsQuery(wordAt(span, open + 1));
+  if (!hasOptions) return readWords(span);
   const end = afterParenthesis(span, open);
   let runs = false;
   for (let at = open + 1; at < end; at++) {
     const token = span.tokens[at];
     // An option's name may be quoted. An encoded one could be any.
     const named = token?.kind === "encoded" ||
-      ((token?.kind === "word" || token?.kind === "quoted") && /^analy[sz]e$/.test(token.text));
+      (isName(token) && /^analy[sz]e$/.test(token?.text ?? ""));
     const value = span.tokens[at + 1];
     if (named && !(value?.kind !== "string" && /^(?:false|off|0)$/i.test(value?.text ?? ""))) {
       runs = true;
     }
   }
   return { at: end, runs };
-}
-
-function firstInside(span: Span, open: number): string {
-  const token = span.tokens[open + 1];
-  return token?.kind === "quoted" || token?.kind === "encoded" ? "option" : wordAt(span, open + 1);
 }
 
 /** Reads PostgreSQL's old syntax without parentheses, and MySQL's. */

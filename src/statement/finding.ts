@@ -47,33 +47,21 @@ export function outranks(one: Intent, other: Intent): boolean {
 export const CALLS_UNKNOWN: Finding = { ...READS, callsUnknown: true };
 
 /**
- * Whether the first finding is graver. Of two with the same intent, a certain one is graver than one that only
- * an unknown function causes.
- */
-function isGraver(one: Finding, other: Finding): boolean {
-  if (one.intent !== other.intent) return outranks(one.intent, other.intent);
-  return other.feared === true && one.feared !== true;
-}
-
-/**
  * Combines two findings: the graver intent with its reason, all session state, and every doubt. A new field of a finding has
  * to be combined here too.
  */
 export function add(one: Finding, other: Finding): Finding {
   if (other === READS) return one;
-  const [graver, lesser] = isGraver(other, one) ? [other, one] : [one, other];
-  const leavesState = one.leavesState || other.leavesState;
-  const doubtful = one.callsUnknown === true || other.callsUnknown === true;
-  const feared = graver.feared === true && (lesser.feared === true || lesser.intent === "read");
-  if (
-    graver.leavesState === leavesState && (graver.callsUnknown === true) === doubtful &&
-    (graver.feared === true) === feared
-  ) return graver;
+  // Of two with the same intent, a certain one is graver than one that only an unknown function causes.
+  const isGraver = one.intent === other.intent
+    ? one.feared && !other.feared
+    : outranks(other.intent, one.intent);
+  const [graver, lesser] = isGraver ? [other, one] : [one, other];
   return {
     intent: graver.intent,
+    leavesState: one.leavesState || other.leavesState,
     because: graver.because,
-    leavesState,
-    ...(doubtful ? { callsUnknown: true } : {}),
-    ...(feared ? { feared } : {}),
+    ...((one.callsUnknown || other.callsUnknown) && { callsUnknown: true }),
+    ...(graver.feared && (lesser.feared || lesser.intent === "read") && { feared: true }),
   };
 }

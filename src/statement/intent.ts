@@ -6,7 +6,7 @@
 
 import type { QueryType } from "../model/statement.ts";
 import { inspect, type Rules } from "./contents.ts";
-import { add, writing } from "./finding.ts";
+import { writing } from "./finding.ts";
 import { readCopy } from "./copy.ts";
 import { readExplain } from "./explain.ts";
 import { isMark, type Span, wordAt } from "./span.ts";
@@ -26,37 +26,21 @@ export function readStatement(span: Span, rules: Rules): StatementFinding {
   if (isMark(first, "(")) return readQuery(span, rules);
   if (first?.kind === "executable") return notUnderstood("begins with a comment that MySQL runs");
   if (first?.kind !== "word") return notUnderstood("does not begin with a known word");
-  if (beginsQuery(first.text)) return readQuery(span, rules);
-  if (isWriteVerb(first.text)) return readWrite(span, rules, first.text);
-  switch (first.text) {
-    case "replace":
-      return rules.dialect === "mysql" ? readWrite(span, rules, "insert") : unknownWord(first.text);
-    case "explain":
-      return readExplain(span, rules, readStatement);
-    case "describe":
-    case "desc":
-      return rules.dialect === "mysql"
-        ? readExplain(span, rules, readStatement)
-        : unknownWord(first.text);
-    case "show":
-      return readShow(span, rules);
-    case "help":
-      return rules.dialect === "mysql" ? READS : unknownWord(first.text);
-    case "copy":
-      return rules.dialect === "postgres" ? readCopy(span, rules) : unknownWord(first.text);
-    case "declare":
-      return rules.dialect === "postgres"
-        ? withEvaluated(readDeclare(span), span, rules)
-        : unknownWord(first.text);
-    default:
-      return withEvaluated(readOther(span, rules, first.text), span, rules);
-  }
-}
-
-const READS: StatementFinding = classified("read", "other", "");
-
-function unknownWord(word: string): StatementFinding {
-  return notUnderstood(`begins with ${word.slice(0, 40).toUpperCase()}, which is not known`);
+  const word = first.text;
+  if (beginsQuery(word)) return readQuery(span, rules);
+  if (isWriteVerb(word)) return readWrite(span, rules, word);
+  if (word === "explain") return readExplain(span, rules, readStatement);
+  if (rules.dialect === "mysql") {
+    if (word === "replace") return readWrite(span, rules, "insert");
+    if (word === "describe" || word === "desc") return readExplain(span, rules, readStatement);
+    if (word === "show" && showsSession(span)) {
+      return classified("session", "other", "reads what its connection remembers");
+    }
+  } else if (word === "copy") return readCopy(span, rules);
+  const byVerb = readVerb(word, rules.dialect);
+  return byVerb === undefined
+    ? notUnderstood(`begins with ${word.slice(0, 40).toUpperCase()}, which is not known`)
+    : withEvaluated(withClauses(byVerb, span, rules), span, rules);
 }
 
 /** Classifies SELECT, VALUES, TABLE, WITH, and a parenthesis before one of them. */
@@ -80,22 +64,18 @@ function readWrite(
   rules: Rules,
   queryType: "insert" | "update" | "delete" | "merge",
 ): StatementFinding {
-  const writes = writing(queryType.toUpperCase());
   const { finding } = inspect(span, rules);
   // The statement's own verb is the reason. Its contents only add the session state that it leaves.
-  const grave = finding.intent === "unknown" ? add(writes, finding) : writes;
+  const grave = finding.intent === "unknown" ? finding : writing(queryType.toUpperCase());
   const leavesState = finding.leavesState || writesSettings(span);
-  const doubt = finding.callsUnknown === true ? { callsUnknown: true as const } : {};
+  const doubt = finding.callsUnknown && { callsUnknown: finding.callsUnknown };
   return { ...grave, ...doubt, leavesState, queryType };
 }
 
-/** Classifies SHOW. PostgreSQL shows a setting; MySQL shows many things, some of them state of the connection. */
-function readShow(span: Span, rules: Rules): StatementFinding {
+/** Whether MySQL's SHOW is about the state of the connection. */
+function showsSession(span: Span): boolean {
   const rest = [wordAt(span, span.from + 1), wordAt(span, span.from + 2)];
-  const own = rules.dialect === "mysql" &&
-    (rest.some((word) => /^(?:warnings|errors|profiles?)$/.test(word)) || rest[0] === "count");
-  if (!own) return READS;
-  return { ...READS, intent: "session", because: "reads what its connection remembers" };
+  return rest.some((word) => /^(?:warnings|errors|profiles?)$/.test(word)) || rest[0] === "count";
 }
 
 /** Adds the session state and the unknown calls of what a utility statement evaluates. */
@@ -113,17 +93,14 @@ function withEvaluated(own: StatementFinding, span: Span, rules: Rules): Stateme
   };
 }
 
-/** Classifies DECLARE. A cursor ends with its transaction, unless it is declared WITH HOLD. */
-function readDeclare(span: Span): StatementFinding {
-  return classified("session", "session", "opens a cursor on its connection", isHeld(span));
-}
-
-function readOther(span: Span, rules: Rules, word: string): StatementFinding {
-  const reading = readVerb(word, rules.dialect);
-  if (reading === undefined) return unknownWord(word);
+/** Corrects what the first word says by the words that follow. */
+function withClauses(reading: StatementFinding, span: Span, rules: Rules): StatementFinding {
   const next = wordAt(span, span.from + 1);
   const third = wordAt(span, span.from + 2);
-  switch (word) {
+  switch (wordAt(span, span.from)) {
+    case "declare":
+      // A cursor ends with its transaction, unless it is declared WITH HOLD.
+      return { ...reading, leavesState: isHeld(span) };
     case "create":
       return mayCreateTemporary(span)
         ? { ...reading, leavesState: true, because: "makes something that lives on its connection" }

@@ -9,13 +9,13 @@
  */
 
 import type { Dialect } from "../model/statement.ts";
-import { isDigit, isOddOperator, isOperator, isSpace, isWordPart, isWordStart } from "./chars.ts";
+import { isDigit, isOperator, isSpace, isWordPart, isWordStart } from "./chars.ts";
 import {
   endOfComment,
   endOfDollarQuote,
   endOfEscaped,
   endOfLine,
-  endOfNumber,
+  endOfMatch,
   endOfQuoted,
   endOfString,
   OPEN,
@@ -23,6 +23,12 @@ import {
 } from "./literals.ts";
 import { isMark, type Token, type TokenKind, wordsOf } from "./span.ts";
 import { foldName } from "../model/spelling.ts";
+
+/** `1`, `1.5e-3`, `.5`, `0x1F`, `1_000`. Of `1..2` it is the first digit. */
+const NUMBER = /0[xob][\da-f_]*|[\d_]*(?:\.(?!\.)[\d_]*)?(?:e[+-]?\d[\d_]*)?/iy;
+const PARAMETER = /\$\d+/y;
+/** MySQL's `/*!` and MariaDB's `/*M!`, with their version. */
+const EXECUTABLE = /\/\*M?!\d*/y;
 
 /** The tokens of a text, without comments and whitespace. */
 export interface Tokens {
@@ -75,7 +81,7 @@ function skipBlank(text: string, start: number, dialect: Dialect): number {
       at = endOfLine(text, at, postgres);
     } else if (code === 35 /* # */ && !postgres) at = endOfLine(text, at, false);
     else if (code === 47 /* / */ && text.charCodeAt(at + 1) === 42 /* * */) {
-      if (!postgres && isExecutable(text, at)) return at;
+      if (!postgres && endOfMatch(text, at, EXECUTABLE) > at) return at;
       at = endOfComment(text, at, postgres);
       if (at === OPEN) return OPEN;
     } else return at;
@@ -92,22 +98,19 @@ function beginsLineComment(text: string, at: number, postgres: boolean): boolean
   return postgres || at + 2 >= text.length || text.charCodeAt(at + 2) <= 32;
 }
 
-/** MySQL's `/*!` and MariaDB's `/*M!`. */
-function isExecutable(text: string, at: number): boolean {
-  return text.startsWith("!", at + 2) || text.startsWith("M!", at + 2);
-}
-
 function readPostgres(text: string, start: number, plain: StringRule): Token | undefined {
   const code = text.charCodeAt(start);
   const next = text.charCodeAt(start + 1);
   if (isWordStart(code)) {
     if (next === 39 /* ' */) {
-      if (code === 69 || code === 101 /* E */) {
+      if ("Ee".includes(text.charAt(start))) {
         return string(start, endOfString(text, start + 1, "escaped"));
       }
-      if (isBits(code)) return string(start, endOfString(text, start + 1, "bits"));
+      if ("BbXx".includes(text.charAt(start))) {
+        return string(start, endOfString(text, start + 1, "bits"));
+      }
     }
-    if (next === 38 /* & */ && (code === 85 || code === 117) /* U */) {
+    if (next === 38 /* & */ && "Uu".includes(text.charAt(start))) {
       const quote = text.charAt(start + 2);
       if (quote === "'") return string(start, endOfString(text, start + 2, "standard"));
       if (quote === '"') return cut("encoded", start, endOfQuoted(text, start + 2, quote));
@@ -115,12 +118,12 @@ function readPostgres(text: string, start: number, plain: StringRule): Token | u
     return word(text, start);
   }
   if (isDigit(code) || (code === 46 && isDigit(next))) {
-    return token("number", text, start, endOfNumber(text, start));
+    return token("number", text, start, endOfMatch(text, start, NUMBER));
   }
   if (code === 39 /* ' */) return string(start, endOfString(text, start, plain));
   if (code === 34 /* " */) return quoted(text, start, '"');
   if (code === 36 /* $ */) {
-    if (isDigit(next)) return token("param", text, start, endOfDigits(text, start + 1));
+    if (isDigit(next)) return token("param", text, start, endOfMatch(text, start, PARAMETER));
     const end = endOfDollarQuote(text, start);
     return end === start ? token("punctuation", text, start, start + 1) : string(start, end);
   }
@@ -133,7 +136,7 @@ function readMysql(text: string, start: number): Token | undefined {
   const code = text.charCodeAt(start);
   const next = text.charCodeAt(start + 1);
   if (isDigit(code) || (code === 46 && isDigit(next))) {
-    const end = endOfNumber(text, start);
+    const end = endOfMatch(text, start, NUMBER);
     // In MySQL a name may begin with a digit, such as `1st`.
     return isWordPart(text.charCodeAt(end)) ? word(text, start) : token("number", text, start, end);
   }
@@ -142,8 +145,7 @@ function readMysql(text: string, start: number): Token | undefined {
   if (code === 96 /* ` */) return quoted(text, start, "`");
   if (code === 64 /* @ */) return variable(text, start);
   if (code === 47 && next === 42) {
-    const end = endOfDigits(text, text.indexOf("!", start) + 1);
-    return token("executable", text, start, end);
+    return token("executable", text, start, endOfMatch(text, start, EXECUTABLE));
   }
   const pair = code === 58 && next === 61 || code === 42 && next === 47; // := and the end of /*!
   const kind = isOperator(code) ? "operator" : "punctuation";
@@ -161,29 +163,17 @@ function variable(text: string, start: number): Token | undefined {
 }
 
 /** PostgreSQL refuses a longer operator (NAMEDATALEN − 1). The limit keeps the time for `+-+-+-…` linear. */
-const MAX_OPERATOR_LENGTH = 63;
+const OPERATOR = /(?:(?!--|\/\*)[~!@#^&|`?%+\-*/<>=]){1,63}/y;
 
 /**
  * The end of an operator. PostgreSQL takes as many operator characters as possible, up to a comment. A final +
  * or - only belongs to an operator that contains one of `~!@#^&|`?%`, so that `a=-1` works (manual, 4.1.3).
  */
 function endOfOperator(text: string, start: number): number {
-  const limit = Math.min(text.length, start + MAX_OPERATOR_LENGTH);
-  let end = start;
-  let odd = false;
-  while (end < limit && isOperator(text.charCodeAt(end))) {
-    if (end > start && (text.startsWith("--", end) || text.startsWith("/*", end))) break;
-    odd ||= isOddOperator(text.charCodeAt(end));
-    end++;
-  }
-  while (!odd && end > start + 1 && isSign(text.charCodeAt(end - 1))) end--;
+  let end = endOfMatch(text, start, OPERATOR);
+  if (end > start + 1 && /[~!@#^&|`?%]/.test(text.slice(start, end))) return end;
+  while (end > start + 1 && "+-".includes(text.charAt(end - 1))) end--;
   return end;
-}
-
-function endOfDigits(text: string, start: number): number {
-  let at = start;
-  while (isDigit(text.charCodeAt(at))) at++;
-  return at;
 }
 
 function word(text: string, start: number): Token {
@@ -210,8 +200,7 @@ function word(text: string, start: number): Token {
 function quoted(text: string, start: number, quote: string): Token | undefined {
   const end = endOfQuoted(text, start, quote);
   if (end === OPEN) return undefined;
-  const inside = text.slice(start + 1, end - 1);
-  const name = inside.includes(quote) ? inside.replaceAll(quote + quote, quote) : inside;
+  const name = text.slice(start + 1, end - 1).replaceAll(quote + quote, quote);
   return { kind: "quoted", text: name, start, end };
 }
 
@@ -225,13 +214,4 @@ function cut(kind: TokenKind, start: number, end: number): Token | undefined {
 
 function token(kind: TokenKind, text: string, start: number, end: number): Token {
   return { kind, text: text.slice(start, end), start, end };
-}
-
-/** Whether it is B or X, which begin a bit string before a quote. */
-function isBits(code: number): boolean {
-  return code === 66 || code === 98 || code === 88 || code === 120;
-}
-
-function isSign(code: number): boolean {
-  return code === 43 || code === 45;
 }

@@ -1,5 +1,5 @@
 /**
- * The ends of literals and comments: strings, quoted names, dollar quotes, comments, numbers. Every function
+ * The ends of literals and comments: strings, quoted names, dollar quotes, comments. Every function
  * takes the position of the first character and returns the position after the last one, or {@link OPEN} if the
  * text ends before that. Each reads its part of the text once, from left to right.
  *
@@ -9,7 +9,7 @@
  * @module
  */
 
-import { isDigit, isSpace, isWordPart, isWordStart } from "./chars.ts";
+import { isSpace } from "./chars.ts";
 
 /** The text ends inside the literal or comment. */
 export const OPEN = -1;
@@ -20,8 +20,6 @@ const BACKSLASH = 92;
 const DASH = 45;
 const SLASH = 47;
 const STAR = 42;
-const DOLLAR = 36;
-const DOT = 46;
 const QUOTE = 39;
 
 /** The end of a string or name in which only a doubled quote is an escape. */
@@ -97,23 +95,16 @@ export function contentOf(literal: string): string {
 
 /** The end of `$tag$…$tag$`; the start itself if no dollar quote begins here. */
 export function endOfDollarQuote(text: string, start: number): number {
-  let at = start + 1;
-  if (isWordStart(text.charCodeAt(at))) {
-    while (text.charCodeAt(at) !== DOLLAR && isWordPart(text.charCodeAt(at))) at++;
-  }
-  if (text.charCodeAt(at) !== DOLLAR) return start;
-  const tag = text.slice(start, at + 1);
-  const close = text.indexOf(tag, at + 1);
+  const end = endOfMatch(text, start, /\$(?!\d)[\w\x80-\uffff]*\$/y);
+  if (end === start) return start;
+  const tag = text.slice(start, end);
+  const close = text.indexOf(tag, end);
   return close < 0 ? OPEN : close + tag.length;
 }
 
 /** The end of a line comment. A carriage return ends it in PostgreSQL only. */
 export function endOfLine(text: string, start: number, atReturn: boolean): number {
-  for (let at = start; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === NEWLINE || (atReturn && code === RETURN)) return at;
-  }
-  return text.length;
+  return endOfMatch(text, start, atReturn ? /[^\n\r]*/y : /[^\n]*/y);
 }
 
 /** The end of a block comment. They nest in PostgreSQL, but not in MySQL. */
@@ -133,30 +124,8 @@ export function endOfComment(text: string, start: number, nested: boolean): numb
   return OPEN;
 }
 
-/** The end of a number: `1`, `1.5e-3`, `.5`, `0x1F`, `1_000`. In `1..2` it is the first digit's end. */
-export function endOfNumber(text: string, start: number): number {
-  let at = endOfDigits(text, start);
-  const next = text.charCodeAt(at) | 32;
-  if (
-    at === start + 1 && text.charCodeAt(start) === 48 &&
-    (next === 120 || next === 111 || next === 98)
-  ) {
-    at++;
-    while (/[0-9a-f_]/i.test(text.charAt(at))) at++;
-    return at;
-  }
-  if (text.charCodeAt(at) === DOT && text.charCodeAt(at + 1) !== DOT) {
-    at = endOfDigits(text, at + 1);
-  }
-  if ((text.charCodeAt(at) | 32) === 101 /* e */) {
-    const sign = text.charAt(at + 1) === "+" || text.charAt(at + 1) === "-" ? 1 : 0;
-    if (isDigit(text.charCodeAt(at + 1 + sign))) at = endOfDigits(text, at + 1 + sign);
-  }
-  return at;
-}
-
-function endOfDigits(text: string, start: number): number {
-  let at = start;
-  while (isDigit(text.charCodeAt(at)) || text.charAt(at) === "_") at++;
-  return at;
+/** The end of what a sticky pattern matches at `start`; the start itself if it does not match. */
+export function endOfMatch(text: string, start: number, pattern: RegExp): number {
+  pattern.lastIndex = start;
+  return pattern.test(text) ? pattern.lastIndex : start;
 }

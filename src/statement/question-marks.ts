@@ -31,27 +31,10 @@ export function findQuestionMarks(tokens: readonly Token[]): Edit[] {
   let afterValue = false;
   for (let at = 0; at < tokens.length; at++) {
     const token = tokens[at];
-    if (token === undefined) break;
-    switch (token.kind) {
-      case "operator":
-        afterValue = readOperator(tokens, at, afterValue, edits);
-        break;
-      case "word":
-        afterValue = endsValue(tokens, at, afterValue);
-        break;
-      case "punctuation":
-        afterValue = token.text === "]" || (token.text === ")" && !isNamedOperator(tokens, at));
-        break;
-      case "quoted":
-      case "encoded":
-      case "string":
-      case "number":
-      case "param":
-      case "variable":
-      case "executable":
-        afterValue = true;
-        break;
-    }
+    if (token?.kind === "operator") afterValue = readOperator(tokens, at, afterValue, edits);
+    else if (token?.kind === "word") afterValue = endsValue(tokens, at, afterValue);
+    else if (isMark(token, ")")) afterValue = !isNamedOperator(tokens, at);
+    else afterValue = token?.kind !== "punctuation" || token.text === "]";
   }
   return edits;
 }
@@ -69,7 +52,8 @@ function readOperator(
   const token = tokens[at];
   if (token === undefined) return before;
   const { text, start } = token;
-  if (text === "*") return isStar(tokens, at, before);
+  // A value in `select *`, `t.*` and `count(*)`, an operator in `a * b`.
+  if (text === "*") return !before || isMark(tokens[at - 1], ".");
   const named = isWord(tokens[at - 1], "operator") || isNamedOperator(tokens, at + 1);
   let afterValue = before;
   for (let i = 0; i < text.length; i++) {
@@ -107,11 +91,6 @@ function isCounted(tokens: readonly Token[], at: number): boolean {
   if (isWord(next, "preceding") || isWord(next, "following")) return true;
   return (isWord(tokens[at - 1], "first") || isWord(tokens[at - 1], "next")) &&
     isWord(tokens[at - 2], "fetch");
-}
-
-/** Whether a `*` is a value, as in `select *`, `t.*` and `count(*)`, and no operator, as in `a * b`. */
-function isStar(tokens: readonly Token[], at: number, before: boolean): boolean {
-  return !before || isMark(tokens[at - 1], ".");
 }
 
 function endsValue(tokens: readonly Token[], at: number, before: boolean): boolean {

@@ -41,17 +41,16 @@ export interface Sources {
 
 /** The state at the start of a statement. */
 export function startSources(span: Span): Sources {
-  const outermost = scope(true, undefined);
-  outermost.readsTable = wordAt(span, span.from) === "table";
+  const outermost = scope(true, wordAt(span, span.from) === "table");
   return { scopes: [outermost], made: new Map(), hasWith: false, lastName: undefined };
 }
 
-function scope(isQuery: boolean, defines: string | undefined): Scope {
+function scope(isQuery: boolean, readsTable: boolean, defines?: string): Scope {
   return {
     isQuery,
     defines,
     selects: false,
-    readsTable: false,
+    readsTable,
     earlierReadsTable: false,
     unknownCall: "",
   };
@@ -59,12 +58,12 @@ function scope(isQuery: boolean, defines: string | undefined): Scope {
 
 /** Handles an opening parenthesis at `at`. */
 export function openScope(sources: Sources, span: Span, at: number): void {
-  const defines = opensWithPart(span, at) ? sources.lastName : undefined;
+  const before = wordAt(span, at - 1);
+  const defines = before === "as" || before === "materialized" ? sources.lastName : undefined;
   const first = span.tokens[at + 1];
   const query = beginsQuery(wordAt(span, at + 1)) || isMark(first, "(");
-  const inner = scope(query && (defines !== undefined || standsAlone(sources, span, at)), defines);
-  inner.readsTable = isWord(first, "table");
-  sources.scopes.push(inner);
+  const isQuery = query && (defines !== undefined || standsAlone(sources, span, at));
+  sources.scopes.push(scope(isQuery, isWord(first, "table"), defines));
 }
 
 /** Whether a query at this position is one of its own, and not part of an expression. */
@@ -74,11 +73,6 @@ function standsAlone(sources: Sources, span: Span, at: number): boolean {
   }
   if (wordAt(span, at - 1) === "all") return isBranching(wordAt(span, at - 2));
   return isMark(span.tokens[at - 1], "(") && sources.scopes.at(-1)?.isQuery === true;
-}
-
-function opensWithPart(span: Span, at: number): boolean {
-  const before = wordAt(span, at - 1);
-  return before === "as" || before === "materialized";
 }
 
 /** Handles a closing parenthesis. */

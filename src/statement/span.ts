@@ -13,12 +13,12 @@ export interface Span {
 
 /** Whether the token is this keyword. A quoted name never is. */
 export function isWord(token: Token | undefined, text: string): boolean {
-  return token !== undefined && token.kind === "word" && token.text === text;
+  return token?.kind === "word" && token.text === text;
 }
 
 /** Whether the token is this punctuation mark. */
 export function isMark(token: Token | undefined, text: string): boolean {
-  return token !== undefined && token.kind === "punctuation" && token.text === text;
+  return token?.kind === "punctuation" && token.text === text;
 }
 
 /** Whether the token may be a name. Unreserved keywords are names too. */

@@ -17,37 +17,27 @@ export function splitStatements(tokens: readonly Token[], dialect: Dialect): Spa
   let from = 0;
   let inCreate = false;
   let parentheses = 0;
+  // BEGIN ATOMIC … END, and the CASE … END inside it.
   let blocks = 0;
   for (let at = 0; at < tokens.length; at++) {
     const token = tokens[at];
     if (at === from) {
       inCreate = isWord(token, "create");
-      parentheses = 0;
-      blocks = 0;
       if (inCreate && dialect === "mysql" && createsRoutine(tokens, at)) break;
     }
     if (isMark(token, ";") && blocks === 0 && parentheses === 0) {
       if (at > from) spans.push({ tokens, from, to: at });
       from = at + 1;
-    } else if (inCreate && token !== undefined) {
-      if (token.kind === "punctuation") parentheses = nest(parentheses, token.text);
-      else if (token.kind === "word") blocks = block(blocks, token, tokens[at + 1]);
+    } else if (inCreate) {
+      if (isMark(token, "(")) parentheses++;
+      else if (isMark(token, ")") && parentheses > 0) parentheses--;
+      else if (isWord(token, "begin") && isWord(tokens[at + 1], "atomic")) blocks++;
+      else if (isWord(token, "case") && blocks > 0) blocks++;
+      else if (isWord(token, "end") && blocks > 0) blocks--;
     }
   }
   if (from < tokens.length) spans.push({ tokens, from, to: tokens.length });
   return spans;
-}
-
-function nest(depth: number, mark: string): number {
-  if (mark === "(") return depth + 1;
-  return mark === ")" && depth > 0 ? depth - 1 : depth;
-}
-
-/** The nesting depth of BEGIN ATOMIC … END, with the CASE … END inside it. */
-function block(depth: number, token: Token, next: Token | undefined): number {
-  if (token.text === "begin" && isWord(next, "atomic")) return depth + 1;
-  if (depth > 0 && token.text === "case") return depth + 1;
-  return depth > 0 && token.text === "end" ? depth - 1 : depth;
 }
 
 /** The most words between MySQL's CREATE and the kind of object: OR REPLACE DEFINER = a @ b … */

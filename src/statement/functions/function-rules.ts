@@ -12,7 +12,7 @@ import type { Finding } from "../finding.ts";
  * The functions in a caller's list: the last part of the name → the schemas given with it, or `undefined` for
  * any schema.
  */
-export type Listed = ReadonlyMap<string, ReadonlySet<string> | undefined>;
+export type Listed = ReadonlyMap<string, readonly (string | undefined)[]>;
 
 /** The empty list. */
 export const NONE: Listed = new Map();
@@ -25,15 +25,11 @@ export function readList(names: readonly string[] | undefined): Listed {
   if (names === undefined || names.length === 0) return NONE;
   const known = READ.get(names);
   if (known !== undefined) return known;
-  const listed = new Map<string, ReadonlySet<string> | undefined>();
+  const listed = new Map<string, readonly (string | undefined)[]>();
   for (const name of names) {
     const parts = name.replaceAll(/["`\s]|\(.*$/g, "").toLowerCase().split(".");
     const last = parts.pop() ?? "";
-    const schema = parts.pop();
-    const before = listed.get(last);
-    if (schema === undefined || (listed.has(last) && before === undefined)) {
-      listed.set(last, undefined);
-    } else listed.set(last, new Set(before).add(schema));
+    listed.set(last, [...listed.get(last) ?? [], parts.pop()]);
   }
   READ.set(names, listed);
   return listed;
@@ -44,11 +40,10 @@ export function readList(names: readonly string[] | undefined): Listed {
  * search path decides and is not known here.
  */
 export function isListed(listed: Listed, name: string, schema: string | undefined): boolean {
-  if (listed.size === 0) return false;
-  const last = name.toLowerCase();
-  if (!listed.has(last)) return false;
-  const schemas = listed.get(last);
-  return schemas === undefined || schema === undefined || schemas.has(schema.toLowerCase());
+  const schemas = listed.get(name.toLowerCase()) ?? [];
+  return schemas.some((one) =>
+    one === undefined || schema === undefined || one === schema.toLowerCase()
+  );
 }
 
 /** The side effect of a call; `undefined`: none is known. */
@@ -63,7 +58,5 @@ export function findEffect(
     return { intent: "write", leavesState: false, because, callsUnknown: true };
   }
   const effect = effectOf(name, dialect);
-  return effect === undefined
-    ? undefined
-    : { ...effect, because: `calls ${name}(), which ${effect.because}` };
+  return effect && { ...effect, because: `calls ${name}(), which ${effect.because}` };
 }

@@ -46,38 +46,35 @@ const POSTGRES =
   "generate_subscripts get_bit get_byte get_current_ts_config getdatabaseencoding getpgusername height host " +
   "hostmask icu_unicode_version inet_client_addr inet_client_port inet_merge inet_same_family inet_server_addr " +
   "inet_server_port initcap is_normalized isclosed isempty isfinite ishorizontal isopen isparallel isperp " +
-  "isvertical json_agg json_agg_strict json_array_elements json_array_elements_text json_array_length " +
-  "json_build_array json_build_object json_each json_each_text json_exists json_extract_path " +
-  "json_extract_path_text json_object_agg json_object_agg_strict json_object_agg_unique " +
-  "json_object_agg_unique_strict json_object_keys json_populate_record json_populate_recordset json_query " +
-  "json_scalar json_serialize json_strip_nulls json_to_record json_to_recordset json_to_tsvector json_typeof " +
-  "jsonb_agg jsonb_agg_strict jsonb_array_elements jsonb_array_elements_text jsonb_array_length " +
-  "jsonb_build_array jsonb_build_object jsonb_each jsonb_each_text jsonb_extract_path jsonb_extract_path_text " +
-  "jsonb_insert jsonb_object jsonb_object_agg jsonb_object_agg_strict jsonb_object_agg_unique " +
-  "jsonb_object_agg_unique_strict jsonb_object_keys jsonb_path_exists jsonb_path_exists_tz jsonb_path_match " +
-  "jsonb_path_match_tz jsonb_path_query jsonb_path_query_array jsonb_path_query_array_tz jsonb_path_query_first " +
-  "jsonb_path_query_first_tz jsonb_path_query_tz jsonb_populate_record jsonb_populate_record_valid " +
-  "jsonb_populate_recordset jsonb_pretty jsonb_set jsonb_set_lax jsonb_strip_nulls jsonb_to_record " +
-  "jsonb_to_recordset jsonb_to_tsvector jsonb_typeof justify_days justify_hours justify_interval lcm lgamma " +
-  "like like_escape line lower_inc lower_inf lseg macaddr macaddr8 macaddr8_set7bit make_date make_interval " +
-  "make_time make_timestamp make_timestamptz makeaclitem masklen merge_action min_scale mode money multirange " +
-  "multirange_minus_multi mxid_age name nameconcatoid netmask network normalize notlike npoints num_nonnulls " +
-  "num_nulls numnode obj_description oid oid8 oidvectortypes overlaps overlay parse_ident path pclose " +
-  "percentile_cont percentile_disc phraseto_tsquery plainto_tsquery popen querytree quote_ident quote_literal " +
-  "quote_nullable radius random random_normal range_agg range_intersect_agg range_merge range_minus_multi " +
-  "regclass regexp_count regexp_match regexp_matches regexp_split_to_array regexp_split_to_table " +
-  "row_security_active row_to_json scale set_bit set_byte set_masklen setweight sha224 sha256 sha384 sha512 " +
-  "shobj_description similar_escape similar_to_escape slope split_part starts_with statement_timestamp " +
-  "string_agg string_to_array string_to_table strip strpos text textlen tid_block tid_offset timeofday timezone " +
-  "to_ascii to_bin to_char to_date to_hex to_json to_jsonb to_number to_oct to_timestamp to_tsquery to_tsvector " +
-  "transaction_timestamp translate treat trim_array trim_scale trunc ts_debug ts_delete ts_filter ts_headline " +
-  "ts_lexize ts_parse ts_rank ts_rank_cd ts_token_type tsquery_phrase tsvector_to_array " +
-  "txid_current_if_assigned txid_current_snapshot txid_snapshot_xip txid_snapshot_xmax txid_snapshot_xmin " +
-  "txid_status txid_visible_in_snapshot unicode_assigned unicode_version unistr unnest upper_inc upper_inf " +
-  "uuid_extract_timestamp uuid_extract_version uuidv4 uuidv7 websearch_to_tsquery width width_bucket xid xml " +
-  "xml_is_well_formed xml_is_well_formed_content xml_is_well_formed_document xmlagg xmlattributes xmlcomment " +
-  "xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable xmltext " +
-  "xmlvalidate xpath xpath_exists";
+  "isvertical json_exists json_query json_scalar json_serialize jsonb_insert jsonb_object jsonb_path_exists " +
+  "jsonb_path_exists_tz jsonb_path_match jsonb_path_match_tz jsonb_path_query jsonb_path_query_array " +
+  "jsonb_path_query_array_tz jsonb_path_query_first jsonb_path_query_first_tz jsonb_path_query_tz " +
+  "jsonb_populate_record_valid jsonb_pretty jsonb_set jsonb_set_lax justify_days justify_hours justify_interval " +
+  "lcm lgamma like like_escape line lower_inc lower_inf lseg macaddr macaddr8 macaddr8_set7bit make_date " +
+  "make_interval make_time make_timestamp make_timestamptz makeaclitem masklen merge_action min_scale mode " +
+  "money multirange multirange_minus_multi mxid_age name nameconcatoid netmask network normalize notlike " +
+  "npoints num_nonnulls num_nulls numnode obj_description oid oid8 oidvectortypes overlaps overlay parse_ident " +
+  "path pclose percentile_cont percentile_disc phraseto_tsquery plainto_tsquery popen querytree quote_ident " +
+  "quote_literal quote_nullable radius random random_normal range_agg range_intersect_agg range_merge " +
+  "range_minus_multi regclass regexp_count regexp_match regexp_matches regexp_split_to_array " +
+  "regexp_split_to_table row_security_active row_to_json scale set_bit set_byte set_masklen setweight sha224 " +
+  "sha256 sha384 sha512 shobj_description similar_escape similar_to_escape slope split_part starts_with " +
+  "statement_timestamp string_agg string_to_array string_to_table strip strpos text textlen tid_block " +
+  "tid_offset timeofday timezone to_ascii to_bin to_char to_date to_hex to_json to_jsonb to_number to_oct " +
+  "to_timestamp to_tsquery to_tsvector transaction_timestamp translate treat trim_array trim_scale trunc " +
+  "ts_debug ts_delete ts_filter ts_headline ts_lexize ts_parse ts_rank ts_rank_cd ts_token_type tsquery_phrase " +
+  "tsvector_to_array txid_current_if_assigned txid_current_snapshot txid_snapshot_xip txid_snapshot_xmax " +
+  "txid_snapshot_xmin txid_status txid_visible_in_snapshot unicode_assigned unicode_version unistr unnest " +
+  "upper_inc upper_inf uuid_extract_timestamp uuid_extract_version uuidv4 uuidv7 websearch_to_tsquery width " +
+  "width_bucket xid xml xml_is_well_formed xml_is_well_formed_content xml_is_well_formed_document xmlagg " +
+  "xmlattributes xmlcomment xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi xmlroot " +
+  "xmlserialize xmltable xmltext xmlvalidate xpath xpath_exists";
+
+/** These exist after both `json_` and `jsonb_`. */
+const OF_JSON =
+  "agg agg_strict array_elements array_elements_text array_length build_array build_object each each_text " +
+  "extract_path extract_path_text object_agg object_agg_strict object_agg_unique object_agg_unique_strict " +
+  "object_keys populate_record populate_recordset strip_nulls to_record to_recordset to_tsvector typeof";
 
 /**
  * Families of names: `acosd`, `has_table_privilege`, `regr_slope`, `int4range`, `float8`, `to_regclass`,
@@ -107,7 +104,11 @@ const MYSQL =
   "vector_to_string wait_for_executed_gtid_set wait_until_sql_thread_after_gtids week weekday weekofyear " +
   "weight_string year yearweek";
 
-const postgresNames = lazy(() => new Set(`${GRAMMAR} ${SHARED} ${POSTGRES}`.split(" ")));
+const postgresNames = lazy(() =>
+  new Set(
+    `${GRAMMAR} ${SHARED} ${POSTGRES} ${OF_JSON.replace(/\w+/g, "json_$& jsonb_$&")}`.split(" "),
+  )
+);
 const mysqlNames = lazy(() => new Set(`${GRAMMAR} ${SHARED} ${MYSQL}`.split(" ")));
 
 /** Whether the name is a function without side effects, of the database or of a common extension. */
