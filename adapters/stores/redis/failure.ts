@@ -6,6 +6,7 @@
  */
 
 import { StoreError } from "../../../src/errors.ts";
+import { type Fields, fieldsOf } from "../../../src/sharing/rules/read-json.ts";
 import { quotaError } from "../cell/quota-error.ts";
 
 /** Matches the Redis error prefix at the start of a message, such as `OOM` in `OOM command not …`. */
@@ -71,14 +72,13 @@ export function storeErrorOf(thrown: unknown): StoreError {
   const prefix = prefixOf(message);
   const code = prefix !== undefined && prefix !== "ERR" ? prefix : codes[0] ?? prefix;
   const overloaded = OVERLOADED.test(message);
-  const advice = code === undefined ? undefined : ADVICE[code];
-  const because = advice ??
+  const because = ADVICE[code ?? ""] ??
     (overloaded
       ? "it is overloaded"
       : UNKNOWN_COMMAND.test(message)
       ? "it does not support EVAL"
       : undefined);
-  const reason = [code, because].filter((part) => part !== undefined).join(": ");
+  const reason = [code, because].filter(Boolean).join(": ");
   return new StoreError(
     `The redis store was not reached, or refused${reason === "" ? "" : ` (${reason})`}. ` +
       "Nothing is shared until it is back.",
@@ -100,11 +100,9 @@ export function invalidReplyError(): StoreError {
 
 function readError(thrown: unknown): { message: string; codes: readonly string[] } {
   if (typeof thrown !== "object" || thrown === null) return { message: String(thrown), codes: [] };
-  const message = "message" in thrown && typeof thrown.message === "string" ? thrown.message : "";
-  const inner = "cause" in thrown ? [thrown.cause] : [];
-  const codes = [thrown, ...inner].flatMap((one) => {
-    if (typeof one !== "object" || one === null || !("code" in one)) return [];
-    return typeof one.code === "string" && CODE.test(one.code) ? [one.code] : [];
-  });
-  return { message, codes };
+  const { message, code, cause } = thrown as Fields;
+  const codes = [code, fieldsOf(cause)?.code].filter((one): one is string =>
+    typeof one === "string" && CODE.test(one)
+  );
+  return { message: typeof message === "string" ? message : "", codes };
 }

@@ -52,7 +52,11 @@ export function redisStore(options: RedisStoreOptions): LeasingStore {
     } catch (error) {
       throw storeErrorOf(error);
     }
-    return parseReply(raw);
+    const parts = typeof raw === "string" ? /^([012]) (\d+) (\d+)(?: ([^]*))?$/.exec(raw) : null;
+    if (parts === null) throw invalidReplyError();
+    const [, done, first, second, text = ""] = parts;
+    if (done === "2") throw newerFormatError("redis", "a lease");
+    return { done: done === "1", first: Number(first), second: Number(second), text };
   }
 
   /** How far the clock of Redis is ahead of this process's; `undefined`: no script has returned its time yet. */
@@ -104,14 +108,6 @@ interface ScriptReply {
   readonly first: number;
   readonly second: number;
   readonly text: string;
-}
-
-function parseReply(raw: unknown): ScriptReply {
-  const parts = typeof raw === "string" ? /^([012]) (\d+) (\d+)(?: ([^]*))?$/.exec(raw) : null;
-  if (parts === null) throw invalidReplyError();
-  const [, done, first, second, text = ""] = parts;
-  if (done === "2") throw newerFormatError("redis", "a lease");
-  return { done: done === "1", first: Number(first), second: Number(second), text };
 }
 
 function checkOptions(options: RedisStoreOptions): void {

@@ -27,8 +27,8 @@ const FORGET_MS = 3_600_000;
 export function decideAll(cluster: Cluster, now: number, context: StepContext): Cluster {
   const forMs = evidenceValidMs(cluster.fleet, now, context.rules);
   // One after the other: an endpoint that was just taken out counts as out for the next decision.
-  const known = withoutForgotten(cluster, now);
-  return known.endpoints.reduce(
+  const endpoints = cluster.endpoints.filter((one) => !isForgotten(one, now));
+  return endpoints.reduce(
     (state, { id }) =>
       changeEndpoint(
         state,
@@ -36,7 +36,7 @@ export function decideAll(cluster: Cluster, now: number, context: StepContext): 
         now,
         (one) => withoutRefuted(decide(withoutExpired(one, now, forMs), state, now, context)),
       ),
-    known,
+    endpoints.length === cluster.endpoints.length ? cluster : { ...cluster, endpoints },
   );
 }
 
@@ -84,15 +84,9 @@ function withoutExpired(endpoint: SharedEndpoint, now: number, forMs: number): S
   return ramp !== undefined && now - ramp.startedAt >= ramp.overMs ? rest : current;
 }
 
-/**
- * Drops endpoints that no process has reported for too long: they were renamed, or are not used any
- * more.
- */
-export function withoutForgotten(cluster: Cluster, now: number): Cluster {
-  const endpoints = cluster.endpoints.filter(({ heardAt, removed, circuit }) => {
-    return now - heardAt <= FORGET_MS || removed || circuit.phase === "isolated";
-  });
-  return endpoints.length === cluster.endpoints.length ? cluster : { ...cluster, endpoints };
+/** Whether no process has reported the endpoint for too long: it was renamed, or is not used any more. */
+export function isForgotten({ heardAt, removed, circuit }: SharedEndpoint, now: number): boolean {
+  return now - heardAt > FORGET_MS && !removed && circuit.phase !== "isolated";
 }
 
 /** Those of the group that could take the endpoint's calls; none if too many would be out without it. */
@@ -113,12 +107,11 @@ function replacements(
  * Whether one endpoint can replace the other. Only a primary can take a primary's writes; any
  * endpoint can take reads. An endpoint of unknown role may be the primary.
  */
-function couldReplace(one: SharedEndpoint, endpoint: SharedEndpoint): boolean {
-  if (endpoint.role === undefined) return one.role?.role !== "replica";
-  if (endpoint.role.role === "replica") return true;
+function couldReplace({ role: own }: SharedEndpoint, { role: needed }: SharedEndpoint): boolean {
+  if (needed === undefined) return own?.role !== "replica";
+  if (needed.role === "replica") return true;
   // A former primary of an older generation claimed the role too, and has not been heard from
   // since.
-  return one.role?.role === "primary" &&
-    ((one.role.generation ?? 0) >= (endpoint.role.generation ?? 0) ||
-      one.role.at - endpoint.role.at >= AT_ONCE_MS);
+  return own?.role === "primary" &&
+    ((own.generation ?? 0) >= (needed.generation ?? 0) || own.at - needed.at >= AT_ONCE_MS);
 }

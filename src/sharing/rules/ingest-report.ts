@@ -9,7 +9,6 @@ import type { EndpointReport, Report, RoleClaim } from "../../model/shared-state
 import { changeEndpoint } from "./change-endpoint.ts";
 import { withinBounds } from "./evidence.ts";
 import { addReport } from "./fleet.ts";
-import { given } from "./read-json.ts";
 import { recover, settle, type StepContext } from "./shared-circuit.ts";
 import { AT_ONCE_MS, type Cluster, MAX_ACCUSERS, type SharedEndpoint } from "./state.ts";
 import { withSuspicion } from "./suspicion.ts";
@@ -134,7 +133,7 @@ function withRole(
     // older generation is not the primary any more, unless the other is gone, as after an upgrade.
     if ((generation ?? 0) < (known.generation ?? 0) && at - known.at < AT_ONCE_MS) return endpoint;
   }
-  return { ...endpoint, role: { role, ...given("generation", generation), at } };
+  return { ...endpoint, role: { role, ...(generation !== undefined && { generation }), at } };
 }
 
 function withOutdated(

@@ -36,9 +36,10 @@ export function trialOf(circuit: SharedCircuit, now: number): Trial | undefined 
 
 /** The endpoint gets no calls any more, so its evidence and its slow start end. */
 export function takeOut(
-  { heldSince: _, ramp: __, ...rest }: SharedEndpoint,
+  endpoint: SharedEndpoint,
   circuit: SharedCircuit,
 ): SharedEndpoint {
+  const { heldSince: _, ramp: __, ...rest } = endpoint;
   return { ...rest, circuit, accusers: [] };
 }
 
@@ -91,7 +92,7 @@ export function grant(
   rules: ClusterRules,
 ): SharedEndpoint {
   const { circuit } = endpoint;
-  if (circuit.phase !== "open" || now < circuit.until || trialOf(circuit, now) !== undefined) {
+  if (circuit.phase !== "open" || now < circuit.until || trialOf(circuit, now)) {
     return endpoint;
   }
   // In a long outage the grant begins the next pause, so that a failed trial needs no report.
@@ -138,8 +139,9 @@ export function hold(endpoint: SharedEndpoint, now: number): SharedEndpoint {
 }
 
 /** An endpoint that was held in use although it was down answers again. */
-export function recover({ heldSince: _, ...rest }: SharedEndpoint, now: number): SharedEndpoint {
-  const { circuit } = rest;
+export function recover(endpoint: SharedEndpoint, now: number): SharedEndpoint {
+  const { heldSince: _, ...rest } = endpoint;
+  const { circuit } = endpoint;
   return {
     ...rest,
     circuit: {

@@ -61,7 +61,7 @@ function clamp(value: unknown, limit: unknown): unknown {
   if (typeof limit === "number") return Math.min(value as number, limit);
   if (Array.isArray(value)) {
     const items = value.map((one: object) => clamp(one, limit as object));
-    return items.every((one, i) => one === value[i]) ? value : items;
+    return items.every((one, i) => one === value[i]) ? value as unknown : items;
   }
   if (typeof limit === "function") return (limit as (item: unknown) => unknown)(value);
   let fields = value as Fields;

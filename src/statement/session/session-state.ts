@@ -62,24 +62,12 @@ export function readSessionUse(span: Span, text: string, dialect: Dialect): Sess
       return isMysql && readsWarnings(span)
         ? { reads: "warnings", by: `SHOW ${next.toUpperCase()}`, works: true }
         : WORKS;
-    case "begin":
-    case "start":
-    case "commit":
-    case "end":
-    case "savepoint":
-    case "release":
-      return CONTROLS;
-    case "select":
-    case "with":
-    case "values":
-    case "insert":
-    case "update":
-    case "delete":
-    case "merge":
-    case "replace":
-      return readQuery(span, text, dialect);
     default:
-      return isMark(span.tokens[span.from], "(") ? readQuery(span, text, dialect) : WORKS;
+      if (/^(?:begin|start|commit|end|savepoint|release)$/.test(word)) return CONTROLS;
+      return /^(?:select|values|with|insert|update|delete|merge|replace)$/.test(word) ||
+          isMark(span.tokens[span.from], "(")
+        ? readQuery(span, text, dialect)
+        : WORKS;
   }
 }
 

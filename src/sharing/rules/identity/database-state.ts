@@ -4,8 +4,7 @@
  * @module
  */
 
-import { withoutForgotten } from "../cluster-decision.ts";
-import { given } from "../read-json.ts";
+import { isForgotten } from "../cluster-decision.ts";
 import { type Cluster, MAX_ASSIGNMENTS, MAX_ENDPOINTS, MAX_REPORTERS } from "../state.ts";
 import { assignmentsOf, serversInUse } from "./register.ts";
 
@@ -20,14 +19,14 @@ export function partOf(cluster: Cluster, databases: readonly number[]): Cluster 
   const reporters = cluster.fleet.reporters.filter((one) =>
     one.database === undefined || databases.includes(one.database)
   );
+  const assignment = assignmentsOf(cluster).find(({ to }) =>
+    databases.includes(databaseOf(cluster, to))
+  );
   return {
     ...rest,
     fleet: { ...cluster.fleet, reporters },
     endpoints: cluster.endpoints.filter(({ id }) => databases.includes(databaseOf(cluster, id))),
-    ...given(
-      "assignment",
-      assignmentsOf(cluster).find(({ to }) => databases.includes(databaseOf(cluster, to))),
-    ),
+    ...(assignment && { assignment }),
   };
 }
 
@@ -41,11 +40,9 @@ export function changePart(
   const before = partOf(cluster, databases);
   const after = change(before);
   if (after === before) return cluster;
-  const others = withoutForgotten(cluster, now).endpoints.filter((one) =>
-    !before.endpoints.includes(one)
-  );
-  const kept = cluster.endpoints.flatMap(({ id }) =>
-    after.endpoints.find((one) => one.id === id) ?? others.find((one) => one.id === id) ?? []
+  const kept = cluster.endpoints.flatMap((one) =>
+    after.endpoints.find(({ id }) => id === one.id) ??
+      (before.endpoints.includes(one) || isForgotten(one, now) ? [] : one)
   );
   const database = Math.max(0, ...databases);
   const reporters = [

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Command, ServerName } from "../../../model/shared-state.ts";
+import type { ServerName } from "../../../model/shared-state.ts";
 import type { ClusterEvent } from "../event.ts";
 import { type Cluster, MAX_ENDPOINTS, type StoredServer } from "../state.ts";
 import { changePart, databaseOf, partOf } from "./database-state.ts";
@@ -18,7 +18,7 @@ interface Subject {
   readonly keyOf: (id: string) => string;
 }
 
-/** Runs `step` with the state of each database that the event is about. It sees keys as ids, and no servers. */
+/** Runs `step` with the state of each database that the event is about. It sees keys as ids, and a report without servers. */
 export function stepByServer<E extends ClusterEvent>(
   before: Cluster,
   event: E,
@@ -55,12 +55,9 @@ export function keyFor(cluster: Cluster, event: ClusterEvent, id: string): strin
 }
 
 function namesIn(event: ClusterEvent): readonly ServerName[] | undefined {
-  if (event.type === "tick") return undefined;
-  return (event.type === "report"
-    ? event.report
-    : event.type === "claim"
-    ? event.request
-    : event.command).servers;
+  if (event.type === "report") return event.report.servers;
+  if (event.type === "claim") return event.request.servers;
+  return event.type === "command" ? event.command.servers : undefined;
 }
 
 function subjectOf({ servers = [] }: Cluster, rows: readonly StoredServer[]): Subject {
@@ -100,16 +97,15 @@ function subjectsOf(cluster: Cluster, event: ClusterEvent): readonly Subject[] {
   });
   const unnamed = { ...subjectOf(cluster, []), databases: [0] };
   if (event.type !== "command") return [...all, unnamed];
-  const meant = all.filter((one) => isCommanded(cluster, event.command, one));
+  // A command from outside a client means each database that has the id, and a failback the latest failover.
+  const { command } = event;
+  const meant = all.filter(({ databases, keyOf }) => {
+    const key = command.type === "failback"
+      ? assignmentsOf(cluster).toSorted((one, other) => other.at - one.at)[0]?.to
+      : keyOf(command.type === "failover" ? command.to : command.endpoint);
+    return key !== undefined && databases.includes(databaseOf(cluster, key));
+  });
   return meant.length > 0 ? meant : [unnamed];
-}
-
-/** A command from outside a client means each database that has the id, and a failback the latest failover. */
-function isCommanded(cluster: Cluster, command: Command, { databases, keyOf }: Subject): boolean {
-  const key = command.type === "failback"
-    ? assignmentsOf(cluster).toSorted((one, other) => other.at - one.at)[0]?.to
-    : keyOf(command.type === "failover" ? command.to : command.endpoint);
-  return key !== undefined && databases.includes(databaseOf(cluster, key));
 }
 
 function withKeys(
@@ -119,7 +115,7 @@ function withKeys(
 ): ClusterEvent {
   if (event.type === "tick") return event;
   if (event.type === "claim") {
-    const { servers: _, ...request } = event.request;
+    const { request } = event;
     return { ...event, request: { ...request, endpoint: keyOf(request.endpoint) } };
   }
   if (event.type === "report") {
@@ -129,8 +125,8 @@ function withKeys(
       .filter(({ id }) => stored.some((one) => one.id === id) || room-- > 0);
     return { ...event, report: { ...report, endpoints } };
   }
-  const { servers: _, ...command } = event.command;
-  if (command.type === "failback") return { ...event, command };
+  const { command } = event;
+  if (command.type === "failback") return event;
   return {
     ...event,
     command: command.type === "failover"

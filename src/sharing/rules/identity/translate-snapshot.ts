@@ -12,12 +12,10 @@ import { databasesOf, matchServers } from "./server-name.ts";
 /** The id that a snapshot shows for a key. Of two servers with one id, the earlier one is shown as `id~2`. */
 export function shownIds({ servers = [], endpoints }: Cluster): (key: string) => string {
   const ids = new Map<string, string>();
-  for (
-    const { key, id } of [...servers, ...endpoints.map((one) => ({ key: one.id, id: one.id }))]
-  ) {
-    if (!ids.has(key)) ids.set(key, unusedId(id, [...ids.values()]));
-  }
-  return (key) => ids.get(key) ?? unusedId(key, [...ids.values()]);
+  const shown = (key: string, id = key): string => ids.get(key) ?? unusedId(id, [...ids.values()]);
+  for (const { key, id } of servers) ids.set(key, shown(key, id));
+  for (const { id } of endpoints) ids.set(id, shown(id));
+  return (key) => shown(key);
 }
 
 function renamed(snapshot: Snapshot, idOf: (id: string) => string): Snapshot {
