@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Command, ServerName } from "../../../model/shared-state.ts";
+import type { ServerName } from "../../../model/shared-state.ts";
 import type { ClusterEvent } from "../event.ts";
 import { type Cluster, MAX_ENDPOINTS, type StoredServer } from "../state.ts";
 import { changePart, databaseOf, partOf } from "./database-state.ts";
@@ -13,11 +13,12 @@ import { shownIds } from "./translate-snapshot.ts";
 
 /** Whom an event is about. */
 interface Subject {
+  readonly rows: readonly StoredServer[];
   readonly databases: readonly number[];
   readonly keyOf: (id: string) => string;
 }
 
-/** Runs `step` with the state of each database that the event is about. It sees keys as ids, and no servers. */
+/** Runs `step` with the state of each database that the event is about. It sees keys as ids, and a report without servers. */
 export function stepByServer<E extends ClusterEvent>(
   before: Cluster,
   event: E,
@@ -25,7 +26,7 @@ export function stepByServer<E extends ClusterEvent>(
   step: (part: Cluster, event: E) => Cluster,
 ): Cluster {
   if ((before.servers ?? namesIn(event)) === undefined) return step(before, event);
-  const registered = register(before, rowsOf(before, event), now);
+  const registered = register(before, senderOf(before, event)?.rows ?? [], now);
   return subjectsOf(registered, event).reduce((cluster, { databases, keyOf }) => {
     const translated = withKeys(cluster, event, keyOf) as E; // the type of the event stays
     return changePart(cluster, databases, now, (part) => step(part, translated));
@@ -35,11 +36,11 @@ export function stepByServer<E extends ClusterEvent>(
 /** The state that answers an event: that of the sender's database, or all of it for a sender without endpoints. */
 export function stateFor(cluster: Cluster, event: ClusterEvent): Cluster {
   const { servers } = cluster;
-  const databases = servers && senderOf(cluster, event)?.databases;
-  if (servers === undefined || databases === undefined || databases.length === 0) return cluster;
+  const databases = senderOf(cluster, event)?.databases ?? [];
+  if (servers === undefined || databases.length === 0) return cluster;
   // A command may name an endpoint that the sender is about to add.
   const unnamed = databases.includes(0) ? [] : partOf(cluster, [0]).endpoints
-    .filter(({ circuit, removed }) => circuit.phase === "isolated" || removed === true);
+    .filter(({ circuit, removed }) => circuit.phase === "isolated" || removed);
   const part = partOf(cluster, databases);
   return {
     ...part,
@@ -54,31 +55,14 @@ export function keyFor(cluster: Cluster, event: ClusterEvent, id: string): strin
 }
 
 function namesIn(event: ClusterEvent): readonly ServerName[] | undefined {
-  if (event.type === "tick") return undefined;
-  return (event.type === "report"
-    ? event.report
-    : event.type === "claim"
-    ? event.request
-    : event.command).servers;
-}
-
-/** The ids of a process that names no servers are keys. */
-function keysIn(event: ClusterEvent): readonly string[] | undefined {
-  if (event.type === "claim") return [event.request.endpoint];
-  return event.type === "report" ? event.report.endpoints.map(({ id }) => id) : undefined;
-}
-
-function rowsOf(cluster: Cluster, event: ClusterEvent): readonly StoredServer[] {
-  const names = namesIn(event);
-  if (names !== undefined) return rowsFor(cluster, names);
-  return (keysIn(event) ?? []).flatMap((id) => {
-    const row = cluster.servers?.find(({ key }) => key === id);
-    return row === undefined ? [] : [{ ...row, id }];
-  });
+  if (event.type === "report") return event.report.servers;
+  if (event.type === "claim") return event.request.servers;
+  return event.type === "command" ? event.command.servers : undefined;
 }
 
 function subjectOf({ servers = [] }: Cluster, rows: readonly StoredServer[]): Subject {
   return {
+    rows,
     databases: rows.map(({ database }) => database),
     keyOf: (id) =>
       rows.find((one) => one.id === id)?.key ?? unusedId(id, servers.map(({ key }) => key)),
@@ -86,9 +70,20 @@ function subjectOf({ servers = [] }: Cluster, rows: readonly StoredServer[]): Su
 }
 
 function senderOf(cluster: Cluster, event: ClusterEvent): Subject | undefined {
-  if (namesIn(event) !== undefined) return subjectOf(cluster, rowsOf(cluster, event));
-  const keys = keysIn(event);
-  return keys && { databases: keys.map((key) => databaseOf(cluster, key)), keyOf: (id) => id };
+  const names = namesIn(event);
+  if (names) return subjectOf(cluster, rowsFor(cluster, names));
+  if (event.type === "tick" || event.type === "command") return undefined;
+  // The ids of a process that names no servers are keys.
+  const keys = event.type === "claim"
+    ? [event.request.endpoint]
+    : event.report.endpoints.map(({ id }) => id);
+  return {
+    rows: keys.flatMap((key) => cluster.servers?.find((one) => one.key === key) ?? []).map((
+      one,
+    ) => ({ ...one, id: one.key })),
+    databases: keys.map((key) => databaseOf(cluster, key)),
+    keyOf: (id) => id,
+  };
 }
 
 function subjectsOf(cluster: Cluster, event: ClusterEvent): readonly Subject[] {
@@ -102,16 +97,15 @@ function subjectsOf(cluster: Cluster, event: ClusterEvent): readonly Subject[] {
   });
   const unnamed = { ...subjectOf(cluster, []), databases: [0] };
   if (event.type !== "command") return [...all, unnamed];
-  const meant = all.filter((one) => isCommanded(cluster, event.command, one));
+  // A command from outside a client means each database that has the id, and a failback the latest failover.
+  const { command } = event;
+  const meant = all.filter(({ databases, keyOf }) => {
+    const key = command.type === "failback"
+      ? assignmentsOf(cluster).toSorted((one, other) => other.at - one.at)[0]?.to
+      : keyOf(command.type === "failover" ? command.to : command.endpoint);
+    return key !== undefined && databases.includes(databaseOf(cluster, key));
+  });
   return meant.length > 0 ? meant : [unnamed];
-}
-
-/** A command from outside a client means each database that has the id, and a failback the latest failover. */
-function isCommanded(cluster: Cluster, command: Command, { databases, keyOf }: Subject): boolean {
-  const key = command.type === "failback"
-    ? assignmentsOf(cluster).toSorted((one, other) => other.at - one.at)[0]?.to
-    : keyOf(command.type === "failover" ? command.to : command.endpoint);
-  return key !== undefined && databases.includes(databaseOf(cluster, key));
 }
 
 function withKeys(
@@ -121,7 +115,7 @@ function withKeys(
 ): ClusterEvent {
   if (event.type === "tick") return event;
   if (event.type === "claim") {
-    const { servers: _, ...request } = event.request;
+    const { request } = event;
     return { ...event, request: { ...request, endpoint: keyOf(request.endpoint) } };
   }
   if (event.type === "report") {
@@ -131,8 +125,8 @@ function withKeys(
       .filter(({ id }) => stored.some((one) => one.id === id) || room-- > 0);
     return { ...event, report: { ...report, endpoints } };
   }
-  const { servers: _, ...command } = event.command;
-  if (command.type === "failback") return { ...event, command };
+  const { command } = event;
+  if (command.type === "failback") return event;
   return {
     ...event,
     command: command.type === "failover"
