@@ -58,12 +58,15 @@ async function readStore(
   answer: (value: unknown) => void,
 ): Promise<void> {
   const { client } = scope;
+  const isFirst = client.sharedState?.counts.syncs === 0;
   const reading = client.refreshSharedState?.(
     scope,
     question === "statistics",
   );
-  // A slow store must not make a process look unready.
-  if (question === "readiness") answer(await wait(scope, undefined, PATIENCE_MS, reading));
+  // A slow store must not make a running process look unready.
+  if (question === "readiness" && !isFirst) {
+    answer(await wait(scope, undefined, PATIENCE_MS, reading));
+  }
   answer(await reading);
 }
 

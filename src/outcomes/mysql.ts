@@ -79,9 +79,7 @@ const mysqlOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
 
     // Lock wait timeout, deadlock, changed since the last read, XA deadlock, rolled back by the
     // group's certification, NOWAIT.
-    ["1205 1213", CONFLICT],
-    ["1020 1614", CONFLICT],
-    ["3101 3572", CONFLICT],
+    ["1205 1213 1020 1614 3101 3572", CONFLICT],
 
     // Killed, max_execution_time, MariaDB's max_statement_time.
     ["1317 3024 1969", CANCELLED],
@@ -89,19 +87,12 @@ const mysqlOutcomes = lazy((): ReadonlyMap<string, Outcome> =>
     // The sort buffer has a fixed size for each statement.
     ["1038", STATEMENT],
     // Disk full, out of memory, out of resources, table full.
-    ["1021 1037", LACKS_RESOURCE],
-    ["1041 1114", LACKS_RESOURCE],
+    ["1021 1037 1041 1114", LACKS_RESOURCE],
     // Connections, threads, and a user's own limits.
-    ["1040 1135", OVERLOADED],
-    ["1203 1226", OVERLOADED],
+    ["1040 1135 1203 1226", OVERLOADED],
 
     // Shutting down, aborted, broken packets, killed sessions, lost connections: the statement may have run.
-    ["1053 1152", DISCONNECTED],
-    ["1158 1159", DISCONNECTED],
-    ["1160 1161", DISCONNECTED],
-    ["1184 1927", DISCONNECTED],
-    ["2006 2013", DISCONNECTED],
-    ["2055 3169", DISCONNECTED],
+    ["1053 1152 1158 1159 1160 1161 1184 1927 2006 2013 2055 3169", DISCONNECTED],
     // wait_timeout: the connection was idle for too long, and the statement reached a closed session.
     ["4031", outcome("disconnected", "client", "no")],
     // "Server isn't available".

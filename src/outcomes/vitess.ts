@@ -17,8 +17,7 @@ const NO_PRIMARY = NOT_READY;
 /** The outcomes for a running statement. */
 export const vitessOutcomes: () => ReadonlyMap<string, Outcome> = lazy(() =>
   byWord<Outcome>([
-    ["INVALID_ARGUMENT NOT_FOUND", STATEMENT],
-    ["ALREADY_EXISTS OUT_OF_RANGE UNIMPLEMENTED", STATEMENT],
+    ["INVALID_ARGUMENT NOT_FOUND ALREADY_EXISTS OUT_OF_RANGE UNIMPLEMENTED", STATEMENT],
     // An ACL on a table, or a denied table: about the statement's objects.
     ["PERMISSION_DENIED FAILED_PRECONDITION", STATEMENT],
     ["UNAUTHENTICATED", MISCONFIGURED],

@@ -30,7 +30,7 @@ export function claimAlert(
     : (last?.number ?? 0) > after;
   if (isCopy) return cluster;
   const number = (last?.number ?? Math.floor(now / DAY_MS) * NUMBERS_A_DAY) + 1;
-  const claimed = { key, phase, at: Math.ceil(now), number, by };
+  const claimed = { key, phase, at: Math.floor(now), number, by };
   const others = alerts.filter((one) => one !== last);
   return { ...cluster, version: version + 1, alerts: [claimed, ...others].slice(0, MAX_ALERTS) };
 }

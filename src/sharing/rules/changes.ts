@@ -86,7 +86,7 @@ function changeOf(
   if (!isDown) return undefined;
   const since = Math.min(was.suspicion?.since ?? now, outSince ?? now);
   const at = Math.max(since, answeredAt, changes[0]?.at ?? since);
-  return ["down", told?.failure ?? "it does not answer", at];
+  return ["down", told?.failure ?? was.suspicion?.failure ?? "it does not answer", at];
 }
 
 function failsAgain(

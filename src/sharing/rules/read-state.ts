@@ -18,7 +18,7 @@ import {
   type Schema,
 } from "./read-json.ts";
 import { noReporters } from "./fleet.ts";
-import { readFormat, toReason, toRole } from "./read-wire.ts";
+import { readFailure, readFormat, toReason, toRole } from "./read-wire.ts";
 import {
   type Accuser,
   type Assigned,
@@ -98,6 +98,7 @@ const ENDPOINT: Schema<SharedEndpoint> = {
     checkedAt: readNumber,
     trial: { token: [readCount, REQUIRED], by: [readReporter, REQUIRED] },
     isConfirmed: readFlag,
+    failure: readFailure,
   },
   outdatedAt: readNumber,
   users: [toMass, noReporters],

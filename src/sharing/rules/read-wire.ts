@@ -20,8 +20,6 @@ import {
 } from "../../model/shared-state.ts";
 import type { Role } from "../../model/endpoint.ts";
 import {
-  field,
-  fieldsOf,
   readAmount,
   readBy,
   readCount,
@@ -55,6 +53,8 @@ function matching<T extends string>(form: RegExp): (value: unknown) => T | undef
   return (value) => typeof value === "string" && form.test(value) ? value as T : undefined;
 }
 
+/** It becomes part of a stored id. */
+export const readFailure: (value: unknown) => string | undefined = matching(/^[\w (),]{1,60}$/);
 const readKey = matching(/^\w{1,13}$/);
 const readPhase = matching<SentAlert["phase"]>(/^(firing|resolved)$/);
 
@@ -94,8 +94,7 @@ const ENDPOINT_REPORT: Schema<EndpointReport> = {
   agoMs: readMs,
   silent: readFlag,
   silentForMs: readMs,
-  // It becomes part of a stored id.
-  failure: matching(/^[\w (),]{1,60}$/),
+  failure: readFailure,
   checks: readFlag,
   outdatedAgoMs: readMs,
   role: ROLE,
@@ -171,25 +170,15 @@ export const SNAPSHOT: Schema<Omit<Snapshot, "servers">> = {
 
 /** An operator's command; `undefined`: it is invalid. */
 export function toCommand(value: unknown): Command | undefined {
-  const fields = fieldsOf(value);
-  if (fields === undefined) return undefined;
-  const type = field(fields, "type");
-  switch (type) {
-    case "isolate":
-    case "release":
-    case "remove":
-    case "add": {
-      const endpoint = readId(field(fields, "endpoint"));
-      return endpoint === undefined ? undefined : { type, endpoint };
-    }
-    case "failover": {
-      const from = readId(field(fields, "from"));
-      const to = readId(field(fields, "to"));
-      return from === undefined || to === undefined || from === to ? undefined : { type, from, to };
-    }
-    case "failback":
-      return { type };
-    default:
-      return undefined;
-  }
+  const { type, endpoint, from, to } =
+    readBy<Partial<Record<"type" | "endpoint" | "from" | "to", string>>>({
+      type: readId,
+      endpoint: readId,
+      from: readId,
+      to: readId,
+    }, value) ?? {};
+  if (type === "failback") return { type };
+  if (type === "failover") return from && to && from !== to ? { type, from, to } : undefined;
+  const isKnown = type === "isolate" || type === "release" || type === "remove" || type === "add";
+  return isKnown && endpoint ? { type, endpoint } : undefined;
 }

@@ -37,7 +37,7 @@ export function snapshotOf(
     probes,
     endpoints: cluster.endpoints.map((one) => entryOf(one, cluster, now)),
     ...(alerts && { alerts: alerts.map((one) => withAge(one, now)) }),
-    ...(assignment === undefined ? {} : { assignment: withAge(assignment, now) }),
+    ...(assignment && { assignment: withAge(assignment, now) }),
   });
 }
 
@@ -65,37 +65,30 @@ export function syncPaceMs({ endpoints }: Cluster, now: number, rules: ClusterRu
 
 function entryOf(endpoint: SharedEndpoint, cluster: Cluster, now: number): EndpointSnapshot {
   const { id, circuit, ramp, role, lag, removed, heldSince, suspicion } = endpoint;
-  const trial = trialOf(circuit, now) ?? suspicion?.trial;
+  const running = trialOf(circuit, now);
+  const trial = running ?? suspicion?.trial;
   const changes = changesOf(cluster, id).map(({ change, because, at }) =>
     withAge({ change, because, at }, now)
   );
   return {
     id,
-    ...phaseOf(endpoint, now),
+    phase: running ? "halfOpen" : circuit.phase,
+    ...(circuit.phase === "open" && {
+      openForMs: Math.max(0, now - circuit.since),
+      remainingMs: Math.max(0, (running ?? circuit).until - now),
+      openings: circuit.openings,
+      because: circuit.because,
+    }),
     round: circuit.round,
     ...(endpoint.accusers.length > 0 ? { accused: true } : {}),
     ...(suspicion && { suspectForMs: Math.max(0, now - suspicion.since) }),
     ...(endpoint.outdatedAt !== undefined && { outdated: true }),
     ...(trial && { trial: { token: trial.token, by: trial.by } }),
     ...(heldSince === undefined ? {} : { held: true, openForMs: Math.max(0, now - heldSince) }),
-    ...(ramp === undefined
-      ? {}
-      : { ramp: { elapsedMs: Math.max(0, now - ramp.startedAt), overMs: ramp.overMs } }),
-    ...(role === undefined ? {} : { role: withAge(role, now) }),
-    ...(lag === undefined ? {} : { lag: withAge(lag, now) }),
+    ...(ramp && { ramp: { elapsedMs: Math.max(0, now - ramp.startedAt), overMs: ramp.overMs } }),
+    ...(role && { role: withAge(role, now) }),
+    ...(lag && { lag: withAge(lag, now) }),
     ...(removed === true ? { removed } : {}),
     ...(changes[0] && { changes }),
   };
-}
-
-function phaseOf(
-  { circuit }: SharedEndpoint,
-  now: number,
-): Pick<EndpointSnapshot, "phase" | "openForMs" | "remainingMs" | "openings" | "because"> {
-  if (circuit.phase !== "open") return { phase: circuit.phase };
-  const trial = trialOf(circuit, now);
-  const { because, since, until, openings } = circuit;
-  const openForMs = Math.max(0, now - since);
-  const remainingMs = Math.max(0, (trial?.until ?? until) - now);
-  return { phase: trial ? "halfOpen" : "open", openForMs, remainingMs, openings, because };
 }

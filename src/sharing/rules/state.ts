@@ -78,6 +78,8 @@ export interface Suspicion {
   readonly checkedAt?: number;
   readonly trial?: Omit<Trial, "until">;
   readonly isConfirmed?: boolean;
+  /** How the first attempt failed. */
+  readonly failure?: string;
 }
 
 /** A count that decays: `mass` is its value at `at`, and it began at `from`. */

@@ -9,6 +9,7 @@ import { claimAlert } from "./alert-claim.ts";
 import { recordChanges } from "./changes.ts";
 import { type Report, SHARED_STATE_FORMAT } from "../../model/shared-state.ts";
 import type { ClaimRequest } from "../../ports/store.ts";
+import { changeEndpoint } from "./change-endpoint.ts";
 import { applyCommand } from "./command.ts";
 import { decideAll } from "./cluster-decision.ts";
 import { onClock } from "./store-clock.ts";
@@ -119,8 +120,7 @@ function grantCheck(
   if (before === undefined || before.by === by || now < checkDueAt(before, rules)) return cluster;
   const token = cluster.tokens + 1;
   const suspicion = { ...before, checkedAt: now, trial: { token, by } };
-  const endpoints = cluster.endpoints.map((one) => one.id === id ? { ...one, suspicion } : one);
-  return { ...cluster, endpoints, tokens: token };
+  return changeEndpoint({ ...cluster, tokens: token }, id, now, (one) => ({ ...one, suspicion }));
 }
 
 function claim(
@@ -132,13 +132,12 @@ function claim(
   if (!isReporter(by)) return cluster;
   const asked = cluster.endpoints.find((one) => one.id === id);
   const hasOthers = othersPresent(cluster.fleet, [{ reporter: by }], now, rules) > 0;
-  if (asked !== undefined && hasOthers && letsOthersGoFirst(asked, by, now, rules)) return cluster;
+  if (asked === undefined || hasOthers && letsOthersGoFirst(asked, by, now, rules)) return cluster;
   const trial = { token: cluster.tokens + 1, by, until: now + rules.trialTimeoutMs };
-  const endpoints = cluster.endpoints.map((one) =>
-    one.id === id ? grant(one, trial, now, rules) : one
-  );
-  if (endpoints.every((one, i) => one === cluster.endpoints[i])) return cluster;
-  return { ...cluster, endpoints, tokens: trial.token, version: cluster.version + 1 };
+  const after = changeEndpoint(cluster, id, now, (one) => grant(one, trial, now, rules));
+  return after === cluster
+    ? cluster
+    : { ...after, tokens: trial.token, version: cluster.version + 1 };
 }
 
 /**
@@ -146,7 +145,7 @@ function claim(
  * or who reported.
  */
 function withVersion(before: Cluster, after: Cluster): Cluster {
-  if (after === before || after.version !== before.version) return after;
+  if (after.version !== before.version) return after;
   return isNews(before, after) ? { ...after, version: before.version + 1 } : after;
 }
 
@@ -155,9 +154,10 @@ function isNews(before: Cluster, after: Cluster): boolean {
   if (before.endpoints.length !== after.endpoints.length) return true;
   return after.endpoints.some((one, i) => {
     const was = before.endpoints[i];
-    return was === undefined || one.id !== was.id || one.circuit !== was.circuit ||
-      one.removed !== was.removed ||
-      one.heldSince !== was.heldSince || one.ramp !== was.ramp || one.suspicion !== was.suspicion ||
+    return was === undefined ||
+      (["id", "circuit", "removed", "heldSince", "ramp", "suspicion"] as const).some((name) =>
+        one[name] !== was[name]
+      ) ||
       (one.outdatedAt === undefined) !== (was.outdatedAt === undefined) ||
       one.role?.role !== was.role?.role || one.role?.generation !== was.role?.generation;
   });

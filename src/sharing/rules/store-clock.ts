@@ -24,6 +24,8 @@ export function onClock(cluster: Cluster, now: number, rules: ClusterRules): Clu
   return clamp(cluster, {
     fleet: { reporters: { at: now }, isolates: { at: now, from: now } },
     assignment: { at: now },
+    changes: { at: Math.floor(now) },
+    alerts: { at: Math.floor(now) },
     endpoints: (one) => endpointOnClock(one, now, rules),
   });
 }

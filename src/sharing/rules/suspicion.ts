@@ -17,7 +17,7 @@ const YOUNG_SHARE = 0.25;
 /** The endpoint after a reporter's failure, or its check. `roundMs`: the time in which all processes report. */
 export function withSuspicion(
   endpoint: SharedEndpoint,
-  { silent, silentForMs = 0, trial }: EndpointReport,
+  { silent, silentForMs = 0, trial, failure }: EndpointReport,
   by: string,
   { now, roundMs }: { readonly now: number; readonly roundMs: number },
 ): SharedEndpoint {
@@ -26,7 +26,10 @@ export function withSuspicion(
   if (suspicion === undefined) {
     // Dated by its first failure, a process that alone cannot reach the endpoint is refuted for good.
     return silent
-      ? withoutRefuted({ ...current, suspicion: { since: now - silentForMs, by } })
+      ? withoutRefuted({
+        ...current,
+        suspicion: { since: now - silentForMs, by, ...(failure && { failure }) },
+      })
       : current;
   }
   const hasFailed = trial?.passed === false && trial.token === suspicion.trial?.token &&

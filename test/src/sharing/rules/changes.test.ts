@@ -56,6 +56,11 @@ test("changes outlast two days without traffic", () => {
   ]);
 });
 
+test("a change that a wrong clock dated in the future ages from now on", () => {
+  const stage = toggle(new Stage().at(86_400_000), "a", 1).at(0).tick().at(5_000);
+  expect(stage.entry("a").changes?.[0]?.agoMs).toBe(5_000);
+});
+
 test("a full record keeps the outage that has not ended", () => {
   const stage = toggle(outage().at(5_000), "other", MAX_CHANGES);
   expect(stage.cluster.changes).toHaveLength(MAX_CHANGES);
