@@ -12,7 +12,7 @@ Checks PostgreSQL databases, or monitors and controls a client through its HTTP 
                            A name such as DATABASE_URL (the default) stands for the URL in that
                            variable of the environment, .env.local or .env
 
-  status                   show the endpoints and their health
+  status                   show the endpoints, their health and the last changes of state
   watch                    show status and events live, and reconnect if needed; ends with Ctrl-C.
                            Outside a terminal: one line for each event
   isolate <id>             take an endpoint out of rotation
@@ -36,7 +36,7 @@ A parameter that begins with a dash comes after --: holdfast query 'select $1::i
 NO_COLOR turns colours off.
 
 Exit codes:  0  success
-             1  the request was refused, or an endpoint gets no traffic; doctor: there is a problem
+             1  the request was refused, or a server is unavailable or suspect; doctor: there is a problem
              2  invalid usage: nothing was changed
              3  no holdfast HTTP API responds at the URL; doctor: no server could be inspected
 `;

@@ -5,6 +5,7 @@
  */
 
 import type { EndpointStats, Stats } from "../../mod.ts";
+import { changesOf, serversOf, sourceOf } from "../wire/servers.ts";
 import {
   type Colour,
   colourise,
@@ -15,24 +16,50 @@ import {
 } from "./text.ts";
 
 /** The body of `GET /stats`. The type is approximate: JSON omits `undefined` fields, and sends `Infinity` as `null`. */
-export type StatsResponse = Stats;
+export type StatsResponse = Stats & { readonly at?: number };
 
-/** Whether `status` exits with 0: there is a primary, and every endpoint is available and replicates. */
-export function isHealthy({ primary, total, endpoints }: StatsResponse): boolean {
-  return primary !== undefined && total.available === total.endpoints &&
-    !endpoints.some((one) => one.replicationStopped);
+/** Whether `status` exits with 0: a primary takes writes, and every server is available, alive and replicates. */
+export function isHealthy(stats: StatsResponse): boolean {
+  const { primary, disputed, total, endpoints } = stats;
+  return primary !== undefined && disputed === undefined && total.available === total.endpoints &&
+    !endpoints.some((one) => one.replicationStopped) &&
+    serversOf(stats).every((one) => one.health === "alive");
 }
 
-/** A summary line, the firing alerts, and a table of the endpoints. */
-export function statusText(stats: StatsResponse, terminal: Terminal): string {
-  const { endpoints, alerts } = stats;
-  const rows = [HEADINGS.map(headingOf), ...endpoints.map((endpoint) => rowOf(endpoint))];
-  const firing = alerts.firing.map((rule) =>
-    colourise(`Alert: ${escapeControls(rule)}`, "red", terminal)
-  );
-  return [summaryOf(stats, terminal), ...firing, "", table(rows, terminal)].join("\n");
+/** A summary, whose state it is, the firing alerts, a table of the servers, and the last recorded changes. */
+export function statusText(
+  stats: StatsResponse,
+  terminal: Terminal,
+  maxChanges: number = Infinity,
+): string {
+  const { endpoints, alerts, sharing } = stats;
+  const hosts = serversOf(stats).filter((one) => !endpoints.includes(one));
+  const rows = [HEADINGS.map(headingOf), ...[...endpoints, ...hosts].map(rowOf)];
+  const changes = changeRows(stats).slice(0, maxChanges);
+  const isUnread = sharing !== undefined && sharing.state !== "fresh";
+  return [
+    summaryOf(stats, terminal),
+    colourise(escapeControls(sourceOf(stats)), isUnread ? "yellow" : "dim", terminal),
+    ...alerts.firing.map((rule) => colourise(`Alert: ${escapeControls(rule)}`, "red", terminal)),
+    "",
+    table(rows, terminal),
+    colourise("Calls, latency and pool are of the process that answered.", "dim", terminal),
+    ...changes.length > 0
+      ? ["", table([CHANGE_HEADINGS.map(headingOf), ...changes], terminal)]
+      : [],
+  ].join("\n");
 }
 
+function changeRows(stats: StatsResponse): readonly (readonly TableCell[])[] {
+  const { at = Date.now() } = stats;
+  return changesOf(stats).map(({ endpoint, change, agoMs, text, because }) => [
+    { text: new Date(at - agoMs).toISOString().replace(/\.\d+/, "") },
+    { text: `${endpoint} ${text}`, colour: change === "down" ? "red" : undefined },
+    { text: because, colour: "dim" },
+  ]);
+}
+
+const CHANGE_HEADINGS = ["time", "change", "why"];
 const HEADINGS = ["endpoint", "role", "state", "score", "calls/s", "p95", "lag", "pool", "why"];
 const NUMBERS: ReadonlySet<string> = new Set(["score", "calls/s", "p95", "lag", "pool"]);
 
@@ -40,19 +67,32 @@ function headingOf(text: string): TableCell {
   return { text: text.toUpperCase(), colour: "dim", alignRight: NUMBERS.has(text) };
 }
 
-function summaryOf({ primary, total, running, panic }: StatsResponse, terminal: Terminal): string {
+/** Why writes fail, if they do. */
+function writeProblem({ primary, disputed, endpoints }: StatsResponse): string | undefined {
+  if (disputed) return `writes are refused: ${disputed.join(" and ")} each claim to be the primary`;
+  const found = endpoints.find(({ id }) => id === primary);
+  if (found === undefined) return "no primary";
+  const isServing = found.health !== "down" && found.circuit === "closed";
+  return isServing ? undefined : `primary ${primary} is unavailable`;
+}
+
+function summaryOf(stats: StatsResponse, terminal: Terminal): string {
+  const { primary, total, running, panic } = stats;
   const { available, endpoints } = total;
+  const problem = writeProblem(stats);
   return [
-    primary === undefined
-      ? colourise("no primary", "red", terminal)
-      : `primary ${escapeControls(primary)}`,
+    colourise(
+      escapeControls(problem ?? `primary ${primary}`),
+      problem ? "red" : undefined,
+      terminal,
+    ),
     colourise(
       `${available} of ${endpoints} endpoints get traffic`,
       available === endpoints ? undefined : "yellow",
       terminal,
     ),
     `${rounded(total.perSecond)} calls/s`,
-    `${running} running`,
+    `${running} running in this process`,
     ...(panic ? [colourise("panic mode: too few endpoints are healthy", "red", terminal)] : []),
   ].join(", ");
 }

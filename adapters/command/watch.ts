@@ -21,6 +21,7 @@ import { backoffMs } from "../../src/time/backoff.ts";
 const BACKOFF = { firstMs: 1_000, maxMs: 10_000 };
 /** How many of the last events a terminal shows. */
 const MAX_SHOWN_EVENTS = 12;
+const MAX_SHOWN_CHANGES = 6;
 
 /** The JSON payload of a server-sent event from `/events`. */
 interface EventPayload {
@@ -38,13 +39,15 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
   const stop = new AbortController();
   process.once("SIGINT", () => stop.abort());
   process.once("SIGTERM", () => stop.abort());
-  const show = !json && isTerminal() ? screenPrinter(api.url) : linePrinter(json);
-  const statsIntervalMs = !json && isTerminal() ? 1_000 : 60_000;
+  const isScreen = !json && isTerminal();
+  let show = isScreen ? screenPrinter(api.url) : linePrinter(json);
+  const query = isScreen ? "stats=1000&renews=true" : "stats=60000";
   let lastEventId = "";
   let failures = 0;
   for (let isFirst = true; !stop.signal.aborted; isFirst = false) {
+    const openedAt = Date.now();
     try {
-      const response = await api.request(`/events?stats=${statsIntervalMs}`, {
+      const response = await api.request(`/events?${query}`, {
         headers: lastEventId === "" ? {} : { "last-event-id": lastEventId },
         signal: stop.signal,
       });
@@ -52,6 +55,12 @@ export async function watch(api: ApiClient, json: boolean): Promise<ExitCode> {
         lastEventId = frame.id || lastEventId;
         failures = 0;
         show(frame);
+      }
+      if (isScreen && Date.now() - openedAt > BACKOFF.maxMs) {
+        // A Worker has ended the stream. The next one may come from another isolate, with other events.
+        show = screenPrinter(api.url);
+        lastEventId = "";
+        continue;
       }
     } catch (error) {
       if (stop.signal.aborted) break;
@@ -95,7 +104,7 @@ function screenPrinter(url: string): (frame: ServerSentEvent) => void {
     const terminal = currentTerminal();
     const text = [
       colourise(truncate(url, terminal.width), "dim", terminal),
-      statusText(payload.stats, terminal),
+      statusText({ ...payload.stats, at: payload.at }, terminal, MAX_SHOWN_CHANGES),
       "",
       ...lines.map((entry) => truncate(entry, terminal.width)),
     ].join("\n").split("\n").slice(0, terminal.height - 1);

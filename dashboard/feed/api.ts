@@ -46,12 +46,8 @@ export function createApi(token: string): DashboardApi {
   return {
     request,
     async sendJson<T>(method: "POST" | "DELETE", route: string, body?: unknown): Promise<T> {
-      const init: RequestInit = body === undefined ? { method } : {
-        method,
-        body: JSON.stringify(body),
-        headers: { "content-type": "application/json" },
-      };
-      const response = await request(route, init);
+      const headers = { "content-type": "application/json" };
+      const response = await request(route, { method, headers, body: JSON.stringify(body) });
       return await response.json() as T; // the caller names the route's response type
     },
   };

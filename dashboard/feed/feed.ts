@@ -11,14 +11,16 @@ import { type DashboardApi, ResponseError } from "./api.ts";
 export type FeedConnection =
   | { readonly state: "connecting" }
   | { readonly state: "live" }
-  /** Disconnected. The next attempt is at `retryAt`, by the browser's clock. */
-  | { readonly state: "lost"; readonly retryAt: number }
+  /** Disconnected. Another attempt follows. */
+  | { readonly state: "lost" }
   /** The HTTP API rejected the token (401 or 403), so the feed does not reconnect. */
   | { readonly state: "refused"; readonly because: string };
 
 /** Receives a feed's events and the changes of its connection state. */
 export interface FeedListener {
   readonly onFrame: (frame: EventFrame) => void;
+  /** A Worker has ended the stream. The next one may come from another isolate, and begins with its past events. */
+  readonly onRenewal: () => void;
   readonly onConnection: (connection: FeedConnection) => void;
 }
 
@@ -36,7 +38,10 @@ export interface Feed {
 }
 
 /** Opens a feed, and keeps it open until `close`. */
-export function openFeed(api: DashboardApi, { onFrame, onConnection }: FeedListener): Feed {
+export function openFeed(
+  api: DashboardApi,
+  { onFrame, onRenewal, onConnection }: FeedListener,
+): Feed {
   const closed = new AbortController();
   let lastId: string | undefined;
   let failures = 0;
@@ -46,7 +51,7 @@ export function openFeed(api: DashboardApi, { onFrame, onConnection }: FeedListe
     const idle = new AbortController();
     let watchdog = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
     try {
-      const response = await api.request(`events?stats=${STATS_EVERY_MS}`, {
+      const response = await api.request(`events?stats=${STATS_EVERY_MS}&renews=true`, {
         headers: lastId === undefined ? {} : { "last-event-id": lastId },
         signal: AbortSignal.any([closed.signal, idle.signal]),
       });
@@ -57,8 +62,8 @@ export function openFeed(api: DashboardApi, { onFrame, onConnection }: FeedListe
         if (chunk === undefined || chunk.done) return;
         clearTimeout(watchdog);
         watchdog = setTimeout(() => idle.abort(), IDLE_TIMEOUT_MS);
-        if (failures >= 0) onConnection({ state: "live" });
-        failures = -1;
+        onConnection({ state: "live" });
+        failures = 0;
         for (const frame of parse(chunk.value)) {
           lastId = frame.id ?? lastId;
           onFrame(frame);
@@ -70,11 +75,11 @@ export function openFeed(api: DashboardApi, { onFrame, onConnection }: FeedListe
   };
 
   const backOff = async (): Promise<void> => {
-    failures = Math.max(0, failures) + 1;
-    const longest = Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** (failures - 1));
+    const longest = Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** failures);
+    failures++;
     // Jitter keeps all open dashboards from reconnecting at the same moment.
     const ms = longest * (0.5 + Math.random() / 2);
-    onConnection({ state: "lost", retryAt: Date.now() + ms });
+    onConnection({ state: "lost" });
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, ms);
       reconnectNow = () => {
@@ -87,7 +92,13 @@ export function openFeed(api: DashboardApi, { onFrame, onConnection }: FeedListe
   const run = async (): Promise<void> => {
     while (!closed.signal.aborted) {
       try {
+        const openedAt = Date.now();
         await read();
+        if (Date.now() - openedAt > MAX_BACKOFF_MS) {
+          lastId = undefined;
+          onRenewal();
+          continue;
+        }
       } catch (error) {
         if (error instanceof ResponseError && (error.status === 401 || error.status === 403)) {
           onConnection({ state: "refused", because: error.message });
@@ -97,13 +108,12 @@ export function openFeed(api: DashboardApi, { onFrame, onConnection }: FeedListe
       if (!closed.signal.aborted) await backOff();
     }
   };
-  onConnection({ state: "connecting" });
   void run();
 
   const onOnline = (): void => reconnectNow();
   addEventListener("online", onOnline);
   return {
-    reconnectNow: () => reconnectNow(),
+    reconnectNow: onOnline,
     close: () => {
       removeEventListener("online", onOnline);
       closed.abort();

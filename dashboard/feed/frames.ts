@@ -1,5 +1,5 @@
 /**
- * Parses server-sent events. The page cannot use `EventSource`, which cannot send an `Authorization` header.
+ * Parses the HTTP API's server-sent events. `EventSource` cannot send an `Authorization` header.
  *
  * @module
  */
@@ -7,7 +7,6 @@
 /** One server-sent event. */
 export interface EventFrame {
   readonly id: string | undefined;
-  readonly event: string;
   readonly data: string;
 }
 
@@ -22,18 +21,6 @@ export function createFrameReader(): (chunk: string) => readonly EventFrame[] {
 }
 
 function readBlock(block: string): EventFrame | undefined {
-  let id: string | undefined;
-  let event = "message";
-  const data: string[] = [];
-  for (const line of block.split("\n")) {
-    const colon = line.indexOf(":");
-    // A line that begins with a colon is a comment, sent as a keep-alive.
-    if (colon === 0) continue;
-    const name = colon === -1 ? line : line.slice(0, colon);
-    const value = colon === -1 ? "" : line.slice(colon + 1).replace(/^ /, "");
-    if (name === "id") id = value;
-    else if (name === "event") event = value;
-    else if (name === "data") data.push(value);
-  }
-  return data.length === 0 ? undefined : { id, event, data: data.join("\n") };
+  const data = block.match(/(?<=^data: )[^\n]*/gm)?.join("\n");
+  return data === undefined ? undefined : { id: /^id: (.*)/m.exec(block)?.[1], data };
 }

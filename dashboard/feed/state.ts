@@ -46,7 +46,9 @@ export interface DashboardState {
   /** The time of the latest statistics by the server's clock. `receivedAt` is their arrival by the browser's clock. */
   readonly at: number;
   readonly receivedAt: number;
-  readonly stats: Stats | undefined;
+  readonly stats?: Stats;
+  /** The sample whose counters the next statistics continue. */
+  readonly last?: ChartSample | undefined;
   /** The charts' samples, oldest first. */
   readonly samples: readonly ChartSample[];
   /** The event log, newest first. */
@@ -59,7 +61,6 @@ export interface DashboardState {
 export const INITIAL_STATE: DashboardState = {
   at: 0,
   receivedAt: 0,
-  stats: undefined,
   samples: [],
   entries: [],
   failover: undefined,
@@ -102,9 +103,13 @@ export function applyFrame(state: DashboardState, frame: EventFrame, now: number
   };
 }
 
+/** Forgets what holds for one isolate only. */
+export function renewed(state: DashboardState): DashboardState {
+  return { ...state, entries: [], failover: undefined, last: undefined };
+}
+
 function withStats(state: DashboardState, stats: Stats): DashboardState {
-  const { at, samples } = state;
-  const last = samples.at(-1);
+  const { at, samples, last } = state;
   const endpoints = Object.fromEntries(
     stats.endpoints.map((endpoint) => [endpoint.id, sampleOf(endpoint, at, last)]),
   );
@@ -116,7 +121,7 @@ function withStats(state: DashboardState, stats: Stats): DashboardState {
     endpoints,
   };
   const kept = samples.filter((old) => old.at > at - MAX_SPAN_MS - 2_000 && old.at < at);
-  return { ...state, stats, samples: [...kept, sample] };
+  return { ...state, stats, last: sample, samples: [...kept, sample] };
 }
 
 /**
@@ -158,8 +163,8 @@ function withEntry(
   if (last === undefined || same > 3 || entry.at - last.at > 30_000) {
     return [entry, ...others].slice(0, MAX_ENTRIES);
   }
-  const merged = { ...entry, first: last.first, times: last.times + 1 };
-  return [merged, ...entries.slice(0, same), ...entries.slice(same + 1)];
+  const merged = { ...entry, times: last.times + 1 };
+  return [merged, ...entries.filter((old) => old !== last)];
 }
 
 function withStep(

@@ -116,7 +116,12 @@ function describeCircuit(
 function describeRole({ from, to }: Extract<EndpointEvent, { type: "role" }>): EntryContent {
   switch (to) {
     case "primary":
-      return { tone: "ok", text: "is the primary now", topic: "role" };
+      return {
+        tone: "ok",
+        text: "is the primary now",
+        topic: "role",
+        isDetail: from === "unknown",
+      };
     case "replica":
       return {
         tone: "ok",

@@ -27,8 +27,7 @@ export interface EntryContent {
 /** An entry of the event log. */
 export interface EventLogEntry extends EntryContent {
   readonly at: number;
-  /** The time of the first of the merged events; `at` is the time of the last. */
-  readonly first: number;
+  /** The number of merged events; `at` is the time of the last. */
   readonly times: number;
 }
 
@@ -38,7 +37,7 @@ export function entryOf(
   at: number,
 ): EventLogEntry | undefined {
   const content = describeEvent(event);
-  return content && { ...content, at, first: at, times: 1 };
+  return content && { ...content, at, times: 1 };
 }
 
 function describeEvent(

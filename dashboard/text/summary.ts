@@ -4,6 +4,7 @@
  * @module
  */
 
+import { serversOf } from "../../adapters/wire/servers.ts";
 import type { Stats } from "../../mod.ts";
 import type { FailoverProgress } from "../feed/state.ts";
 import { isInRotation, statusOf } from "./status.ts";
@@ -18,13 +19,18 @@ export interface ClusterSummary {
 }
 
 export function summarise(stats: Stats, failover: FailoverProgress | undefined): ClusterSummary {
-  const { endpoints, primary } = stats;
+  const { endpoints, primary, disputed } = stats;
   const impact = describeRouting(stats);
   if (failover?.phase === "running") {
-    const text = failover.to === undefined
-      ? `Failing over from ${failover.from}`
-      : `Failing over from ${failover.from} to ${failover.to}`;
+    const text = `Failing over from ${failover.from}${failover.to ? ` to ${failover.to}` : ""}`;
     return { tone: "warning", text, impact };
+  }
+  if (disputed) {
+    return {
+      tone: "down",
+      text: "Writes are refused",
+      impact: `${list(disputed)} each claim to be the primary.`,
+    };
   }
   if (isUndiscovered(stats)) {
     return {
@@ -47,17 +53,22 @@ export function summarise(stats: Stats, failover: FailoverProgress | undefined):
       : `The primary, ${primary}, is unavailable`;
     return { tone: "down", text, impact };
   }
-  const statuses = endpoints.map((endpoint) => ({ id: endpoint.id, ...statusOf(endpoint) }));
+  // A host that is not in use matters only if it fails.
+  const failing = serversOf(stats).filter(({ health }) => health !== "alive");
+  const statuses = [...new Set([...endpoints, ...failing])].map((endpoint) => ({
+    id: endpoint.id,
+    ...statusOf(endpoint),
+  }));
   for (const tone of ["down", "warning", "manual"] as const) {
     const matching = statuses.filter((endpoint) => endpoint.tone === tone);
     const [first, ...others] = matching;
     if (first === undefined) continue;
-    const labels = new Set(matching.map(({ label }) => label));
-    const text = others.length === 0 || labels.size === 1
-      ? `${list(matching.map(({ id }) => id))} ${others.length === 0 ? "is" : "are"} ${
-        phraseOf(first.label)
-      }`
-      : `${list(matching.map(({ id }) => id))} are unhealthy`;
+    const phrase = others.every(({ label }) => label === first.label)
+      ? phraseOf(first.label)
+      : "unhealthy";
+    const text = `${list(matching.map(({ id }) => id))} ${
+      others.length === 0 ? "is" : "are"
+    } ${phrase}`;
     return { tone, text, impact };
   }
   // An alert can outlast its cause, or be about something other than the endpoints' health.

@@ -7,25 +7,18 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useRef } from "preact/hooks";
 import type { EndpointStats, Stats } from "../../mod.ts";
-import { type DashboardState, spanOf } from "../feed/state.ts";
+import type { DashboardState } from "../feed/state.ts";
 import { CIRCUITS, statusOf } from "../text/status.ts";
 import { duration, short, whole } from "../text/numbers.ts";
 import { EndpointMenu } from "./endpoint-menu.tsx";
 import { StatusIcon } from "./icons.tsx";
 import type { AdminControls } from "./admin-controls.ts";
-import { Trend } from "./trend.tsx";
-
-/** The y-axis maximums, which all rows share so that their charts are comparable. */
-export interface Scales {
-  readonly perSecond: number;
-  readonly p95Ms: number;
-}
+import { axisMaxFor, type Series, Trend } from "./trend.tsx";
 
 export interface EndpointRowProps {
   readonly endpoint: EndpointStats;
   readonly state: DashboardState;
   readonly stats: Stats;
-  readonly scales: Scales;
   readonly admin: AdminControls | undefined;
 }
 
@@ -33,14 +26,15 @@ export interface EndpointRowProps {
 const REASONS_DELAY_MS = 3_000;
 const POOR_SCORE = 70;
 
-export function EndpointRow(props: EndpointRowProps): JSX.Element {
-  const { endpoint, state, stats, scales, admin } = props;
+export function EndpointRow({ endpoint, state, stats, admin }: EndpointRowProps): JSX.Element {
   const { tone, label } = statusOf(endpoint);
   const { samples, at } = state;
-  const series = (of: "perSecond" | "p95Ms") => [
-    samples.map((sample) => ({ at: sample.at, value: sample.endpoints[endpoint.id]?.[of] })),
-  ];
-  const spanMs = spanOf(state);
+  const trend = (of: "perSecond" | "p95Ms"): JSX.Element => {
+    const lineOf = ({ id }: EndpointStats): Series => (sample) => sample.endpoints[id]?.[of];
+    // All rows have the same y-axis, so that their charts are comparable.
+    const top = axisMaxFor(state, stats.endpoints.map(lineOf));
+    return <Trend state={state} lines={[lineOf(endpoint)]} top={top} />;
+  };
   const healthyAt = useRef(at);
   if (endpoint.because.length === 0) healthyAt.current = at;
   const showsReasons = endpoint.score < POOR_SCORE || at - healthyAt.current >= REASONS_DELAY_MS;
@@ -62,21 +56,13 @@ export function EndpointRow(props: EndpointRowProps): JSX.Element {
         </Fact>
         <Fact name="Score" of="score">
           <strong>{whole(endpoint.score)}</strong>
-          <meter
-            min="0"
-            max="100"
-            low={70}
-            optimum={100}
-            value={endpoint.score}
-            aria-hidden="true"
-          />
         </Fact>
         <Fact name="Queries per second" of="rate">
-          <Trend lines={series("perSecond")} now={at} spanMs={spanMs} top={scales.perSecond} />
+          {trend("perSecond")}
           <span>{short(samples.at(-1)?.endpoints[endpoint.id]?.perSecond ?? 0)}</span>
         </Fact>
-        <Fact name="Latency, p95" of="time">
-          <Trend lines={series("p95Ms")} now={at} spanMs={spanMs} top={scales.p95Ms} />
+        <Fact name="Latency, p95" of="rate">
+          {trend("p95Ms")}
           <span>{endpoint.p95Ms > 0 ? duration(endpoint.p95Ms) : "–"}</span>
         </Fact>
         <Fact name="Pool" of="pool">

@@ -14,13 +14,10 @@ const INITIAL_ROWS = 14;
 
 export function EventLog({ entries }: { readonly entries: readonly EventLogEntry[] }): JSX.Element {
   const [showsDetails, setShowsDetails] = useState(false);
-  const [isExpanded, setIsExpanded] = useState(false);
-  const matching = entries.filter(({ isDetail }) => showsDetails || !isDetail);
-  const shown = isExpanded ? matching : matching.slice(0, INITIAL_ROWS);
   return (
-    <section class="event-log" aria-labelledby="event-log">
+    <section class="event-log">
       <header class="bar">
-        <h2 id="event-log">Events</h2>
+        <h2>Events of this process</h2>
         <label>
           <input
             type="checkbox"
@@ -30,33 +27,44 @@ export function EventLog({ entries }: { readonly entries: readonly EventLogEntry
           Show details
         </label>
       </header>
-      {shown.length === 0 && <p class="none">No events yet.</p>}
-      <ol>
-        {shown.map((entry) => (
-          <LogRow
-            key={`${entry.first}${entry.endpoint}${entry.text}`}
-            entry={entry}
-          />
-        ))}
-      </ol>
-      {shown.length < matching.length && (
-        <button type="button" onClick={() => setIsExpanded(true)}>
-          Show {matching.length - shown.length} older
-        </button>
-      )}
+      <EntryList
+        entries={entries.filter(({ isDetail }) => showsDetails || !isDetail)}
+        initialRows={INITIAL_ROWS}
+        emptyText="None."
+      />
     </section>
   );
 }
 
-function LogRow({ entry }: { readonly entry: EventLogEntry }): JSX.Element {
-  const { at, tone, endpoint, text, times } = entry;
+interface EntryListProps {
+  readonly entries: readonly EventLogEntry[];
+  readonly initialRows: number;
+  readonly emptyText: string;
+}
+
+export function EntryList({ entries, initialRows, emptyText }: EntryListProps): JSX.Element {
+  const [rows, setRows] = useState(initialRows);
+  return (
+    <>
+      <ol class="entries">{entries.slice(0, rows).map(rowOf)}</ol>
+      {entries.length === 0 && <p class="none">{emptyText}</p>}
+      {entries.length > rows && (
+        <button type="button" onClick={() => setRows(Infinity)}>
+          Show {entries.length - rows} older
+        </button>
+      )}
+    </>
+  );
+}
+
+function rowOf({ at, tone, endpoint, text, times }: EventLogEntry): JSX.Element {
   return (
     <li>
-      <time dateTime={new Date(at).toISOString()}>{clock(at)}</time>
+      <time>{clock(at)}</time>
       <StatusIcon tone={tone} />
       <p>
         {endpoint !== undefined && <strong>{endpoint}</strong>} {text}
-        {times > 1 && <span class="times">{` (${count(times, "time")})`}</span>}
+        {times > 1 && <span class="none">{` (${count(times, "time")})`}</span>}
       </p>
     </li>
   );

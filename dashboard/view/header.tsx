@@ -5,10 +5,9 @@
  */
 
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
 import type { FeedConnection } from "../feed/feed.ts";
 import type { TokenIdentity } from "../feed/api.ts";
-import { clock, duration } from "../text/numbers.ts";
+import { clock } from "../text/numbers.ts";
 import { Logo, StatusIcon } from "./icons.tsx";
 
 export interface PageHeaderProps {
@@ -44,25 +43,10 @@ export function PageHeader(
       </p>
       {connection.state === "lost" && (
         <button type="button" onClick={onReconnect}>
-          Reconnect <Countdown to={connection.retryAt} />
+          Reconnect now
         </button>
       )}
       <button type="button" onClick={onSignOut}>Sign out</button>
     </header>
-  );
-}
-
-/** The time until the next reconnection attempt. Hidden from screen readers, which would announce it every second. */
-function Countdown({ to }: { readonly to: number }): JSX.Element {
-  const [now, setNow] = useState(Date.now());
-  useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), 500);
-    return () => clearInterval(timer);
-  }, []);
-  const ms = Math.max(0, to - now);
-  return (
-    <small aria-hidden="true">
-      {ms >= 1_000 ? `in ${duration(Math.floor(ms / 1_000) * 1_000)}` : ""}
-    </small>
   );
 }

@@ -5,18 +5,20 @@
  */
 
 import type { JSX } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { sourceOf } from "../../adapters/wire/servers.ts";
 import type { Stats } from "../../mod.ts";
 import { type Feed, type FeedConnection, openFeed } from "../feed/feed.ts";
-import { applyFrame, type DashboardState, INITIAL_STATE } from "../feed/state.ts";
+import { applyFrame, type DashboardState, INITIAL_STATE, renewed } from "../feed/state.ts";
 import type { DashboardApi, TokenIdentity } from "../feed/api.ts";
 import { summarise } from "../text/summary.ts";
 import { Sidebar } from "./sidebar.tsx";
 import { PageHeader } from "./header.tsx";
+import { History } from "./history.tsx";
 import { Overview } from "./overview.tsx";
 import { ActionDialog } from "./action-dialogs.tsx";
 import { StatusIcon } from "./icons.tsx";
-import type { AdminControls, PendingAction } from "./admin-controls.ts";
+import type { PendingAction } from "./admin-controls.ts";
 import { EventLog } from "./event-log.tsx";
 import { Topology } from "./topology.tsx";
 
@@ -36,26 +38,18 @@ export function Page({ caller, api, onSignOut }: PageProps): JSX.Element {
   useEffect(() => {
     feed.current = openFeed(api, {
       onFrame: (frame) => setState((previous) => applyFrame(previous, frame, Date.now())),
+      onRenewal: () => setState(renewed),
       onConnection: (now) => now.state === "refused" ? onSignOut(now.because) : setConnection(now),
     });
     return () => feed.current?.close();
   }, [api]);
-  const admin = useMemo<AdminControls | undefined>(
-    () =>
-      caller.scopes.includes("admin")
-        ? {
-          confirm: setAction,
-          release: (id) => {
-            api.sendJson("POST", `endpoints/${encodeURIComponent(id)}/release`).then(
-              () => setProblem(undefined),
-              (error: unknown) =>
-                setProblem(error instanceof Error ? error.message : String(error)),
-            );
-          },
-        }
-        : undefined,
-    [caller, api],
-  );
+  const release = (id: string): void => {
+    api.sendJson("POST", `endpoints/${encodeURIComponent(id)}/release`).then(
+      () => setProblem(undefined),
+      (error: unknown) => setProblem(error instanceof Error ? error.message : String(error)),
+    );
+  };
+  const admin = caller.scopes.includes("admin") ? { confirm: setAction, release } : undefined;
   const { stats, failover } = state;
   return (
     <>
@@ -75,8 +69,9 @@ export function Page({ caller, api, onSignOut }: PageProps): JSX.Element {
         {stats === undefined ? <h1 class="summary">Loading …</h1> : (
           <>
             <Headline state={state} stats={stats} />
-            <Overview state={state} stats={stats} />
+            {stats.sharing && <History stats={stats} at={state.at} />}
             <Topology state={state} stats={stats} admin={admin} />
+            <Overview state={state} stats={stats} />
             <div class="below">
               <EventLog entries={state.entries} />
               <Sidebar stats={stats} />
@@ -114,11 +109,14 @@ function Headline({ state: { failover, rules }, stats }: HeadlineProps): JSX.Ele
         <StatusIcon tone={tone} /> {text}
       </h1>
       <p>{impact}</p>
+      <p class={stats.sharing && stats.sharing.state !== "fresh" ? "notice" : "none"}>
+        {sourceOf(stats)}
+      </p>
       {stats.alerts.firing.length > 0 && (
         <ul class="alerts" aria-label="Alerts">
           {stats.alerts.firing.map((rule) => (
             <li key={rule}>
-              <StatusIcon tone="down" /> <strong>{rule}</strong> {rules[rule]}
+              <StatusIcon tone="down" /> Alert <strong>{rule}</strong> {rules[rule]}
             </li>
           ))}
         </ul>

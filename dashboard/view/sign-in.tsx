@@ -44,7 +44,7 @@ export function SignIn({ problem, isBusy, onToken }: SignInProps): JSX.Element {
         <button type="submit" class="strong" disabled={isBusy}>
           {isBusy ? "Signing in …" : "Sign in"}
         </button>
-        <p id="about">
+        <p id="about" class="none">
           The <code>stats</code> scope lets you view the endpoints, and <code>admin</code>{" "}
           lets you manage them. The token is stored for this tab only.
         </p>

@@ -7,10 +7,8 @@
 import type { JSX } from "preact";
 import type { EndpointStats, Stats } from "../../mod.ts";
 import type { DashboardState } from "../feed/state.ts";
-import { isUndiscovered } from "../text/summary.ts";
-import { EndpointRow, type Scales } from "./endpoint-row.tsx";
+import { EndpointRow } from "./endpoint-row.tsx";
 import type { AdminControls } from "./admin-controls.ts";
-import { axisMaxFor } from "./trend.tsx";
 
 export interface TopologyProps {
   readonly state: DashboardState;
@@ -20,22 +18,13 @@ export interface TopologyProps {
 }
 
 export function Topology({ state, stats, admin }: TopologyProps): JSX.Element {
-  const { samples } = state;
-  const scales: Scales = {
-    perSecond: axisMaxFor(
-      stats.endpoints.map(({ id }) => samples.map((sample) => pointOf(sample, id, "perSecond"))),
-      10,
-    ),
-    p95Ms: axisMaxFor(
-      stats.endpoints.map(({ id }) => samples.map((sample) => pointOf(sample, id, "p95Ms"))),
-      5,
-    ),
-  };
-  const ordered = inOrder(stats);
   return (
-    <section class="topology" aria-labelledby="endpoints">
+    <section class="topology">
       <header class="bar">
-        <h2 id="endpoints">Endpoints</h2>
+        <div>
+          <h2>Endpoints</h2>
+          <p class="none">Score, queries, latency and pool are of this process.</p>
+        </div>
         {admin && (
           <button type="button" onClick={() => admin.confirm({ kind: "add" })}>Add endpoint</button>
         )}
@@ -45,30 +34,18 @@ export function Topology({ state, stats, admin }: TopologyProps): JSX.Element {
           .map((name, index) => <span key={index}>{name}</span>)}
       </div>
       <ul class="endpoints">
-        {stats.primary === undefined && !isUndiscovered(stats) && (
-          <li class="no-primary">No primary. Calls that need the primary wait or fail.</li>
-        )}
-        {ordered.map((endpoint) => (
+        {inOrder(stats).map((endpoint) => (
           <EndpointRow
             key={endpoint.id}
             endpoint={endpoint}
             state={state}
             stats={stats}
-            scales={scales}
             admin={admin}
           />
         ))}
       </ul>
     </section>
   );
-}
-
-function pointOf(
-  sample: DashboardState["samples"][number],
-  id: string,
-  of: "perSecond" | "p95Ms",
-): { at: number; value: number | undefined } {
-  return { at: sample.at, value: sample.endpoints[id]?.[of] };
 }
 
 /** The primary first, then the other endpoints in their configured order. */

@@ -5,36 +5,32 @@
  */
 
 import type { JSX } from "preact";
-import type { Tone } from "../text/tone.ts";
+import { type ChartSample, type DashboardState, spanOf } from "../feed/state.ts";
+import { duration } from "../text/numbers.ts";
 
-/** A data point. An `undefined` value leaves a gap in the line. */
-export interface Point {
-  readonly at: number;
-  readonly value: number | undefined;
-}
-
-/** An event, drawn as a vertical line. */
-export interface ChartMarker {
-  readonly at: number;
-  readonly tone: Tone;
-}
+/** Reads a line's value. `undefined` leaves a gap in the line. */
+export type Series = (sample: ChartSample) => number | undefined;
 
 export interface TrendProps {
-  readonly lines: readonly (readonly Point[])[];
-  /** The time at the right edge. The left edge is `spanMs` earlier. */
-  readonly now: number;
-  readonly spanMs: number;
+  readonly state: DashboardState;
+  readonly lines: readonly Series[];
   /** The y-axis maximum. */
   readonly top: number;
-  readonly markers?: readonly ChartMarker[];
 }
 
 const WIDTH = 300;
 const HEIGHT = 40;
+const MIN_AXIS_MAX = 5;
 
-export function Trend({ lines, now, spanMs, top, markers = [] }: TrendProps): JSX.Element {
-  const x = (at: number): number => round(WIDTH * (1 - (now - at) / spanMs));
-  const y = (value: number): number => round(HEIGHT - 1 - (HEIGHT - 3) * Math.min(1, value / top));
+export function Trend({ state, lines, top }: TrendProps): JSX.Element {
+  const x = (at: number): number => WIDTH * (1 - (state.at - at) / spanOf(state));
+  const y = (value: number): number => HEIGHT - 1 - (HEIGHT - 3) * value / top;
+  const pathOf = (read: Series): string =>
+    state.samples.map((sample, index) => {
+      const [before, value] = [state.samples[index - 1], read(sample)];
+      const command = before && read(before) !== undefined ? "L" : "M";
+      return value === undefined ? "" : `${command}${x(sample.at)} ${y(value)}`;
+    }).join("");
   return (
     <svg
       class="trend"
@@ -42,45 +38,26 @@ export function Trend({ lines, now, spanMs, top, markers = [] }: TrendProps): JS
       preserveAspectRatio="none"
       aria-hidden="true"
     >
-      {markers.filter(({ at }) => at > now - spanMs).map(({ at, tone }) => (
-        <path key={`${at}${tone}`} class={`marker ${tone}`} d={`M${x(at)} 0V${HEIGHT}`} />
-      ))}
-      {lines.map((points, index) =>
-        segmentsOf(points).map((run) => {
-          const line = run.map(({ at, value }) => `${x(at)} ${y(value)}`).join("L");
-          const [first, last] = [run[0], run.at(-1)];
-          return (
-            <g key={first?.at} class={`curve curve${index}`}>
-              <path
-                class="area"
-                d={`M${x(first?.at ?? 0)} ${HEIGHT}L${line}L${x(last?.at ?? 0)} ${HEIGHT}Z`}
-              />
-              <path d={`M${line}`} />
-            </g>
-          );
-        })
-      )}
+      {lines.map((read) => <path d={pathOf(read)} />)}
     </svg>
   );
 }
 
-/** Splits a series at its gaps. */
-function segmentsOf(points: readonly Point[]): { readonly at: number; readonly value: number }[][] {
-  const runs: { at: number; value: number }[][] = [[]];
-  for (const { at, value } of points) {
-    if (value === undefined) runs.push([]);
-    else runs.at(-1)?.push({ at, value });
-  }
-  return runs.filter((run) => run.length > 0);
-}
-
-function round(value: number): number {
-  return Math.round(value * 10) / 10;
+export function TimeAxis({ spanMs }: { spanMs: number }): JSX.Element {
+  return (
+    <p class="axis" aria-hidden="true">
+      <span>{duration(spanMs)} ago</span>
+      <span>now</span>
+    </p>
+  );
 }
 
 /** The y-axis maximum, rounded up (1, 1.5, 2, 3 … times a power of ten) so that it rarely changes between samples. */
-export function axisMaxFor(lines: readonly (readonly Point[])[], least: number): number {
-  const most = Math.max(least, ...lines.flatMap((points) => points.map(({ value = 0 }) => value)));
+export function axisMaxFor({ samples }: DashboardState, lines: readonly Series[]): number {
+  const most = Math.max(
+    MIN_AXIS_MAX,
+    ...lines.flatMap((read) => samples.map((sample) => read(sample) ?? 0)),
+  );
   const power = 10 ** Math.floor(Math.log10(most));
   return power * ([1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((step) => step * power >= most) ?? 10);
 }

@@ -6,6 +6,7 @@
 
 import { z } from "@hono/zod-openapi";
 import type { HttpApi, RouteApp } from "../http-api.ts";
+import { sharingSchema } from "../schemas/stats.ts";
 import { serve } from "../serve.ts";
 import { contextOf } from "../session-of.ts";
 
@@ -14,6 +15,7 @@ const readySchema = z.object({
   primary: z.boolean(),
   available: z.int(),
   endpoints: z.int(),
+  sharing: sharingSchema.optional(),
   reason: z.string().optional().openapi({ description: "Why it is not ready" }),
   loginError: z.string().optional().openapi({ description: "The code of a refused login" }),
 }).openapi("Readiness");
@@ -64,18 +66,23 @@ export function addHealth(app: RouteApp, api: HttpApi): void {
     const canServe = await db.checkHealth("readiness", (work) => ctx?.waitUntil(work));
     // Workers run no timers between requests.
     ctx?.waitUntil(db.tick());
-    const { endpoints, total } = db.stats();
+    const { endpoints, total, disputed, sharing } = db.stats();
     const primaries = endpoints.filter(({ role }) => role === "primary");
-    const primary = canServe && primaries.length > 0;
-    const counts = { primary, available: total.available, endpoints: total.endpoints };
+    const primary = canServe && primaries.length > 0 && !disputed;
+    const counts = {
+      primary,
+      available: total.available,
+      endpoints: total.endpoints,
+      sharing: sharing && { state: sharing.state, ageMs: sharing.ageMs },
+    };
     if (primary) return c.json({ status: "ready", ...counts });
     const likely = primaries.length > 0
       ? primaries
       : endpoints.filter(({ role }) => role === "unknown");
     const loginError = likely.find((one) => one.loginError)?.loginError;
-    return c.json(
-      { status: "not ready", ...counts, reason: reasonOf(loginError), loginError },
-      503,
-    );
+    const reason = disputed
+      ? "Writes are refused: several servers claim to be the primary"
+      : reasonOf(loginError);
+    return c.json({ status: "not ready", ...counts, reason, loginError }, 503);
   });
 }

@@ -11,9 +11,6 @@ import { SCOPES } from "../access/scope.ts";
 import type { HttpApi, RouteApp } from "../http-api.ts";
 import { endpointStatsSchema, statsSchema } from "../schemas/stats.ts";
 import { serve } from "../serve.ts";
-import { statsText } from "../stats-text.ts";
-
-const JSON_TYPE = { "Content-Type": "application/json" };
 
 /** Adds `GET /stats`, `/metrics`, `/endpoints` and `/whoami`. */
 export function addStatistics(app: RouteApp, api: HttpApi): void {
@@ -26,8 +23,7 @@ export function addStatistics(app: RouteApp, api: HttpApi): void {
     response: { description: "The result of db.stats(), with a timestamp", schema: statsSchema },
   }, async ({ c }) => {
     const stats = await freshStats(db, c);
-    const text = `{"at":${Date.now()},${statsText(stats).slice(1)}`;
-    return c.body(text, 200, JSON_TYPE);
+    return c.json({ at: Date.now(), ...stats });
   });
   serve(
     app,

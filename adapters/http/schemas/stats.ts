@@ -31,6 +31,19 @@ export const endpointStatsSchema: z.ZodType = z.looseObject({
   lagMs: z.number().optional(),
 }).openapi("EndpointStats", { example: ENDPOINT });
 
+/** The freshness and the age of the shared state. */
+export const sharingSchema: z.ZodObject = z.looseObject({
+  state: z.enum(["cold", "fresh", "stale", "lost"]),
+  ageMs: z.number().optional(),
+});
+
+const changeSchema = z.object({
+  endpoint: z.string(),
+  change: z.string(),
+  agoMs: z.number(),
+  because: z.string(),
+});
+
 /** The schema of `Stats`, plus the timestamp `at`. */
 export const statsSchema: z.ZodType = z.looseObject({
   at: z.number().openapi({ description: "Milliseconds since 1970" }),
@@ -38,7 +51,9 @@ export const statsSchema: z.ZodType = z.looseObject({
   endpoints: z.array(endpointStatsSchema),
   total: z.looseObject({ endpoints: z.int(), available: z.int() }),
   primary: z.string().optional(),
+  disputed: z.array(z.string()).optional(),
   epoch: z.number(),
+  sharing: sharingSchema.extend({ changes: z.array(changeSchema).optional() }).optional(),
 }).openapi("Stats", {
   example: {
     at: 1_798_761_600_000,

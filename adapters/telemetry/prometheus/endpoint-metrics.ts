@@ -55,7 +55,7 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
   endpointMetric(
     "gauge",
     "holdfast_endpoint_ejected",
-    "1 while outlier detection has ejected the endpoint",
+    "1 while outlier detection has ejected the endpoint (this process)",
     (endpoint) => endpoint.ejected,
   ),
   endpointMetric(
@@ -67,25 +67,25 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
   endpointMetric(
     "gauge",
     "holdfast_endpoint_score",
-    "Health from 0 to 100",
+    "Health from 0 to 100 (this process)",
     (endpoint) => endpoint.score,
   ),
   endpointMetric(
     "gauge",
     "holdfast_endpoint_share_ratio",
-    "Share of its usual load that the endpoint gets, 0 while its circuit is not closed",
+    "Share of its usual load that the endpoint gets, 0 while its circuit is not closed (this process)",
     (endpoint) => endpoint.share,
   ),
   endpointMetric(
     "gauge",
     "holdfast_endpoint_in_flight",
-    "Attempts running now",
+    "Attempts running now (this process)",
     (endpoint) => endpoint.inFlight,
   ),
   endpointMetric(
     "counter",
     "holdfast_endpoint_attempts_total",
-    "Attempts since the start, by outcome; a retry can follow a failed attempt",
+    "Attempts, by outcome; a retry can follow a failed attempt (this process)",
     (
       { answered, failed },
     ) => [[{ outcome: "answered" }, answered], [{ outcome: "failed" }, failed]],
@@ -93,14 +93,14 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
   endpointMetric(
     "summary",
     "holdfast_endpoint_answer_seconds",
-    "Latency without the wait for a connection; quantiles of the last 10 to 20 seconds",
+    "Latency without the wait for a connection; quantiles of the last 10 to 20 seconds (this process)",
     ({ p50Ms, p95Ms, p99Ms, answers }) =>
       summary({ "0.5": p50Ms, "0.95": p95Ms, "0.99": p99Ms }, answers),
   ),
   endpointMetric(
     "gauge",
     "holdfast_endpoint_slowness_ratio",
-    "Current latency divided by the endpoint's baseline",
+    "Current latency divided by the endpoint's baseline (this process)",
     (endpoint) => endpoint.slowness,
   ),
   endpointMetric(
@@ -121,50 +121,55 @@ export const ENDPOINT_METRICS: readonly Metric[] = [
     "Connection limit of the server",
     (endpoint) => endpoint.connectionsMax,
   ),
-  endpointMetric("gauge", "holdfast_pool_connections", "Open connections", ({ pool }) => [
-    [{ state: "idle" }, pool.idle],
-    [{ state: "used" }, pool.inUse],
-  ]),
+  endpointMetric(
+    "gauge",
+    "holdfast_pool_connections",
+    "Open connections (this process)",
+    ({ pool }) => [
+      [{ state: "idle" }, pool.idle],
+      [{ state: "used" }, pool.inUse],
+    ],
+  ),
   endpointMetric(
     "gauge",
     "holdfast_pool_connecting",
-    "Connects under way",
+    "Connects under way (this process)",
     ({ pool }) => pool.connecting,
   ),
   endpointMetric(
     "gauge",
     "holdfast_pool_waiting",
-    "Callers who wait for a connection",
+    "Callers who wait for a connection (this process)",
     ({ pool }) => pool.waiting,
   ),
   endpointMetric(
     "gauge",
     "holdfast_pool_limit",
-    "Connections that may be in use at once",
+    "Connections that may be in use at once (this process)",
     ({ pool }) => pool.limit,
   ),
   endpointMetric(
     "counter",
     "holdfast_pool_opened_total",
-    "Connections opened since the start",
+    "Connections opened (this process)",
     ({ pool }) => pool.created,
   ),
   endpointMetric(
     "counter",
     "holdfast_pool_closed_total",
-    "Connections closed since the start, by reason",
+    "Connections closed, by reason (this process)",
     ({ pool }) => Object.entries(pool.closed).map(([reason, count]) => [{ reason }, count]),
   ),
   endpointMetric(
     "counter",
     "holdfast_pool_waits_total",
-    "Callers who had to wait for a connection",
+    "Callers who had to wait for a connection (this process)",
     ({ pool }) => pool.acquire.waited,
   ),
   endpointMetric(
     "summary",
     "holdfast_pool_wait_seconds",
-    "Time that waiting callers waited for a connection; quantiles of the last 10 to 20 seconds",
+    "Time that waiting callers waited for a connection; quantiles of the last 10 to 20 seconds (this process)",
     ({ pool: { acquire: { p50Ms, p99Ms, waited, totalMs } } }) =>
       summary({ "0.5": p50Ms, "0.99": p99Ms }, { count: waited, totalMs }),
   ),

@@ -36,7 +36,8 @@ export const PROCESS_METRICS: readonly Metric[] = [
     "gauge",
     "holdfast_primary_known",
     "1 while there is a primary that takes calls",
-    ({ primary, endpoints }) =>
+    ({ primary, disputed, endpoints }) =>
+      !disputed &&
       endpoints.some(({ id, circuit, health }) =>
         id === primary && circuit === "closed" && health !== "down"
       ),
@@ -47,47 +48,52 @@ export const PROCESS_METRICS: readonly Metric[] = [
     "The primary's generation, 0 if none is known",
     ({ epoch }) => epoch,
   ),
-  clientMetric("gauge", "holdfast_calls_running", "Calls under way", ({ running }) => running),
+  clientMetric(
+    "gauge",
+    "holdfast_calls_running",
+    "Calls under way (this process)",
+    ({ running }) => running,
+  ),
   clientMetric(
     "counter",
     "holdfast_calls_failed_total",
-    "Calls and transactions that ended with an error since the start",
+    "Calls and transactions that ended with an error (this process)",
     ({ failedCalls }) => failedCalls,
   ),
   clientMetric(
     "gauge",
     "holdfast_panic",
-    "1 while so few endpoints are healthy that ejections are ignored",
+    "1 while so few endpoints are healthy that ejections are ignored (this process)",
     ({ panic }) => panic,
   ),
   clientMetric(
     "gauge",
     "holdfast_retry_budget",
-    "Retries left in the retry budget",
+    "Retries left in the retry budget (this process)",
     ({ retryBudget }) => retryBudget,
   ),
   clientMetric(
     "gauge",
     "holdfast_buffer_phase",
-    "1 for the state of the queue of calls that wait for a primary",
+    "1 for the state of the queue of calls that wait for a primary (this process)",
     ({ buffer }) => states("phase", BUFFER_PHASES, buffer.phase),
   ),
   clientMetric(
     "gauge",
     "holdfast_buffer_waiting",
-    "Calls that wait for a primary",
+    "Calls that wait for a primary (this process)",
     ({ buffer }) => buffer.waiting,
   ),
   clientMetric(
     "gauge",
     "holdfast_buffer_bytes",
-    "Approximate size of the waiting calls' texts and parameters",
+    "Approximate size of the waiting calls' texts and parameters (this process)",
     ({ buffer }) => buffer.bytes,
   ),
   clientMetric(
     "counter",
     "holdfast_buffer_calls_total",
-    "Calls that waited for a primary, or were refused because too many did, by outcome",
+    "Calls that waited for a primary, or were refused because too many did, by outcome (this process)",
     ({ buffer: { admitted, refused, expired } }) => [
       [{ outcome: "admitted" }, admitted],
       [{ outcome: "refused" }, refused],
@@ -97,13 +103,13 @@ export const PROCESS_METRICS: readonly Metric[] = [
   clientMetric(
     "gauge",
     "holdfast_buffer_last_pause_seconds",
-    "Duration of the last wait for a primary",
+    "Duration of the last wait for a primary (this process)",
     ({ buffer }) => seconds(buffer.lastPauseMs),
   ),
   clientMetric(
     "counter",
     "holdfast_bookmark_reads_total",
-    "Read-your-writes reads, by the role that served them",
+    "Read-your-writes reads, by the role that served them (this process)",
     ({ bookmarks: { byReplica, byPrimary } }) => [
       [{ role: "replica" }, byReplica],
       [{ role: "primary" }, byPrimary],
@@ -112,7 +118,7 @@ export const PROCESS_METRICS: readonly Metric[] = [
   clientMetric(
     "counter",
     "holdfast_bookmark_behind_total",
-    "Times that a replica did not reach a session's bookmark in time",
+    "Times that a replica did not reach a session's bookmark in time (this process)",
     ({ bookmarks }) => bookmarks.behind,
   ),
   clientMetric(
@@ -124,7 +130,7 @@ export const PROCESS_METRICS: readonly Metric[] = [
   clientMetric(
     "counter",
     "holdfast_alert_deliveries_total",
-    "Alert deliveries, by outcome",
+    "Alert deliveries, by outcome (this process)",
     ({ alerts: { delivered, failed, dropped } }) => [
       [{ outcome: "delivered" }, delivered],
       [{ outcome: "failed" }, failed],
@@ -158,7 +164,7 @@ export const PROCESS_METRICS: readonly Metric[] = [
   sharingMetric(
     "counter",
     "holdfast_sharing_syncs_total",
-    "Syncs with the store, by outcome",
+    "Syncs with the store, by outcome (this process)",
     ({ syncs, failures }) => [
       [{ outcome: "answered" }, syncs - failures],
       [{ outcome: "failed" }, failures],

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { createHoldfast, type EndpointStats, type Stats } from "../../../mod.ts";
+import { createHoldfast, type EndpointStats, type SharingStats, type Stats } from "../../../mod.ts";
 import { scripted } from "../../../adapters/connectors/scripted/mod.ts";
 
 /** Two endpoints, `a` the primary; `change` is laid over `a`'s numbers. */
@@ -32,9 +32,21 @@ export async function fullStats(change: Partial<EndpointStats> = {}): Promise<St
   };
 }
 
+/** `a` was down ten days ago. `b` was down, and then isolated. */
+export async function statsWithChanges(): Promise<Stats & { at: number; sharing: SharingStats }> {
+  const dayMs = 86_400_000;
+  const changes = [
+    { endpoint: "b", change: "isolated", agoMs: dayMs, because: "by an operator" },
+    { endpoint: "b", change: "down", agoMs: 4 * dayMs, because: "timeout" },
+    { endpoint: "a", change: "back", agoMs: 10 * dayMs - 45_000, because: "it answers" },
+    { endpoint: "a", change: "down", agoMs: 10 * dayMs, because: "refused" },
+  ] as const;
+  return { ...await fullStats(), at: Date.UTC(2026, 0, 20), sharing: { ...SHARING, changes } };
+}
+
 const WAITS = { p50Ms: 5, p99Ms: 20, totalMs: 60 };
 
-const SHARING: Stats["sharing"] = {
+const SHARING: SharingStats = {
   store: "memory",
   state: "fresh",
   version: 4,

@@ -7,8 +7,8 @@ test("a stream split at any position yields the same server-sent events", () => 
   for (let cut = 0; cut <= text.length; cut++) {
     const take = createFrameReader();
     expect([...take(text.slice(0, cut)), ...take(text.slice(cut))]).toEqual([
-      { id: "7", event: "health", data: '{"at":1}' },
-      { id: undefined, event: "stats", data: "a\nb" },
+      { id: "7", data: '{"at":1}' },
+      { id: undefined, data: "a\nb" },
     ]);
   }
 });

@@ -31,7 +31,6 @@ function after(
     (previous, event) =>
       applyFrame(previous, {
         id: undefined,
-        event: event.type,
         data: JSON.stringify({ at: event.at, event }),
       }, event.at),
     state,
@@ -71,7 +70,7 @@ describe("the event log", () => {
   test("merges repeated failures into one entry with a count", () => {
     const failed = { type: "failed", code: "NO_PRIMARY", attempts: 1 } as const;
     const { entries } = after([{ ...failed, at: 1 }, { ...failed, at: 2 }, { ...failed, at: 3 }]);
-    expect(entries).toMatchObject([{ text: "Call failed: NO_PRIMARY", times: 3, first: 1, at: 3 }]);
+    expect(entries).toMatchObject([{ text: "Call failed: NO_PRIMARY", times: 3, at: 3 }]);
   });
 
   test("keeps 200 entries of 1,000 events", () => {

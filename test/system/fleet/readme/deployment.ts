@@ -17,6 +17,8 @@ export interface Place {
 }
 
 export interface Deployment extends AsyncDisposable {
+  /** Here every request reaches a fresh isolate. */
+  readonly url: string;
   fetch(place: Place, method: string, cookie: string): Promise<Response>;
   /** Makes the server's port refuse connections from the distant region too, or accept them again. */
   setRefusing(node: ClusterNode, isRefusing: boolean): Promise<void>;
@@ -28,7 +30,13 @@ const FAR = { kind: "delay", ms: ROUND_TRIP_MS.far } as const;
 
 const ISOLATE = `import "./region.js"; export { default } from "./worker.js";`;
 
-export async function deploy(primary: ClusterNode, replica: ClusterNode): Promise<Deployment> {
+export const README_WORKER: string = blocksIn("README.md").find(isWorker)?.text ?? "";
+
+export async function deploy(
+  primary: ClusterNode,
+  replica: ClusterNode,
+  text: string = README_WORKER,
+): Promise<Deployment> {
   await using resources = new AsyncDisposableStack();
   const proxies = new Map<ClusterNode, TcpProxy>();
   async function farFrom(node: ClusterNode, objectMs: number): Promise<Routes> {
@@ -41,7 +49,9 @@ export async function deploy(primary: ClusterNode, replica: ClusterNode): Promis
     "near the primary": await farFrom(replica, 0),
     "near the replica": await farFrom(primary, FAR.ms),
   };
-  const { host, modules } = await (bundles ??= bundleAll());
+  const bundled = bundles.get(text) ?? bundleAll(text);
+  bundles.set(text, bundled);
+  const { host, modules } = await bundled;
   const code = { compatibilityDate: COMPATIBILITY_DATE, mainModule: "main.js", modules };
   const workerd = resources.use(
     await startWorkerd({
@@ -55,6 +65,7 @@ export async function deploy(primary: ClusterNode, replica: ClusterNode): Promis
   const address = await workerd.mf.ready;
   const owned = resources.move();
   return {
+    url: address.origin,
     fetch({ region, isolate: kind }, method, cookie) {
       const isolate = kind === "warm" ? kind : crypto.randomUUID();
       const headers = { connection: "close", region, isolate, ...cookie !== "" && { cookie } };
@@ -74,10 +85,9 @@ export async function deploy(primary: ClusterNode, replica: ClusterNode): Promis
   };
 }
 
-let bundles: ReturnType<typeof bundleAll> | undefined;
+const bundles = new Map<string, ReturnType<typeof bundleAll>>();
 
-async function bundleAll(): Promise<{ host: string; modules: Record<string, string> }> {
-  const text = blocksIn("README.md").find(isWorker)?.text ?? "";
+async function bundleAll(text: string): Promise<{ host: string; modules: Record<string, string> }> {
   const worker = await minified(text);
   // The host takes only the README's class. `startWorkerd` binds it by the name of its export.
   const host = await minified(`${text.replace("export default", "void")}

@@ -1,4 +1,4 @@
-/** Passes each request to the isolate that it names, and starts that isolate if it is new. */
+/** Passes each request to the isolate that it names, and starts that isolate if it is new. Without a name it is a fresh one. */
 
 import { env as bindings, WorkerEntrypoint } from "cloudflare:workers";
 import type { CoordinatorNamespace } from "../../../../adapters/cloudflare/mod.ts";
@@ -21,6 +21,8 @@ const env = bindings as {
   regions: Record<string, Routes>;
 };
 
+const NEAR: Routes = { ports: {}, objectMs: 0 };
+
 let answers = 0;
 
 /** A loaded isolate can be given a service binding, but no namespace. */
@@ -38,12 +40,14 @@ export default {
     if (url.endsWith("/answers")) return Response.json(answers);
     const { DATABASE_URL, REPLICA_URL, Objects: objects } = env;
     const region = headers.get("region") ?? "";
+    const isolate = headers.get("isolate") ?? crypto.randomUUID();
+    const { pathname, search } = new URL(url);
     const code = {
       ...env.code,
-      env: { DATABASE_URL, REPLICA_URL, objects, routes: env.regions[region] },
+      env: { DATABASE_URL, REPLICA_URL, objects, routes: env.regions[region] ?? NEAR },
     };
-    return await env.LOADER.get(`${region} ${headers.get("isolate")}`, () => code).getEntrypoint()
-      .fetch("https://shop.example/", { method, headers })
+    return await env.LOADER.get(`${region} ${isolate}`, () => code).getEntrypoint()
+      .fetch(`https://shop.example${pathname}${search}`, { method, headers })
       .catch((error: unknown) => new Response(String(error), { status: 500 }));
   },
 };

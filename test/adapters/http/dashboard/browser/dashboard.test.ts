@@ -10,6 +10,7 @@ import { type Served, serveDashboard } from "../../../../../examples/demo/served
 import { buildStage, type Stage } from "../../../../../examples/demo/stage.ts";
 import { freshTally } from "../../../../../examples/demo/tally.ts";
 import { startProxy, whyNoCluster } from "../../../../support/cluster/mod.ts";
+import { statsWithChanges } from "../../../telemetry/full-stats.ts";
 import { startChromium, whyNoChromium } from "./chromium.ts";
 
 const missing = whyNoChromium() ?? whyNoCluster();
@@ -228,6 +229,35 @@ describe.skipIf(missing !== undefined)(`the dashboard in a browser ${missing ?? 
       innerWidth,
     ]);
     expect(content).toBe(window);
+    await page.context().close();
+  });
+
+  test("a phone shows an outage of seconds on a strip of weeks, and says when the store is lost", async () => {
+    const page = await open(served.look, {
+      viewport: { width: 360, height: 740 },
+      timezoneId: "UTC",
+    });
+    const stats = await statsWithChanges();
+    await page.route(
+      "**/events?*",
+      (route) => route.fulfill({ body: `data: ${JSON.stringify({ at: stats.at, stats })}\n\n` }),
+    );
+    await page.reload();
+    await page.getByText("11 days ago").waitFor();
+    expect(await page.locator(".history li").last().innerText())
+      .toMatch(/10 Jan 2026, 00:00:00\s+a was down for 45 s: refused/);
+    const [strip, outage, isolation] = await Promise.all(
+      [".strip", ".strip .down", ".strip .manual"].map((bar) =>
+        page.locator(bar).first().evaluate((element): DOMRect =>
+          element.getBoundingClientRect().toJSON()
+        )
+      ),
+    ) as [DOMRect, DOMRect, DOMRect];
+    expect(outage.width).toBeGreaterThanOrEqual(4);
+    expect((strip.right - outage.right) / strip.width).toBeCloseTo(10 / 11);
+    expect(isolation.right).toBeCloseTo(strip.right);
+    Object.assign(stats.sharing, { state: "lost" });
+    await page.locator(".notice", { hasText: "the store could not be read" }).waitFor();
     await page.context().close();
   });
 
