@@ -28,9 +28,7 @@ export function EndpointMenu({ endpoint, stats, admin }: EndpointMenuProps): JSX
   return (
     <div class="menu">
       <button type="button" class="more" popovertarget={menu} aria-label={`Actions for ${id}`}>
-        <svg viewBox="0 0 16 4" aria-hidden="true">
-          <path d="M2 2h.01M8 2h.01M14 2h.01" />
-        </svg>
+        •••
       </button>
       <div id={menu} popover="auto" onBeforeToggle={positionMenu}>
         {endpoint.circuit === "isolated"

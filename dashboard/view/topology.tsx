@@ -21,14 +21,12 @@ export function Topology({ state, stats, admin }: TopologyProps): JSX.Element {
   return (
     <section class="topology">
       <header class="bar">
-        <div>
-          <h2>Endpoints</h2>
-          <p class="none">Score, queries, latency and pool are of this process.</p>
-        </div>
+        <h2>Endpoints</h2>
         {admin && (
           <button type="button" onClick={() => admin.confirm({ kind: "add" })}>Add endpoint</button>
         )}
       </header>
+      <p class="none">Score, queries, latency and pool are of this process.</p>
       <div class="columns" aria-hidden="true">
         {["", "State", "Score", "Queries per second", "Latency, p95", "Pool", "Lag", ""]
           .map((name, index) => <span key={index}>{name}</span>)}

@@ -1,5 +1,5 @@
 /**
- * `npm run test:operator`, about three minutes: the README's Worker with a fresh isolate for every request. A replica
+ * `npm run test:operator`, about four minutes: the README's Worker with a fresh isolate for every request. A replica
  * dies and returns, then the primary. Checks the dashboard, `status`, `/metrics` and `/ready` at each step.
  *
  * Saves screenshots in `.tmp/outages/`. Those in `docs/` are `primary-down-*.png`, taken with Debian's `fonts-inter` and
@@ -13,12 +13,12 @@ import { hashToken, newToken } from "../../../../../adapters/http/mod.ts";
 import { ROOT } from "../../../../../scripts/step.ts";
 import { startCluster, until } from "../../../../support/cluster/mod.ts";
 import { deploy, README_WORKER } from "../../../../system/fleet/readme/deployment.ts";
-import { run } from "../../../command/process.ts";
+import { run, startInTerminal } from "../../../command/process.ts";
 import { startChromium } from "./chromium.ts";
 
 const SCREENS = {
-  light: { colorScheme: "light", viewport: { width: 1200, height: 900 } },
-  dark: { colorScheme: "dark", viewport: { width: 1200, height: 900 } },
+  light: { colorScheme: "light", viewport: { width: 1200, height: 820 } },
+  dark: { colorScheme: "dark", viewport: { width: 1200, height: 820 } },
   phone: { colorScheme: "light", viewport: { width: 390, height: 844 }, deviceScaleFactor: 2 },
 } as const;
 const HEALTHY = "All endpoints are healthy";
@@ -43,7 +43,10 @@ await using browser = await startChromium();
 const api = `${site.url}/db`;
 const get = (route: string) =>
   fetch(api + route, { headers: { authorization: `Bearer ${token}` } });
-const command = (...args: string[]) => run(args, { HOLDFAST_URL: api, HOLDFAST_TOKEN: token });
+const env = { HOLDFAST_URL: api, HOLDFAST_TOKEN: token };
+const command = (...args: string[]) => run(args, env);
+const watch = startInTerminal(["watch"], env);
+using _watching = watch.child;
 
 const openPage = await browser.newPage();
 let streams = 0;
@@ -82,7 +85,7 @@ async function step(name: string, headline: string, ...changes: string[]): Promi
     await page.getByRole("heading", { name: "History" }).waitFor();
     const text = await page.locator("main").innerText();
     const path = join(ROOT, `.tmp/outages/${name}-${screen}.png`);
-    await page.screenshot({ path, fullPage: screen !== "phone" });
+    await page.screenshot({ path });
     assert(isRight(text), text);
   }
 }
@@ -100,3 +103,5 @@ assert.equal(await openPage.locator(".strip .down").count(), 2);
 await command("isolate", "db2");
 await step("isolated", "db2 is isolated", "db2 has been isolated");
 assert(streams > 1, "The page never renewed its stream");
+assert(watch.stdout().includes("db1 was down"), "watch did not list the outage");
+assert(!watch.stdout().includes("was lost"), "watch took a renewal for a lost connection");
