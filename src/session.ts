@@ -416,7 +416,7 @@ export class Session implements AsyncDisposable {
   /** Not async, which would cost every query another promise. Errors of `makeCall` become rejections. */
   #run<R>(makeCall: () => Call | MarkedCall): Promise<Result<R>> {
     if (this.#client.deferredCalls > 0) return deferCall(this.#client, () => this.#run(makeCall));
-    if (this.#bookmarks?.isReady !== false) return this.#runNow<R>(makeCall);
+    if (this.#isReady()) return this.#runNow<R>(makeCall);
     return (async () => {
       const call = await this.#ready(makeCall);
       return await this.#runNow<R>(() => call);

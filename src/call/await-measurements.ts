@@ -18,6 +18,7 @@ import { type Criteria, isDue, isMeasured, renewalMs } from "../routing/rules/me
 import { isFresh, possibleTiers } from "../routing/rules/route.ts";
 import { LOOK_MS, mayBeAsleep, patienceMs } from "./rules/silence.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
+import { endpointsOf } from "../topology/find-endpoints.ts";
 
 /** Once one candidate can serve, its equals are waited for until this time after the start (RFC 8305). */
 const PEERS_MS = 250;
@@ -155,7 +156,7 @@ class Measurements {
 /** The endpoints that may serve the read once they are measured, best first. Those in trouble come last. */
 function candidates(client: CallClient, { preference, tried, now }: Operation): HealthEndpoint[][] {
   const tiers = possibleTiers(client.topology.members, preference).map((tier) =>
-    tier.flatMap(({ endpoint }) => client.endpoints.get(endpoint.id) ?? [])
+    endpointsOf(client, tier)
       .filter(({ circuit, member }) =>
         circuit.phase === "closed" || isEligible(client, member, now)
       )

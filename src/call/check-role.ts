@@ -13,7 +13,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";
 import { Failure } from "../model/failure.ts";
 import type { PositionCheck } from "../model/replication-position.ts";
-import { clientFailure } from "../pool/pool-failure.ts";
+import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
 import { isManaged, isPresumed, presumePrimary } from "../topology/presumed-primary.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { remainingMs } from "./operation.ts";
@@ -106,9 +106,7 @@ export function endedAtQuestion(
   operation: Operation,
   thrown: unknown,
 ): boolean {
-  if (!(thrown instanceof Failure && thrown.origin === "client" && thrown.code === UNCONFIRMED)) {
-    return false;
-  }
+  if (!isClientFailure(thrown, UNCONFIRMED)) return false;
   operation.attempts--;
   reportOvertaken(operation.scope.client, endpoint, operation.circuitRound);
   return true;

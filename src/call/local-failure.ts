@@ -45,13 +45,8 @@ export function classifyAttempt(
   operation: Operation,
 ): ClassifiedFailure {
   if (thrown instanceof LocalFailure) {
-    return {
-      outcome: thrown.outcome,
-      message: thrown.message,
-      failure: undefined,
-      earlier: thrown.earlier,
-      isMove: thrown.isMove,
-    };
+    const { outcome, message, earlier, isMove } = thrown;
+    return { outcome, message, failure: undefined, earlier, isMove };
   }
   if (!(thrown instanceof Failure)) throw thrown;
   // Inside a transaction a procedure cannot commit halfway: an error then means that nothing was kept.

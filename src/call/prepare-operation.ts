@@ -31,7 +31,7 @@ import { refuseSessionState } from "./refuse-session-state.ts";
 import type { Break } from "./retry/crashes.ts";
 import type { DriverOptions } from "../ports/connector.ts";
 import { RAW } from "../pool/send.ts";
-import { type ErrorFacts } from "../model/error.ts";
+import type { ErrorFacts } from "../model/error.ts";
 
 /** A call with its options, after these were checked. */
 export interface Call {
@@ -192,7 +192,6 @@ class CallOperation implements Operation {
 
   constructor(scope: CallScope, call: Call, plan: Plan, statement: Statement) {
     const { client } = scope;
-    const { timeout } = client.settings.execution;
     const isRead = (call.intent ?? plan.classification.intent) === "read";
     this.scope = scope;
     this.statement = statement;
@@ -211,7 +210,7 @@ class CallOperation implements Operation {
     this.preference = call.preference ?? client.settings.readPreference;
     this.bookmark = call.bookmark;
     this.startedAt = this.now = client.runtime.clock.now();
-    this.timeoutMs = call.timeoutMs ?? (call.bulk === true ? timeout.bulkMs : timeout.queryMs);
+    this.timeoutMs = timeoutOf(client, call);
     this.deadlineAt = this.now + this.timeoutMs;
     this.signal = call.signal;
     this.trace = call.trace;
@@ -325,4 +324,13 @@ export function refuseTooMany(client: CallClient, given: number): void {
 /** What the error of a call says that ends between its attempts. */
 export function factsOf(operation: Operation): ErrorFacts {
   return { attempts: operation.attempts, executed: operation.mayHaveRun ? "unknown" : "no" };
+}
+
+/** A call's own timeout, or the client's for its kind. */
+export function timeoutOf(
+  { settings }: CallClient,
+  call: Pick<Call, "timeoutMs" | "bulk">,
+): number {
+  const { timeout } = settings.execution;
+  return call.timeoutMs ?? (call.bulk === true ? timeout.bulkMs : timeout.queryMs);
 }

@@ -7,7 +7,6 @@
  */
 
 import { UsageError } from "../errors.ts";
-import { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { Left } from "../statement/session/left-to-others.ts";
 import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
@@ -16,6 +15,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Batch, Operation, PinnedConnection } from "./state.ts";
 import { boundOf } from "../async/wait.ts";
+import { clientFailure } from "../pool/pool-failure.ts";
 
 /** The parts of a call that decide whether its session state would be lost. */
 interface StateCall {
@@ -66,13 +66,7 @@ export async function refuseLeak(
     `Endpoint "${endpoint.id}" ${what}: what ${left.by} leaves would stay there, for the next client of the session. ${
       insteadOf(left)
     }. Dumps and migrations need the address of the database itself, or of a pooler in session mode`;
-  throw new Failure({
-    origin: "client",
-    phase: "connecting",
-    message,
-    connection: "usable",
-    passOn: new UsageError(message, { endpoint: endpoint.id }),
-  });
+  throw clientFailure(undefined, message, new UsageError(message, { endpoint: endpoint.id }));
 }
 
 async function lendingFor(

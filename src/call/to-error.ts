@@ -70,7 +70,7 @@ export function toError(
     : plain.sqlState !== undefined && failure?.origin === "server" && !isRefusal
     ? queryError(plain)
     : causeOf(failure?.origin === "network" ? failure : failed.earlier, secretsOf(operation));
-  const facts: ErrorFacts = cause === undefined ? plain : { ...plain, cause };
+  const facts: ErrorFacts = { ...plain, cause };
   if (failure !== undefined && isOtherRequestIo(failure)) {
     return new UsageError(OTHER_REQUEST, facts);
   }
@@ -90,7 +90,7 @@ export function toError(
     const more = isAnswer ? HALF_DONE : afterSent(operation, outcome.kind);
     return new AmbiguousWriteError(
       worded(`${said} ${where}, ${more}`),
-      answer === undefined ? facts : { cause: answer, ...facts },
+      { ...facts, cause: cause === undefined ? answer : cause },
     );
   }
   const unavailable = (): HoldfastError => {
@@ -185,7 +185,8 @@ export function noEndpointError(
   const lastError = mainError(errors);
   const facts: ErrorFacts = {
     ...factsOf(operation),
-    ...(lastError === undefined ? {} : { kind: lastError.kind, ...saidOf(lastError) }),
+    kind: lastError?.kind,
+    ...saidOf(lastError),
   };
   const map = describeEndpoints(client, among);
   if (nowhere.because === "circuits") {
@@ -284,11 +285,9 @@ export function afterSent(operation: Operation, kind: OutcomeKind): string {
   const isCommit = operation.pinnedConnection !== undefined &&
     operation.statement.classification.intent === "transaction";
   const isWhole = isCommit || operation.batch !== undefined;
-  const sent = isCommit
-    ? "after the transaction's COMMIT was sent: it may or may not be committed, as a whole"
-    : operation.batch !== undefined
-    ? "after the batch was sent: it may or may not be committed, as a whole"
-    : "after the write was sent: it may or may not be committed";
+  const what = isCommit ? "transaction's COMMIT" : isWhole ? "batch" : "write";
+  const whole = isWhole ? ", as a whole" : "";
+  const sent = `after the ${what} was sent: it may or may not be committed${whole}`;
   const more = kind === "timeout" ? `. ${MORE_TIME}` : "";
   // With an idempotency key, `exactly-once/` finds the outcome and completes the message.
   if (operation.hasIdempotencyKey) return `${sent}${more}`;

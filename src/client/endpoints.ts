@@ -31,7 +31,6 @@ import type { PoolEnvironment } from "../pool/pool-limits.ts";
 import { handleHandshake, isAlive } from "../health/probes/probe.ts";
 import { applyWithheldReports } from "../topology/split-brain.ts";
 import { RequestWatchdog } from "../async/request-watchdog.ts";
-import { createRoutes } from "../routing/selection-cache.ts";
 import { ProcessScope } from "./process-scope.ts";
 import { createEndpointSharedState } from "../sharing/shared-state.ts";
 import type { ConfiguredEndpoint, Settings } from "./settings.ts";
@@ -71,7 +70,7 @@ export function createClientState(
     plans: createPlans(settings),
     endpoints: new Map(),
     topology: { epoch: 0, members: [] },
-    routes: createRoutes(),
+    routes: undefined,
     replicationPositions: createReplicationPositions(),
     waitQueue: createWaitQueue(settings.buffer),
     failoverMemory: createFailoverMemory(),

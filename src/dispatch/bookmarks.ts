@@ -9,7 +9,7 @@ import { forCaller } from "../async/caller-stack.ts";
 import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
 import { checkBookmark, isUndecided, verify, writtenBy } from "../sessions/check-bookmark.ts";
 import type { WritesState } from "../sessions/rules/lost-writes.ts";
-import type { Call } from "../call/prepare-operation.ts";
+import { type Call, timeoutOf } from "../call/prepare-operation.ts";
 import { startBackgroundTasks } from "../client/background-tasks.ts";
 import { query } from "../call/query.ts";
 import { wait } from "../async/wait.ts";
@@ -140,9 +140,11 @@ export class Bookmarks {
 
   /** Makes a call, with the time that the check has left it. One that carries the bookmark has it checked on its way. */
   async readyFor<C extends BookmarkedCall>(make: () => C): Promise<C> {
-    const { runtime: { clock }, settings: { execution: { timeout } } } = this.#source.client;
+    const { client } = this.#source;
+    const { clock } = client.runtime;
     let call = make();
-    const { bulk, timeoutMs = bulk === true ? timeout.bulkMs : timeout.queryMs, signal } = call;
+    const { signal } = call;
+    const timeoutMs = timeoutOf(client, call);
     const deadlineAt = clock.now() + timeoutMs;
     // A write of the session meanwhile gives the call another bookmark. Only one of the rounds asks a server.
     do {

@@ -24,7 +24,9 @@ export class Notifications implements AsyncIterableIterator<Notification> {
   #waiting: Notification[] = [];
   /** Calls of `next()` that wait for a notification, in their order. */
   readonly #asking: Asked[] = [];
-  #end: { readonly error: HoldfastError | undefined } | undefined;
+  #hasEnded = false;
+  /** What ended it, until a call of `next()` has rejected with it. */
+  #error: HoldfastError | undefined;
 
   constructor(reservation: Reservation) {
     this.#reservation = reservation;
@@ -66,23 +68,22 @@ export class Notifications implements AsyncIterableIterator<Notification> {
 
   #finish(error: HoldfastError | undefined): void {
     this.#reservation.listeners.delete(this.#take);
-    this.#end ??= { error };
+    if (!this.#hasEnded) this.#error = error;
+    this.#hasEnded = true;
     this.#answer();
   }
 
   #answer(): void {
     while (this.#asking.length > 0) {
       const value = this.#waiting.shift();
-      if (value === undefined && this.#end === undefined) return;
+      if (value === undefined && !this.#hasEnded) return;
       const asked = this.#asking.shift();
-      if (value !== undefined) {
-        asked?.resolve({ done: false, value });
-        continue;
+      if (value !== undefined) asked?.resolve({ done: false, value });
+      else if (this.#error === undefined) asked?.resolve({ done: true, value });
+      else {
+        asked?.reject(this.#error);
+        this.#error = undefined;
       }
-      const error = this.#end?.error;
-      this.#end = { error: undefined };
-      if (error === undefined) asked?.resolve({ done: true, value: undefined });
-      else asked?.reject(error);
     }
   }
 }

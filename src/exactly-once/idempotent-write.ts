@@ -19,7 +19,7 @@ import { bind } from "../statement/placeholders.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import { termsV1 } from "./rules/terms-v1.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
-import type { Call } from "../call/prepare-operation.ts";
+import { type Call, timeoutOf } from "../call/prepare-operation.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
@@ -52,8 +52,7 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
   const { client } = scope;
   const plan = planFor(client.plans, call.text, client.dialect);
   if (!carriesToken(client, plan, call)) return await query<R>(scope, call);
-  const { timeout } = client.settings.execution;
-  const timeoutMs = call.timeoutMs ?? (call.bulk === true ? timeout.bulkMs : timeout.queryMs);
+  const timeoutMs = timeoutOf(client, call);
   const once: Once = {
     scope,
     call,
@@ -176,7 +175,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       const facts = {
         attempts,
         kind: "disconnected",
-        ...(endpoint !== undefined && { endpoint }),
+        endpoint,
       } as const;
       await refuseAfterCrashes(
         scope,

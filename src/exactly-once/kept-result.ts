@@ -24,11 +24,8 @@ export function keepResult(
 
 /** The result of a text that `keepResult` made. */
 export function reviveResult<R>(outcome: string, makers: Makers): Result<R> {
-  const kept = decode(outcome, makers) as number | Partial<Result<R>>; // as `keepResult` or a marked statement wrote it
-  const none = { servedBy: "", attempts: 0, elapsedMs: 0 };
-  if (typeof kept === "number") {
-    return { kind: "command", rows: [], fields: [], rowsAffected: kept, ...none };
-  }
+  const stored = decode(outcome, makers) as number | Partial<Result<R>>; // as `keepResult` or a marked statement wrote it
+  const kept: Partial<Result<R>> = typeof stored === "number" ? { rowsAffected: stored } : stored;
   if (typeof kept !== "object") throw new TypeError();
   const { kind = "command", rows = [], fields = [], rowsAffected = 0 } = kept;
   const { lastInsertId, command } = kept;
@@ -39,7 +36,9 @@ export function reviveResult<R>(outcome: string, makers: Makers): Result<R> {
     rowsAffected,
     ...(lastInsertId === undefined ? undefined : { lastInsertId }),
     ...(command === undefined ? undefined : { command }),
-    ...none,
+    servedBy: "",
+    attempts: 0,
+    elapsedMs: 0,
   };
 }
 

@@ -128,8 +128,7 @@ export async function pauseAfter(
 
 /** Whether another endpoint, or the same one a moment later, may answer. */
 function isTransient(error: unknown): boolean {
-  if (!isHoldfastError(error)) return false;
-  return !PERMANENT.has(error.code);
+  return isHoldfastError(error) && !PERMANENT.has(error.code);
 }
 
 const PERMANENT: ReadonlySet<string> = new Set([

@@ -28,9 +28,9 @@ export function isTakenBeside(client: ExactlyOnceClient, error: unknown): error 
 
 /** The same error, or advice on a table that is missing, outdated or not permitted to this role. */
 export function explained(client: ExactlyOnceClient, error: unknown): unknown {
-  const { table } = client.settings.tokens;
-  const advice = isQueryError(error) ? ADVICE.get(error.sqlState ?? "")?.(table) : undefined;
-  if (advice === undefined || !isQueryError(error)) return error;
+  if (!isQueryError(error)) return error;
+  const advice = ADVICE.get(error.sqlState ?? "")?.(client.settings.tokens.table);
+  if (advice === undefined) return error;
   return new UsageError(`${advice}. Nothing was run`, { attempts: error.attempts, cause: error });
 }
 

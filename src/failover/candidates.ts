@@ -67,9 +67,11 @@ export async function chooseCandidate(
     vague = findWithoutPosition(living, hearing);
     if (vague === undefined) return { to: mostAdvanced(living, hearing) };
   }
-  if (vague === undefined) return undefined;
-  const because = `endpoint "${vague.id}" lives, but did not report its replication position`;
-  return { to: vague, because };
+  return vague &&
+    {
+      to: vague,
+      because: `endpoint "${vague.id}" lives, but did not report its replication position`,
+    };
 }
 
 /** Probes all replicas, including those that may not be promoted: they too show whether the primary still writes. */

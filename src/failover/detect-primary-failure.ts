@@ -156,8 +156,8 @@ async function isDead(sessions: ServerSessions): Promise<boolean> {
 function observe(sessions: ServerSessions, askedAt: number): Observations {
   const { from } = sessions;
   const others = sessions.all.filter(({ endpoint }) => endpoint !== from);
-  const replicas = others.flatMap(({ endpoint, view, silent }): ReplicaStream[] => {
-    if (view === undefined || silent || view.role === "primary") return [];
+  const replicas = others.flatMap(({ endpoint, view }): ReplicaStream[] => {
+    if (view === undefined || view.role === "primary") return [];
     // After an unfinished failover a replica may receive from that failover's candidate instead.
     const isAstray = others.some((one) => one.endpoint.connector.followAt === view.upstream);
     const receiving = view.receiving && view.upstream !== FENCED && !isAstray;
@@ -178,7 +178,7 @@ function primaryResponse(
   session: ServerSession | undefined,
   answersOthers: boolean,
 ): Observations["response"] {
-  if (session === undefined || (session.view !== undefined && !session.silent)) return "lives";
+  if (session === undefined || session.view !== undefined) return "lives";
   const { failure } = session;
   const silent = answersOthers ? "lives" : "silent";
   if (failure === undefined || failure.origin !== "network") return failure ? "lives" : silent;

@@ -10,6 +10,7 @@ import { isProber } from "../sharing/monitor-lease.ts";
 import { isReplicated } from "./server-sessions.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
+import { isRemoved } from "../health/probes/is-monitored.ts";
 
 /** Why the primary must not be replaced even if it is dead; `undefined`: it may be. */
 export function whyNotReplaced(
@@ -17,7 +18,7 @@ export function whyNotReplaced(
   endpoint: HealthEndpoint,
 ): string | undefined {
   const { role, draining, endpoint: declared } = endpoint.member;
-  const isGone = client.closed || draining || client.endpoints.get(endpoint.id) !== endpoint;
+  const isGone = client.closed || draining || isRemoved(client, endpoint);
   // A further address of a primary may be unreachable while the server behind it is well.
   if (isGone || role !== "primary" || declared.access !== "readWrite") {
     return `Endpoint "${endpoint.id}" is not the primary any more`;

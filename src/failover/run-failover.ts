@@ -68,9 +68,7 @@ export async function runFailover(
     );
   }
   let resolve = (): void => {};
-  const over = new Promise<void>((done) => {
-    resolve = done;
-  });
+  const over = new Promise<void>((done) => resolve = done);
   const handover = { from, over, isPlanned };
   client.runningFailover = handover;
   // Another request may end an abandoned failover, but must not resolve this request's promise.

@@ -16,7 +16,7 @@ import {
   type BorrowedConnection,
   borrowIdle,
 } from "../health/probes/borrowed-connection.ts";
-import { noResponse } from "../pool/pool-failure.ts";
+import { clientFailure, noResponse } from "../pool/pool-failure.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
 import type { FailoverClient } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -215,8 +215,11 @@ export class ServerSession {
       this.#borrowed = asBorrowed(this.#client.scope, this.endpoint, connection);
     }
     const { replication } = this.#borrowed.connection;
-    if (replication === undefined) throw incapable(this.endpoint.id);
-    return replication;
+    if (replication !== undefined) return replication;
+    throw clientFailure(
+      undefined,
+      `The connector of endpoint "${this.endpoint.id}" can only promote. Behind a pooler, set directUrl`,
+    );
   }
 
   #within<T>(work: Promise<T>, limitMs: number): Promise<T> {
@@ -248,13 +251,4 @@ function destroy(held: HeldConnection | undefined): void {
 /** Whether the server gave no answer at all, not even an error. */
 export function isSilence({ origin, code }: Failure): boolean {
   return origin === "network" && (code === "SILENT" || code === "CONNECT_TIMEOUT");
-}
-
-function incapable(id: string): Failure {
-  return new Failure({
-    origin: "client",
-    phase: "connecting",
-    message: `The connector of endpoint "${id}" can only promote. Behind a pooler, set directUrl`,
-    connection: "usable",
-  });
 }

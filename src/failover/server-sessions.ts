@@ -46,10 +46,10 @@ export class ServerSessions {
 
   /** The servers' answers, as input of the plan. */
   #observed(): readonly ObservedServer[] {
-    return this.all.map(({ endpoint, view, locked, silent }) => ({
+    return this.all.map(({ endpoint, view, locked }) => ({
       id: endpoint.id,
       name: this.client.failoverMemory.standbyNames.get(endpoint.id),
-      view: silent ? undefined : view,
+      view,
       locked,
       isPromotable: isPromotable(endpoint),
       followAt: endpoint.connector.followAt ?? endpoint.id,

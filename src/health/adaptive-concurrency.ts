@@ -42,15 +42,15 @@ export function recordServiceTime(
   endpoint: HealthEndpoint,
   { plan, serviceMs, now }: HealthOperation,
 ): void {
-  const { pace, sweep } = endpoint;
-  const { learns } = endpoint.serviceTimes;
+  const { pace, sweep, serviceTimes: own } = endpoint;
+  const { learns } = own;
   notePace(plan.pace, serviceMs, now, learns);
   // A clock that stands still within a request (Workers) measures no slowness.
   notePace(pace, plan.pace.usual > 0 ? serviceMs / plan.pace.usual : 1, now, learns);
   sweep.calls++;
   sweep.elapsedMs += serviceMs;
-  endpoint.serviceTimes.calls++;
-  if (serviceMs < USUAL_FACTOR * plan.pace.usual) endpoint.serviceTimes.usualCalls++;
+  own.calls++;
+  if (serviceMs < USUAL_FACTOR * plan.pace.usual) own.usualCalls++;
   closeWindowIfDue(client, endpoint, now);
 }
 
@@ -105,10 +105,8 @@ export function closeWindowIfDue(
  * connections to start from, if that is below the limit.
  */
 export function lowerLimit(client: HealthClient, endpoint: HealthEndpoint, open?: number): void {
-  moveLimit(client, endpoint, open === undefined ? REFUSED : { ...REFUSED, open });
+  moveLimit(client, endpoint, { type: "refused", open });
 }
-
-const REFUSED = { type: "refused" } as const satisfies LimitEvent;
 
 function closeWindow(client: HealthClient, endpoint: HealthEndpoint, now: number): void {
   const { serviceTimes: own, pool, pace } = endpoint;
@@ -134,12 +132,7 @@ function closeWindow(client: HealthClient, endpoint: HealthEndpoint, now: number
 }
 
 function wantedNow({ inUse, waiting, allowed: most }: Permits): number {
-  return waiting === 0 ? inUse : Math.max(inUse, Math.min(most, inUse + waiting));
-}
-
-function emptyWindow(permits: Permits): LimitEvent {
-  const { inUse } = permits;
-  return { type: "window", slowness: 1, calls: 0, peakInUse: inUse, wanted: wantedNow(permits) };
+  return Math.max(inUse, Math.min(most, inUse + waiting));
 }
 
 /** Applies one event, then the given number of windows without calls. */
@@ -156,7 +149,10 @@ function moveLimit(
   if (!client.runtime.persistentIO) return;
   const before = endpoint.limit;
   endpoint.limit = stepLimit(before, event, limits);
-  const quiet = missed > 0 ? emptyWindow(permits) : event;
+  const wanted = wantedNow(permits);
+  const quiet: LimitEvent = missed > 0
+    ? { type: "window", slowness: 1, calls: 0, peakInUse: permits.inUse, wanted }
+    : event;
   for (let n = Math.min(missed, MOST_MISSED); n > 0; n--) {
     endpoint.limit = stepLimit(endpoint.limit, quiet, limits);
   }

@@ -40,17 +40,16 @@ export function moveCircuit(
   const before: Circuit = endpoint.circuit;
   const now = client.runtime.clock.now();
   endpoint.circuit = stepCircuit(before, event, now, client.settings.circuit);
-  if (endpoint.circuit.phase === before.phase) return;
-  if (endpoint.circuit.phase === "open" || endpoint.circuit.phase === "isolated") {
-    recordOpenReason(endpoint, because);
-  }
+  const { phase } = endpoint.circuit;
+  if (phase === before.phase) return;
+  if (phase === "open" || phase === "isolated") recordOpenReason(endpoint, because);
   // The failures that opened the circuit must not open it again.
-  if (endpoint.circuit.phase === "closed") clear(endpoint.window);
+  if (phase === "closed") clear(endpoint.window);
   client.bus.emit({
     type: "circuit",
     endpoint: endpoint.id,
     from: before.phase,
-    to: endpoint.circuit.phase,
+    to: phase,
     because,
   });
   rescore(endpoint, now);

@@ -7,7 +7,6 @@
 
 import type { VitalSign } from "../model/event.ts";
 import { because as deductions, type ScoreInput } from "./rules/score.ts";
-import type { CircuitEvent } from "./rules/circuit-breaker.ts";
 import { forget } from "./rules/load.ts";
 import { type HealthEvent, reason, stepHealth } from "./rules/health-state.ts";
 import { circuitInput, moveCircuit, rescore, scoreInput } from "./circuit-breaker.ts";
@@ -21,7 +20,8 @@ export function updateHealth(
 ): void {
   const before = endpoint.health;
   endpoint.health = stepHealth(before, event, client.settings.probe);
-  if (endpoint.health.state === before.state) return;
+  const { state } = endpoint.health;
+  if (state === before.state) return;
   const now = client.runtime.clock.now();
   endpoint.healthSince = now;
   const because = reason(endpoint.health, event);
@@ -29,18 +29,18 @@ export function updateHealth(
     type: "health",
     endpoint: endpoint.id,
     from: before.state,
-    to: endpoint.health.state,
+    to: state,
     because,
   });
-  if (endpoint.health.state === "alive") {
+  if (state === "alive") {
     endpoint.stalledSince = undefined;
-    moveCircuit(client, endpoint, ALIVE, because);
+    moveCircuit(client, endpoint, { type: "alive" }, because);
     // Failures that did not open its circuit made it look slow all the same.
     forget(endpoint.member.load);
   }
   // Without this, an endpoint without calls would stay in service until its first callers had
   // failed.
-  if (endpoint.health.state === "down") {
+  if (state === "down") {
     moveCircuit(
       client,
       endpoint,
@@ -50,8 +50,6 @@ export function updateHealth(
   }
   rescore(endpoint, now);
 }
-
-const ALIVE: CircuitEvent = { type: "alive" };
 
 /** These events are shared, so that the usual answer allocates nothing. */
 export const ANSWERED_QUERY: HealthEvent = { type: "answered", by: "query" };

@@ -8,7 +8,6 @@
  * @module
  */
 
-import { at } from "./rules/circuit-breaker.ts";
 import { isEjected, type Observation, sweep } from "./rules/outlier-detection.ts";
 import { ejectionsAllowed } from "./rules/panic-threshold.ts";
 import { slowness } from "../time/pace.ts";
@@ -76,14 +75,12 @@ function isPeer({ member }: HealthEndpoint): boolean {
 }
 
 function isOut(endpoint: HealthEndpoint, now: number): boolean {
-  return now >= endpoint.ejectedUntil && at(endpoint.circuit, now).phase !== "closed";
+  return now >= endpoint.ejectedUntil && endpoint.circuit.phase !== "closed";
 }
 
 function observe(endpoint: HealthEndpoint, now: number): Observation {
   const { calls, failures, elapsedMs } = endpoint.sweep;
-  endpoint.sweep.calls = 0;
-  endpoint.sweep.failures = 0;
-  endpoint.sweep.elapsedMs = 0;
+  Object.assign(endpoint.sweep, { calls: 0, failures: 0, elapsedMs: 0 });
   const answered = calls - failures;
   const latencyMs = answered > 0 ? elapsedMs / answered : 0;
   return { id: endpoint.id, calls, failures, latencyMs, slowness: slowness(endpoint.pace, now) };

@@ -6,10 +6,9 @@
  */
 
 import { isInUse } from "./hosts.ts";
-import { at } from "./rules/circuit-breaker.ts";
 import { isPanic } from "./rules/panic-threshold.ts";
 import { isBarred } from "../model/role-event.ts";
-import type { HealthClient, HealthEndpoint } from "./state.ts";
+import type { HealthClient } from "./state.ts";
 
 /** Checks the threshold anew, and emits an event when the result changed. */
 export function updatePanic(client: HealthClient): void {
@@ -20,14 +19,10 @@ export function updatePanic(client: HealthClient): void {
     if (endpoint.member.draining || isBarred(endpoint.member.role)) continue;
     if (!isInUse(client, endpoint)) continue;
     total++;
-    if (isHealthy(endpoint, now)) healthy++;
+    if (endpoint.circuit.phase === "closed" && now >= endpoint.ejectedUntil) healthy++;
   }
   const active = isPanic(healthy, total, client.settings.outlier.panicRatio);
   if (active === client.panic) return;
   client.panic = active;
   client.bus.emit({ type: "panic", active, healthy, total });
-}
-
-function isHealthy(endpoint: HealthEndpoint, now: number): boolean {
-  return at(endpoint.circuit, now).phase === "closed" && now >= endpoint.ejectedUntil;
 }

@@ -8,6 +8,7 @@ import { REJOIN_EXPECTED_MS } from "../topology/rules/rejoin-status.ts";
 import { wait } from "../async/wait.ts";
 import { comparedWith, IN_TRANSIT_MS, isInDoubt } from "../topology/rules/lineage.ts";
 import type { HealthEndpoint, HealthScope } from "./state.ts";
+import { endpointsOf } from "../topology/find-endpoints.ts";
 
 /** How long a replica's probe waits for the primary's: a frozen primary must not hide a promotion (our choice). */
 const COMPARISON_MS = 500;
@@ -31,9 +32,7 @@ export function probeForComparison(
       one.member.presumption?.epoch === undefined;
     if (isUnjudged && one.member.absence === undefined) scope.keep(probe(one));
   }
-  const others = comparedWith(topology, member).flatMap(({ endpoint }) =>
-    endpoints.get(endpoint.id) ?? []
-  );
+  const others = endpointsOf(scope.client, comparedWith(topology, member));
   if (others.length === 0) return undefined;
   if (isInDoubt(topology, member)) {
     scope.keep(settleDoubt(scope, endpoint, others, probe));

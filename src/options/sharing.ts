@@ -93,10 +93,8 @@ function readStore(inspector: Inspector, value: unknown): Store | undefined {
 function isStore(value: unknown): value is Store {
   if (typeof value !== "object" || value === null) return false;
   const store = value as Record<string, unknown>; // whatever it has, its own or its class's
-  const can = (...methods: string[]): boolean => {
-    return methods.every((method) => typeof store[method] === "function");
-  };
+  const can = (method: string): boolean => typeof store[method] === "function";
   if (typeof store["name"] !== "string" || !can("sync")) return false;
   const { consistency } = store;
-  return consistency === "advisory" || (consistency === "strong" && can("claim", "command"));
+  return consistency === "advisory" || (consistency === "strong" && can("claim") && can("command"));
 }

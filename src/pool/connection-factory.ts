@@ -246,8 +246,8 @@ export class ConnectionFactory {
     const askedAt = clock.now();
     const early = host.earlyReads?.begin();
     try {
-      const limitMs = this.#host.limits.connectTimeoutMs;
-      const asksRole = this.#host.watch.asksRole?.();
+      const limitMs = host.limits.connectTimeoutMs;
+      const asksRole = host.watch.asksRole?.();
       const onProgress = (): void => void (host.progressAt = clock.now());
       const bound = { clock, limitMs, cancels: this.#cancels, counts, asksRole, onProgress };
       const connection = await openConnection(this.#connector, bound, host.waitUntil, early?.send);

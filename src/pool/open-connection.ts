@@ -5,7 +5,6 @@
  * @module
  */
 
-import { Failure, messageOf } from "../model/failure.ts";
 import type {
   Connection,
   ConnectOptions,
@@ -15,10 +14,10 @@ import type {
 import type { PoolCounts } from "./pool-counts.ts";
 import { recordFailedConnect } from "./reached.ts";
 import { type Bound, withTimeout } from "../async/wait.ts";
+import { asFailure, noFirstConnection } from "./pool-failure.ts";
 
 /** A connect may take this many times as long as the last one (our choice). */
 const SLOWER = 3;
-
 /** A connector has to settle within its timeout; after this much more time it is cancelled. */
 const GRACE_MS = 500;
 
@@ -57,10 +56,10 @@ export async function openConnection(
     const connecting = connector.connect({
       ...options,
       signal: controller.signal,
-      ...(sendEarly === undefined ? {} : { sendEarly }),
-      ...(asksRole ? { asksRole } : {}),
-      ...(isForCall ? { isForCall } : {}),
-      ...(onProgress === undefined ? {} : { onProgress }),
+      ...(sendEarly && { sendEarly }),
+      ...(asksRole && { asksRole }),
+      ...(isForCall && { isForCall }),
+      ...(onProgress && { onProgress }),
     });
     connecting.catch((thrown) => counts && recordFailedConnect(counts, connector, thrown));
     return await withTimeout(
@@ -68,22 +67,11 @@ export async function openConnection(
       { ...bound, limitMs: timeoutMs + GRACE_MS },
       () => {
         controller.abort();
-        return connectFailure("CONNECT_TIMEOUT", `No connection within ${timeoutMs} ms`);
+        return noFirstConnection(timeoutMs);
       },
       (late) => late.destroy(),
     );
   } catch (thrown) {
-    if (thrown instanceof Failure) throw thrown;
-    throw connectFailure(undefined, messageOf(thrown));
+    throw asFailure(thrown, "connecting");
   }
-}
-
-function connectFailure(code: string | undefined, message: string): Failure {
-  return new Failure({
-    origin: "network",
-    phase: "connecting",
-    ...(code === undefined ? {} : { code }),
-    message,
-    connection: "broken",
-  });
 }

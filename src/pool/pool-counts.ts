@@ -104,10 +104,6 @@ export function countWait(counts: PoolCounts, waitedMs: number, now: number): vo
   note(counts.waits, waitedMs, now);
 }
 
-export function countClosed(counts: PoolCounts, because: CloseReason): void {
-  counts.closed[because] = (counts.closed[because] ?? 0) + 1;
-}
-
 const QUANTILES = [0.5, 0.99];
 
 export function poolStats(

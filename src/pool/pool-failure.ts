@@ -5,7 +5,7 @@
  */
 
 import { type Permits, queued } from "./rules/permits.ts";
-import { Failure, messageOf } from "../model/failure.ts";
+import { Failure, type FailureFacts, type FailurePhase, messageOf } from "../model/failure.ts";
 
 /** The code of a failure because the queue is full. */
 export const QUEUE_FULL = "QUEUE_FULL";
@@ -18,13 +18,7 @@ export const ACQUIRE_TIMEOUT = "ACQUIRE_TIMEOUT";
  * No connection could be opened, and none is in use: that is the endpoint's fault, not the pool's.
  */
 export function noFirstConnection(afterMs: number): Failure {
-  return new Failure({
-    origin: "network",
-    phase: "connecting",
-    code: "CONNECT_TIMEOUT",
-    message: `No connection within ${afterMs} ms`,
-    connection: "broken",
-  });
+  return networkFailure("connecting", `No connection within ${afterMs} ms`, "CONNECT_TIMEOUT");
 }
 
 /** The pool is closed for every caller. */
@@ -47,38 +41,30 @@ export function usageOf(permits: Permits): string {
   return `${used}, ${waiting} ${waiting === 1 ? "call" : "calls"} waiting`;
 }
 
-/** A failure with one of the codes above. */
-export function clientFailure(code: string, message: string): Failure {
-  return new Failure({
-    origin: "client",
-    phase: "connecting",
-    code,
-    message,
-    connection: "usable",
-  });
+/** holdfast itself has refused: nothing was sent, and the connection is usable. */
+export function clientFailure(code: string | undefined, message: string, passOn?: Error): Failure {
+  const facts = { origin: "client", phase: "connecting", code, message, connection: "usable" };
+  return new Failure({ ...facts, passOn } as FailureFacts);
+}
+
+export function isClientFailure(thrown: unknown, code: string): thrown is Failure {
+  return thrown instanceof Failure && thrown.origin === "client" && thrown.code === code;
 }
 
 /**
  * Makes a `Failure` of anything else that a connector threw, and assumes the worst: it was sent,
  * and the connection is broken.
  */
-export function asFailure(thrown: unknown): Failure {
-  if (thrown instanceof Failure) return thrown;
-  return new Failure({
-    origin: "network",
-    phase: "sent",
-    message: messageOf(thrown),
-    connection: "broken",
-  });
+export function asFailure(thrown: unknown, phase: FailurePhase = "sent"): Failure {
+  return thrown instanceof Failure ? thrown : networkFailure(phase, messageOf(thrown));
 }
 
 /** A timeout by holdfast's own clock, whatever the connector reports. */
 export function noResponse(message: string): Failure {
-  return new Failure({
-    origin: "network",
-    phase: "sent",
-    code: "SILENT",
-    message,
-    connection: "broken",
-  });
+  return networkFailure("sent", message, "SILENT");
+}
+
+function networkFailure(phase: FailurePhase, message: string, code?: string): Failure {
+  const facts = { origin: "network", phase, code, message, connection: "broken" };
+  return new Failure(facts as FailureFacts);
 }

@@ -31,7 +31,6 @@ import { GracefulClose } from "./graceful-close.ts";
 import { createLease, heldBy, type Lease, type Waiter, whyNotKept } from "./lease.ts";
 import { ConnectionFactory } from "./connection-factory.ts";
 import {
-  countClosed,
   countWait,
   createCounts,
   type PoolCounts,
@@ -368,7 +367,7 @@ export class Pool implements PoolParts {
     lease.state = "gone";
     this.leases.delete(lease);
     this.closer.close(lease.connection);
-    countClosed(this.counts, because);
+    this.counts.closed[because] = (this.counts.closed[because] ?? 0) + 1;
     this.watch.closed(because);
     this.ended();
   }

@@ -14,7 +14,10 @@ import type { PoolCounts } from "./pool-counts.ts";
 interface ReachedEndpoint {
   readonly connector: Connector;
   readonly pool: { readonly counts: PoolCounts };
-  readonly lastError: object | undefined;
+  readonly lastError: {
+    readonly kind: string;
+    readonly said?: { networkCode?: string | undefined };
+  } | undefined;
 }
 
 /** Records from a failed connect whether the server was reached. */
@@ -53,10 +56,5 @@ export function isWaking(endpoint: ReachedEndpoint): boolean {
 export function isReached(
   { pool, lastError }: ReachedEndpoint,
 ): boolean {
-  return pool.counts.wasReached || (lastError !== undefined && isSilence(lastError));
-}
-
-function isSilence(lastError: object): boolean {
-  const said = "said" in lastError ? lastError.said as { readonly networkCode?: string } : {};
-  return said.networkCode === "SILENT";
+  return pool.counts.wasReached || lastError?.said?.networkCode === "SILENT";
 }

@@ -15,32 +15,27 @@ import { isSuspect } from "../health/suspicion.ts";
 
 /** Which endpoints a selection leaves out. */
 export interface SelectionFilter {
-  readonly tried: boolean;
-  readonly ejected: boolean;
+  readonly tried?: boolean;
+  readonly ejected?: boolean;
   /**
    * Endpoints that are down while probes check them. A call that went there to find out whether they are back would wait a
    * second or two for a frozen server. They are only tried if there is no other.
    */
-  readonly down: boolean;
+  readonly down?: boolean;
   readonly suspects?: boolean;
 }
 
 /** Not tried yet, and not ejected as an outlier. */
 export const UNTRIED_AND_EVEN: SelectionFilter = { tried: true, ejected: true, down: true };
 /** Not tried yet. */
-export const UNTRIED: SelectionFilter = { tried: true, ejected: false, down: true };
+export const UNTRIED: SelectionFilter = { tried: true, down: true };
 /** Not tried yet, and not suspect: a later tier comes before a suspect endpoint. */
-export const UNSUSPECTED: SelectionFilter = {
-  tried: true,
-  ejected: false,
-  down: true,
-  suspects: true,
-};
+export const UNSUSPECTED: SelectionFilter = { tried: true, down: true, suspects: true };
 
 /** Tried or not. */
-export const ALLOW_TRIED: SelectionFilter = { tried: false, ejected: false, down: true };
+export const ALLOW_TRIED: SelectionFilter = { down: true };
 /** Everything that the circuit breaker admits. */
-export const ALLOW_DOWN: SelectionFilter = { tried: false, ejected: false, down: false };
+export const ALLOW_DOWN: SelectionFilter = {};
 
 /** The members of the tier that may get the call. Nearly always that is the tier itself, which is not copied then. */
 export function eligible(
@@ -69,7 +64,7 @@ function mayServe(
   if (endpoint === undefined || !admitsCall(client, endpoint, now)) return false;
   if (passesOver.tried && tried.includes(endpoint.id)) return false;
   if (passesOver.down && isDown(client, endpoint)) return false;
-  if (passesOver.suspects === true && isSuspect(client, endpoint)) return false;
+  if (passesOver.suspects && isSuspect(client, endpoint)) return false;
   return !(passesOver.ejected && endpoint.ejectedUntil > 0);
 }
 
@@ -125,7 +120,7 @@ function isDown(client: RoutingClient, endpoint: HealthEndpoint): boolean {
   return endpoint.health.state === "down" && isMonitored(client, endpoint);
 }
 
-function admitsCall(client: RoutingClient, endpoint: HealthEndpoint, now: number): boolean {
+export function admitsCall(client: RoutingClient, endpoint: HealthEndpoint, now: number): boolean {
   if (isFenced(client, endpoint)) return false;
   if (endpoint.circuit.phase === "closed") return true;
   return admits(endpoint.circuit, now, client.settings.circuit);

@@ -30,6 +30,7 @@ import type { RoutingClient, RoutingOperation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { isSuspect, isUnverified } from "../health/suspicion.ts";
 import { isPresumed } from "../topology/presumed-primary.ts";
+import { endpointsOf } from "../topology/find-endpoints.ts";
 
 /** Why no endpoint can take the call now. */
 export type NoEndpoint =
@@ -220,7 +221,7 @@ export function pickPreferred(
   operation: RoutingOperation,
 ): HealthEndpoint | undefined {
   const filter = outlierFilter(client, operation);
-  const notEjected = filter === undefined ? undefined : pick(client, tiers, operation, filter);
+  const notEjected = filter && pick(client, tiers, operation, filter);
   const untried = notEjected ?? pick(client, tiers, operation, UNTRIED);
   if (untried !== undefined && operation.work === "read" && isSuspect(client, untried)) {
     return pick(client, tiers, operation, UNSUSPECTED) ?? untried;
@@ -281,19 +282,11 @@ export function whyNoEndpoint(
   now: number,
 ): NoEndpoint {
   if (tiers.length === 0) return { because: "nobody" };
+  const members = tiers.flat();
   let soonest = Infinity;
-  for (const tier of tiers) {
-    for (const member of tier) {
-      const endpoint = client.endpoints.get(member.endpoint.id);
-      if (endpoint === undefined) continue;
-      // A call needs it: a database that was left to sleep is probed again.
-      endpoint.wantedAt = now;
-      soonest = Math.min(soonest, cooldownMs(endpoint.circuit, now));
-    }
+  for (const endpoint of endpointsOf(client, members)) {
+    endpoint.wantedAt = now;
+    soonest = Math.min(soonest, cooldownMs(endpoint.circuit, now));
   }
-  return {
-    because: "circuits",
-    members: tiers.flat(),
-    retryAfterMs: Number.isFinite(soonest) ? soonest : undefined,
-  };
+  return { because: "circuits", members, retryAfterMs: soonest < Infinity ? soonest : undefined };
 }

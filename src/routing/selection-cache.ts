@@ -16,13 +16,8 @@ import {
   mayHaveReplayed,
   missedRecently,
 } from "../topology/replication-positions.ts";
-import type { Routes, RoutingClient } from "./state.ts";
+import type { RoutingClient } from "./state.ts";
 import { isSwitchingOver, loneReplica } from "./rules/lone-replica.ts";
-
-/** An empty cache. */
-export function createRoutes(): Routes {
-  return { topology: undefined, writes: undefined, reads: undefined };
-}
 
 /** What a call needs of an endpoint, with the bookmark that it has to have replayed. */
 export interface RoutingRequest extends Need {
@@ -114,12 +109,9 @@ function byReplication(client: RoutingClient, need: RoutingRequest): readonly Ti
 }
 
 function usualTiers(client: RoutingClient, need: Need): readonly Tier[] {
-  const { routes, topology } = client;
-  if (routes.topology !== topology) {
-    routes.topology = topology;
-    routes.writes = undefined;
-    routes.reads = undefined;
-  }
+  const { topology } = client;
+  if (client.routes?.topology !== topology) client.routes = { topology };
+  const { routes } = client;
   const { members } = topology;
   if (need.work === "write") return routes.writes ??= route(members, need);
   const usual = client.settings.readPreference;

@@ -24,10 +24,10 @@ export interface RoutingSettings extends HealthSettings {
 /** The cached tiers for the two kinds of calls that are by far the most frequent. */
 export interface Routes {
   /** The topology that they were computed for. */
-  topology: Topology | undefined;
-  writes: readonly Tier[] | undefined;
+  readonly topology: Topology;
+  writes?: readonly Tier[];
   /** Reads with the default preference. */
-  reads: readonly Tier[] | undefined;
+  reads?: readonly Tier[];
 }
 
 /** A failover or switchover that is running. */
@@ -43,7 +43,7 @@ export interface RunningFailover {
 export interface RoutingClient extends HealthClient {
   readonly settings: RoutingSettings;
   readonly draw: BalanceContext;
-  readonly routes: Routes;
+  routes: Routes | undefined;
   /** How many endpoints may suspend when idle (serverless databases): periodic probes would keep them awake. */
   sleepers: number;
   /** The running failover: its old primary is fenced, and calls that need a primary wait for its end. */

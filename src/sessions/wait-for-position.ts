@@ -27,7 +27,7 @@ import {
   recordMissedBookmark,
   recordPosition,
 } from "../topology/replication-positions.ts";
-import { clientFailure } from "../pool/pool-failure.ts";
+import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
 import { remainingMs } from "../call/operation.ts";
 import { askPrimary, notePrimary, presumedPrimary } from "./ask-primary.ts";
 import { isCurrent } from "./check-bookmark.ts";
@@ -160,7 +160,7 @@ function behind({ id }: HealthEndpoint): Failure {
 
 /** Whether a statement failed only because its server lacks the session's writes. */
 export function isBehind(thrown: unknown): thrown is Failure {
-  return thrown instanceof Failure && thrown.origin === "client" && thrown.code === BEHIND;
+  return isClientFailure(thrown, BEHIND);
 }
 
 /** The replica is behind: the call goes to another endpoint. Neither a failure nor an attempt counts. */

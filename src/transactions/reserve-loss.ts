@@ -51,9 +51,8 @@ export function noLongerPrimary(endpoint: HealthEndpoint): Loss {
   const message =
     `Endpoint "${endpoint.id}" is no longer the primary, and the connection reserved there was given up: ` +
     `${UNDONE}. Reserve another one`;
-  return (executed) => {
-    return new UnavailableError(message, { ...facts(endpoint, executed), kind: "unavailable" });
-  };
+  return (executed) =>
+    new UnavailableError(message, { ...facts(endpoint, executed), kind: "unavailable" });
 }
 
 export function diedIdle(endpoint: HealthEndpoint, endedBy: Failure | undefined): Loss {
@@ -114,8 +113,7 @@ export function perhapsLent({ id }: HealthEndpoint, loss: string): string {
 
 /** Removes the advice to reserve a connection: the caller has done that. */
 function withoutAdvice(loss: string): string {
-  const end = loss.indexOf(". ");
-  return end < 0 ? loss : loss.slice(0, end);
+  return loss.replace(/\. [^]*/, "");
 }
 
 function facts({ id }: HealthEndpoint, executed: Executed): ErrorFacts {

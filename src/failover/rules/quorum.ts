@@ -100,8 +100,7 @@ export function silentStandbys(
   { view }: AnsweringServer,
 ): readonly string[] {
   const answering = servers.map((one) => one.view?.name);
-  return servers.filter((one) => one.view === undefined)
-    .flatMap(({ name }) => name === undefined ? [] : [name])
+  return servers.flatMap(({ view, name }) => view === undefined ? name ?? [] : [])
     .filter((name) => view.standbys.includes(name) && !answering.includes(name));
 }
 

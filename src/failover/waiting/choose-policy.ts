@@ -28,6 +28,7 @@ import {
 import { admitToPrimary } from "./wait-queue.ts";
 import type { FailoverClient, FailoverOperation, Wait } from "../state.ts";
 import { MIN_INTERVAL_MS } from "../../health/rules/probe-schedule.ts";
+import { endpointsOf } from "../../topology/find-endpoints.ts";
 
 const FOR_SEARCH: Wait = { policy: DISCOVERY, needsPrimary: false };
 const FOR_RECOVERY: Wait = { policy: RECOVERY, needsPrimary: false };
@@ -56,7 +57,7 @@ export function waitWithoutEndpoint(
   if (nowhere.because === "circuits") {
     // An endpoint that a person isolated comes back only when a person releases it.
     if (nowhere.retryAfterMs === undefined && runningFailover === undefined) return search;
-    const out = nowhere.members.flatMap(({ endpoint }) => endpoints.get(endpoint.id) ?? []);
+    const out = endpointsOf(client, nowhere.members);
     return waitForPrimary(client, operation) ?? search ??
       (needsPrimary(client, operation) ? undefined : waitForRecovery(client, operation, out));
   }

@@ -4,10 +4,9 @@
  * @module
  */
 
-import { admits } from "../../health/rules/circuit-breaker.ts";
 import { endsAt } from "../rules/buffering.ts";
 import { FAILOVER, RECOVERY, type WaitPolicy } from "../rules/wait-policies.ts";
-import { isFenced } from "../../routing/eligible.ts";
+import { admitsCall, isFenced } from "../../routing/eligible.ts";
 import { isReached } from "../../pool/reached.ts";
 import { answeredAt } from "../../topology/split-brain.ts";
 import type { FailoverClient, FailoverEndpoint, FailoverOperation } from "../state.ts";
@@ -105,8 +104,7 @@ export function availablePrimary(client: FailoverClient): HealthEndpoint | undef
 /** Whether a waiting call may go there: its circuit admits one, and it has answered since it failed. */
 export function isAvailable(client: FailoverClient, endpoint: FailoverEndpoint): boolean {
   return (hasAnswered(client, endpoint) || isLeftToStore(client, endpoint)) &&
-    !isFenced(client, endpoint) &&
-    admits(endpoint.circuit, client.runtime.clock.now(), client.settings.circuit);
+    admitsCall(client, endpoint, client.runtime.clock.now());
 }
 
 /**

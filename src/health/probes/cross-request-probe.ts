@@ -37,13 +37,9 @@ export async function shareProbe(
     if (!isUnderWay(scope, endpoint)) break;
   }
   const { sharedProbe } = endpoint;
-  const { clock } = scope.client.runtime;
-  const since = clock.now();
-  sharedProbe.since = since;
+  const since = sharedProbe.since = scope.runtime.clock.now();
   try {
-    const found = await probeItself();
-    sharedProbe.result = found;
-    return found;
+    return sharedProbe.result = await probeItself();
   } finally {
     // Another request may have taken over meanwhile, and still be probing.
     if (sharedProbe.since === since) sharedProbe.since = undefined;

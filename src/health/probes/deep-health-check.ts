@@ -10,7 +10,7 @@
 
 import { settleLag } from "../replication-lag.ts";
 import type { Check } from "../../model/event.ts";
-import type { Connection, Inspection, Vitals } from "../../ports/connector.ts";
+import type { Connection, Inspection } from "../../ports/connector.ts";
 import { rescore } from "../circuit-breaker.ts";
 import { emitWarnings } from "../health-state.ts";
 import { isMonitored } from "./is-monitored.ts";
@@ -44,7 +44,7 @@ export async function runDeepHealthCheck(
   else settleLag(client, endpoint);
   if (!isKept) {
     // The endpoint will not be measured again: the present values would count against it for ever.
-    endpoint.vitals = position === undefined ? UNKNOWN : { position };
+    endpoint.vitals = position === undefined ? {} : { position };
     endpoint.canTransact = undefined;
   }
   rescore(endpoint, client.runtime.clock.now());
@@ -81,10 +81,8 @@ async function readVitals(
     endpoint.vitals = await withTimeout(connection.measure(known), bound);
     return undefined;
   } catch {
-    endpoint.vitals = UNKNOWN;
+    endpoint.vitals = {};
     connection.destroy();
     return "performance";
   }
 }
-
-const UNKNOWN: Vitals = {};

@@ -198,13 +198,11 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
   }
   // "Too many connections" is an answer, but no recovery: the server lives and has no room for
   // calls.
-  if (found.report !== undefined) endpoint.shared.probedAt = client.runtime.clock.now();
   endpoint.shared.needsProbe = false;
-  if (found.report !== undefined && endpoint.health.state !== "alive") {
-    updateHealth(client, endpoint, ANSWERED_PROBE);
-  }
   const { report } = found;
   if (report === undefined) return found;
+  endpoint.shared.probedAt = client.runtime.clock.now();
+  updateHealth(client, endpoint, ANSWERED_PROBE);
   // The store may know that it is an old primary.
   const shared = report.role === "primary" ? client.awaitSharedState?.(scope, "join") : undefined;
   if (shared !== undefined) await shared;

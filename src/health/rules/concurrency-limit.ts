@@ -122,7 +122,7 @@ export type LimitEvent =
      * The number of open connections: if it is below the limit, the limit falls from there.
      * @default {the limit}
      */
-    readonly open?: number;
+    readonly open?: number | undefined;
   };
 
 /** A new limit: the maximum, as for a pool without one. */
@@ -131,30 +131,25 @@ export function fullLimit(options: LimitOptions): Limit {
 }
 
 /** How many simultaneous calls are allowed. */
-export function allowed(deadline: Limit, options: LimitOptions): number {
-  return Math.floor(within(deadline.value, options));
+export function allowed(limit: Limit, options: LimitOptions): number {
+  return Math.floor(within(limit.value, options));
 }
 
 /** Applies one event to a limit.  */
-export function stepLimit(deadline: Limit, event: LimitEvent, options: LimitOptions): Limit {
-  switch (event.type) {
-    case "refused": {
-      // Fifty refusals at one instant count once (TCP: one decrease per round trip).
-      const factor = deadline.refused ? 1 : REFUSED_FACTOR;
-      const from = Math.min(deadline.value, event.open ?? Infinity);
-      return { value: within(from * factor, options), refused: true };
-    }
-    case "window":
-      return afterWindow(deadline, event, options);
-  }
+export function stepLimit(limit: Limit, event: LimitEvent, options: LimitOptions): Limit {
+  if (event.type === "window") return afterWindow(limit, event, options);
+  // Fifty refusals at one instant count once (TCP: one decrease per round trip).
+  const factor = limit.refused ? 1 : REFUSED_FACTOR;
+  const from = Math.min(limit.value, event.open ?? Infinity);
+  return { value: within(from * factor, options), refused: true };
 }
 
 /**
  * Whether answers under this limit may count as usual, which `notePace` of `time/pace.ts` needs to
  * know: only at the limit's two ends.
  */
-export function learnsUsual(deadline: Limit, options: LimitOptions): boolean {
-  const now = allowed(deadline, options);
+export function learnsUsual(limit: Limit, options: LimitOptions): boolean {
+  const now = allowed(limit, options);
   return now === allowed(fullLimit(options), options) || now === floorOf(options);
 }
 
@@ -173,53 +168,41 @@ export function reasonOf(before: Limit, after: Limit, event: LimitEvent): string
 
 type WindowEvent = Extract<LimitEvent, { type: "window" }>;
 
-function afterWindow(deadline: Limit, event: WindowEvent, options: LimitOptions): Limit {
-  const value = within(deadline.value, options);
-  if (deadline.refused) return { value, refused: false };
+function afterWindow(limit: Limit, event: WindowEvent, options: LimitOptions): Limit {
+  const value = within(limit.value, options);
+  if (limit.refused) return { value, refused: false };
   // A limit that is not used is not why answers are slow.
   const isUsed = wantedOf(event) >= USED_RATIO * Math.floor(value);
   const { tolerance } = options;
   if (isUsed && tolerance !== undefined) {
     // Busy and no answer at all: it may hang. Nothing is known, so nothing changes.
-    if (event.calls === 0) return { ...deadline, value };
-    if (event.slowness > tolerance) return slowed(deadline, event, options);
+    if (event.calls === 0) return { ...limit, value };
+    if (event.slowness > tolerance) return slowed(limit, event, options);
   }
   return { value: within(grown(value, event, options), options), refused: false };
 }
 
-function slowed(deadline: Limit, event: WindowEvent, options: LimitOptions): Limit {
-  const value = within(deadline.value, options);
+function slowed(limit: Limit, event: WindowEvent, options: LimitOptions): Limit {
+  const value = within(limit.value, options);
   const { slowness, calls, peakInUse } = event;
-  if (calls < ENOUGH_CALLS) return { ...deadline, value };
-  if (deadline.rest !== undefined) {
-    return restingLimit(deadline.rest, grown(value, event, options), options);
+  if (calls < ENOUGH_CALLS) return { ...limit, value };
+  if (limit.rest !== undefined) {
+    return restingLimit(limit.rest, grown(value, event, options), options);
   }
-  const lower = lowered(value, event, options);
+  const gradient = Math.max(LEAST_GRADIENT, (options.tolerance ?? slowness) / slowness);
+  const lower = within(value * (1 - SMOOTHING * (1 - gradient)), options);
   // Until the limit falls to what is really in use, the descent changes nothing that could be
   // judged; nor does it at the lowest limit.
   if (lower === value || Math.floor(value) > peakInUse) return { value: lower, refused: false };
-  const descent = extended(deadline.descent, value, slowness);
-  const isJudged = value <= JUDGED_RATIO * descent.from && descent.windows > JUDGED_WINDOWS;
+  const { from = value, slowness: slowest = slowness, windows = 0 } = limit.descent ?? {};
+  const descent = { from, slowness: Math.max(slowest, slowness), windows: windows + 1 };
+  const isJudged = value <= JUDGED_RATIO * from && descent.windows > JUDGED_WINDOWS;
   const isInVain = isJudged && slowness > HELPED_RATIO * descent.slowness;
-  if (isInVain) return restingLimit(REST_WINDOWS + 1, descent.from, options);
+  if (isInVain) return restingLimit(REST_WINDOWS + 1, from, options);
   return {
     value: lower,
     refused: false,
     descent: isJudged ? { from: value, slowness, windows: 1 } : descent,
-  };
-}
-
-function lowered(value: number, { slowness }: WindowEvent, options: LimitOptions): number {
-  const gradient = Math.max(LEAST_GRADIENT, (options.tolerance ?? slowness) / slowness);
-  return within(value * (1 - SMOOTHING * (1 - gradient)), options);
-}
-
-function extended(descent: Descent | undefined, value: number, slowness: number): Descent {
-  if (descent === undefined) return { from: value, slowness, windows: 1 };
-  return {
-    from: descent.from,
-    slowness: Math.max(descent.slowness, slowness),
-    windows: descent.windows + 1,
   };
 }
 
@@ -228,8 +211,8 @@ function extended(descent: Descent | undefined, value: number, slowness: number)
  * maximum.
  */
 function restingLimit(rest: number, value: number, options: LimitOptions): Limit {
-  const deadline: Limit = { value: within(value, options), refused: false };
-  return rest > 1 ? { ...deadline, rest: rest - 1 } : deadline;
+  const limit: Limit = { value: within(value, options), refused: false };
+  return rest > 1 ? { ...limit, rest: rest - 1 } : limit;
 }
 
 /**

@@ -142,7 +142,7 @@ export function sweep(
   const standings = new Map<string, OutlierRecord>();
   for (const { id } of observations) {
     const before = standingOf(state, id) ?? { ejections: 0, wellSince: now };
-    standings.set(id, out(id) ? before : aged(returnedOf(before, now), now));
+    standings.set(id, out(id) ? before : aged(before, now));
   }
   for (const { id, because } of findings) {
     const standing = standings.get(id);
@@ -184,17 +184,13 @@ function returning(
     .map(({ id }) => id);
 }
 
-function returnedOf(standing: OutlierRecord, now: number): OutlierRecord {
-  if (standing.ejectedUntil === undefined) return standing;
-  return { ejections: standing.ejections, wellSince: now };
-}
-
 /**
  * Forgets what is old: a suspicion that no second sweep confirmed, and one ejection for each
  * `forgetAfterMs` in good health (gRPC A50 and Envoy: one per sweep of 10 s).
  */
 function aged(standing: OutlierRecord, now: number): OutlierRecord {
   const { ejections, suspectAt, wellSince } = standing;
+  if (standing.ejectedUntil !== undefined) return { ejections, wellSince: now };
   if (suspectAt !== undefined) {
     return now - suspectAt > CONFIRM_WITHIN_MS ? { ejections, wellSince } : standing;
   }

@@ -72,15 +72,10 @@ export function score(signs: ScoreInput): number {
 }
 
 /** Each loss in words and numbers, the gravest kind first: `"12 of 40 calls failed: −30"`. */
-export function because(signs: ScoreInput): readonly string[] {
-  const reasons: string[] = [];
-  for (const loss of LOSSES) addReason(reasons, loss.says(signs), loss.takes(signs));
-  addReason(reasons, "its circuit is half-open", lostToTrial(signs, lostToSigns(signs)));
-  return reasons;
-}
-
-function addReason(reasons: string[], says: string, lost: number): void {
-  if (lost > 0) reasons.push(`${says}: −${lost}`);
+export function because(signs: ScoreInput): string[] {
+  const trial = ["its circuit is half-open", lostToTrial(signs, lostToSigns(signs))] as const;
+  return [...LOSSES.map(({ says, takes }) => [says(signs), takes(signs)] as const), trial]
+    .flatMap(([says, lost]) => lost > 0 ? `${says}: −${lost}` : []);
 }
 
 /** A row of the table above. */
@@ -108,11 +103,11 @@ const LOSSES: readonly Loss[] = [
   },
   {
     takes: ({ window }) => lostToCalls(window.failures, window.calls),
-    says: ({ window }) => `${ofCalls(window.failures, window.calls)} failed${few(window.calls)}`,
+    says: ({ window }) => ofCalls(window.failures, window.calls, "failed"),
   },
   {
     takes: ({ window }) => lostToCalls(SLOW_CALL * window.slow, window.calls),
-    says: ({ window }) => `${ofCalls(window.slow, window.calls)} were slow${few(window.calls)}`,
+    says: ({ window }) => ofCalls(window.slow, window.calls, "were slow"),
   },
   {
     takes: ({ slowness }) =>
@@ -158,18 +153,15 @@ function bounded(loss: number, most: number): number {
   return loss > 0 ? Math.round(Math.min(loss, most)) : 0;
 }
 
-function ofCalls(bad: number, calls: number): string {
-  return `${bad} of ${calls} calls`;
-}
-
-function few(calls: number): string {
-  return calls < ENOUGH_CALLS ? ` (fewer than ${ENOUGH_CALLS} count as ${ENOUGH_CALLS})` : "";
-}
-
 function percent(ratio: number | undefined): number {
   return Math.round(100 * (ratio ?? 0));
 }
 
 function seconds(ms: number | undefined): number {
   return Math.round((ms ?? 0) / 1_000);
+}
+
+function ofCalls(bad: number, calls: number, what: string): string {
+  const few = calls < ENOUGH_CALLS ? ` (fewer than ${ENOUGH_CALLS} count as ${ENOUGH_CALLS})` : "";
+  return `${bad} of ${calls} calls ${what}${few}`;
 }

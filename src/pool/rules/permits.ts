@@ -167,7 +167,6 @@ export function connectsToBegin(
 ): number {
   const { waiting, connecting } = permits;
   const begin = room(permits, limits);
-  if (begin === 0) return 0;
   const size = sizeOf(permits);
   const isCold = size === connecting;
   // The first callers in the queue get the connections that are being opened.

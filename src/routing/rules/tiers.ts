@@ -38,7 +38,8 @@ export function byLatency(
   const tiers: (readonly Member[])[] = [];
   let rest = members;
   while (rest.length > 0) {
-    const limit = fastestMs(rest) + Math.max(0, windowMs);
+    const fastestMs = rest.reduce((ms, m) => Math.min(ms, latencyOf(m) ?? Infinity), Infinity);
+    const limit = fastestMs + Math.max(0, windowMs);
     tiers.push(rest.filter((m) => (latencyOf(m) ?? 0) <= limit));
     rest = rest.filter((m) => (latencyOf(m) ?? 0) > limit);
   }
@@ -90,11 +91,4 @@ function matches(member: Member, tags: Tags): boolean {
 /** By its calls, or before the first one by a health check. */
 function latencyOf({ load }: Member): number | undefined {
   return load.latencyMs || load.roundTripMs;
-}
-
-/** The lowest measured latency; `Infinity` if none was measured. */
-function fastestMs(members: readonly Member[]): number {
-  let fastest = Infinity;
-  for (const member of members) fastest = Math.min(fastest, latencyOf(member) ?? Infinity);
-  return fastest;
 }

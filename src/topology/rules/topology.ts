@@ -161,9 +161,9 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
     case "added":
       return add(topology, event.member);
     case "draining":
-      return updateMember(topology, event.id, (m) => (m.draining ? m : { ...m, draining: true }));
+      return updateMember(topology, event.id, (m) => ({ ...m, draining: true }));
     case "kept":
-      return updateMember(topology, event.id, (m) => (m.draining ? { ...m, draining: false } : m));
+      return updateMember(topology, event.id, (m) => ({ ...m, draining: false }));
     case "removed":
       return remove(topology, event.id);
   }
