@@ -9,7 +9,7 @@ import { isCold, queued } from "../pool/rules/permits.ts";
 import { POOL_CLOSED, QUEUE_FULL, usageOf } from "../pool/pool-failure.ts";
 import { atAddress } from "../outcomes/address.ts";
 import { redact } from "../outcomes/redact.ts";
-import { LocalFailure, unsent } from "./local-failure.ts";
+import { disconnected, LocalFailure, unsent } from "./local-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./state.ts";
 import { countedAttempts, remainingMs } from "./operation.ts";
@@ -152,13 +152,10 @@ export function noLongerServes(
  * connection knows the reason, and rejects the next statement with it.
  */
 export function connectionEnded(connection: Connection): Promise<LocalFailure> {
-  return sendText(connection, "").then(
-    () => endedWith(undefined),
-    (told: unknown) => endedWith(told instanceof Failure ? told : undefined),
-  );
-}
-
-function endedWith(told: Failure | undefined): LocalFailure {
-  const why = told === undefined ? "" : `: ${redact(told)}`;
-  return unsent("disconnected", `The connection had ended meanwhile${why}`, told);
+  const ended = (outcome: unknown): LocalFailure => {
+    const told = outcome instanceof Failure ? outcome : undefined;
+    const why = told === undefined ? "" : `: ${redact(told)}`;
+    return disconnected("no", `The connection had ended meanwhile${why}`, told);
+  };
+  return sendText(connection, "").then(ended, ended);
 }

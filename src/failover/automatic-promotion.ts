@@ -16,11 +16,11 @@ import {
   type PromotionAttempts,
 } from "./rules/promotion-attempts.ts";
 import { type Choice, chooseCandidate } from "./candidates.ts";
-import { probe } from "../health/probes/probe.ts";
+import { isUnanswered, probe } from "../health/probes/probe.ts";
 import { isReplicated } from "./server-sessions.ts";
 import { otherPrimaries, whyNeverPromoted, whyNotReplaced } from "./failover-preconditions.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { AUTOMATIC_TIMEOUT_MS, emitFailover, runFailover } from "./run-failover.ts";
+import { AUTOMATIC_TIMEOUT_MS, emitFailed, runFailover } from "./run-failover.ts";
 import { isMonitored } from "../health/probes/is-monitored.ts";
 import type { FailoverClient, FailoverEndpoint } from "./state.ts";
 
@@ -34,7 +34,7 @@ export function watchRecoveries(client: FailoverClient): void {
     }
   });
   bus.on("probe", ({ endpoint: id, failed }) => {
-    if (failed !== "connectivity" && failed !== "query") return;
+    if (!isUnanswered(failed)) return;
     const endpoint = endpoints.get(id);
     // There may have been no replica to promote before. `rules/promotion-attempts.ts` limits the tries.
     if (endpoint?.ladder.last?.rung === "isolate") failOverFrom(client, endpoint);
@@ -70,11 +70,8 @@ function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void 
     const { clock, random } = client.runtime;
     endpoint.promotionAttempts = endAttempt(own, type, clock.now(), random());
     if (to !== undefined && endpoint.promotionAttempts.failed === MAX_TRIES) {
-      emitFailover(client, endpoint.id, to.id, {
-        phase: "failed",
-        promoted: false,
-        because: `holdfast stops after ${MAX_TRIES} tries, fail over by hand: ${because}`,
-      });
+      const advice = `holdfast stops after ${MAX_TRIES} tries, fail over by hand`;
+      emitFailed(client, endpoint.id, to.id, `${advice}: ${because}`);
     }
   });
 }
@@ -100,7 +97,7 @@ async function attempt(
   if (choice === undefined) return undefined;
   const { to, because = whyNeverPromoted(client) } = choice;
   if (because !== undefined) {
-    emitFailover(client, endpoint.id, to.id, { phase: "failed", promoted: false, because });
+    emitFailed(client, endpoint.id, to.id, because);
     return { to, because };
   }
   if (whyNotYet() !== undefined || client.runningFailover !== undefined) return undefined;

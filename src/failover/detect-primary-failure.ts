@@ -34,6 +34,7 @@ import type { HealthEndpoint } from "../health/state.ts";
 import { backoffMs } from "../time/backoff.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { AUTOMATIC_TIMEOUT_MS, reportOnce, runFailover } from "./run-failover.ts";
+import { isUnanswered } from "../health/probes/probe.ts";
 
 /** Between two rounds of queries: short at first, as a dead server shows within milliseconds. */
 const POLL_MS = 10;
@@ -49,15 +50,15 @@ export function watchFailover(client: FailoverClient): void {
     const endpoint = client.endpoints.get(id);
     if (endpoint !== undefined) investigate(client, endpoint);
   };
-  client.bus.on("probe", ({ endpoint: endpointId, failed }) => {
-    if (failed === "connectivity" || failed === "query") heed(endpointId);
+  client.bus.on("probe", ({ endpoint, failed }) => {
+    if (isUnanswered(failed)) heed(endpoint);
   });
-  client.bus.on("health", ({ endpoint: endpointId, to }) => {
-    if (to !== "alive") heed(endpointId);
+  client.bus.on("health", ({ endpoint, to }) => {
+    if (to !== "alive") heed(endpoint);
   });
   // A dying server breaks its idle connections too, so that no call has to fail first.
-  client.bus.on("connection", ({ endpoint: endpointId, because }) => {
-    if (because === "lost while idle") heed(endpointId);
+  client.bus.on("connection", ({ endpoint, because }) => {
+    if (because === "lost while idle") heed(endpoint);
   });
   client.failoverMemory.slowPrimaryWatch = { begin: (endpoint) => investigate(client, endpoint) };
 }
@@ -65,12 +66,12 @@ export function watchFailover(client: FailoverClient): void {
 /** Investigates the endpoint if it is the primary and no investigation is under way. Never rejects. */
 function investigate(client: FailoverClient, endpoint: HealthEndpoint): void {
   const { failoverMemory } = client;
-  if (failoverMemory.investigated !== undefined || !mayInvestigate(client, endpoint)) return;
-  failoverMemory.investigated = endpoint;
+  if (failoverMemory.isInvestigating || !mayInvestigate(client, endpoint)) return;
+  failoverMemory.isInvestigating = true;
   const sessions = new ServerSessions(client, endpoint);
   void failOver(sessions).then((because) => {
     sessions.close();
-    failoverMemory.investigated = undefined;
+    failoverMemory.isInvestigating = false;
     scheduleNext(client, endpoint, because);
   });
 }

@@ -55,7 +55,7 @@ export function watchFailback(client: FailoverClient): void {
 function consider(client: FailoverClient, home: FailoverEndpoint): void {
   const { failoverMemory, settings, runtime: { clock } } = client;
   const primary = [...client.endpoints.values()].find(({ member }) => member.role === "primary");
-  if (primary === undefined || primary === home || !isFit(home)) {
+  if (primary === undefined || !isFit(home)) {
     failoverMemory.healthyReplicaSince = undefined;
     return;
   }

@@ -70,7 +70,7 @@ export function mayInvestigate(client: FailoverClient, endpoint: HealthEndpoint)
   const { failoverMemory, settings, runtime: { persistentIO, clock } } = client;
   if (settings.recovery.failover !== "automatic" || !persistentIO) return false;
   if (client.runningFailover !== undefined || !isReplicated(client, endpoint)) return false;
-  if (failoverMemory.investigated !== undefined) return true;
+  if (failoverMemory.isInvestigating) return true;
   return clock.now() >= failoverMemory.nextInvestigationAt &&
     whyNotReplaced(client, endpoint) === undefined;
 }

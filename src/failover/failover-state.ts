@@ -4,13 +4,13 @@
  * @module
  */
 
-import type { HealthEndpoint, SlowPrimaryWatch } from "../health/state.ts";
+import type { SlowPrimaryWatch } from "../health/state.ts";
 import type { KnownPrimary } from "./rules/state.ts";
 
 /** Plain data, except for `slowPrimaryWatch`. */
 export interface FailoverMemory {
-  /** The primary under investigation by `detect-primary-failure.ts`. */
-  investigated?: HealthEndpoint | undefined;
+  /** Whether `detect-primary-failure.ts` investigates the primary. */
+  isInvestigating?: boolean;
   /** When the next investigation may begin, and how many have ended without a failover. */
   nextInvestigationAt: number;
   postponed: number;

@@ -122,5 +122,14 @@ export function reportOnce(client: FailoverClient, from: string, because?: strin
   const { failoverMemory } = client;
   if (client.closed || !because || failoverMemory.lastReportedReason === because) return;
   failoverMemory.lastReportedReason = because;
-  emitFailover(client, from, undefined, { phase: "failed", promoted: false, because });
+  emitFailed(client, from, undefined, because);
+}
+
+export function emitFailed(
+  client: FailoverClient,
+  from: string,
+  to: string | undefined,
+  because: string,
+): void {
+  emitFailover(client, from, to, { phase: "failed", promoted: false, because });
 }

@@ -22,7 +22,7 @@ import { awaitContest } from "./waiting/find-primary.ts";
 import { clusterPlan } from "./cluster-plan.ts";
 import { callHook } from "./hooks.ts";
 import { promotionPlan } from "./promotion-plan.ts";
-import { emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
+import { emitFailed, emitFailover, FAILOVER_TIMEOUT_MS, runFailover } from "./run-failover.ts";
 
 /** A restart takes a second or two; a shutdown waits for a checkpoint first. */
 const DEMOTE_TIMEOUT_MS = 60_000;
@@ -72,8 +72,7 @@ export async function changePrimary(
     if (lives) await demote(client, from, to, report.generation ?? 0);
     return { ...report, isChoice };
   } catch (error) {
-    const because = messageOf(error);
-    emitFailover(client, from.id, to.id, { phase: "failed", promoted: false, because });
+    emitFailed(client, from.id, to.id, messageOf(error));
     throw error;
   } finally {
     // The change may have ended halfway: reconciliation ends read-only mode and fencing.

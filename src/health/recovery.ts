@@ -13,6 +13,7 @@ import type { RecoveryStep } from "../model/event.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
 import { quietly } from "../model/quietly.ts";
+import { isUnanswered } from "./probes/probe.ts";
 
 /** Begins a recovery when an endpoint is down, and ends it when the endpoint is alive. */
 export function watchRecovery(client: HealthClient): void {
@@ -25,8 +26,7 @@ export function watchRecovery(client: HealthClient): void {
     takeDueStep(client, endpoint);
   });
   client.bus.on("probe", ({ endpoint: id, failed }) => {
-    if (failed !== "connectivity" && failed !== "query") return;
-    takeDueStep(client, client.endpoints.get(id));
+    if (isUnanswered(failed)) takeDueStep(client, client.endpoints.get(id));
   });
   // Where no monitor runs, a caller's half-open trial that fails serves as the probe.
   client.bus.on("circuit", ({ endpoint: id, to }) => {

@@ -38,13 +38,12 @@ export function recordOpenReason(endpoint: HealthEndpoint, because: string): voi
 
 /** The endpoint's present error, or its last one if the circuit is not closed. */
 export function lastErrorOf(endpoint: HealthEndpoint | undefined): LastError | undefined {
-  if (endpoint === undefined) return undefined;
-  return endpoint.lastError ??
-    (endpoint.circuit.phase === "closed" ? undefined : endpoint.unavailableReason);
+  return endpoint?.lastError ??
+    (endpoint?.circuit.phase === "closed" ? undefined : endpoint?.unavailableReason);
 }
 
 export function saidOf(error: LastError | undefined): ReportedErrorFields {
-  return error !== undefined && "said" in error ? (error as ReportedError).said : {};
+  return (error as ReportedError | undefined)?.said ?? {};
 }
 
 /** Whether the error is about this client's credentials or TLS settings. The server may serve all others. */

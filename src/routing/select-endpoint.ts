@@ -285,6 +285,7 @@ export function whyNoEndpoint(
   const members = tiers.flat();
   let soonest = Infinity;
   for (const endpoint of endpointsOf(client, members)) {
+    // A call needs it: a database that was left to sleep is probed again.
     endpoint.wantedAt = now;
     soonest = Math.min(soonest, cooldownMs(endpoint.circuit, now));
   }

@@ -21,15 +21,11 @@ const APART_MS = 1_000;
 
 /** Records the value. */
 export function withPosition(trail: PositionHistory, value: number, at: number): PositionHistory {
-  const [latest, kept, before] = trail;
+  const [latest, kept] = trail;
   if (latest !== undefined && value <= latest.value) return trail;
-  const mark = { value, at };
-  if (latest === undefined) return [mark];
   // The latest mark stays if it is far enough from the one before it.
-  if (kept === undefined || latest.at - kept.at >= APART_MS) {
-    return [mark, latest, ...(kept ? [kept] : [])];
-  }
-  return [mark, kept, ...(before ? [before] : [])];
+  const stays = latest === undefined || kept === undefined || latest.at - kept.at >= APART_MS;
+  return [{ value, at }, ...(stays ? trail.slice(0, 2) : trail.slice(1))];
 }
 
 /** How high the value was at that time, as far as is known. */

@@ -57,7 +57,7 @@ export function withheldIn(
     const withheld = endpoint.withheldClaim;
     if (withheld === undefined) return [];
     const leader = otherPrimary(client, endpoint, withheld.report);
-    const isSettled = leader === undefined || undecidedPrimary(client, endpoint) !== undefined;
+    const isSettled = !isSameServer(leader?.member.said?.report, withheld.report);
     return isSettled ? [[endpoint, withheld.report] as const] : [];
   });
 }

@@ -1,19 +1,17 @@
 /**
- * Split brain: several endpoints report that they are the primary. Asks and remembers what is
+ * Split brain: several endpoints report that they are the primary. Remembers what is
  * needed to decide which one is.
  *
  * @module
  */
 
-import { undecidedBy } from "./rules/primary-claims.ts";
 import { UNDERWAY_MS } from "./rules/primary-contest.ts";
-import { mayHaveMoved } from "./rules/system-identifier.ts";
 import { isBarred } from "../model/role-event.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import { positionAt, withPosition } from "../time/position-history.ts";
-import { mustWithhold, undecidedPrimary, withheldIn } from "./same-server.ts";
+import { mustWithhold, withheldIn } from "./same-server.ts";
 import { updateTopology } from "./update-topology.ts";
-import type { TopologyClient, TopologyEndpoint, TopologyScope } from "./state.ts";
+import type { TopologyClient, TopologyEndpoint } from "./state.ts";
 
 /**
  * An endpoint without an answer for this many probe intervals is silent (our choice): intervals
@@ -96,32 +94,4 @@ export function applySilence(client: TopologyClient, endpoint: TopologyEndpoint)
   const position = positionAt(endpoint.positionHistory, at - UNDERWAY_MS);
   updateTopology(client, { type: "missed", id: endpoint.id, position, answeredAt: at });
   applyWithheldReports(client);
-}
-
-/** Probes the endpoints whose answers decide whether this one is the primary, as it claims. */
-export function askRivals(
-  scope: TopologyScope,
-  endpoint: TopologyEndpoint,
-  probe: (id: string) => Promise<{ readonly alive: boolean }> | undefined,
-): void {
-  const { client } = scope;
-  if (client.endpoints.size === 1) return;
-  const awaited = undecidedPrimary(client, endpoint);
-  if (awaited !== undefined) scope.keep(probe(awaited.id) ?? Promise.resolve());
-  for (const id of mayHaveMoved(client.topology, endpoint.member)) {
-    scope.keep(probe(id) ?? Promise.resolve());
-  }
-  for (const id of undecidedBy(client.topology, endpoint.id)) {
-    const other = client.endpoints.get(id);
-    const probing = probe(id);
-    if (other === undefined || probing === undefined) continue;
-    scope.keep(
-      probing.then(() => {
-        // A replica that answers without a role report must not delay a new primary.
-        const isSilent = other.member.role !== "primary" &&
-          undecidedBy(client.topology, endpoint.id).includes(id);
-        if (!scope.over && isSilent) applySilence(client, other);
-      }),
-    );
-  }
 }

@@ -91,24 +91,20 @@ function judge(
 ): PrimaryFinding {
   const { response, replicas, answering, needed, synchronous } = observations;
   if (response === "lives") return { is: "alive" };
-  const isLate = now - investigation.beganAt >= MOST_MS;
+  const doubtAfter = (ms: number, because: string): PrimaryFinding =>
+    now - investigation.beganAt >= ms ? { is: "doubtful", because } : { is: "open" };
   if (answering < needed) {
     const because = `${answering} of its replicas answer, and ${needed} are needed to decide`;
-    return isLate ? { is: "doubtful", because } : { is: "open" };
+    return doubtAfter(MOST_MS, because);
   }
   const receiving = replicas.filter((one) => one.receiving);
   const [first] = receiving;
   const isPlain = response === "refused" || (response === "broken" && synchronous);
   if (isPlain && first === undefined) return { is: "dead" };
   const moving = receiving.find(({ id }) => !hasStood(investigation, id, now));
-  const hasWatched = now - investigation.beganAt >= 2 * STILL_MS;
-  if (moving !== undefined) {
-    const because = stillReceives(moving.id);
-    return hasWatched ? { is: "doubtful", because } : { is: "open" };
-  }
+  if (moving !== undefined) return doubtAfter(2 * STILL_MS, stillReceives(moving.id));
   if (response === "refused" && first !== undefined) {
-    const because = `endpoint "${first.id}" is still connected to it`;
-    return hasWatched ? { is: "doubtful", because } : { is: "open" };
+    return doubtAfter(2 * STILL_MS, `endpoint "${first.id}" is still connected to it`);
   }
   const isSilent = investigation.silentSince !== undefined &&
     now - investigation.silentSince >= STILL_MS;

@@ -6,7 +6,7 @@
  */
 
 import { confirmingStandbys } from "./confirm.ts";
-import { type AnsweringServer, follows, idsOf, type Quorum } from "./quorum.ts";
+import { type AnsweringServer, follows, idsOf, type Quorum, waitsFor } from "./quorum.ts";
 import type { FailoverState, FailoverStep } from "./state.ts";
 
 /** The next step towards the promotion, which is the last one. */
@@ -49,11 +49,7 @@ function synchronise(
 ): FailoverStep | undefined {
   if (state.synchronous === 0) return undefined;
   const names = confirmingStandbys(state, others, candidate);
-  const { synchronous, synchronousNames } = candidate.view;
-  const asDemanded = synchronous === state.synchronous &&
-    names.length === synchronousNames.length &&
-    names.every((name) => synchronousNames.includes(name));
-  return asDemanded
+  return waitsFor(candidate, state.synchronous, names)
     ? undefined
     : { do: "synchronise", id: candidate.id, count: state.synchronous, names };
 }

@@ -153,3 +153,19 @@ function votersByName(
 function isAnswering(server: ObservedServer): server is AnsweringServer {
   return server.view !== undefined;
 }
+
+/** Whether both servers report that the replica streams from the primary. */
+export function streamsFrom(replica: AnsweringServer, primary: AnsweringServer): boolean {
+  const { receiving, name } = replica.view;
+  return follows(replica, primary) && receiving && primary.view.standbys.includes(name);
+}
+
+/** Whether the server's commits wait for `count` of exactly these standbys. */
+export function waitsFor(
+  { view }: AnsweringServer,
+  count: number,
+  names: readonly string[],
+): boolean {
+  return view.synchronous === count && names.length === view.synchronousNames.length &&
+    names.every((name) => view.synchronousNames.includes(name));
+}

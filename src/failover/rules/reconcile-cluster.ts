@@ -23,6 +23,8 @@ import {
   isReplica,
   newestPrimaries,
   newestTimeline,
+  streamsFrom,
+  waitsFor,
 } from "./quorum.ts";
 
 /** The next step; `done`: the cluster is in order. `state.from` is the primary by the topology. */
@@ -54,7 +56,7 @@ function synchronise(
   replicas: readonly AnsweringServer[],
 ): FailoverStep | undefined {
   const { synchronous: count, known } = state;
-  const { standbys, synchronous: inForce, synchronousNames: before } = primary.view;
+  const { synchronous: inForce, synchronousNames: before } = primary.view;
   if (count === 0) return undefined;
   // A replica's setting is evidence of the primary's (`synchronous-evidence.ts`), so its count is never the higher one.
   const ahead = replicas.find((one) => follows(one, primary) && one.view.synchronous > inForce);
@@ -63,8 +65,7 @@ function synchronise(
       { do: "synchronise", id: ahead.id, count: inForce, names: before };
   }
   const streaming = replicas.filter((one) =>
-    follows(one, primary) && one.view.receiving && standbys.includes(one.view.name) &&
-    one.view.timeline === primary.view.timeline
+    streamsFrom(one, primary) && one.view.timeline === primary.view.timeline
   );
   if (streaming.length < count) return undefined;
   // A listed standby may be about to become the primary: new names must not outvote it.
@@ -73,10 +74,7 @@ function synchronise(
   const names = before.includes("*") ? before : [...new Set([...before, ...present])];
   const servers = inForce === 0 ? [primary] : [...streaming, primary];
   const countOf = (one: AnsweringServer) => one === primary ? count : Math.min(count, inForce);
-  const behind = servers.filter((one) =>
-    one.view.synchronous !== countOf(one) || names.length !== one.view.synchronousNames.length ||
-    names.some((name) => !one.view.synchronousNames.includes(name))
-  );
+  const behind = servers.filter((one) => !waitsFor(one, countOf(one), names));
   if (behind.length === 0) return undefined;
   const next = behind.find((one) => {
     if (one === primary) return behind.length === 1;

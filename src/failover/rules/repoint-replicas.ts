@@ -16,6 +16,7 @@ import {
   isReplica,
   type Quorum,
   silentStandbys,
+  streamsFrom,
 } from "./quorum.ts";
 import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
 
@@ -72,10 +73,9 @@ export function isEstablished(
   primary: AnsweringServer,
   all: readonly AnsweringServer[],
 ): boolean {
-  const { synchronousNames: names, standbys } = primary.view;
+  const { synchronousNames: names } = primary.view;
   const streaming = all.filter((one) =>
-    follows(one, primary) && one.view.receiving && standbys.includes(one.view.name) &&
-    (names.includes(one.view.name) || names.includes("*"))
+    streamsFrom(one, primary) && (names.includes(one.view.name) || names.includes("*"))
   );
   return primary.view.synchronous === synchronous && streaming.length >= synchronous;
 }

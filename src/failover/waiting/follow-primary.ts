@@ -10,6 +10,7 @@ import { admitNews, startSearch } from "./probe-rounds.ts";
 import { admitToPrimary, admitWaiting, applyBufferingEvent } from "./wait-queue.ts";
 import type { FailoverClient } from "../state.ts";
 import type { HealthEndpoint } from "../../health/state.ts";
+import { isUnanswered } from "../../health/probes/probe.ts";
 
 /**
  * The primary is gone; `missed`: a call or a probe has just failed there. If another one is expected, calls that need a
@@ -59,7 +60,7 @@ export function watchPrimary(client: FailoverClient): void {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined || !isKnownPrimary(endpoint)) return;
     // A database that answers calls is only too busy for its probes.
-    const isOut = (failed === "connectivity" || failed === "query") &&
+    const isOut = isUnanswered(failed) &&
       endpoint.answeredAt <= at - elapsedMs;
     if (isOut) beginPrimarySearch(client, endpoint);
   });

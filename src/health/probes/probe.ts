@@ -30,7 +30,6 @@ import { shareProbe } from "./cross-request-probe.ts";
 import {
   applyRoleReport,
   applySilence,
-  askRivals,
   isRepeatedPrimaryClaim,
 } from "../../topology/split-brain.ts";
 import {
@@ -49,6 +48,9 @@ import { isMonitored, isRemoved, reportsAtLogin } from "./is-monitored.ts";
 import { updateTopology } from "../../topology/update-topology.ts";
 import type { HealthClient, HealthEndpoint, HealthScope, ProbeResult } from "../state.ts";
 import { isUnverified } from "../suspicion.ts";
+import { undecidedBy } from "../../topology/rules/primary-claims.ts";
+import { mayHaveMoved } from "../../topology/rules/system-identifier.ts";
+import { undecidedPrimary } from "../../topology/same-server.ts";
 
 /**
  * A primary that has not answered a probe for this long is in doubt: most answer within a
@@ -229,10 +231,23 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
 
 /** Probes the endpoints whose answers decide about this one's claim to be the primary. */
 export function probeRivals(scope: HealthScope, endpoint: HealthEndpoint): void {
-  askRivals(scope, endpoint, (id) => {
-    const other = scope.client.endpoints.get(id);
-    return other && probe(scope, other);
-  });
+  const { client } = scope;
+  if (client.endpoints.size === 1) return;
+  const named = (ids: readonly string[]) => ids.flatMap((id) => client.endpoints.get(id) ?? []);
+  const undecided = () => undecidedBy(client.topology, endpoint.id);
+  const awaited = undecidedPrimary(client, endpoint);
+  const moved = mayHaveMoved(client.topology, endpoint.member);
+  for (const other of named(awaited ? [awaited.id, ...moved] : moved)) {
+    scope.keep(probe(scope, other));
+  }
+  for (const other of named(undecided())) {
+    const probing = probe(scope, other).then(() => {
+      // A replica that answers without a role report must not delay a new primary.
+      const isSilent = other.member.role !== "primary" && undecided().includes(other.id);
+      if (!scope.over && isSilent) applySilence(client, other);
+    });
+    scope.keep(probing);
+  }
 }
 
 /** Applies the report unless it is out of date or repeats a claim. Returns whether it did. */
@@ -331,4 +346,9 @@ function correctedByCalls(
 function failedCheck(found: ProbeResult): Check | undefined {
   if (found.alive) return found.failed;
   return found.failure.phase === "connecting" ? "connectivity" : "query";
+}
+
+/** Whether a probe that failed this check got no answer at all. */
+export function isUnanswered(failed: Check | undefined): boolean {
+  return failed === "connectivity" || failed === "query";
 }

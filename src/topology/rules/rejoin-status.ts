@@ -157,10 +157,9 @@ export function stillPrimary(topology: Topology, member: Member): string {
   const { generation } = member;
   const leader = primaryOf(topology);
   const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
-  if (generations === true && generation !== undefined && generation > epoch) {
-    return explainUnproven(topology, member, leader);
-  }
-  const claim = generations === true && generation !== undefined && generation < epoch
+  const lead = generations === true ? (generation ?? epoch) - epoch : 0;
+  if (lead > 0) return explainUnproven(topology, member, other);
+  const claim = lead < 0
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
   if (topology.vacantSince !== undefined) {
@@ -190,8 +189,8 @@ export function explainDispute(ids: readonly string[]): string {
 }
 
 /** The words for a claim with a newer timeline and no other evidence. */
-function explainUnproven(topology: Topology, member: Member, leader: Member | undefined): string {
-  const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
+function explainUnproven(topology: Topology, member: Member, other: string): string {
+  const leader = primaryOf(topology);
   const missing = missingTransactions(contestOf(topology, member, leader));
   const lacks = missing > 0 ? `It lacks ${transactions(missing)} of ${other}, and no` : "No";
   // One host of an endpoint cannot be removed.
