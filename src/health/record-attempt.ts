@@ -6,9 +6,10 @@
  */
 
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
-import { isHoldfastError } from "../errors.ts";
+import { tellAttempt } from "../observability/trace.ts";
 import type { HealthSource } from "./rules/health-state.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
+import { isHoldfastError } from "../errors.ts";
 import { note } from "../observability/rules/latency.ts";
 import { record } from "../time/window.ts";
 import { circuitInput, moveCircuit, rescore } from "./circuit-breaker.ts";
@@ -22,7 +23,6 @@ import {
   FAILED_QUERY,
   updateHealth,
 } from "./health-state.ts";
-import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./probes/is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
 import type { HealthClient, HealthEndpoint, HealthOperation } from "./state.ts";
