@@ -36,14 +36,14 @@ export class AttemptTimer implements Entry, WatchedWork {
    */
   declare runAt: number;
   /** Until when the attempt may wait for a connection, in `deadlineTimers.awake` time; `undefined`: it had not to wait. */
-  #acquireBy: number | undefined = undefined;
+  #acquireBy: number | undefined;
   /** How many callers the queue had served when that wait began. */
   #servedBefore = 0;
   #isAbandoned = false;
   #checkAt: number;
-  #liveness: LivenessCheck | undefined = undefined;
-  #overdueAt: number | undefined = undefined;
-  #listener: OverdueListener | undefined = undefined;
+  #liveness: LivenessCheck | undefined;
+  #overdueAt: number | undefined;
+  #listener: OverdueListener | undefined;
 
   constructor(attempt: RunningAttempt) {
     const { operation } = attempt;

@@ -31,7 +31,7 @@ interface SentEarly<R> {
 }
 
 export class EarlyAttempt<R> extends PipelinedAttempt<R> {
-  #early: SentEarly<R> | undefined = undefined;
+  #early: SentEarly<R> | undefined;
   #position: readonly [Connection, Promise<ReplicationPosition | undefined>] | undefined;
 
   sendEarly(connection: Connection): Promise<unknown> | undefined {

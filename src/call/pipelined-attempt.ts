@@ -34,8 +34,8 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
   /** Its second copy was refused, because it writes. */
   hasToStay = false;
   /** The pipeline in which the statement was sent. It returns the connection to the pool, not the attempt. */
-  #pipeline: Pipeline | undefined = undefined;
-  #copy: SecondCopy | undefined = undefined;
+  #pipeline: Pipeline | undefined;
+  #copy: SecondCopy | undefined;
 
   get until(): number {
     return this.operation.deadlineAt;

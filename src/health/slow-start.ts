@@ -16,8 +16,7 @@ export function beginSlowStart(client: HealthClient, endpoint: HealthEndpoint): 
   const { rampMs } = client.settings;
   forget(endpoint.member.load);
   // No other endpoint could take its load meanwhile.
-  if (!hasPeer(client, endpoint)) return;
-  if (rampMs === 0) return;
+  if (!hasPeer(client, endpoint) || rampMs === 0) return;
   endpoint.ramp = { startedAt: client.runtime.clock.now(), overMs: rampMs };
   client.bus.emit({ type: "ramp", endpoint: endpoint.id, phase: "started", overMs: rampMs });
 }

@@ -22,10 +22,10 @@ export function weightOf(text: string): number {
 export class TextCache<V> {
   readonly #maxWeight: number;
   #newer = new Map<string, V>();
-  #older: Map<string, V> | undefined = undefined;
+  #older: Map<string, V> | undefined;
   #weight = 0;
   /** The last long text of each length. Its hash is known; that of a text which was just built takes longer than to compare both. */
-  #byLength: Map<number, string> | undefined = undefined;
+  #byLength: Map<number, string> | undefined;
 
   constructor(maxWeight: number = MAX_CACHED_WEIGHT) {
     this.#maxWeight = maxWeight;

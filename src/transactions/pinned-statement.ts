@@ -45,7 +45,6 @@ export function transactionLost(endpoint: HealthEndpoint, error: HoldfastError):
     `${error.message}. The transaction on endpoint "${endpoint.id}" was lost before its ` +
     "commit: nothing of it is kept";
   const facts: ErrorFacts = {
-    executed: "no",
     endpoint: endpoint.id,
     attempts: 1,
     kind: error.kind,

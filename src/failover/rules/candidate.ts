@@ -10,7 +10,7 @@ import { type AnsweringServer, follows, isPrepared } from "./quorum.ts";
 export function compareAdvance(a: AnsweringServer, b: AnsweringServer): number {
   const timelines = (a.view.timeline ?? 0) - (b.view.timeline ?? 0);
   if (timelines !== 0) return timelines;
-  return a.view.position === b.view.position ? 0 : a.view.position > b.view.position ? 1 : -1;
+  return Math.sign(Number(a.view.position - b.view.position));
 }
 
 /** Whether the replicas can be compared: all report their timeline, or none does. */

@@ -86,7 +86,7 @@ export class Pipeline implements PipelineReceiver {
   /** In the order in which they were sent; `undefined`: it has ended or left. */
   readonly #members: (PipelineMember | undefined)[];
   /** What the connection has reported and the members have not been told yet. */
-  #outcomes: (Answer | Failure)[] | undefined = undefined;
+  #outcomes: (Answer | Failure)[] | undefined;
   /** The place of the first unanswered statement. Unless answers are coalesced, the server is running it. */
   #running = 0;
   #isBroken = false;
