@@ -11,7 +11,7 @@ import { probe } from "../health/probes/probe.ts";
 import { reportOvertaken } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";
-import { Failure } from "../model/failure.ts";
+import type { Failure } from "../model/failure.ts";
 import type { PositionCheck } from "../model/replication-position.ts";
 import { clientFailure, isClientFailure } from "../pool/pool-failure.ts";
 import { isManaged, isPresumed, presumePrimary } from "../topology/presumed-primary.ts";

@@ -15,7 +15,7 @@
  * @module
  */
 
-import { Failure } from "../model/failure.ts";
+import type { Failure } from "../model/failure.ts";
 import { type Bookmark, hasReached, type PositionCheck } from "../model/replication-position.ts";
 import type { Lease } from "../pool/lease.ts";
 import {
