@@ -5,7 +5,7 @@
  * @module
  */
 
-import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
+import { refuseSessionState } from "./refuse-session-state.ts";
 import type { WaitEnd } from "../async/wait.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -13,11 +13,11 @@ import type { SessionSettings } from "../model/session-settings.ts";
 import type { Trace } from "../ports/trace.ts";
 import type { Transfer } from "../model/transfer.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import { deposit } from "./rules/retry-budget.ts";
+import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
 import type { HedgeStrategy } from "./rules/hedge.ts";
+import { deposit } from "./rules/retry-budget.ts";
 import { bind } from "../statement/placeholders.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
-import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type {
   Batch,
   CallClient,
@@ -27,11 +27,11 @@ import type {
   Operation,
   PinnedConnection,
 } from "./state.ts";
-import { refuseSessionState } from "./refuse-session-state.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type { Break } from "./retry/crashes.ts";
 import type { DriverOptions } from "../ports/connector.ts";
 import { RAW } from "../pool/send.ts";
-import { type ErrorFacts } from "../model/error.ts";
+import type { ErrorFacts } from "../model/error.ts";
 
 /** A call with its options, after these were checked. */
 export interface Call {
@@ -192,7 +192,6 @@ class CallOperation implements Operation {
 
   constructor(scope: CallScope, call: Call, plan: Plan, statement: Statement) {
     const { client } = scope;
-    const { timeout } = client.settings.execution;
     const isRead = (call.intent ?? plan.classification.intent) === "read";
     this.scope = scope;
     this.statement = statement;
@@ -211,7 +210,7 @@ class CallOperation implements Operation {
     this.preference = call.preference ?? client.settings.readPreference;
     this.bookmark = call.bookmark;
     this.startedAt = this.now = client.runtime.clock.now();
-    this.timeoutMs = call.timeoutMs ?? (call.bulk === true ? timeout.bulkMs : timeout.queryMs);
+    this.timeoutMs = timeoutOf(client, call);
     this.deadlineAt = this.now + this.timeoutMs;
     this.signal = call.signal;
     this.trace = call.trace;
@@ -325,4 +324,13 @@ export function refuseTooMany(client: CallClient, given: number): void {
 /** What the error of a call says that ends between its attempts. */
 export function factsOf(operation: Operation): ErrorFacts {
   return { attempts: operation.attempts, executed: operation.mayHaveRun ? "unknown" : "no" };
+}
+
+/** A call's own timeout, or the client's for its kind. */
+export function timeoutOf(
+  { settings }: CallClient,
+  call: Pick<Call, "timeoutMs" | "bulk">,
+): number {
+  const { timeout } = settings.execution;
+  return call.timeoutMs ?? (call.bulk === true ? timeout.bulkMs : timeout.queryMs);
 }

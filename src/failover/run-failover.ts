@@ -68,9 +68,7 @@ export async function runFailover(
     );
   }
   let resolve = (): void => {};
-  const over = new Promise<void>((done) => {
-    resolve = done;
-  });
+  const over = new Promise<void>((done) => resolve = done);
   const handover = { from, over, isPlanned };
   client.runningFailover = handover;
   // Another request may end an abandoned failover, but must not resolve this request's promise.
@@ -124,5 +122,14 @@ export function reportOnce(client: FailoverClient, from: string, because?: strin
   const { failoverMemory } = client;
   if (client.closed || !because || failoverMemory.lastReportedReason === because) return;
   failoverMemory.lastReportedReason = because;
-  emitFailover(client, from, undefined, { phase: "failed", promoted: false, because });
+  emitFailed(client, from, undefined, because);
+}
+
+export function emitFailed(
+  client: FailoverClient,
+  from: string,
+  to: string | undefined,
+  because: string,
+): void {
+  emitFailover(client, from, to, { phase: "failed", promoted: false, because });
 }

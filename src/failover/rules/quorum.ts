@@ -100,8 +100,7 @@ export function silentStandbys(
   { view }: AnsweringServer,
 ): readonly string[] {
   const answering = servers.map((one) => one.view?.name);
-  return servers.filter((one) => one.view === undefined)
-    .flatMap(({ name }) => name === undefined ? [] : [name])
+  return servers.flatMap(({ view, name }) => view === undefined ? name ?? [] : [])
     .filter((name) => view.standbys.includes(name) && !answering.includes(name));
 }
 
@@ -153,4 +152,20 @@ function votersByName(
 
 function isAnswering(server: ObservedServer): server is AnsweringServer {
   return server.view !== undefined;
+}
+
+/** Whether both servers report that the replica streams from the primary. */
+export function streamsFrom(replica: AnsweringServer, primary: AnsweringServer): boolean {
+  const { receiving, name } = replica.view;
+  return follows(replica, primary) && receiving && primary.view.standbys.includes(name);
+}
+
+/** Whether the server's commits wait for `count` of exactly these standbys. */
+export function waitsFor(
+  { view }: AnsweringServer,
+  count: number,
+  names: readonly string[],
+): boolean {
+  return view.synchronous === count && names.length === view.synchronousNames.length &&
+    names.every((name) => view.synchronousNames.includes(name));
 }
