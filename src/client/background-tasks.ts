@@ -5,7 +5,6 @@
  * @module
  */
 
-import { watchFaults } from "./fault-warnings.ts";
 import { coldStartWaitMs } from "../sharing/shared-state.ts";
 import { watchFullServer } from "../health/full-server.ts";
 import { planProbes, startMonitor, watchDoubts } from "../health/probes/monitor.ts";
@@ -14,6 +13,7 @@ import { watchPrimary } from "../failover/waiting/follow-primary.ts";
 import { watchRecovery } from "../health/recovery.ts";
 import { beginUsage } from "./usage.ts";
 import type { ClientState, EndpointState } from "./client-state.ts";
+import { watchFaults } from "./fault-warnings.ts";
 
 /** Starts the tasks. Does nothing the second time. */
 export function startBackgroundTasks(client: ClientState): void {

@@ -5,7 +5,6 @@
  * @module
  */
 
-import { sharedFiring } from "../client/alert-routing.ts";
 import { Bookmarks } from "../dispatch/bookmarks.ts";
 import { hedgeDelayFor, reportOvertakenFirst } from "../call/unanswered/hedge-delay.ts";
 import { checkAlertsIfDue, startAlerting } from "../client/alerting.ts";
@@ -40,6 +39,7 @@ import {
   createAlertingState,
   isDelivering,
 } from "../observability/alert-state.ts";
+import type { AlertChange } from "../observability/rules/alerts.ts";
 import { readAlerts } from "../options/alerts.ts";
 import { listenOn } from "../options/listen.ts";
 import { readSharing } from "../options/sharing.ts";
@@ -72,6 +72,7 @@ import { queryReadOnly } from "../transactions/read-only-query.ts";
 import { runTransaction } from "../transactions/retry-transaction.ts";
 import { ReservedConnection } from "../reserved.ts";
 import { lastReport, outlastReport } from "../sharing/last-report.ts";
+import { sharedFiring } from "../client/alert-routing.ts";
 
 export const transactions: Transactions<ReservedConnection> = {
   name: "transactions",
@@ -127,7 +128,7 @@ export const alerts: Alerts = {
   state: (client) => ({
     alerting: createAlertingState(
       client.settings.alerts.deliver.map((sink) =>
-        new AlertDelivery(inSession(client, sink), client.runtime.clock)
+        new AlertDelivery<AlertChange>(inSession(client, sink), client.runtime.clock)
       ),
     ),
   }),

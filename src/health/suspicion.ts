@@ -6,9 +6,9 @@
  */
 
 import type { HealthState } from "../model/event.ts";
-import { refusedLogin } from "./unavailable-reason.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
+import { refusedLogin } from "./unavailable-reason.ts";
 
 /** Whether the endpoint's last attempt has failed, or its rows may be old, as far as this process knows. */
 export function isSuspect(client: HealthClient, endpoint: HealthEndpoint): boolean {

@@ -5,7 +5,6 @@
  * @module
  */
 
-import { openChange } from "./rules/changes.ts";
 import { recordLag } from "../health/rules/replication-lag.ts";
 import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
@@ -24,6 +23,7 @@ import { answeredAt } from "../topology/split-brain.ts";
 import { updateHealth } from "../health/health-state.ts";
 import { updateTopology } from "../topology/update-topology.ts";
 import { hasOthers } from "../health/hosts.ts";
+import { openChange } from "./rules/changes.ts";
 
 /** Applies a snapshot. The events that this causes are not reported to the store again. */
 export function applySnapshot(

@@ -5,7 +5,6 @@
  * @module
  */
 
-import { allDelivered } from "../observability/alert-state.ts";
 import { wait } from "../async/wait.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
@@ -15,6 +14,7 @@ import { sync } from "./sync.ts";
 import { FAILED_PROBE, updateHealth } from "../health/health-state.ts";
 import { answerBy } from "../topology/rules/confirmation.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";
+import { allDelivered } from "../observability/alert-state.ts";
 
 /** A report that is due later than this is left to the timer (our choice). */
 const SOON_MS = 250;

@@ -5,8 +5,6 @@
  * @module
  */
 
-import { allDelivered, isDelivering } from "../observability/alert-state.ts";
-import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { applyToOpenCircuit } from "./apply-shared-state.ts";
 import { grantedTrials, runTrials } from "./half-open-trial.ts";
 import { isMonitoredElsewhere, renewMonitorLease } from "./monitor-lease.ts";
@@ -18,6 +16,8 @@ import { wait } from "../async/wait.ts";
 import { pauseByAge } from "../health/rules/probe-schedule.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";
+import { allDelivered, isDelivering } from "../observability/alert-state.ts";
+import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 
 /** The pause before the next check if a sync is due while another one is under way. */
 const LEAST_PAUSE_MS = 1;

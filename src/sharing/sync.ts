@@ -9,7 +9,6 @@
  * @module
  */
 
-import { warn } from "../observability/warnings.ts";
 import { admits, type CircuitEvent, stepCircuit } from "../health/rules/circuit-breaker.ts";
 import { isLeftToOthers, nextSyncAt, urgentSyncAt } from "./rules/reporting.ts";
 import { readSnapshot } from "./rules/codec.ts";
@@ -23,6 +22,7 @@ import { moveCircuit } from "../health/circuit-breaker.ts";
 import { noteInterval, STORE_CIRCUIT } from "./shared-state.ts";
 import type { SharedState, SharingClient } from "./state.ts";
 import { boundOf, withTimeout } from "../async/wait.ts";
+import { warn } from "../observability/warnings.ts";
 
 /** How long a process does not sync after the store has answered that it is overloaded. */
 const OVERLOADED_MS = 10_000;

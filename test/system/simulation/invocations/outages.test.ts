@@ -22,7 +22,7 @@ test.each(PLANS)(
         "noPrimary resolved db1",
       ]);
     expect(distinct).toHaveLength(4);
-    expect(stats.sharing?.changes?.map(({ endpoint, change }) => `${endpoint} ${change}`))
+    expect(stats?.sharing?.changes?.map(({ endpoint, change }) => `${endpoint} ${change}`))
       .toEqual(["db1 back", "db1 down", "db2 back", "db2 down"]);
     expect(stats).toMatchObject({ total: { available: 2 }, alerts: { firing: [] } });
   },

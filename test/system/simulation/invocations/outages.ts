@@ -22,7 +22,7 @@ export interface OperatorView {
   readonly alerts: readonly (Alert & { readonly at: number })[];
   readonly warnings: readonly string[];
   /** What a new client shows two hours after the last call. */
-  readonly stats: Stats;
+  readonly stats: Stats | undefined;
 }
 
 export async function playOutages(plan: Outages, seed: number): Promise<OperatorView> {
@@ -57,12 +57,12 @@ export async function playOutages(plan: Outages, seed: number): Promise<Operator
     server.revive();
   }
   await world.runUntil(5 * spanMs + 7_200_000);
-  const shown = Promise.withResolvers<Stats>();
+  let stats: Stats | undefined;
   world.invoke(0, async ({ waitUntil }) => {
     const db = deployment.client();
     await db.checkHealth("statistics", waitUntil);
-    shown.resolve(db.stats());
+    stats = db.stats();
   });
   await world.runUntil(world.agenda.now + 10_000);
-  return { alerts, warnings: world.warnings, stats: await shown.promise };
+  return { alerts, warnings: world.warnings, stats };
 }
