@@ -90,6 +90,8 @@ export function holdfastMiddleware(
       ...(readPreference === undefined ? undefined : { readPreference }),
     }, carried);
     const session = scope ? adopt(opened) : opened;
+    const { bookmarks } = session.internals;
+    if (bookmarks && carrier !== "none") bookmarks.isCarried = true;
     c.set("db", session);
     await (scope ? db.runIn(session, next) : next());
     const run = scope ? db.scoped().keeping(session) : undefined;

@@ -49,12 +49,21 @@ export function withHeader(
   header: ResponseHeader,
   [event]: readonly unknown[],
 ): unknown {
-  if (typeof fieldsOf(fieldsOf(result)["headers"])["append"] === "function") {
-    return responseWith(result as Response, header);
-  }
+  if (isFetchResponse(result)) return responseWith(result, header);
   return fieldsOf(event)["version"] === "2.0"
     ? payload2With(result, header)
     : payload1With(result, header);
+}
+
+/** Also true for the response class of a framework or a polyfill. */
+export function isFetchResponse(value: unknown): value is Response {
+  return typeof fieldsOf(fieldsOf(value)["headers"])["append"] === "function";
+}
+
+/** Whether a copy is as good as the response. Whoever catches one may look for its class, or for added fields. */
+export function isPlainResponse(value: unknown): value is Response {
+  return value instanceof Response && value.constructor === Response &&
+    Object.keys(value).length === 0;
 }
 
 /** Adds the header to a Fetch API response, usually on a copy. Send the returned response. */

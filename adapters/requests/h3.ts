@@ -23,11 +23,12 @@ export function h3EventIn([first]: readonly unknown[]): H3Event | undefined {
   return isEvent ? first as H3Event : undefined;
 }
 
-/** Runs a handler, and adds the result of `header` to its response. */
+/** Runs a handler, and adds the result of `header` to its response. Calls `onMissed` if it is too late for that. */
 export async function runH3Handler(
   handler: () => Promise<unknown>,
   { res }: H3Event,
   header: () => Promise<ResponseHeader | undefined> | undefined,
+  onMissed: () => void,
 ): Promise<unknown> {
   let isRunning = true;
   let early: ReturnType<typeof header>;
@@ -46,5 +47,6 @@ export async function runH3Handler(
   if (result instanceof Response) return responseWith(result, added);
   if (!isResponse(res)) putHeader(res.headers, added);
   else if (!res.headersSent) putNodeHeader(res, added);
+  else onMissed();
   return result;
 }

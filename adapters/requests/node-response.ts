@@ -35,11 +35,12 @@ type SendMethodName = typeof SEND_METHODS[number];
 
 /**
  * Calls `header` when the handler first sends output. If `header` returns a promise, the output is buffered until the
- * promise resolves, and is then sent with the resulting header.
+ * promise resolves, and is then sent with the resulting header. Calls `onMissed` if the response ends without that.
  */
 export function addHeaderTo(
   response: NodeResponse,
   header: () => Promise<ResponseHeader | undefined> | undefined,
+  onMissed?: () => void,
 ): void {
   let buffered: BufferedResponse | undefined;
   let isReleased = false;
@@ -52,7 +53,10 @@ export function addHeaderTo(
     response[name] = (...given) => {
       if (isReleased || isRefused(response, name, given)) return method.apply(response, given);
       const promised = buffered !== undefined || response.headersSent ? undefined : header();
-      if (buffered === undefined && promised === undefined) return method.apply(response, given);
+      if (buffered === undefined && promised === undefined) {
+        if (name === "end") onMissed?.();
+        return method.apply(response, given);
+      }
       const args = name === "writeHead" ? applyHead(response, given) : given;
       buffered ??= new BufferedResponse(response);
       promised?.then(release).catch((error: unknown) => response.destroy(error));

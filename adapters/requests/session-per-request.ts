@@ -18,7 +18,8 @@ import {
   headerFor,
   type ResponseHeader,
 } from "./bookmark-carrier.ts";
-import { contextIn, headersOf, withHeader } from "./exchange.ts";
+import { dropsBookmark, isThrownResponse, warnOfDroppedBookmark } from "./dropped-bookmark.ts";
+import { contextIn, headersOf, isPlainResponse, responseWith, withHeader } from "./exchange.ts";
 import {
   type Exchange,
   exchangeOf,
@@ -219,13 +220,37 @@ async function handle(
   const { incoming, response, hono, koa } = exchange;
   const run = db.scoped().keeping(session);
   const header = () => headerOf && headerOfSession(session, carrier, carried);
+  // Nested wrappers share their bookmarks. Only the outermost one with a carrier has to set the header.
+  const bookmarks = carrier === "none" ? undefined : session.internals.bookmarks;
+  const isOutermost = bookmarks?.isCarried === false;
+  if (isOutermost && headerOf) bookmarks.isCarried = true;
+  const onMissed = (): void => {
+    if (isOutermost && session.hasWritten) warnOfDroppedBookmark(db);
+  };
   if (response !== undefined) {
     if (exchange.ownsRequest === true || incoming === args[0]) emitIn(db, session, incoming);
     if (run !== undefined) emitIn(db, session, response);
-    if (headerOf !== undefined) addHeaderTo(response, header);
+    if (headerOf !== undefined) addHeaderTo(response, header, onMissed);
   }
   const h3 = headerOf && h3EventIn(args);
-  let result = await db.runIn(session, h3 ? () => runH3Handler(handler, h3, header) : handler);
+  let result: unknown;
+  try {
+    result = await db.runIn(
+      session,
+      h3 ? () => runH3Handler(handler, h3, header, onMissed) : handler,
+    );
+  } catch (thrown) {
+    if (response !== undefined) throw thrown;
+    if (headerOf && isPlainResponse(thrown)) {
+      const added = await header();
+      // oxlint-disable-next-line typescript/only-throw-error -- as the handler did
+      throw added ? responseWith(thrown, added) : thrown;
+    }
+    if (isThrownResponse(thrown)) onMissed();
+    throw thrown;
+  } finally {
+    if (isOutermost && response === undefined) bookmarks.isCarried = false;
+  }
   // The middleware of Hono and Koa leaves the response in the context.
   const isInContext = hono?.finalized === true && (result === undefined || result === hono);
   if (isInContext) result = hono.res;
@@ -233,8 +258,11 @@ async function handle(
     readIn(run, koa?.body);
     result = withBodyIn(run, result);
   }
-  const added = headerOf && (response ?? h3) === undefined ? await header() : undefined;
-  if (added !== undefined) result = withHeader(result, added, args);
+  if (bookmarks?.own.hasWritten && (response ?? h3) === undefined) {
+    if (dropsBookmark(result, exchange.request, args)) onMissed();
+    const added = await header();
+    if (added !== undefined) result = withHeader(result, added, args);
+  }
   if (isInContext) respond(hono, result as Response);
   return result;
 }

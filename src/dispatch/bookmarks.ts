@@ -42,6 +42,8 @@ const MAX_WAITS = 3;
 /** The bookmarks of one session: its own writes, and the bookmark that the caller gave. */
 export class Bookmarks {
   readonly own: OwnWrites;
+  /** Whether a wrapper of the request is to set the bookmark, so that those inside it need not. */
+  isCarried = false;
   readonly #source: ScopeSource;
   /** The first signer signs. Empty: bookmarks are not signed. */
   readonly #signers: readonly Signer[];
