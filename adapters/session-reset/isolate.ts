@@ -14,6 +14,7 @@ import type { Answer } from "../../src/model/result.ts";
 import type { Isolate } from "../../src/call/state.ts";
 import type { Connection, RunOptions, Step, StepsOutcome } from "../../src/ports/connector.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
+import { inBlocks, inScript } from "./script.ts";
 import { RESET, resetBehindPooler } from "./text.ts";
 import { endRequest, type RunRequest, send, statementRequest } from "../../src/pool/send.ts";
 
@@ -50,15 +51,16 @@ export function createIsolate(): Isolate {
         statementRequest(text, params, { ...options, clearsSession: true }),
       );
     }
+    const isKept = knownLending(endpoint, connection) === "kept";
     if (connection.isPooled === true && !poolerResets.has(connection)) {
       // The check of a replica's position has to be in the transaction of the caller's statement.
       const check = connection.positionCheck;
       connection.positionCheck = undefined;
-      poolerResets.set(connection, await resetBehindPooler(connection));
+      poolerResets.set(connection, await resetBehindPooler(connection, endpoint.connector, isKept));
       connection.positionCheck = check;
     }
     const reset = poolerResets.get(connection);
-    const outcome = reset === undefined || knownLending(endpoint, connection) === "kept"
+    const outcome = reset === undefined || isKept
       ? resetAfter(connection, steps, reset ?? RESET)
       : resetWithin(connection, steps, reset, plan);
     return endRequest(request, await outcome);
@@ -153,25 +155,24 @@ async function resetWithin(
   connection: Connection,
   steps: readonly Step[],
   reset: string,
-  { control }: Plan,
+  { control, classification }: Plan,
 ): Promise<StepsOutcome> {
   const last = steps.at(-1) as Step; // never empty
   const isFailed = connection.transactionState === "failed";
   if (last.text === "rollback" || (last.text === "commit" && isFailed && steps.length === 1)) {
     return await rollBack(connection, reset);
   }
+  const ending = [RUN_TRIGGERS, own(reset)];
   if (last.text === "commit") {
     const before = steps.slice(0, -1);
-    const { answers, failure } = await runOnOneServer(connection, [
-      ...before,
-      RUN_TRIGGERS,
-      own(reset),
-      last,
-    ]);
+    const { answers, failure } = await runOnOneServer(connection, [...before, ...ending, last]);
     // A COMMIT ends its transaction also if it fails.
     if (failure !== undefined && answers.length >= before.length) await rollBack(connection, reset);
     return {
-      answers: [...answers.slice(0, before.length), ...answers.slice(before.length + 2)],
+      answers: [
+        ...answers.slice(0, before.length),
+        ...answers.slice(before.length + ending.length),
+      ],
       failure,
     };
   }
@@ -182,53 +183,74 @@ async function resetWithin(
   ) {
     return await runOnOneServer(connection, steps);
   }
-  if (control?.movesBoundary === true) return await runCommitting(connection, last, reset, true);
-  const { answers, failure } = await runOnOneServer(connection, [
-    BEGIN,
-    last,
-    RUN_TRIGGERS,
-    own(reset),
-    COMMIT,
-  ]);
-  if (failure === undefined) {
-    const warning = answers.at(-1)?.warning;
-    return { answers: [{ ...answers[1] as Answer, ...warning && { warning } }] };
-  }
-  await rollBack(connection, reset);
-  // `active_sql_transaction` and `invalid_transaction_termination`: VACUUM, or a procedure that commits.
-  const refusesBlock = failure.code === "25001" || failure.code === "2D000";
-  return refusesBlock && last.options.settings === undefined
-    ? await runCommitting(connection, last, reset, false)
-    : { answers: [], failure };
+  const run = async (way: typeof runInBlock): Promise<StepsOutcome> => {
+    const { answers, failure } = await way(connection, last, [...ending, COMMIT]);
+    if (failure === undefined) {
+      const warning = answers.at(-1)?.warning;
+      return { answers: [{ ...answers[0] as Answer, ...warning && { warning } }] };
+    }
+    await rollBack(connection, reset);
+    // `active_sql_transaction` and `invalid_transaction_termination`: VACUUM, or a procedure that commits.
+    const refusesBlock = way === runInBlock && classification.statements === 1 &&
+      (failure.code === "25001" || failure.code === "2D000");
+    return refusesBlock && last.options.settings === undefined
+      ? await run(runCommitting)
+      : { answers: [], failure };
+  };
+  return await run(control?.movesBoundary === true ? runScript : runInBlock);
+}
+
+/** Runs a step and the `ending` that resets and commits. Here and below, the answers begin with that of the step. */
+async function runInBlock(
+  connection: Connection,
+  step: Step,
+  ending: readonly Step[],
+): Promise<StepsOutcome> {
+  const { answers, failure } = await runOnOneServer(connection, [BEGIN, step, ...ending]);
+  return { answers: answers.slice(1), failure };
 }
 
 /**
- * Runs a text that ends transactions itself. A pooler keeps the session until ReadyForQuery, so the reset goes in the same
- * request. If the text fails or the connector cannot do that, the reset follows, and reaches the session only if the
- * pooler has not passed it on. It cannot be pipelined: PgBouncer before 1.21 may give the response of a second request
- * to another client (`adapters/postgres/connection/statements/shared-sync.ts`).
+ * Runs a statement that commits by itself. A pooler keeps the session until ReadyForQuery, so the reset goes in the same
+ * request. An error skips it, and so ends the session if the connection `holdsSession`. Otherwise the reset follows, and
+ * reaches the session only if the pooler has not passed it on.
  */
-async function runCommitting(
+function runCommitting(
   connection: Connection,
   step: Step,
-  reset: string,
-  isScript: boolean,
+  ending: readonly Step[],
 ): Promise<StepsOutcome> {
-  const { text, options } = step;
-  const withReset = { ...step, text: `${text}\n;${reset}` };
-  const { answers, failure }: StepsOutcome = isScript && connection.runScript
-    ? await send<Answer>(connection, { kind: "script", steps: [withReset] }).then(
-      ({ rows }) => ({ answers: rows.slice(-2) }),
+  const how = {
+    prepare: true,
+    mayStay: false,
+    isOneOff: true,
+    holdsSession: connection.holdsSession,
+  };
+  return runAll(
+    connection,
+    [step, BEGIN, ...ending].map((one) => ({ ...one, options: { ...one.options, ...how } })),
+  );
+}
+
+/** Runs a script that ends transactions, in one request with the reset if the connector can. */
+async function runScript(
+  connection: Connection,
+  step: Step,
+  ending: readonly Step[],
+): Promise<StepsOutcome> {
+  // The lexer could then take a part of a string for a statement.
+  const hasEscapes = connection.reported?.("standard_conforming_strings") !== "on" &&
+    step.text.includes("\\'");
+  const [text, isOpen] = hasEscapes ? [step.text, false] : inBlocks(step.text);
+  const steps = [{ ...step, text }, ...isOpen ? [] : [BEGIN], ...ending];
+  const whole = { ...step, text: steps.map((one) => one.text).join("\n;") };
+  const { answers, failure }: StepsOutcome = connection.runScript
+    ? await send<Answer>(connection, { kind: "script", steps: [whole] }).then(
+      ({ rows }) => ({ answers: rows.slice(-steps.length) }),
       (thrown: Failure) => ({ answers: [], failure: thrown }),
     )
-    : await runAll(connection, [
-      isScript ? step : { ...step, options: { ...options, prepare: true, mayStay: false } },
-      BEGIN,
-      own(reset),
-      COMMIT,
-    ]);
-  if (failure !== undefined) await rollBack(connection, reset);
-  return { answers: answers.slice(0, 1), failure };
+    : await runAll(connection, steps);
+  return { answers, failure: failure && inScript(failure, text) };
 }
 
 /**

@@ -119,6 +119,8 @@ export interface RunOptions {
   readonly values?: ValueFormat | undefined;
   /** @internal A pool proxy has to clear the session afterwards, whatever the text. */
   readonly clearsSession?: boolean | undefined;
+  /** @internal On all steps of `runSteps`, with `isOneOff`: no other client gets the session unless all succeed (`Connection.holdsSession`). */
+  readonly holdsSession?: boolean | undefined;
   /** @internal Beside `settings`: outside a transaction block it may commit halfway, as a procedure may. */
   readonly mayCommit?: boolean;
   /**
@@ -320,7 +322,7 @@ export interface Connection {
   readonly isPooled?: boolean;
   /** @internal Whether a proxy may give it a session on each of several servers, and it needs no prepared statement. */
   readonly clearsByDiscard?: boolean;
-  /** @internal Whether it can keep a pooler's server session for settings that span transactions. An error then closes it. */
+  /** @internal Whether it can keep a pooler's server session across transactions. An error then closes it. */
   readonly holdsSession?: boolean;
   /** @internal The value that the server last reported for a setting that poolers track too. `name` is in lower case. */
   reported?(name: string): string | undefined;

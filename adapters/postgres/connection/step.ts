@@ -252,8 +252,11 @@ export class Step implements RowSource {
   complete(tag: string, warning: ServerWarning | undefined): void {
     const { decoder } = this.source;
     const deferred = this.#isDeferred ? decoder : undefined;
-    // Under a limit, only the last two results of a script are read (`session-reset/isolate.ts`), and its warning.
-    if (this.options.limit) this.earlier &&= this.earlier.filter((one) => one.warning).slice(-1);
+    // Under a limit, only a script's last result is read, and its warning. Commands without rows may follow that result
+    // (`session-reset/isolate.ts`).
+    if (this.options.limit && this.#rows) {
+      this.earlier &&= this.earlier.filter((one) => one.warning).slice(-1);
+    }
     if (this.result !== undefined) (this.earlier ??= []).push(this.result);
     this.result = { rows: this.#rows ?? [], fields: decoder?.fields ?? [], tag, warning, deferred };
     if (decoder !== undefined && decoder.floats > 0 && this.source !== this) {

@@ -51,6 +51,7 @@ export class Run implements Request {
   follower: Request | undefined = undefined;
   sharesSync = false;
   followsCommit = false;
+  defersSync = false;
   readonly #sender: StatementSender;
   readonly #caller: Settle | Receiver;
   /** The index of the first step of the request in flight. */
@@ -62,7 +63,7 @@ export class Run implements Request {
     this.steps = steps;
     this.#sender = sender;
     this.#caller = caller;
-    this.#mayRestart = !sender.pipeline.inTransaction;
+    this.#mayRestart = !sender.pipeline.inTransaction && !steps[0]?.options.holdsSession;
   }
 
   /** Plans and sends the next request. `moreFollow`: other callers are about to add requests. */
@@ -84,7 +85,7 @@ export class Run implements Request {
     let checks = 0;
     for (let step = steps[this.end]; step !== undefined; step = steps[this.end]) {
       const isFirst = this.end === this.next;
-      const readsDates = step.options !== COMMAND;
+      const readsDates = step.options !== COMMAND && !step.options.holdsSession;
       if (!isFirst && (step.isSimple || (readsDates && this.#mayChangeOutput(this.end - 1)))) break;
       let plan: Plan;
       try {
@@ -98,8 +99,10 @@ export class Run implements Request {
       if (isSequential || step.isSimple || plan.mode === "describe" || plan.trial) break;
       if (plan.mode === "checked" && ++checks === MAX_CHECKS) break;
     }
-    // Always Sync, never only Flush: PgCat sends no response before a Sync.
-    if (steps[this.next]?.isSimple === false) pipeline.writes.sync();
+    this.defersSync = first.options.holdsSession === true && this.end === steps.length;
+    // Only PgBouncer gets a Flush alone: PgCat sends no response before a Sync.
+    if (this.defersSync) pipeline.writes.flushOutput();
+    else if (steps[this.next]?.isSimple === false) pipeline.writes.sync();
     pipeline.add(this);
     pipeline.writes.send(moreFollow);
     // Write a follow-up request at once, so that other callers cannot append theirs. If this run needed yet another
