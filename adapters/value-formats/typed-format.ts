@@ -7,15 +7,17 @@
  * @module
  */
 
+import { jsonOf } from "../../src/model/parameter-rule.ts";
 import type { ValueFormat } from "../../src/model/result.ts";
 import { writeArray } from "../postgres/types/arrays.ts";
-import { BUILT_IN } from "../postgres/types/codecs.ts";
+import { dateText } from "../postgres/types/date-texts.ts";
 import {
   BYTEA,
   DATE_TYPES,
   delimiterOf,
   ELEMENT_TYPES,
   isJson,
+  TIMESTAMPTZ,
 } from "../postgres/types/type-oids.ts";
 import { hexOf, parameterText } from "../postgres/types/value-text.ts";
 import { packColumn } from "../../src/model/packed-column.ts";
@@ -66,8 +68,16 @@ function inputText(value: unknown, type: number): string {
     return isJson(type) ? (value as TextWithDocument).document : inputText(String(value), type);
   }
   if (typeof value === "number" && DAY.test(`${value}`)) return `${value}`;
-  const isForCodec = DATE_TYPES.includes(type) || (isJson(type) && !isJsonText(value));
-  return String(isForCodec ? BUILT_IN.get(type)?.encode?.(value) : parameterText(value));
+  if (isJson(type) && !isJsonText(value)) return jsonOf(value);
+  return String(parameterText(DATE_TYPES.includes(type) ? asDate(value, type) : value));
+}
+
+/** As the driver's codec, for the values that `readTyped` returns. */
+function asDate(value: unknown, type: number): Date | string {
+  if (value instanceof Date) return value;
+  if (typeof value === "string") return dateText(value, type === TIMESTAMPTZ);
+  if (typeof value !== "number") throw new TypeError("A date is a Date, a string or a number");
+  return Math.abs(value) === Infinity ? String(value) : new Date(value);
 }
 
 /** Whether a value is a string that holds a JSON document. */
