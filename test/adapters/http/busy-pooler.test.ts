@@ -70,16 +70,27 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind PgBouncer"
     });
 
   /** Stops the request at `gate()` until another client has sent a query. Returns the status, and that client's state. */
-  async function stateAfter(api: HttpApiFixture, path: string, body: object, headers = {}) {
+  async function stateAfter(
+    api: HttpApiFixture,
+    path: string,
+    body: object,
+    { accept = "*/*", cancels = false } = {},
+  ) {
     const [gate, other] = [await clientOf(cluster.primary.url()), await clientOf(pooler.url())];
     await gate.query("select pg_advisory_lock(1)");
-    const response = api.request(`POST ${path}`, body, { headers });
+    const caller = new AbortController();
+    const response = api.app.request(path, {
+      method: "POST",
+      headers: { authorization: `Bearer ${api.tokens.admin}`, accept },
+      body: JSON.stringify(body),
+      signal: caller.signal,
+    });
     const waiting = async () =>
       (await gate.query("select from pg_locks where not granted")).rowCount;
     await expect.poll(waiting, { interval: 5, timeout: 30_000 }).toBe(1);
     const state = other.query<object>(STATE);
-    if ("timeoutMs" in body) await response;
-    await gate.query("select pg_advisory_unlock(1)");
+    if (cancels) caller.abort();
+    else await gate.query("select pg_advisory_unlock(1)");
     return [(await response).status, (await state).rows[0]];
   }
 
@@ -89,7 +100,7 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind PgBouncer"
     ["/execute", { statement: "call job($1, $2)", params: [0, { a: 1 }] }, 500],
     ["/sql", { query: "call job($1)", params: ["0"] }, 500],
     ["/execute", { statement: "call job(1)" }, 200],
-    ["/execute", { statement: "call job(1)", timeoutMs: 1_000 }, 500],
+    ["/execute", { statement: "call job(1)" }, 499, { cancels: true }],
     ["/execute", {
       statement: "do 'begin perform leave(); commit; perform gate(); assert false; end'",
     }, 500],
@@ -103,10 +114,10 @@ describe.skipIf(whyNoCluster() ?? whyNoPooler())("the HTTP API behind PgBouncer"
     ["/execute", { statement: `${LEAVES}; insert into notes values (1)` }, 200],
     ["/execute", { statement: `${LEAVES}; begin; insert into notes values (0); end` }, 500],
     ["/execute", { statement: "select leave(), gate(); select 1 / 0; commit" }, 400],
-    ["/execute", { statement: LEAVES, timeoutMs: 1_000 }, 500],
-  ])("leaves nothing to the next client: %s %j", async (path, body, status, headers = {}) => {
+    ["/execute", { statement: LEAVES }, 499, { cancels: true }],
+  ])("leaves nothing to the next client: %s %j", async (path, body, status, how = {}) => {
     await using api = await apiOn(postgres(pooler.url()));
-    expect(await stateAfter(api, path, body, headers)).toEqual([status, CLEAN]);
+    expect(await stateAfter(api, path, body, how)).toEqual([status, CLEAN]);
   });
 
   test("leaves nothing of a failed script with postgres.js", async () => {

@@ -35,16 +35,20 @@ describe.skipIf(whyNoCluster())("the bookmark of a request", () => {
   const write = () => db.query("insert into orders values (1)");
   /** Writes, and resolves to what the wrapper returns or throws. */
   const act = (argument: unknown, end: () => unknown, options: object = COOKIE) =>
-    sessionPerRequest(db, (_: unknown) => write().then(end), options)(argument).catch((
+    sessionPerRequest(db, (_request: unknown) => write().then(end), options)(argument).catch((
       thrown: unknown,
     ) => thrown);
 
   test.each([["cookie", "set-cookie"], ["header", "holdfast-bookmark"]] as const)(
     "is a %s of a thrown Response",
     async (bookmark, name) => {
-      const action = sessionPerRequest(db, (_: object) => write().then(throwing(redirect())), {
-        bookmark,
-      });
+      const action = sessionPerRequest(
+        db,
+        (_request: object) => write().then(throwing(redirect())),
+        {
+          bookmark,
+        },
+      );
       const thrown = await action({ request: post() }).then(
         () => undefined,
         (one: Response) => one,
@@ -74,7 +78,7 @@ describe.skipIf(whyNoCluster())("the bookmark of a request", () => {
   });
 
   test("does not warn if none is needed, or it is set", async () => {
-    await sessionPerRequest(db, (_: Request) => db.query("select 1"), COOKIE)(post());
+    await sessionPerRequest(db, (_request: Request) => db.query("select 1"), COOKIE)(post());
     await act(post(), data, {});
     await act(post(), redirect);
     await act(post(), throwing(new Error("failed")));
@@ -92,7 +96,7 @@ describe.skipIf(whyNoCluster())("the bookmark of a request", () => {
 
   test("is left to an outer wrapper, if that has a carrier", async () => {
     const route = async (request: Request) => {
-      await sessionPerRequest(db, (_: Request) => data(), COOKIE)(request);
+      await sessionPerRequest(db, (_request: Request) => data(), COOKIE)(request);
       return Response.json(await act({ request }, data));
     };
     const app = new Hono().use(holdfastMiddleware(db)).post("/", (c) => route(c.req.raw));
