@@ -24,12 +24,12 @@ import type { Pool } from "../pool/pool.ts";
 import { asFailure } from "../pool/pool-failure.ts";
 import { handleAnswer } from "../health/probes/probe.ts";
 import type { Operation } from "./state.ts";
-import { recordLoadFailure } from "./attribute-failure.ts";
-import { noteBreak } from "./retry/crashes.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { AttemptTimer } from "./attempt-timer.ts";
-import type { AttemptError } from "./running-attempt.ts";
 import { isKeptByCaller, runStatement } from "./run-statement.ts";
+import { recordLoadFailure } from "./attribute-failure.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { noteBreak } from "./retry/crashes.ts";
+import type { AttemptError } from "./running-attempt.ts";
+import { AttemptTimer } from "./attempt-timer.ts";
 
 /** An attempt with a connection of its own. `begin-attempt.ts` says when a call gets another kind. */
 export class Attempt<R> implements Waiter {

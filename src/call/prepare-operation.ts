@@ -5,7 +5,7 @@
  * @module
  */
 
-import { refuseSessionState } from "./refuse-session-state.ts";
+import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
 import type { WaitEnd } from "../async/wait.ts";
 import type { Intent, Statement } from "../model/statement.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -13,11 +13,11 @@ import type { SessionSettings } from "../model/session-settings.ts";
 import type { Trace } from "../ports/trace.ts";
 import type { Transfer } from "../model/transfer.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
-import { AbortedError, ClosedError, OptionError, ParameterError, UsageError } from "../errors.ts";
-import type { HedgeStrategy } from "./rules/hedge.ts";
 import { deposit } from "./rules/retry-budget.ts";
+import type { HedgeStrategy } from "./rules/hedge.ts";
 import { bind } from "../statement/placeholders.ts";
 import { COMMITS_ITSELF, commitsItself } from "../statement/implicit-commit.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
 import type {
   Batch,
   CallClient,
@@ -27,7 +27,7 @@ import type {
   Operation,
   PinnedConnection,
 } from "./state.ts";
-import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { refuseSessionState } from "./refuse-session-state.ts";
 import type { Break } from "./retry/crashes.ts";
 import type { DriverOptions } from "../ports/connector.ts";
 import { RAW } from "../pool/send.ts";

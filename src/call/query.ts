@@ -17,6 +17,7 @@ import {
 } from "./check-role.ts";
 import { attempt } from "./begin-attempt.ts";
 import { attemptHedged, mayHedge } from "./unanswered/hedge.ts";
+import { awaitMeasurements } from "./await-measurements.ts";
 import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
 import { attributeFailure } from "./attribute-failure.ts";
@@ -27,10 +28,9 @@ import { noEndpointError, toError } from "./to-error.ts";
 import { beginCall, endCall } from "./in-flight.ts";
 import { reportGivenUp, reportOvertaken, reportSuccess } from "../health/record-attempt.ts";
 import { classifyAttempt } from "./local-failure.ts";
-import { refuseAfterCrashes } from "./retry/crashes.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { CallClient, CallScope, Operation } from "./state.ts";
-import { awaitMeasurements } from "./await-measurements.ts";
+import { refuseAfterCrashes } from "./retry/crashes.ts";
 
 /**
  * Runs one statement, with retries on any suitable endpoint while that is safe, until its deadline.

@@ -9,13 +9,13 @@
 import { UsageError } from "../errors.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { Left } from "../statement/session/left-to-others.ts";
-import { openConnection } from "../pool/open-connection.ts";
-import { type Plan, planFor } from "../statement/statement-cache.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import { boundOf } from "../async/wait.ts";
-import type { Batch, Operation, PinnedConnection } from "./state.ts";
-import { clientFailure } from "../pool/pool-failure.ts";
 import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
+import { openConnection } from "../pool/open-connection.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
+import type { Batch, Operation, PinnedConnection } from "./state.ts";
+import { boundOf } from "../async/wait.ts";
+import { clientFailure } from "../pool/pool-failure.ts";
 
 /** The parts of a call that decide whether its session state would be lost. */
 interface StateCall {

@@ -6,11 +6,10 @@
  */
 
 import { forCaller } from "../async/caller-stack.ts";
-import { type Call, timeoutOf } from "../call/prepare-operation.ts";
-import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "../options/bookmark.ts";
-import type { WritesState } from "../sessions/rules/lost-writes.ts";
 import { OwnWrites, type ReadNeed } from "../sessions/causal-session.ts";
 import { checkBookmark, isUndecided, verify, writtenBy } from "../sessions/check-bookmark.ts";
+import type { WritesState } from "../sessions/rules/lost-writes.ts";
+import { type Call, timeoutOf } from "../call/prepare-operation.ts";
 import { startBackgroundTasks } from "../client/background-tasks.ts";
 import { query } from "../call/query.ts";
 import { wait } from "../async/wait.ts";
@@ -23,6 +22,7 @@ import {
   UsageError,
 } from "../errors.ts";
 import { availablePrimary } from "../failover/waiting/primary-availability.ts";
+import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "../options/bookmark.ts";
 import type { Bookmark } from "../model/replication-position.ts";
 import { mayHaveReplayed } from "../topology/replication-positions.ts";
 import type { Signer } from "../ports/signer.ts";

@@ -4,11 +4,11 @@
  * @module
  */
 
-import { publish } from "../sharing/broadcast-command.ts";
 import { primaryOf } from "../topology/rules/members.ts";
-import type { FailoverReport } from "../failover/failover-report.ts";
 import { declaredId } from "../model/endpoint.ts";
+import type { FailoverReport } from "../failover/failover-report.ts";
 import { inScope } from "../client/open-scope.ts";
+import { publish } from "../sharing/broadcast-command.ts";
 import { changePrimary as failover, probeBoth } from "../failover/switchover.ts";
 import { UsageError } from "../errors.ts";
 import { endpointOf } from "./find-endpoint.ts";

@@ -6,21 +6,21 @@
 
 import type { RawRow, Result } from "../model/result.ts";
 import type { Token } from "../model/token.ts";
-import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/batch.ts";
-import { runsSteps } from "../transactions/steps.ts";
 import { COUNTS, type Marked } from "../statement/attach-idempotency-key.ts";
 import { bind } from "../statement/placeholders.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/batch.ts";
+import { runsSteps } from "../transactions/steps.ts";
 import type { OpenTransaction } from "../transactions/transaction.ts";
+import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 import { commandResult, markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
 import { termsV1 } from "./rules/terms-v1.ts";
-import { explained } from "./token-error.ts";
 import type { ExactlyOnceScope } from "./state.ts";
+import { explained } from "./token-error.ts";
 import { RAW } from "../pool/send.ts";
-import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 
 /** A statement whose whole result is a number of rows, which the server can count. */
 interface Countable {

@@ -6,10 +6,9 @@
  */
 
 import type { CircuitEvent } from "./rules/circuit-breaker.ts";
-import { tellAttempt } from "../observability/trace.ts";
+import { isHoldfastError } from "../errors.ts";
 import type { HealthSource } from "./rules/health-state.ts";
 import type { Outcome, OutcomeKind } from "../model/outcome.ts";
-import { isHoldfastError } from "../errors.ts";
 import { note } from "../observability/rules/latency.ts";
 import { record } from "../time/window.ts";
 import { circuitInput, moveCircuit, rescore } from "./circuit-breaker.ts";
@@ -23,6 +22,7 @@ import {
   FAILED_QUERY,
   updateHealth,
 } from "./health-state.ts";
+import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./probes/is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
 import type { HealthClient, HealthEndpoint, HealthOperation } from "./state.ts";

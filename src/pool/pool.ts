@@ -11,11 +11,7 @@
  * @module
  */
 
-import { IdleConnections } from "./idle-connections.ts";
 import { lifetimeMs } from "./rules/lifetime.ts";
-import type { AdoptionReason, CloseReason, ConnectReason } from "../model/connection-event.ts";
-import type { Connection, Connector } from "../ports/connector.ts";
-import type { Clock } from "../ports/runtime.ts";
 import {
   admission,
   allow,
@@ -26,7 +22,11 @@ import {
   type Permits,
   sizeOf,
 } from "./rules/permits.ts";
+import type { AdoptionReason, CloseReason, ConnectReason } from "../model/connection-event.ts";
+import type { Connection, Connector } from "../ports/connector.ts";
+import type { Clock } from "../ports/runtime.ts";
 import { Bulkhead } from "./bulkhead.ts";
+import { Pipelines } from "./pipelining/pipelines.ts";
 import { GracefulClose } from "./graceful-close.ts";
 import { createLease, heldBy, type Lease, type Waiter, whyNotKept } from "./lease.ts";
 import { ConnectionFactory } from "./connection-factory.ts";
@@ -41,7 +41,7 @@ import { poolClosed, queueFull } from "./pool-failure.ts";
 import type { PoolEnvironment, PoolLimits, PoolWatch } from "./pool-limits.ts";
 import { AbortListeners } from "../async/abort-listeners.ts";
 import { type QueuedOperation, WaitQueue } from "./wait-queue.ts";
-import { Pipelines } from "./pipelining/pipelines.ts";
+import { IdleConnections } from "./idle-connections.ts";
 import { IdleSessions } from "./idle-sessions.ts";
 import type { PoolParts } from "./pool-parts.ts";
 

@@ -5,12 +5,11 @@
  */
 
 import type { ReplicationPosition } from "../model/replication-position.ts";
-import { presumePrimary } from "../topology/presumed-primary.ts";
 import { generationOf } from "../model/topology.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { learnTimelines } from "./replica-timeline.ts";
-import type { Lease, Waiter } from "../pool/lease.ts";
 import { silenceMs } from "../health/probes/probe-connection.ts";
+import type { Lease, Waiter } from "../pool/lease.ts";
 import {
   forgetCluster,
   hasNoPosition,
@@ -18,6 +17,7 @@ import {
   recordPosition,
 } from "../topology/replication-positions.ts";
 import { hasDoubtedRole } from "../health/suspicion.ts";
+import { presumePrimary } from "../topology/presumed-primary.ts";
 import { probe } from "../health/probes/probe.ts";
 import { noResponse } from "../pool/pool-failure.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";

@@ -8,17 +8,17 @@
  * @module
  */
 
-import { loneReplica } from "../routing/rules/lone-replica.ts";
 import { wait } from "../async/wait.ts";
 import { UnavailableError } from "../errors.ts";
-import type { ReadPreference } from "../model/read-preference.ts";
 import { type Bookmark, later } from "../model/replication-position.ts";
+import type { ReadPreference } from "../model/read-preference.ts";
+import { isWriter } from "../topology/replication-positions.ts";
 import type { ClusterHistory } from "../topology/state.ts";
 import { askAnyPrimary, askPrimary, presumedPrimary } from "./ask-primary.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import { searchPrimary } from "../failover/waiting/find-primary.ts";
 import { stateOfWrites, worse, type WritesState, type Written } from "./rules/lost-writes.ts";
-import { isWriter } from "../topology/replication-positions.ts";
+import { loneReplica } from "../routing/rules/lone-replica.ts";
 
 /** What a read of the session needs: an endpoint that has replayed this bookmark, the primary, or any endpoint. */
 export type ReadNeed = Bookmark | "primary" | undefined;

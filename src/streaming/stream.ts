@@ -9,19 +9,19 @@
  * @module
  */
 
-import { activityOn, runTransfer } from "./run-transfer.ts";
+import { UsageError } from "../errors.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { ResultLimit } from "../model/result-limit.ts";
 import type { Portal, Sink, Transfer } from "../model/transfer.ts";
-import { UsageError } from "../errors.ts";
+import { readSql, type Sql } from "../options/statement.ts";
 import { planFor } from "../statement/statement-cache.ts";
 import type { Activity } from "./activity.ts";
 import { BufferedIterator } from "./buffered-iterator.ts";
 import { isPlainRead, type RunInside, type TransferHost } from "./host.ts";
 import { readTransferOptions, type StreamOptions } from "./options.ts";
+import { activityOn, runTransfer } from "./run-transfer.ts";
 import { asPortal, bytesOf, SqlCursor } from "./sql-cursor.ts";
 import { driverOptions } from "../options/call.ts";
-import { readSql, type Sql } from "../options/statement.ts";
 
 /** A batch is so many times as large as the one before, up to so many rows, or to about so many bytes (our choices). */
 const GROWTH = 8;

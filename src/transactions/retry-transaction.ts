@@ -6,7 +6,6 @@
  * @module
  */
 
-import { TransactionConnection } from "./transaction-connection.ts";
 import { type HoldfastError, isHoldfastError } from "../errors.ts";
 import { isLocalError } from "../model/error.ts";
 import { deposit, withdraw } from "../call/rules/retry-budget.ts";
@@ -15,6 +14,7 @@ import { reportGivenUp } from "../health/record-attempt.ts";
 import { beginCall, endCall } from "../call/in-flight.ts";
 import { wroteAfterAll } from "./reserve-loss.ts";
 import { OpenTransaction, type TransactionCall } from "./transaction.ts";
+import { TransactionConnection } from "./transaction-connection.ts";
 import { wait } from "../async/wait.ts";
 import type { SessionClient, SessionScope } from "../sessions/state.ts";
 import { lastingCause } from "../outcomes/lasting.ts";

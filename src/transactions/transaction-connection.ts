@@ -11,9 +11,6 @@
  */
 
 import { query, retryQuery } from "../call/query.ts";
-import { ConnectionHolder } from "./connection-holder.ts";
-import type { HealthEndpoint } from "../health/state.ts";
-import type { Result } from "../model/result.ts";
 import {
   ClosedError,
   DeadlineError,
@@ -21,12 +18,15 @@ import {
   isHoldfastError,
   UnavailableError,
 } from "../errors.ts";
+import type { HealthEndpoint } from "../health/state.ts";
+import type { Result } from "../model/result.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
+import { inTrace } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
-import { inTrace } from "../observability/trace.ts";
 import { beginTexts, mayBeOnReadOnly } from "./begin.ts";
+import { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
 import { lostEarlier, TRANSACTION_LOST } from "./reserve-loss.ts";
 import {

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { admitWaiting } from "./wait-queue.ts";
 import { isUnasked } from "../../topology/first-round.ts";
 import { probeOnNewSession } from "./new-session-probe.ts";
 import { wait } from "../../async/wait.ts";
+import { admitWaiting } from "./wait-queue.ts";
 import type { FailoverScope } from "../state.ts";
 import { undecidedBy } from "../../topology/rules/primary-claims.ts";
 

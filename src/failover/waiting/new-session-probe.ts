@@ -8,19 +8,19 @@
 import type { RoleReport } from "../../model/role-report.ts";
 import type { Connection } from "../../ports/connector.ts";
 import { connectPatienceMs } from "../../health/probes/connect-time.ts";
-import { NO_NEWS } from "../../health/probes/probe-connection.ts";
 import { probe, probeRivals, wasConfirmedSince } from "../../health/probes/probe.ts";
 import { applyRoleReport } from "../../topology/split-brain.ts";
 import { isRemoved } from "../../health/probes/is-monitored.ts";
+import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import type { FailoverClient, FailoverScope, WriteRefusals } from "../state.ts";
 import type { HealthEndpoint, ProbeResult } from "../../health/state.ts";
-import { type Bound, boundOf, withTimeout } from "../../async/wait.ts";
 import {
   FAST_INTERVAL_MS,
   loginDueInMs,
   MIN_INTERVAL_MS,
 } from "../../health/rules/probe-schedule.ts";
 import { type BorrowedConnection, borrowNew } from "../../health/probes/borrowed-connection.ts";
+import { NO_NEWS } from "../../health/probes/probe-connection.ts";
 
 /** After so long without a refusal the next one has another cause (our choice). */
 const FORGOTTEN_MS = 60_000;
