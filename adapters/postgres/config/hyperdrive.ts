@@ -14,6 +14,7 @@ import { clientFailure } from "../protocol/failure.ts";
 import type { ServerFields } from "../protocol/error-fields.ts";
 import { builtinModule } from "../../runtimes/async-local.ts";
 import { quietly } from "../../../src/model/quietly.ts";
+import { warnOnce } from "../protocol/warn-once.ts";
 
 /** The part of a Hyperdrive binding that holdfast uses. */
 export interface HyperdriveBinding {
@@ -106,15 +107,11 @@ export function bindingProblems(options: Options, isHyperdrive: boolean): Connec
   ];
 }
 
-let hasWarned = false;
-
 /** Warns once per process if the options do not state whether Hyperdrive's cache is on. */
 export function warnOfCache({ cached, fresh }: Options): void {
-  if ((cached ?? fresh) !== undefined || hasWarned) return;
-  hasWarned = true;
-  // oxlint-disable-next-line no-console -- the warning must be visible without an event listener
-  console.warn(
-    "holdfast: the options do not say whether this Hyperdrive has its query cache on. If it has, reads " +
+  if ((cached ?? fresh) !== undefined) return;
+  warnOnce(
+"the options do not say whether this Hyperdrive has its query cache on. If it has, reads " +
       "that must be fresh may return data up to 75 seconds old: the cache cannot be bypassed reliably. " +
       "Use a binding with its cache off (wrangler hyperdrive update <id> --caching-disabled true) and set cached: false, " +
       "or pass such a binding as fresh. " +

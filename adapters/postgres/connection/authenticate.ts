@@ -4,7 +4,7 @@
  * @module
  */
 
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Target } from "../config/options.ts";
@@ -13,6 +13,8 @@ import { type Account, Authentication } from "../protocol/authentication.ts";
 import { nodeModule } from "../protocol/node-modules.ts";
 import { WEB_CRYPTO } from "../protocol/scram.ts";
 import { isWorkerd } from "./workerd.ts";
+import { readCertificate } from "../protocol/certificate.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 
 /** WebCrypto saves a first login 3 ms on workerd and 8 ms on Deno. On Node it is slower, and waits for the thread pool. */
 const prefersWebCrypto = isWorkerd || "Deno" in globalThis;
@@ -51,39 +53,14 @@ function isCertificateVerified(tls: TlsPlan, socket: Socket): boolean {
     "authorized" in socket && socket.authorized === true;
 }
 
-/** The hash of a signature algorithm, by its OID: RSA (RFC 4055), then ECDSA (RFC 5758). */
-const HASHES: Readonly<Record<string, string>> = {
-  "2a864886f70d01010b": "sha256",
-  "2a864886f70d01010c": "sha384",
-  "2a864886f70d01010d": "sha512",
-  "2a8648ce3d040302": "sha256",
-  "2a8648ce3d040303": "sha384",
-  "2a8648ce3d040304": "sha512",
-};
-
 /**
  * The certificate's hash for `tls-server-end-point` (RFC 5929). Returns `undefined` if the runtime does not expose the
- * certificate, or its signature algorithm is not in `HASHES`.
+ * certificate, or its signature algorithm is unknown.
  */
 function certificateHash(socket: Socket): Buffer | undefined {
-  try {
-    const der = Buffer.from((socket as TLSSocket).getPeerCertificate().raw);
-    // A certificate is a sequence of its signed part, the algorithm and the signature (RFC 5280).
-    const signed = contentAt(der, contentAt(der, 0).start);
-    const oid = contentAt(der, contentAt(der, signed.end).start);
-    const hash = HASHES[der.toString("hex", oid.start, oid.end)];
-    return hash === undefined
-      ? undefined
-      : nodeModule("crypto").createHash(hash).update(der).digest();
-  } catch {
-    return undefined;
-  }
-}
-
-/** The byte range of the content of the DER element at offset `at`. */
-function contentAt(der: Buffer, at: number): { readonly start: number; readonly end: number } {
-  const first = der.readUInt8(at + 1);
-  const lengthBytes = Math.max(0, first - 0x80);
-  const start = at + 2 + lengthBytes;
-  return { start, end: start + (lengthBytes === 0 ? first : der.readUIntBE(at + 2, lengthBytes)) };
+  return quietly(() => {
+    const { raw } = (socket as TLSSocket).getPeerCertificate();
+    const { hash } = readCertificate(raw);
+    return hash ? nodeModule("crypto").createHash(hash).update(raw).digest() : undefined;
+  });
 }

@@ -16,6 +16,8 @@ import type { Address } from "../config/addresses.ts";
 import type { TlsPlan } from "../config/tls.ts";
 import { type NativeSockets, WORKER_READ_BYTES, WorkerSocket } from "./worker-socket.ts";
 import { isWorkerd } from "./workerd.ts";
+import { warnOnce } from "../protocol/warn-once.ts";
+import { checkChainOnDeno } from "./deno-chain.ts";
 
 const isBun = "Bun" in globalThis;
 const YES = 83; // S
@@ -128,7 +130,7 @@ async function secure(
   deadline: ConnectDeadline,
 ): Promise<Socket> {
   if (tls.direct && !isWorkerd) {
-    const secured = await established(wrap(socket, tls, [ALPN]), deadline);
+    const secured = await handshake(socket, tls, deadline, [ALPN]);
     if (secured.alpnProtocol === ALPN) return secured;
     // Without ALPN, the peer may be another service with a valid certificate, which must not get the password.
     secured.destroy();
@@ -144,17 +146,19 @@ async function secure(
     socket,
     "data",
     deadline,
-    (bytes) => accepts(bytes, tls) ? established(wrap(socket, tls), deadline) : socket,
+    (bytes) => accepts(bytes, tls) ? handshake(socket, tls, deadline) : socket,
   );
 }
 
-/**
- * Waits for the TLS handshake. Call this right after `wrap`, with no await in between: Deno (2.9.6) may emit
- * `secureConnect` before the next microtask.
- */
-async function established(secured: TLSSocket, deadline: ConnectDeadline): Promise<TLSSocket> {
+async function handshake(socket: Socket, tls: TlsPlan & { readonly on: true }, deadline: ConnectDeadline, protocols?: string[]): Promise<TLSSocket> {
+  if (isWorkerd && tls.options.ca) {
+    warnOnce("Workers ignore tls: { ca }, and trust public certificate authorities only: for a private authority use Hyperdrive");
+  }
+  const secured = wrap(socket, tls, protocols);
   try {
+    // No await may come before this one: Deno (2.9.6) may emit `secureConnect` before the next microtask.
     await next(secured, "secureConnect", deadline);
+    checkChainOnDeno(secured, tls.options);
     return secured;
   } catch (error) {
     secured.destroy();

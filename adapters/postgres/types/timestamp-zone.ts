@@ -11,6 +11,7 @@ import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { offsetMs, offsetText } from "./date-styles.ts";
 import { DAY_MS, writeDate, writeInstant } from "./dates.ts";
 import { ELEMENT_TYPES, TIMESTAMP } from "./type-oids.ts";
+import { warnOnce } from "../protocol/warn-once.ts";
 
 /** The time zone of a `Date` in a `timestamp` or `date` column: UTC, or that of the process. */
 export type TimestampZone = "utc" | "local";
@@ -55,9 +56,8 @@ function warnOfShift(): void {
     return;
   }
   hasWarned = true;
-  // oxlint-disable-next-line no-console -- the warning must be visible without an event listener
-  console.warn(
-    `holdfast: a Date does not come back the same from a timestamp column: it is stored in the time zone ${sentZone}, ` +
+  warnOnce(
+`a Date does not come back the same from a timestamp column: it is stored in the time zone ${sentZone}, ` +
       'and read in that of this process. Give the connector the option timestamp: "utc" or "local", or use timestamptz.',
   );
 }
