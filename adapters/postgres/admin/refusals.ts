@@ -12,6 +12,7 @@
 import { Failure } from "../../../src/model/failure.ts";
 import { firstRow, isRefusal, jsonArray, type RunQuery } from "./internal-query.ts";
 import { TransactionBlocks } from "./transaction-blocks.ts";
+import { evictOldest } from "../protocol/evict-oldest.ts";
 
 /**
  * The functions in internal queries that a server may lack, or deny to a role. They must have no overloads, because
@@ -175,9 +176,8 @@ export class Refusals {
     const named = functionsIn(text).filter((name) => message.split(/\W/).includes(name));
     // A syntax error may quote a function name that is merely near the error.
     const [refused = text] = named.length === 1 && code !== "42601" ? named : [];
-    const [oldest = ""] = this.#refused;
-    if (this.#refused.size === MAX_REFUSED) this.#refused.delete(oldest);
     this.#refused.add(refused);
+    evictOldest(this.#refused, MAX_REFUSED);
   }
 
   /**

@@ -10,6 +10,8 @@
  * @module
  */
 
+import { evictOldest } from "../protocol/evict-oldest.ts";
+
 /**
  * Returns `[server, standby, now, lastMessageAt, overdue, end, replayed, committed]`, with times in milliseconds and
  * positions in bytes.
@@ -67,10 +69,9 @@ export class Lags {
   read([server, ...values]: readonly unknown[]): number | undefined {
     let lag = this.#byServer.get(server);
     if (lag === undefined) {
-      const [oldest] = this.#byServer.keys();
-      if (this.#byServer.size === MAX_SERVERS) this.#byServer.delete(oldest);
       lag = new Lag();
       this.#byServer.set(server, lag);
+      evictOldest(this.#byServer, MAX_SERVERS);
     }
     return lag.read(values);
   }

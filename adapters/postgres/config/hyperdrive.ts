@@ -111,7 +111,7 @@ export function bindingProblems(options: Options, isHyperdrive: boolean): Connec
 export function warnOfCache({ cached, fresh }: Options): void {
   if ((cached ?? fresh) !== undefined) return;
   warnOnce(
-"the options do not say whether this Hyperdrive has its query cache on. If it has, reads " +
+    "the options do not say whether this Hyperdrive has its query cache on. If it has, reads " +
       "that must be fresh may return data up to 75 seconds old: the cache cannot be bypassed reliably. " +
       "Use a binding with its cache off (wrangler hyperdrive update <id> --caching-disabled true) and set cached: false, " +
       "or pass such a binding as fresh. " +

@@ -10,7 +10,7 @@ import type {
   Connector,
   ConnectorProblem,
 } from "../../../src/ports/connector.ts";
-import { clientFailure, connectionFailure } from "../protocol/failure.ts";
+import { clientFailure, connectFailure } from "../protocol/failure.ts";
 import { Inspector, kindOf, type Rules } from "../../../src/ports/inspector.ts";
 
 /** How an error message describes an address that is `undefined`. */
@@ -56,6 +56,6 @@ export function connectLazily(
 ): Connector["connect"] {
   return (options) =>
     options.signal?.aborted === true
-      ? Promise.reject(connectionFailure("ABORT_ERR", "connecting"))
+      ? Promise.reject(connectFailure("ABORT_ERR"))
       : Promise.resolve(create(options));
 }

@@ -6,7 +6,7 @@
 
 import type { Failure } from "../../../src/model/failure.ts";
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
-import { connectionFailure, silentFailure } from "../protocol/failure.ts";
+import { connectFailure, silentFailure } from "../protocol/failure.ts";
 import { beginWait, PLATFORM_CLOCK } from "../../wire/wait.ts";
 
 /** Settles like `work`, or rejects on timeout or abort. Does not cancel `work`. */
@@ -32,7 +32,7 @@ export class ConnectDeadline {
       if (how === "done") return;
       this.#failure = how === "late" && this.isReached
         ? silentFailure()
-        : connectionFailure(how === "late" ? "CONNECT_TIMEOUT" : "ABORT_ERR", "connecting");
+        : connectFailure(how === "late" ? "CONNECT_TIMEOUT" : "ABORT_ERR");
       for (const listener of listeners) listener(this.#failure);
     }, signal);
     if (signal?.aborted === true) this.#end("aborted");

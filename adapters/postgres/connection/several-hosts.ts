@@ -15,7 +15,7 @@ import type {
 import { firstRow } from "../admin/internal-query.ts";
 import type { SessionType } from "../config/url.ts";
 import { withinDeadline } from "./connect-deadline.ts";
-import { alreadyEndedFailure, connectionFailure, socketFailure } from "../protocol/failure.ts";
+import { alreadyEndedFailure, connectFailure, socketFailure } from "../protocol/failure.ts";
 
 type Connect = Connector["connect"];
 
@@ -68,7 +68,7 @@ export function toFirstOf(hosts: readonly Connect[], wanted: HostRequirement): C
     const required = wanted === "not read-only" ? "read-write" : wanted;
     const unfit =
       `No host is ${required}, as target_session_attrs requires: add such a host, or omit it`;
-    let failure = connectionFailure("NO_SUCH_HOST", "connecting", unfit);
+    let failure = connectFailure("NO_SUCH_HOST", unfit);
     for (const [i, host] of order.entries()) {
       // With a fallback at hand, skip a host that timed out. A host that refused the connection is cheap to retry.
       const isSilent = isAvoided(host) && failures.get(host)?.isSilent === true;
@@ -88,7 +88,7 @@ export function toFirstOf(hosts: readonly Connect[], wanted: HostRequirement): C
         if (fit === "fair" && fallback === undefined) fallback = connection;
         else void connection.close();
       } catch (error) {
-        failure = socketFailure(error, "connecting");
+        failure = socketFailure(error);
         // An authentication failure ends the search, as in libpq, and so does the caller's abort.
         if (options.signal?.aborted === true || failure.code?.startsWith("28") === true) break;
         const at = performance.now();
@@ -139,7 +139,7 @@ async function queryState(
     const answer = connection.run(STATE, [], { prepare: false, raw: true });
     return firstRow(await withinDeadline(limits, answer));
   } catch (error) {
-    const failure = socketFailure(error, "connecting");
+    const failure = socketFailure(error);
     if (failure.connection === "usable") return [];
     connection.destroy();
     throw alreadyEndedFailure(failure);

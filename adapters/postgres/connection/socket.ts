@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { builtinModule } from "../../runtimes/async-local.ts";
-import { connectionFailure, socketFailure } from "../protocol/failure.ts";
+import { connectFailure, socketFailure } from "../protocol/failure.ts";
 import { MessageWriter } from "../protocol/frontend.ts";
 import { nodeModule } from "../protocol/node-modules.ts";
 import type { ConnectDeadline } from "./connect-deadline.ts";
@@ -17,11 +17,10 @@ import type { TlsPlan } from "../config/tls.ts";
 import { type NativeSockets, WORKER_READ_BYTES, WorkerSocket } from "./worker-socket.ts";
 import { isWorkerd } from "./workerd.ts";
 import { warnOnce } from "../protocol/warn-once.ts";
-import { checkChainOnDeno } from "./deno-chain.ts";
+import { checkChain } from "./deno-chain.ts";
+import { SSL_ACCEPTED, SSL_DECLINED } from "../protocol/codes.ts";
 
 const isBun = "Bun" in globalThis;
-const YES = 83; // S
-const NO = 78; // N
 const ALPN = "postgresql";
 /** The size of the shared read buffer (our choice). */
 const READ_BUFFER_BYTES = 262_144;
@@ -43,7 +42,7 @@ export async function openSocket(address: Address, deadline: ConnectDeadline): P
     return address.tls.on ? await secure(socket, address.tls, deadline) : socket;
   } catch (error) {
     socket.destroy();
-    const isUnexplained = !isConnected && socketFailure(error, "connecting").code === undefined;
+    const isUnexplained = !isConnected && socketFailure(error).code === undefined;
     if (!(isUnexplained && socket instanceof WorkerSocket)) throw error;
     failedAddresses.add(address);
     return await openSocket(address, deadline);
@@ -90,7 +89,7 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
     socket = nodeModule("net").connect({ ...destination, ...reading });
   } catch (error) {
     // Deno 2.5 and earlier refuse `onread`.
-    if (socketFailure(error, "connecting").code !== "ERR_NOT_IMPLEMENTED") throw error;
+    if (socketFailure(error).code !== "ERR_NOT_IMPLEMENTED") throw error;
     socket = nodeModule("net").connect(destination);
   }
   return socket;
@@ -137,7 +136,7 @@ async function secure(
     const message =
       "The server did not agree on PostgreSQL's protocol (ALPN), which direct TLS requires. " +
       "Before PostgreSQL 17, or behind a proxy without it, use sslnegotiation=postgres";
-    throw connectionFailure("ERR_TLS_ALPN", "connecting", message);
+    throw connectFailure("ERR_TLS_ALPN", message);
   }
   socket.write(new MessageWriter().sslRequest().take());
   // Start TLS synchronously in the event: workerd begins its next read right after, and cannot upgrade a socket with a
@@ -150,21 +149,28 @@ async function secure(
   );
 }
 
-async function handshake(socket: Socket, tls: TlsPlan & { readonly on: true }, deadline: ConnectDeadline, protocols?: string[]): Promise<TLSSocket> {
+async function handshake(
+  socket: Socket,
+  tls: TlsPlan & { readonly on: true },
+  deadline: ConnectDeadline,
+  protocols?: string[],
+): Promise<TLSSocket> {
   if (isWorkerd && tls.options.ca) {
-    warnOnce("Workers ignore tls: { ca }, and trust public certificate authorities only: for a private authority use Hyperdrive");
+    warnOnce(
+      "tls: { ca } is ignored. Workers trust public certificate authorities only: for a private authority use Hyperdrive",
+    );
   }
   const secured = wrap(socket, tls, protocols);
   try {
     // No await may come before this one: Deno (2.9.6) may emit `secureConnect` before the next microtask.
     await next(secured, "secureConnect", deadline);
-    checkChainOnDeno(secured, tls.options);
+    if ("Deno" in globalThis) await checkChain(secured, tls.options);
     return secured;
   } catch (error) {
     secured.destroy();
     // workerd reports a rejected certificate only as "internal error".
-    if (isWorkerd && socketFailure(error, "connecting").code === undefined) {
-      throw connectionFailure("TLS_HANDSHAKE", "connecting");
+    if (isWorkerd && socketFailure(error).code === undefined) {
+      throw connectFailure("TLS_HANDSHAKE");
     }
     throw error;
   }
@@ -173,13 +179,12 @@ async function handshake(socket: Socket, tls: TlsPlan & { readonly on: true }, d
 /** Whether the server accepted the SSLRequest. Throws if it declined and plaintext is not allowed. */
 function accepts(bytes: Buffer, tls: TlsPlan & { readonly on: true }): boolean {
   // Extra bytes may have been injected by an attacker, to be read as if they were encrypted (CVE-2021-23222).
-  if (bytes.length !== 1) throw connectionFailure("PROTOCOL", "connecting");
-  if (bytes[0] === YES) return true;
-  if (bytes[0] !== NO) throw connectionFailure("PROTOCOL", "connecting");
+  if (bytes.length !== 1) throw connectFailure("PROTOCOL");
+  if (bytes[0] === SSL_ACCEPTED) return true;
+  if (bytes[0] !== SSL_DECLINED) throw connectFailure("PROTOCOL");
   if (tls.orClear) return false;
-  throw connectionFailure(
+  throw connectFailure(
     "ERR_TLS_NOT_OFFERED",
-    "connecting",
     'The server has no TLS. If the network is trusted, use sslmode=disable in the URL, or tls: "disable", and leave out channel_binding=require',
   );
 }
@@ -224,14 +229,14 @@ function next<T = void>(
         // Without `take`, `T` is `void`.
         resolve(take?.(bytes ?? Buffer.alloc(0)) as T);
       } catch (error) {
-        reject(socketFailure(error, "connecting"));
+        reject(socketFailure(error));
       }
     };
     const onError = (error: unknown): void => {
       done();
-      reject(socketFailure(error, "connecting"));
+      reject(socketFailure(error));
     };
-    const closed = (): void => onError(connectionFailure("CONNECTION_CLOSED", "connecting"));
+    const closed = (): void => onError(connectFailure("CONNECTION_CLOSED"));
     socket.on(event, onEvent);
     socket.on("error", onError);
     socket.on("close", closed);

@@ -18,7 +18,7 @@ import type { BackendProcess } from "../admin/server-processes.ts";
 import type { Target } from "../config/options.ts";
 import type { Account } from "../protocol/authentication.ts";
 import { malformed } from "../protocol/backend.ts";
-import { alreadyEndedFailure, connectionFailure, silentFailure } from "../protocol/failure.ts";
+import { alreadyEndedFailure, connectFailure, silentFailure } from "../protocol/failure.ts";
 import { beginAuthentication } from "./authenticate.ts";
 import { expectAnswers, type LoginQuery, rowsOf, writeLoginQueries } from "./login-queries.ts";
 import type { Pipeline } from "./pipeline.ts";
@@ -124,7 +124,7 @@ function logIn(
         (row) => {
           clearTimeout(timer);
           if (isOpen && status.isSequential) {
-            pipeline.end(connectionFailure("PROTOCOL", "connecting"));
+            pipeline.end(connectFailure("PROTOCOL"));
             return reject(pipeline.endedBy);
           }
           if (isOpen) pipeline.state = "open";
@@ -147,9 +147,7 @@ function logIn(
     pipeline.authenticate = (body) => {
       const hashing = authentication.reply(body, writes);
       if (hashing === undefined) sendReply();
-      else {hashing.then(sendReply).catch(() =>
-          pipeline.end(connectionFailure("PROTOCOL", "connecting"))
-        );}
+      else hashing.then(sendReply).catch(() => pipeline.end(connectFailure("PROTOCOL")));
       return authentication.step === "accepted";
     };
     const ready = (): void => {

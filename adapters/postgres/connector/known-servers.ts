@@ -11,6 +11,7 @@ import type { Connection } from "../../../src/ports/connector.ts";
 import type { Target } from "../config/options.ts";
 import type { Description } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../protocol/failure.ts";
+import { evictOldest } from "../protocol/evict-oldest.ts";
 
 /** The maximum number of cached servers. The oldest entry is evicted, but existing connectors keep using it. */
 const MAX_SERVERS = 16;
@@ -35,8 +36,7 @@ export function knownServer(target: Target): KnownServer {
   const key = keyOf(target);
   const known = servers.get(key) ?? fresh;
   servers.set(key, known);
-  const [oldest] = servers.keys();
-  if (servers.size > MAX_SERVERS && oldest !== undefined) servers.delete(oldest);
+  evictOldest(servers, MAX_SERVERS);
   return known;
 }
 
@@ -91,7 +91,7 @@ class LoginHistory {
         else if (isDirect) this.#state = "unknown";
         return connection;
       } catch (error) {
-        if (!hasBegun || isRefusal(socketFailure(error, "connecting"))) throw error;
+        if (!hasBegun || isRefusal(socketFailure(error))) throw error;
         hasFailed = true;
         if (this.#state === "direct") this.#state = "fails";
         else if (this.#state !== "fails") this.#state = "unknown";

@@ -71,7 +71,7 @@ export class Logins {
       if (this.#refused?.loginKey === loginKey) this.#refused = undefined;
       return result;
     } catch (error) {
-      const { code, message } = socketFailure(error, "connecting");
+      const { code, message } = socketFailure(error);
       if (code === WRONG_PASSWORD && this.#refused?.loginKey !== loginKey) {
         this.#refused = { loginKey, message, times: 1, retryAt: retryAt(1) };
       } else if (code !== WRONG_PASSWORD && before !== undefined) {

@@ -62,7 +62,7 @@ export function opener(target: Target, logins: Logins): Connect {
           await opened.login(ahead && { began: ahead.began, sendEarly: send }, options.asksRole);
           return opened;
         } catch (error) {
-          const failure = socketFailure(error, "connecting");
+          const failure = socketFailure(error);
           opened.end(failure);
           const fewer = withoutRefused(sent, failure.message);
           if (fewer === undefined) throw error;
@@ -75,7 +75,7 @@ export function opener(target: Target, logins: Logins): Connect {
       const logIn = () => known.logins.connect(open, () => hasTime);
       return await logins.attempt(account, logIn);
     } catch (error) {
-      throw socketFailure(error, "connecting");
+      throw socketFailure(error);
     } finally {
       deadline.stop();
     }

@@ -21,7 +21,7 @@ import type {
   TransactionState,
   Vitals,
 } from "../../../src/ports/connector.ts";
-import { busy, connectionFailure } from "../protocol/failure.ts";
+import { busy, connectFailure } from "../protocol/failure.ts";
 import type { Connect } from "./open.ts";
 import { connectLazily } from "../config/raw-options.ts";
 
@@ -117,7 +117,7 @@ class TwoBindingConnection implements Connection {
   }
 
   async #connectionTo(binding: BindingName): Promise<Connection> {
-    if (this.#isClosed) throw connectionFailure("CONNECTION_ENDED", "connecting");
+    if (this.#isClosed) throw connectFailure("CONNECTION_ENDED");
     const before = this.#connection;
     if (this.#isOpening) throw busy();
     if (before !== undefined && (this.#binding === binding || before.inTransaction === true)) {
@@ -139,7 +139,7 @@ class TwoBindingConnection implements Connection {
       const connection = await this.#bindings[binding](options);
       if (this.#abortController.signal.aborted) {
         connection.destroy();
-        throw connectionFailure("CONNECTION_DESTROYED", "connecting");
+        throw connectFailure("CONNECTION_DESTROYED");
       }
       connection.onLost = () => {
         this.#isClosed = true;
@@ -152,7 +152,7 @@ class TwoBindingConnection implements Connection {
       this.#isClosed = true;
       // The abort came from `destroy` or `close`, not from the caller's signal.
       throw error instanceof Failure && error.code === "ABORT_ERR"
-        ? connectionFailure("CONNECTION_DESTROYED", "connecting")
+        ? connectFailure("CONNECTION_DESTROYED")
         : error;
     } finally {
       this.#isOpening = false;

@@ -6,12 +6,12 @@
  */
 
 import { Buffer } from "node:buffer";
-import { connectionFailure } from "./failure.ts";
+import { connectFailure } from "./failure.ts";
 import type { MessageWriter } from "./frontend.ts";
 import { nodeModule } from "./node-modules.ts";
 import { Scram, type ScramCrypto } from "./scram.ts";
+import { CLEAR_TEXT, MD5, OK, SASL, SASL_CONTINUE, SASL_FINAL } from "./codes.ts";
 
-const [OK, CLEAR_TEXT, MD5, SASL, SASL_CONTINUE, SASL_FINAL] = [0, 3, 5, 10, 11, 12];
 const UNSUPPORTED: Readonly<Record<number, string>> = { 2: "Kerberos", 7: "GSSAPI", 9: "SSPI" };
 
 /** On Node the global `crypto` is a second module, whose loading would add 5 % to the time to the first row. */
@@ -76,7 +76,7 @@ export class Authentication {
    */
   reply(body: Buffer, out: MessageWriter): Promise<void> | void {
     if (body.length < 4 || this.step === "accepted") {
-      throw connectionFailure("PROTOCOL", "connecting");
+      throw connectFailure("PROTOCOL");
     }
     const type = body.readUInt32BE(0);
     const data = body.subarray(4);
@@ -102,7 +102,7 @@ export class Authentication {
         return this.#beginScram(data.toString().split("\0"), out);
       case SASL_CONTINUE:
       case SASL_FINAL:
-        throw connectionFailure("PROTOCOL", "connecting");
+        throw connectFailure("PROTOCOL");
       default:
         throw unsupported(UNSUPPORTED[type] ?? `method ${type}`);
     }
@@ -136,31 +136,28 @@ export class Authentication {
     // A pooler such as Supavisor may refuse a login with SCRAM's own error (RFC 5802, section 7).
     if (type === SASL_FINAL && text.startsWith("e=")) {
       const message = "The server refused the login. Check the user and the password";
-      throw connectionFailure("SASL_SIGNATURE_MISMATCH", "connecting", message);
+      throw connectFailure("SASL_SIGNATURE_MISMATCH", message);
     }
     if (type === SASL_FINAL && this.step === "replied" && text.startsWith("v=")) {
-      if (!scram.isProof(text)) throw connectionFailure("SASL_SIGNATURE_MISMATCH", "connecting");
+      if (!scram.isProof(text)) throw connectFailure("SASL_SIGNATURE_MISMATCH");
       this.step = "verified";
     } else if (type === OK && this.step === "verified") this.step = "accepted";
-    else {throw connectionFailure(
+    else {throw connectFailure(
         type === OK ? "SASL_SIGNATURE_MISMATCH" : "PROTOCOL",
-        "connecting",
       );}
   }
 }
 
 function unsupported(method: string): Error {
-  return connectionFailure(
+  return connectFailure(
     "AUTH_TYPE_NOT_IMPLEMENTED",
-    "connecting",
     `The server asks for a login by ${method}. Supported in pg_hba.conf: scram-sha-256, md5, password, cert`,
   );
 }
 
 function unbound(): Error {
-  return connectionFailure(
+  return connectFailure(
     "AUTH_TYPE_NOT_IMPLEMENTED",
-    "connecting",
     "The login cannot be bound to TLS, as channel_binding=require asks, so no password was sent. " +
       "Use TLS, and scram-sha-256 in pg_hba.conf, or leave channel_binding out",
   );

@@ -6,7 +6,9 @@
 
 import { Buffer } from "node:buffer";
 
-const [BIT_STRING, SEQUENCE, VERSION] = [0x03, 0x30, 0xa0];
+type Bytes = Buffer<ArrayBuffer>;
+
+const BIT_STRING = 0x03, SEQUENCE = 0x30, VERSION = 0xa0;
 /** From this value on, the first byte of a length counts the bytes that follow. */
 const LONG_FORM = 0x80;
 
@@ -21,13 +23,13 @@ const HASHES: Readonly<Record<string, string>> = {
 };
 
 interface CertificateParts {
-  readonly signed: Buffer;
-  readonly signature: Buffer;
+  readonly signed: Bytes;
+  readonly signature: Bytes;
   /** The hash of the signature algorithm, if it is in `HASHES`. */
   readonly hash: string | undefined;
   readonly isVersion1: boolean;
   /** The certificate as DER requires it: with the shortest lengths, and nothing after the signature. */
-  readonly canonical: Buffer;
+  readonly canonical: Bytes;
 }
 
 /** May throw if `der` is no certificate. */
@@ -49,7 +51,16 @@ export function readCertificate(der: Uint8Array): CertificateParts {
   };
 }
 
-function readElement(der: Buffer): [content: Buffer, rest: Buffer] {
+/** Converts an ECDSA signature to WebCrypto's format: its two integers, each of `size` bytes. */
+export function readEcdsaSignature(signature: Bytes, size: number): Bytes {
+  const [r, rest] = readElement(readElement(signature)[0]);
+  const [s] = readElement(rest);
+  return Buffer.concat(
+    [r, s].map((integer) => Buffer.concat([Buffer.alloc(size), integer]).subarray(-size)),
+  );
+}
+
+function readElement(der: Bytes): [content: Bytes, rest: Bytes] {
   const first = der.readUInt8(1);
   const lengthBytes = Math.max(0, first - LONG_FORM);
   const start = 2 + lengthBytes;
@@ -57,7 +68,7 @@ function readElement(der: Buffer): [content: Buffer, rest: Buffer] {
   return [der.subarray(start, end), der.subarray(end)];
 }
 
-function element(tag: number, ...parts: Buffer[]): Buffer {
+function element(tag: number, ...parts: Buffer[]): Bytes {
   const { length } = Buffer.concat(parts);
   const lengthBytes = length >> 8 ? [length >> 8, length] : [length];
   if (length >= LONG_FORM) lengthBytes.unshift(LONG_FORM + lengthBytes.length);

@@ -49,32 +49,32 @@ export interface ServerFields {
 }
 
 /** The field name for each type byte (PostgreSQL manual, "Error and Notice Message Fields"). */
-const NAMES: ReadonlyMap<string, keyof ServerFields> = new Map([
-  ["V", "severity"],
-  ["S", "severity_local"],
-  ["C", "code"],
-  ["M", "message"],
-  ["D", "detail"],
-  ["H", "hint"],
-  ["P", "position"],
-  ["s", "schema_name"],
-  ["t", "table_name"],
-  ["c", "column_name"],
-  ["n", "constraint_name"],
-  ["R", "routine"],
-  ["W", "where"],
-  ["d", "data type_name"],
-  ["p", "internal_position"],
-  ["q", "internal_query"],
-  ["F", "file"],
-  ["L", "line"],
-]);
+const NAMES: Readonly<Record<string, keyof ServerFields>> = {
+  V: "severity",
+  S: "severity_local",
+  C: "code",
+  M: "message",
+  D: "detail",
+  H: "hint",
+  P: "position",
+  s: "schema_name",
+  t: "table_name",
+  c: "column_name",
+  n: "constraint_name",
+  R: "routine",
+  W: "where",
+  d: "data type_name",
+  p: "internal_position",
+  q: "internal_query",
+  F: "file",
+  L: "line",
+};
 
 /** Parses the body of an ErrorResponse or NoticeResponse, `bytes[from .. to]`. */
 export function readFields(bytes: Buffer, from: number, to: number): ServerFields {
   const fields: { -readonly [Name in keyof ServerFields]: string } = {};
   for (const part of bytes.toString("utf8", from, to).split("\0")) {
-    const name = NAMES.get(part.charAt(0));
+    const name = NAMES[part.charAt(0)];
     if (name !== undefined) fields[name] = part.slice(1);
   }
   return fields;

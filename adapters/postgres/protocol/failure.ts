@@ -52,9 +52,14 @@ export function connectionFailure(code: string, phase: FailurePhase, message?: s
   });
 }
 
+/** A {@link connectionFailure} before any statement was sent. */
+export function connectFailure(code: string, message?: string): Failure {
+  return connectionFailure(code, "connecting", message);
+}
+
 /** The failure of a statement that was never sent, because its connection had already ended. */
 export function alreadyEndedFailure(endedBy: Failure | undefined): Failure {
-  if (endedBy === undefined) return connectionFailure("CONNECTION_ENDED", "connecting");
+  if (endedBy === undefined) return connectFailure("CONNECTION_ENDED");
   return changed(endedBy, { phase: "connecting", connection: "broken" });
 }
 
@@ -65,7 +70,7 @@ const TRUST =
   "checking the certificate: sslmode=require";
 
 /** An error of a socket, of a name lookup or of TLS. */
-export function socketFailure(error: unknown, phase: FailurePhase): Failure {
+export function socketFailure(error: unknown, phase: FailurePhase = "connecting"): Failure {
   if (error instanceof Failure) return error;
   const code = codeOf(error);
   if (code === undefined) {
@@ -213,7 +218,7 @@ export function credentialsFailure(thrown: unknown): Failure {
   const isLate = thrown instanceof Failure;
   const reason = isLate ? "the function timed out" : messageOf(thrown);
   const message = `There are no credentials for a new connection: ${reason}`;
-  return connectionFailure(CREDENTIALS_FAILED, "connecting", message);
+  return connectFailure(CREDENTIALS_FAILED, message);
 }
 
 function messageOf(error: unknown): string {

@@ -5,6 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import { BINARY_FORMAT, PROTOCOL_3_0, SSL_REQUEST_CODE, TEXT_FORMAT } from "./codes.ts";
 
 /** An encoded parameter: a string, a positive 32-bit integer, bytes for the binary format, or NULL. */
 export type BindValue = string | number | Uint8Array | null;
@@ -19,9 +20,6 @@ const EMPTY: Buffer = Buffer.alloc(0);
 const MEASURED_FROM = 65_536;
 /** Up to this length, copying an ASCII string in a loop is faster than `Buffer.write`. */
 const SHORT_TEXT = 40;
-const PROTOCOL_3_0 = 0x30000;
-const SSL_REQUEST_CODE = 80_877_103;
-const [TEXT_FORMAT, BINARY_FORMAT] = [0, 1];
 const NONE: readonly number[] = [];
 
 /**

@@ -14,7 +14,10 @@ import type * as tls from "node:tls";
 import { builtinModule } from "../../runtimes/async-local.ts";
 
 interface NodeModules {
-  crypto: Pick<typeof crypto, "createHash" | "createHmac" | "pbkdf2Sync" | "randomBytes" | "verify" | "X509Certificate">;
+  crypto: Pick<
+    typeof crypto,
+    "createHash" | "createHmac" | "pbkdf2Sync" | "randomBytes" | "X509Certificate"
+  >;
   net: Pick<typeof net, "connect">;
   os: Pick<typeof os, "userInfo">;
   process: NodeJS.Process;

@@ -4,8 +4,9 @@
  * @module
  */
 
-import { connectionFailure } from "./failure.ts";
+import { connectFailure } from "./failure.ts";
 import { saslprep } from "./saslprep.ts";
+import { evictOldest } from "./evict-oldest.ts";
 
 /**
  * The login fails if the server requests more PBKDF2 iterations than this, because hashing cannot be cancelled and may
@@ -94,7 +95,7 @@ export class Scram {
     const [, nonce = "", salt = "", iterations] = SERVER_FIRST.exec(serverFirst) ?? [];
     const added = nonce.slice(this.#nonce.length);
     if (!nonce.startsWith(this.#nonce) || added === "" || Number(iterations) > MAX_ITERATIONS) {
-      throw connectionFailure("PROTOCOL", "connecting");
+      throw connectFailure("PROTOCOL");
     }
     this.isLikePostgres = POSTGRES_NONCE.test(added);
     const keys = yield* this.#keysOf(saslprep(password), salt, Number(iterations));
@@ -132,9 +133,8 @@ export class Scram {
     const clientKey = yield crypto.hmac(salted, "Client Key");
     const storedKey = yield crypto.digest(clientKey);
     const keys = { clientKey, storedKey, serverKey: yield crypto.hmac(salted, "Server Key") };
-    const [oldest] = cache.keys();
-    if (cache.size === MAX_CACHED && oldest !== undefined) cache.delete(oldest);
     cache.set(key, keys);
+    evictOldest(cache, MAX_CACHED);
     return keys;
   }
 }

@@ -57,7 +57,7 @@ function warnOfShift(): void {
   }
   hasWarned = true;
   warnOnce(
-`a Date does not come back the same from a timestamp column: it is stored in the time zone ${sentZone}, ` +
+    `a Date does not come back the same from a timestamp column: it is stored in the time zone ${sentZone}, ` +
       'and read in that of this process. Give the connector the option timestamp: "utc" or "local", or use timestamptz.',
   );
 }

@@ -7,7 +7,15 @@
 export const BOOL = 16;
 export const BYTEA = 17;
 export const INT8 = 20;
+export const INT4 = 23;
+export const TEXT = 25;
+export const FLOAT4 = 700;
 export const FLOAT8 = 701;
+export const BPCHAR = 1042;
+export const VARCHAR = 1043;
+export const TIME = 1083;
+export const NUMERIC = 1700;
+export const UUID = 2950;
 export const JSON_TYPE = 114;
 export const JSONB = 3802;
 export const DATE = 1082;

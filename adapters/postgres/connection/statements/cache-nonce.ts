@@ -9,8 +9,7 @@
 
 import type { BindValue } from "../../protocol/frontend.ts";
 import { wordsIn } from "../../../../src/statement/lexer.ts";
-
-const UUID = 2950;
+import { UUID } from "../../types/type-oids.ts";
 
 /** The parameters of a Parse and its Bind. */
 export interface Parameters {

@@ -14,17 +14,26 @@ import { isJsDateText } from "../../types/date-texts.ts";
 import { isDate } from "../../types/is-date.ts";
 import {
   BOOL,
+  BPCHAR,
   BYTEA,
   DATE,
   DATE_TYPES,
   ELEMENT_TYPES,
+  FLOAT4,
+  FLOAT8,
+  INT4,
   INT8,
   isJson,
   isUserDefinedType,
   JSON_TYPE,
   JSONB,
+  NUMERIC,
+  TEXT,
+  TIME,
   TIMESTAMP,
   TIMESTAMPTZ,
+  UUID,
+  VARCHAR,
 } from "../../types/type-oids.ts";
 import { typeHint, unwrapped } from "../../types/typed-value.ts";
 import type { Description } from "./descriptions.ts";
@@ -36,9 +45,6 @@ const INTEGER_RANGES: ReadonlyMap<number, readonly [number, number]> = new Map([
   [26, [0, 2 ** 32 - 1]],
   [20, [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]],
 ]);
-const [INT4, FLOAT4, FLOAT8, NUMERIC] = [23, 700, 701, 1700];
-const [TEXT, VARCHAR, BPCHAR] = [25, 1043, 1042];
-const [UUID, TIME] = [2950, 1083];
 /** Types that preserve their input text: "char", name, xml, pg_lsn, regclass, regtype, regconfig. */
 const TEXT_LIKE: ReadonlySet<number> = new Set([18, 19, 142, 3220, 2205, 2206, 3734]);
 /** int4range, numrange, tsrange, tstzrange, daterange, int8range. */

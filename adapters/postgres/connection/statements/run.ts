@@ -14,6 +14,7 @@ import type { Answer, RawRow } from "../../../../src/model/result.ts";
 import { uncacheable } from "../../config/hyperdrive.ts";
 import { isUnsupportedOrForbidden, type ServerFields } from "../../protocol/error-fields.ts";
 import {
+  connectFailure,
   connectionFailure,
   notRun,
   outdatedFailure,
@@ -188,7 +189,7 @@ export class Run implements Request {
       if (failure !== undefined) this.#finish(failure);
       // Outside a transaction block, the settings have ended with their request.
       else if (before.options.settings && !this.#sender.pipeline.inTransaction) {
-        this.#abandon(connectionFailure("PROTOCOL", "connecting"));
+        this.#abandon(connectFailure("PROTOCOL"));
       } else this.send();
     }).send();
   }

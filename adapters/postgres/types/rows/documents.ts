@@ -9,8 +9,8 @@ import type { Buffer } from "node:buffer";
 import { parseDocument } from "../../../wire/exact-json.ts";
 import { readSmallJson } from "./small-json.ts";
 import { readString } from "./strings.ts";
+import { MINUS, NINE, PLUS, POINT, ZERO } from "./ascii.ts";
 
-const PLUS = 43, MINUS = 45, POINT = 46, ZERO = 48, NINE = 57;
 /** A number with 16 or more digits may be rounded, and an exponent with 3 may overflow (as in `exact-json.ts`). */
 const LONG_NUMBER = 16, LONG_EXPONENT = 3;
 /**

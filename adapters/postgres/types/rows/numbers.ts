@@ -6,8 +6,8 @@
 
 import type { Buffer } from "node:buffer";
 import { readString } from "./strings.ts";
+import { MINUS, POINT, ZERO } from "./ascii.ts";
 
-const MINUS = 45, POINT = 46, ZERO = 48;
 /** The powers of ten that a double holds exactly. */
 const POWERS = /* @__PURE__ */ Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`));
 /** 2^27 + 1: splits a double into halves whose products are exact (Dekker 1971). */

@@ -18,13 +18,13 @@ import {
 import type { TypeMap } from "../type-map.ts";
 import { readString } from "./strings.ts";
 import type { ValueReader } from "./text-format.ts";
+import { OPEN_BRACE, OPEN_BRACKET } from "./ascii.ts";
 
 /**
  * Types that this driver and `pg` decode alike, also in arrays: bool, int2, int4, text, oid, float4, float8, varchar,
  * uuid.
  */
 const SAME_TYPES: readonly number[] = [BOOL, 21, 23, 25, 26, 700, 701, 1043, 2950];
-const OPEN_ARRAY = 91, OPEN_OBJECT = 123;
 
 /**
  * Adapts `read`, the driver's own reader of a column, for a raw row. Returns `undefined` if the column must stay text.
@@ -43,7 +43,7 @@ export function rawValueReader(
   if (SAME_TYPES.includes(element) || (type === BYTEA && "Buffer" in globalThis)) return read;
   if (type === JSON_TYPE || type === JSONB) {
     return (bytes, from, to) =>
-      bytes[from] === OPEN_OBJECT || bytes[from] === OPEN_ARRAY
+      bytes[from] === OPEN_BRACE || bytes[from] === OPEN_BRACKET
         ? read(bytes, from, to)
         : readString(bytes, from, to);
   }

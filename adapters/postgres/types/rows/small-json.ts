@@ -8,9 +8,22 @@
 import type { Buffer } from "node:buffer";
 import { readFloat } from "./numbers.ts";
 import { latin1, readAscii, readString } from "./strings.ts";
+import {
+  BACKSLASH,
+  CLOSE_BRACE,
+  CLOSE_BRACKET,
+  COLON,
+  COMMA,
+  MINUS,
+  NINE,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+  POINT,
+  QUOTE,
+  SPACE,
+  ZERO,
+} from "./ascii.ts";
 
-const SPACE = 32, QUOTE = 34, COMMA = 44, MINUS = 45, POINT = 46, ZERO = 48, NINE = 57, COLON = 58;
-const OPEN_ARRAY = 91, BACKSLASH = 92, CLOSE_ARRAY = 93, OPEN_OBJECT = 123, CLOSE_OBJECT = 125;
 /** A double preserves any number of up to this many characters. */
 const MAX_NUMBER_LENGTH = 15;
 /**
@@ -37,8 +50,8 @@ function readValue(bytes: Buffer, after: number, to: number): unknown {
   if (from >= to) return undefined;
   if (first === QUOTE) return readQuoted(bytes, from + 1, to);
   if (first <= NINE) return readNumber(bytes, from, to);
-  if (first === OPEN_OBJECT) return readMembers(bytes, from + 1, to);
-  if (first === OPEN_ARRAY) return readItems(bytes, from + 1, to);
+  if (first === OPEN_BRACE) return readMembers(bytes, from + 1, to);
+  if (first === OPEN_BRACKET) return readItems(bytes, from + 1, to);
   if (takes(bytes, from, "true")) return true;
   if (takes(bytes, from, "false")) return false;
   return takes(bytes, from, "null") ? null : undefined;
@@ -47,8 +60,8 @@ function readValue(bytes: Buffer, after: number, to: number): unknown {
 function readMembers(bytes: Buffer, from: number, to: number): object | undefined {
   const members: Record<string, unknown> = {};
   cursor.at = from + 1;
-  if (bytes[from] === CLOSE_OBJECT) return members;
-  for (let at = from, mark = COMMA; mark !== CLOSE_OBJECT; at = cursor.at) {
+  if (bytes[from] === CLOSE_BRACE) return members;
+  for (let at = from, mark = COMMA; mark !== CLOSE_BRACE; at = cursor.at) {
     const key = mark === COMMA ? readKey(bytes, skipBlanks(bytes, at, to), to) : undefined;
     if (key === undefined || readMark(bytes, to) !== COLON) return undefined;
     const value = readValue(bytes, cursor.at, to);
@@ -62,8 +75,8 @@ function readMembers(bytes: Buffer, from: number, to: number): object | undefine
 function readItems(bytes: Buffer, from: number, to: number): unknown[] | undefined {
   const items: unknown[] = [];
   cursor.at = from + 1;
-  if (bytes[from] === CLOSE_ARRAY) return items;
-  for (let at = from, mark = COMMA; mark !== CLOSE_ARRAY; at = cursor.at) {
+  if (bytes[from] === CLOSE_BRACKET) return items;
+  for (let at = from, mark = COMMA; mark !== CLOSE_BRACKET; at = cursor.at) {
     const value = mark === COMMA ? readValue(bytes, at, to) : undefined;
     if (value === undefined) return undefined;
     items.push(value);

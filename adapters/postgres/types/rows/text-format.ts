@@ -20,12 +20,21 @@ import {
 import { readJson } from "./documents.ts";
 import { readFloat, readInteger } from "./numbers.ts";
 import { latin1, readString } from "./strings.ts";
+import {
+  BACKSLASH,
+  CLOSE_BRACE,
+  COLON,
+  COMMA,
+  MINUS,
+  OPEN_BRACE,
+  PLUS,
+  POINT,
+  QUOTE,
+  ZERO,
+} from "./ascii.ts";
 
 /** Decodes the value from offset `from` up to `to` (exclusive). The result must not share memory with `bytes`. */
 export type ValueReader = (bytes: Buffer, from: number, to: number) => unknown;
-
-const QUOTE = 34, PLUS = 43, COMMA = 44, MINUS = 45, POINT = 46, ZERO = 48, COLON = 58;
-const BACKSLASH = 92, OPEN = 123, CLOSE = 125;
 
 const READERS: ReadonlyMap<number, ValueReader> = new Map<number, ValueReader>([
   [BOOL, readBool],
@@ -108,11 +117,11 @@ function readFlatArray(
   read: ValueReader,
 ): unknown[] | undefined {
   const last = to - 1;
-  if (last <= from || bytes[from] !== OPEN || bytes[last] !== CLOSE) return undefined;
+  if (last <= from || bytes[from] !== OPEN_BRACE || bytes[last] !== CLOSE_BRACE) return undefined;
   const items: unknown[] = [];
   for (let at = from + 1; at < last; at++) {
     const start = at, first = bytes[at];
-    if (first === OPEN) return undefined;
+    if (first === OPEN_BRACE) return undefined;
     if (first === QUOTE) {
       while (++at < last && bytes[at] !== QUOTE) if (bytes[at] === BACKSLASH) return undefined;
       items.push(read(bytes, start + 1, at++));
