@@ -4,6 +4,7 @@
  * @module
  */
 
+import { connectByTwoBindings } from "./connector/two-bindings.ts";
 import type { Connector, ConnectorProblem, ServerAddress } from "../../src/ports/connector.ts";
 import { addressOfBinding, type HyperdriveBinding, isBinding } from "./config/hyperdrive.ts";
 import { directOptions, type PostgresOptions, readOptions, type Target } from "./config/options.ts";
@@ -13,7 +14,6 @@ import { forgetServers } from "./connector/known-servers.ts";
 import { Logins } from "./connector/logins.ts";
 import { type Connect, opener } from "./connector/open.ts";
 import { toHosts } from "./connection/several-hosts.ts";
-import { connectByTwoBindings } from "./connector/two-bindings.ts";
 
 /** A connector to one PostgreSQL server. */
 export interface PostgresConnector extends Connector {

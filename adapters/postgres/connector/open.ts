@@ -4,6 +4,8 @@
  * @module
  */
 
+import { Descriptions } from "../connection/statements/descriptions.ts";
+import { ConnectDeadline } from "../connection/connect-deadline.ts";
 import type { Connection, ConnectOptions } from "../../../src/ports/connector.ts";
 import { Refusals } from "../admin/refusals.ts";
 import { Lags } from "../admin/replication-lag.ts";
@@ -11,9 +13,7 @@ import { accountOf } from "../config/environment.ts";
 import { atBinding } from "../config/at-binding.ts";
 import type { Target } from "../config/options.ts";
 import { Canceller } from "../connection/cancel.ts";
-import { ConnectDeadline } from "../connection/connect-deadline.ts";
 import { openSocket } from "../connection/socket.ts";
-import { Descriptions } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../protocol/failure.ts";
 import { UserDefinedTypes } from "../types/user-defined-types.ts";
 import { knownServer, type Open } from "./known-servers.ts";

@@ -19,8 +19,6 @@ import { PgBackend } from "../admin/server-processes.ts";
 import { uncacheable } from "../config/hyperdrive.ts";
 import type { Target } from "../config/options.ts";
 import type { AbandonedStatement } from "../connection/cancel.ts";
-import { Pipeline } from "../connection/pipeline.ts";
-import { SessionStatus } from "../connection/session-status.ts";
 import { type LoginPipelining, startUp } from "../connection/startup.ts";
 import type { Descriptions } from "../connection/statements/descriptions.ts";
 import type { Plan } from "../connection/statements/plan.ts";
@@ -38,11 +36,13 @@ import { answerOf } from "../protocol/answer.ts";
 import type { Account } from "../protocol/authentication.ts";
 import { alreadyEndedFailure, busy, noticeOf, notRun } from "../protocol/failure.ts";
 import { parameterProblem, textProblem } from "../protocol/unsendable.ts";
-import { RowDecoders } from "../types/row-decoder.ts";
 import { TypeMap } from "../types/type-map.ts";
 import type { UserDefinedTypes } from "../types/user-defined-types.ts";
 import type { LoginQuery } from "../connection/login-queries.ts";
 import { ignoreErrors } from "../../wire/ignore-errors.ts";
+import { Pipeline } from "../connection/pipeline.ts";
+import { SessionStatus } from "../connection/session-status.ts";
+import { RowDecoders } from "../types/row-decoder.ts";
 
 /** The dependencies that a connection gets from its connector. */
 export interface ConnectionParts {
