@@ -21,13 +21,10 @@ import { ConnectDeadline } from "./connect-deadline.ts";
 import { openSocket } from "./socket.ts";
 import { isWorkerd } from "./workerd.ts";
 import { backoffMs } from "../../../src/time/backoff.ts";
+import { SOCKET_TIMEOUT_MS, UNCONFIRMED_MS } from "./limits.ts";
 
 /** How long to wait for a cancel to take effect before sending it again. */
 const RESENDS = { firstMs: 100, maxMs: 400, jitterRatio: 0.2 };
-/** How long a cancel is repeated if the statement's socket is closed, so that the statement's end cannot be seen. */
-const UNCONFIRMED_MS = 500;
-/** The maximum lifetime of a cancel socket. PgBouncer drops a cancel after 10 s (`cancel_wait_timeout`). */
-const SOCKET_TIMEOUT_MS = 15_000;
 
 /** A running statement whose caller no longer waits, with its socket. */
 export interface AbandonedStatement {

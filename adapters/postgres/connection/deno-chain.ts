@@ -15,9 +15,8 @@ import { readCertificate, readEcdsaSignature } from "../protocol/certificate.ts"
 import { connectFailure } from "../protocol/failure.ts";
 import { nodeModule } from "../protocol/node-modules.ts";
 import { warnOnce } from "../protocol/warn-once.ts";
+import { MAX_CHAIN_LENGTH } from "./limits.ts";
 
-/** Limits the work that a server can cause (our choice). */
-const MAX_CHAIN_LENGTH = 16;
 /** The versions that have the flaw, but do not show the chain. */
 const WITHOUT_CHAIN = /^2\.7\.1[34]/;
 /** The other versions before 2.8 do not have the flaw. Supabase's runtime says "compatible with Deno v2.1.4". */

@@ -46,9 +46,7 @@ import type { SessionStatus } from "./session-status.ts";
 import { closeGracefully, freeChunk, setReading } from "./socket.ts";
 import { INTERNAL_QUERY, type Step } from "./step.ts";
 import { WriteBuffer } from "./write-buffer.ts";
-
-/** Under a `ResultLimit`, a longer error or notice is truncated: either can quote a value of any size (our choice). */
-const MAX_REPORT_BYTES = 1_048_576;
+import { MAX_REPORT_BYTES } from "./limits.ts";
 
 /**
  * The statements (steps) that are sent before one Sync, or one simple query: `steps[next .. end]`. The pipeline calls

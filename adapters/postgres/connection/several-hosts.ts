@@ -16,6 +16,7 @@ import { firstRow } from "../admin/internal-query.ts";
 import type { SessionType } from "../config/url.ts";
 import { withinDeadline } from "./connect-deadline.ts";
 import { alreadyEndedFailure, connectFailure, socketFailure } from "../protocol/failure.ts";
+import { AVOIDED_MS } from "./limits.ts";
 
 type Connect = Connector["connect"];
 
@@ -47,9 +48,6 @@ export function toHosts(
   const needsWrites = type === "read-write";
   return Object.assign(connect, { hosts: { wanted, each, needsWrites } } satisfies SeveralHosts);
 }
-
-/** How long a failed host is tried last, so that it does not delay every new connection. */
-const AVOIDED_MS = 10_000;
 
 /**
  * Connects to the first suitable host. Without `wanted` a primary is preferred, because the first host may be a standby

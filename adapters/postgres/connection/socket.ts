@@ -19,11 +19,10 @@ import { isWorkerd } from "./workerd.ts";
 import { warnOnce } from "../protocol/warn-once.ts";
 import { checkChain } from "./deno-chain.ts";
 import { SSL_ACCEPTED, SSL_DECLINED } from "../protocol/codes.ts";
+import { CLOSE_TIMEOUT_MS, MIN_FREED_BYTES, READ_BUFFER_BYTES } from "./limits.ts";
 
 const isBun = "Bun" in globalThis;
 const ALPN = "postgresql";
-/** The size of the shared read buffer (our choice). */
-const READ_BUFFER_BYTES = 262_144;
 
 /**
  * Opens a socket. On error, closes it and rejects with a `Failure` in phase `connecting`. If a `data` event has a
@@ -109,9 +108,6 @@ function readBuffer(bufferSize: () => number): Buffer | (() => Uint8Array) {
   if (isWorkerd) return () => new Uint8Array(bufferSize());
   return shared ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
 }
-
-/** The smallest chunk that `freeChunk` frees. Freeing smaller chunks brings no measurable gain. */
-const MIN_FREED_BYTES = 65_536;
 
 /**
  * On Bun, frees a large chunk as soon as it has been processed. Bun allocates a chunk per read, and would otherwise
@@ -255,9 +251,6 @@ export function setReading(socket: Socket, isOn: boolean): void {
   if (!("Deno" in globalThis) || socket.destroyed) return;
   (socket as OverTcp)._handle?._parent?.[isOn ? "readStart" : "readStop"]?.();
 }
-
-/** How long a graceful close may take before the socket is destroyed. */
-const CLOSE_TIMEOUT_MS = 1000;
 
 /** Sends a last message, and resolves when the socket is closed. Never rejects. */
 export function closeGracefully(socket: Socket, last: Buffer): Promise<void> {

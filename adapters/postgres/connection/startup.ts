@@ -23,6 +23,7 @@ import { beginAuthentication } from "./authenticate.ts";
 import { expectAnswers, type LoginQuery, rowsOf, writeLoginQueries } from "./login-queries.ts";
 import type { Pipeline } from "./pipeline.ts";
 import { newStatementPrefix } from "./statements/statement-cache.ts";
+import { UNANSWERED_MS } from "./limits.ts";
 
 /**
  * A query that finds itself in `pg_prepared_statements`, and returns the name under which the server prepared it. Also
@@ -31,12 +32,6 @@ import { newStatementPrefix } from "./statements/statement-cache.ts";
 const OWN_NAME = `select name, (select setting from pg_settings
     where name = 'application_name' and source = 'client')
   from pg_prepared_statements where statement like '%holdfast looks for its own name%'`;
-
-/**
- * The connection fails if a pipelined identity query has no response this long after the login, because a proxy may
- * have dropped the query (our choice). Applies only without `sendEarly`.
- */
-const UNANSWERED_MS = 1_000;
 
 /** Requests a pipelined login: the identity query follows the last authentication message without waiting. */
 export interface LoginPipelining {

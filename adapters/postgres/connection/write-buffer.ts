@@ -12,12 +12,7 @@ import { setImmediate } from "node:timers";
 import { isFake } from "../../runtimes/fake-timers.ts";
 import { MessageWriter } from "../protocol/frontend.ts";
 import { isWorkerd } from "./workerd.ts";
-
-/**
- * A waiting buffer with at least this many bytes is flushed as soon as another connection starts buffering, so that the
- * server can work in the meantime.
- */
-const WORTH_A_WRITE = 256;
+import { WORTH_A_WRITE } from "./limits.ts";
 
 /** The number of connections in this isolate that await a response. */
 let busy = 0;

@@ -7,11 +7,10 @@
 
 import type { ConnectOptions } from "../../../src/ports/connector.ts";
 import { quietly } from "../../../src/model/quietly.ts";
+import { MAX_UNDER_WAY } from "./limits.ts";
 
 /** The timeout of a cancel. It is short, because cancelling is best effort and the server may be unresponsive. */
 export const CANCEL_LIMIT_MS = 1000;
-/** The maximum number of concurrent cancels per endpoint, so that a hanging server is not flooded. */
-const MAX_UNDER_WAY = 16;
 
 /** The key from the login that authorizes a cancel (PostgreSQL manual, "BackendKeyData"). */
 export interface BackendKey {

@@ -6,11 +6,10 @@
 
 import { Buffer } from "node:buffer";
 import { int32At, malformed } from "./backend.ts";
+import { MAX_STARTUP_MESSAGE_BYTES } from "./limits.ts";
 
 /** PostgreSQL itself takes and sends no message above 1 GiB (`PQ_LARGE_MESSAGE_LIMIT`, `MaxAllocSize`). */
 export const MAX_MESSAGE_BYTES = 0x40000000;
-/** No login message is this long. A larger length means that the peer speaks another protocol. */
-const MAX_STARTUP_MESSAGE_BYTES = 1_048_576;
 /** A message's header: one byte for the type and four for the length. */
 const HEADER_BYTES = 5;
 /**

@@ -7,12 +7,8 @@
 import { connectFailure } from "./failure.ts";
 import { saslprep } from "./saslprep.ts";
 import { evictOldest } from "./evict-oldest.ts";
+import { MAX_ITERATIONS } from "./limits.ts";
 
-/**
- * The login fails if the server requests more PBKDF2 iterations than this, because hashing cannot be cancelled and may
- * block the event loop. PostgreSQL's default is 4096; a million take about a second.
- */
-const MAX_ITERATIONS = 1_000_000;
 /** The maximum number of passwords with cached keys. The oldest is evicted. */
 const MAX_CACHED = 64;
 const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})(?:,|$)/;

@@ -6,6 +6,7 @@
  */
 
 import { writeInstant } from "./dates.ts";
+import { MAX_LENGTH } from "./limits.ts";
 
 /** `2026`, `2026-11`, and a year that is 0 or has a sign (ECMAScript, "Date Time String Format"). */
 const SHORT_OR_SIGNED = /^(?:\d{4}(?:-\d\d)?|(?:[+-]\d{6}|0000)(?:-\d\d){0,2})(?:T\d\d:.*)?$/;
@@ -28,8 +29,6 @@ const REWRITES: readonly (readonly [RegExp, string])[] = [
 ];
 /** `GMT+2`, which PostgreSQL takes for a zone west of Greenwich (its manual, "POSIX Time Zone Specifications"). */
 const OFFSET = /(?<![a-z/])(?:GMT|UTC?) ?([-+][\d:]+)(?= \d{4}$|$)/i;
-/** `String(date)` is shorter in every language (our choice). */
-const MAX_LENGTH = 200;
 
 /** Whether a string has to be rewritten if its parameter is a date or a timestamp. */
 export function isJsDateText(text: string): boolean {

@@ -34,6 +34,7 @@ import type { Transform } from "./transform.ts";
 import type { TypeMap } from "./type-map.ts";
 import { DATE_TYPES, ELEMENT_TYPES, FLOAT8, isUserDefinedType, JSONB } from "./type-oids.ts";
 import type { UserDefinedTypes } from "./user-defined-types.ts";
+import { MAX_DECODERS_WEIGHT } from "./limits.ts";
 
 /** The codecs and the transform of a connection. */
 export interface Decoding {
@@ -302,9 +303,6 @@ function fieldOf(described: FieldDescription, { settings }: TypeMap): Field {
   };
   return Object.defineProperty(field, "isoText", { value });
 }
-
-/** The weight of about a hundred RowDescription messages with fifteen columns each (our choice). */
-const MAX_DECODERS_WEIGHT = 65_536;
 
 /**
  * Caches a connection's decoders by RowDescription message. The server repeats that message for every execution of an

@@ -15,9 +15,7 @@ import {
   isUserDefinedType,
   STRING_TYPES,
 } from "./type-oids.ts";
-
-/** The maximum number of extra types that one catalog query prefetches. */
-const MAX_PREFETCHED = 2000;
+import { MAX_PREFETCHED } from "./limits.ts";
 
 /** What the catalog says about a type. */
 export interface TypeFacts {

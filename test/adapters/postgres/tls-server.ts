@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
+import { TLSSocket, type TLSSocketOptions } from "node:tls";
 import type { Treatment } from "./gate.ts";
 import { frame, PROOF, SEVEN, WELCOME } from "./messages.ts";
 
@@ -40,7 +40,7 @@ export interface Seen {
 }
 
 /** Answers the request for TLS with `answer`; `direct`: TLS from the first byte. */
-export function tlsServer(answer: string, seen: Seen): Treatment {
+export function tlsServer(answer: string, seen: Seen, identity: TLSSocketOptions = {}): Treatment {
   return (client) => {
     if (answer === "direct") return serve(secure(client, { ALPNProtocols: ["postgresql"] }), seen);
     if (answer === "direct without ALPN") return serve(secure(client, {}), seen);
@@ -51,13 +51,13 @@ export function tlsServer(answer: string, seen: Seen): Treatment {
         return;
       }
       client.write(answer);
-      if (answer === "S") serve(secure(client, {}), seen);
+      if (answer === "S") serve(secure(client, identity), seen);
       if (answer === "N") serve(client, seen);
     });
   };
 }
 
-function secure(client: Socket, options: { readonly ALPNProtocols?: string[] }): TLSSocket {
+function secure(client: Socket, options: TLSSocketOptions): TLSSocket {
   const socket = new TLSSocket(client, {
     isServer: true,
     key: KEY,

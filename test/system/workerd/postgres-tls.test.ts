@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openGate } from "../../adapters/postgres/gate.ts";
-import { tlsServer } from "../../adapters/postgres/tls-server.ts";
+import { CERTIFICATE as PRIVATE_CA, tlsServer } from "../../adapters/postgres/tls-server.ts";
 import { type Cluster, whyNoCluster } from "../../support/cluster/mod.ts";
 import { startEncrypted } from "../../package/guide/encrypted.ts";
 import { CERTIFICATE, KEY } from "./certificate.ts";
@@ -74,6 +74,17 @@ describe.skipIf(missing)(`postgres() over TLS in workerd ${missing ?? ""}`, () =
       expect(place.takeLogs().join()).toContain("invalid peer certificate");
     },
   );
+
+  test("connect() warns once that ca neither narrows nor widens the trust", async () => {
+    expect(await run({ tls: { ca: PRIVATE_CA } })).toMatchObject({
+      value: { rows: [{ ssl: true }] },
+    });
+    await using gate = await openGate(tlsServer("S", { cancels: [], secured: [] }));
+    expect(await run({ tls: { ca: PRIVATE_CA, servername: "db.test" } }, gate.url)).toMatchObject({
+      error: { code: "TLS_HANDSHAKE" },
+    });
+    expect(place.takeLogs().join().match(/tls: \{ ca \} is ignored/g)).toHaveLength(1);
+  });
 
   test("connect() with require fails if the server does not offer TLS", async () => {
     await using gate = await openGate(tlsServer("N", { cancels: [], secured: [] }));

@@ -12,9 +12,7 @@ import { TextCache } from "../../../../src/model/text-cache.ts";
 import { typeHint } from "../../types/typed-value.ts";
 import type { TextFacts } from "../sql/text-facts.ts";
 import { nodeModule } from "../../protocol/node-modules.ts";
-
-/** After this time a statement is described and parsed again (our choice). */
-const MAX_AGE_MS = 60_000;
+import { MAX_AGE_MS } from "../limits.ts";
 
 /** The parameter types of a statement, for one combination of JavaScript value types. Plain data. */
 export interface Description {

@@ -8,14 +8,8 @@ import { Buffer } from "node:buffer";
 import { MAX_CACHED_WEIGHT, TextCache, weightOf } from "../../../../src/model/text-cache.ts";
 import { fits, isCurrent } from "./descriptions.ts";
 import type { Statement } from "./plan.ts";
+import { MAX_DESCRIBED_WEIGHT, MAX_PER_TEXT, RUNS_TO_DISPLACE } from "../limits.ts";
 
-/**
- * The capacity for described statements, in characters plus a fixed overhead per statement (`weightOf`). It holds about
- * 500 short statements (our choice).
- */
-const MAX_DESCRIBED_WEIGHT = 163_840;
-/** The maximum number of statements per text, each for another combination of parameter types. */
-const MAX_PER_TEXT = 4;
 /**
  * The maximum number and total weight of prepared statements behind a pooler. Supavisor closes a connection that
  * prepares more than 100 statements or 1 MB (`protocol/prepared_statements/storage.ex`); a character takes up to three
@@ -23,11 +17,6 @@ const MAX_PER_TEXT = 4;
  */
 const MAX_POOLED = 100;
 const MAX_POOLED_WEIGHT = 325_000;
-/**
- * In a full cache, a statement evicts another after this many runs (our choice). Preparing pays off only from the sixth
- * run, when the server may switch to a generic plan (`choose_custom_plan` in `plancache.c`).
- */
-const RUNS_TO_DISPLACE = 16;
 /** The number of added statements from which `hasMany` is true (our choice). */
 const MANY = 100;
 

@@ -18,12 +18,11 @@ import type { Pipeline } from "../pipeline.ts";
 import type { Descriptions } from "./descriptions.ts";
 import { canBeGuessed, isPlain } from "./parameter-types.ts";
 import { Plan, type Statement } from "./plan.ts";
+import { MAX_SAVEPOINTS } from "../limits.ts";
 
 export const EXPLAIN = "explain ";
 /** A trial's savepoint is the newest, so these commands end it too. */
 export const ENDS_SAVEPOINT: RegExp = /^\s*(?:commit|end|rollback|release)\b/i;
-/** The most trials in a transaction (our choice). Beyond 64 subtransactions that wrote, every snapshot gets slower. */
-const MAX_SAVEPOINTS = 16;
 
 /** The connection state on which a trial depends. */
 export interface TrialContext {

@@ -10,6 +10,7 @@ import type { Row } from "../../../../src/model/result.ts";
 import { TextCache } from "../../../../src/model/text-cache.ts";
 import { malformed } from "../../protocol/backend.ts";
 import type { ValueReader } from "./text-format.ts";
+import { MAX_READER_COLUMNS, MAX_VIEWED_BYTES } from "../limits.ts";
 
 /** Builds a row from its values. */
 export type RowBuilder = (values: readonly unknown[]) => Row;
@@ -20,9 +21,6 @@ export type RowReader = (
   end: number,
   readers: readonly ValueReader[],
 ) => Row;
-
-/** No reader is compiled for more columns than this (our choice): the engine would take too long to optimize it. */
-const MAX_READER_COLUMNS = 128;
 
 /** Compiled functions by source code. All connections share them, so the engine optimizes each only once. */
 const compiled = /* @__PURE__ */ new TextCache<unknown>();
@@ -103,11 +101,6 @@ function compile(source: string): unknown {
   return made;
 }
 
-/**
- * The size of the largest buffer whose `DataView` is cached. Caching would keep a larger buffer in memory for no gain,
- * because such a buffer holds only one row.
- */
-const MAX_VIEWED_BYTES = 1_048_576;
 let viewed: { readonly bytes: Buffer; readonly view: DataView } | undefined;
 
 function viewOf(bytes: Buffer): DataView {

@@ -10,13 +10,10 @@ import { parseDocument } from "../../../wire/exact-json.ts";
 import { readSmallJson } from "./small-json.ts";
 import { readString } from "./strings.ts";
 import { MINUS, NINE, PLUS, POINT, ZERO } from "./ascii.ts";
+import { MAX_SMALL_BYTES } from "../limits.ts";
 
 /** A number with 16 or more digits may be rounded, and an exponent with 3 may overflow (as in `exact-json.ts`). */
 const LONG_NUMBER = 16, LONG_EXPONENT = 3;
-/**
- * The size limit for using `readSmallJson`. For larger documents `JSON.parse` is as fast on Bun, and nearly so on Node.
- */
-const MAX_SMALL_BYTES = 160;
 
 export function readJson(bytes: Buffer, from: number, to: number): unknown {
   return readDocument(bytes, from, to, LONG_EXPONENT);

@@ -10,9 +10,7 @@ import type { TypeMap } from "../type-map.ts";
 import { delimiterOf, ELEMENT_TYPES, JSON_TYPE, JSONB } from "../type-oids.ts";
 import { beginRow, readString } from "./strings.ts";
 import type { ValueReader } from "./text-format.ts";
-
-/** With the 1,664 columns that a row can have, smaller values come to less than 500 kB. */
-const MIN_UNREAD_BYTES = 256;
+import { MIN_UNREAD_BYTES } from "../limits.ts";
 
 /** Wraps a column's reader. A type with a parser of the user's is always read. */
 export function lazyReader(type: number, types: TypeMap, read: ValueReader): ValueReader {

@@ -23,9 +23,8 @@ import {
   SPACE,
   ZERO,
 } from "./ascii.ts";
+import { MAX_NUMBER_LENGTH } from "../limits.ts";
 
-/** A double preserves any number of up to this many characters. */
-const MAX_NUMBER_LENGTH = 15;
 /**
  * The number of slots in the cache of object keys, which is indexed by a hash of a key's bytes. Reusing a key saves the
  * JavaScript engine from interning a new string for each property.

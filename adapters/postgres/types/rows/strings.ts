@@ -8,6 +8,7 @@
 
 import { Buffer } from "node:buffer";
 import { malformed } from "../../protocol/backend.ts";
+import { MAX_SHORT_BYTES, MAX_WINDOW_BYTES } from "../limits.ts";
 
 /** The internal methods behind `Buffer.toString`, which spends a third of its time checking arguments. */
 interface Sliceable extends Buffer {
@@ -15,10 +16,6 @@ interface Sliceable extends Buffer {
   latin1Slice?(from: number, to: number): string;
 }
 
-/** A substring may keep its whole window in memory, so a window is limited to this size and to one row. */
-const MAX_WINDOW_BYTES = 256;
-/** Only values up to this size are checked for ASCII. For longer values the check costs more than native decoding. */
-const MAX_SHORT_BYTES = 48;
 /** In V8, `String.fromCharCode` builds a short string three times as fast as native decoding. In Bun it does not. */
 const isFastFromCodes = !("Bun" in globalThis);
 const MAX_CODES = isFastFromCodes ? 12 : 1;

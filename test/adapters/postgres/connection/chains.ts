@@ -31,10 +31,20 @@ export function issuerIn(folder: string): (order: Order) => Issued {
     execFileSync("openssl", line.trim().split(/ +/), { cwd: folder, stdio: "pipe" });
   return ({ by, name = "localhost", extensions, keyType = curve("P-256"), flags = "" }) => {
     const path = join(folder, String(++count));
-    openssl(`req -new -newkey ${keyType} -nodes -subj /CN=${name} -keyout ${path}.key -out request`);
+    openssl(
+      `req -new -newkey ${keyType} -nodes -subj /CN=${name} -keyout ${path}.key -out request`,
+    );
     writeFileSync(join(folder, "extensions"), extensions ?? "");
     const signer = by ? `-CA ${by.path}.crt -CAkey ${by.path}.key` : `-signkey ${path}.key`;
-    openssl(`x509 -req -in request ${signer} -out ${path}.crt ${extensions ? "-extfile extensions" : ""} ${flags}`);
-    return { path, cert: readFileSync(`${path}.crt`, "utf8"), key: readFileSync(`${path}.key`, "utf8") };
+    openssl(
+      `x509 -req -in request ${signer} -out ${path}.crt ${
+        extensions ? "-extfile extensions" : ""
+      } ${flags}`,
+    );
+    return {
+      path,
+      cert: readFileSync(`${path}.crt`, "utf8"),
+      key: readFileSync(`${path}.key`, "utf8"),
+    };
   };
 }
