@@ -7,6 +7,7 @@
 import { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import { quietly } from "../../../src/model/quietly.ts";
+import { BOOL, NUMBER_TYPES } from "../types/type-oids.ts";
 
 /** Runs a statement. Rejects with a `Failure`. */
 export type RunQuery = (
@@ -14,10 +15,6 @@ export type RunQuery = (
   prepare: boolean,
   params?: readonly string[],
 ) => Promise<Answer>;
-
-/** OIDs of the types that `firstRow` decodes: bool; int2, int4, oid, float4, float8 (`pg_type.dat`). */
-const BOOL = 16;
-const NUMBERS: ReadonlySet<number> = new Set([21, 23, 26, 700, 701]);
 
 /**
  * Returns the values of the first row, in column order. In a raw row (an array of texts), booleans and numbers are
@@ -30,7 +27,7 @@ export function firstRow({ rows: [row], fields }: Answer): readonly unknown[] {
     const text: unknown = row[i];
     if (typeof text !== "string") return null;
     if (type === BOOL) return text === "t";
-    return typeof type === "number" && NUMBERS.has(type) ? Number(text) : text;
+    return typeof type === "number" && NUMBER_TYPES.includes(type) ? Number(text) : text;
   });
 }
 

@@ -13,6 +13,7 @@ import { Failure } from "../../../src/model/failure.ts";
 import { firstRow, isRefusal, jsonArray, type RunQuery } from "./internal-query.ts";
 import { TransactionBlocks } from "./transaction-blocks.ts";
 import { evictOldest } from "../protocol/evict-oldest.ts";
+import { CATALOG_VALID_MS, MAX_REFUSED } from "./limits.ts";
 
 /**
  * The functions in internal queries that a server may lack, or deny to a role. They must have no overloads, because
@@ -60,14 +61,6 @@ const CATALOG = `from (select array(
   ) as denied offset 0) as privileges`;
 /** The select list for {@link CATALOG}. `random()` bypasses query caches (Hyperdrive caches reads for a minute). */
 const DENIED = "select array_to_string(denied, ','), random()";
-
-/** The catalog is queried again after this time, so that a GRANT takes effect without a restart (our choice). */
-const CATALOG_VALID_MS = 60_000;
-/**
- * The maximum number of remembered refusals, chosen to exceed the number of internal queries. At the limit, the oldest
- * refusal is forgotten.
- */
-const MAX_REFUSED = 128;
 
 /** SQLSTATEs that the catalog can explain: insufficient privilege, undefined function. */
 const IN_CATALOG = ["42501", "42883"];

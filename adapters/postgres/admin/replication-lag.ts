@@ -11,6 +11,7 @@
  */
 
 import { evictOldest } from "../protocol/evict-oldest.ts";
+import { MAX_SAMPLES, MAX_SERVERS } from "./limits.ts";
 
 /**
  * Returns `[server, standby, now, lastMessageAt, overdue, end, replayed, committed]`, with times in milliseconds and
@@ -54,12 +55,6 @@ interface WalSample {
   readonly at: number;
   readonly end: number;
 }
-
-/** The maximum number of samples that replay has not reached yet. Above the limit, every second sample is dropped. */
-const MAX_SAMPLES = 32;
-
-/** The maximum number of servers tracked per address. At the limit, the server that was added first is forgotten. */
-const MAX_SERVERS = 16;
 
 /** Tracks the lag of each server at one address. A load balancer's address has several servers. */
 export class Lags {

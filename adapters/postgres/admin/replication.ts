@@ -21,13 +21,7 @@ import {
   unfenced,
   upstreamOf,
 } from "../config/primary-conninfo.ts";
-
-/**
- * The `idle_session_timeout` (PostgreSQL 14 and later) of the session that holds the failover lock. After this idle
- * time the server ends the session, which releases the lock. Otherwise a frozen or partitioned process would block all
- * failovers until TCP keep-alive detects a dead connection, by default after two hours.
- */
-const LOCK_IDLE_TIMEOUT_MS = 15_000;
+import { LOCK_IDLE_TIMEOUT_MS, MAX_PROMOTION_POLLS, POLLS_PER_REQUEST } from "./limits.ts";
 
 /**
  * Acquires the failover lock. Advisory locks are per database, so all processes that run failovers of a cluster must
@@ -46,13 +40,6 @@ const UPSTREAM_SETTINGS = `select current_setting('primary_conninfo'),
 /** Returns whether the server is still a standby, and if so sleeps for a millisecond. */
 const STILL_STANDBY = `select standby::text, case when standby then pg_sleep(0.001) end
   from (select pg_is_in_recovery() as standby offset 0) as here`;
-/**
- * How many times `promote()` polls, about 1 ms apart, for the promotion to finish. Most promotions take 3 to 30 ms. At
- * the limit `promote()` returns without an error, and the caller must poll `view()` for the new role.
- */
-const MAX_POLLS = 50;
-/** `pg_promote` is called again after this many polls. */
-const POLLS_PER_REQUEST = 4;
 /** The SQLSTATE of `pg_promote` on a primary: "recovery is not in progress". */
 const NO_STANDBY = "55000";
 
@@ -118,7 +105,7 @@ export class PgReplication implements Replication {
   }
 
   async promote(): Promise<void> {
-    for (let polls = 0; polls < MAX_POLLS; polls++) {
+    for (let polls = 0; polls < MAX_PROMOTION_POLLS; polls++) {
       if (polls % POLLS_PER_REQUEST === 0) await this.#requestPromotion();
       if (firstRow(await this.#runQuery(STILL_STANDBY, false))[0] === "false") return;
     }

@@ -6,12 +6,10 @@
 
 import { firstRow, type RunQuery } from "./internal-query.ts";
 import type { PARAMETERS } from "./privileges.ts";
+import { MAX_RELOAD_POLLS } from "./limits.ts";
 
 /** A setting and its new value; `undefined` resets it. */
 export type SettingChange = readonly [name: typeof PARAMETERS[number], value: string | undefined];
-
-/** How many times `alterSystem` polls, 1 ms apart, for the configuration reload before it stops waiting. */
-const MAX_POLLS = 50;
 
 /** Quotes a string as an SQL literal that is valid for either value of `standard_conforming_strings`. */
 export function literal(text: string): string {
@@ -42,7 +40,7 @@ export async function alterSystem(
   const before = String(firstRow(await runQuery(reload, false))[0]);
   const poll = `select now, case when now = ${literal(before)} then pg_sleep(0.001) end
     from (select pg_conf_load_time()::text as now offset 0) as here`;
-  for (let polls = 0; polls < MAX_POLLS; polls++) {
+  for (let polls = 0; polls < MAX_RELOAD_POLLS; polls++) {
     if (firstRow(await runQuery(poll, false))[0] !== before) return;
   }
   // A slow reload is not an error: the caller's next check shows whether the settings are in effect.

@@ -7,12 +7,7 @@
 
 import { Failure } from "../../../src/model/failure.ts";
 import type { RunQuery } from "./internal-query.ts";
-
-/**
- * How long transaction blocks count as refused after a pooler disconnects at BEGIN without an error message (our
- * choice). The assumption expires because the disconnect may also have been a crash.
- */
-const PRESUMED_MS = 3_600_000;
+import { PRESUMED_MS } from "./limits.ts";
 
 /** A connection on which holdfast begins a transaction of its own. */
 export interface TransactingConnection {

@@ -51,6 +51,13 @@ export const MAX_AGE_MS = 60_000;
 // statements/statement-cache.ts
 
 /**
+ * The maximum number and total weight of prepared statements behind a pooler. Supavisor closes a connection that
+ * prepares more than 100 statements or 1 MB (`protocol/prepared_statements/storage.ex`); a character takes up to three
+ * bytes.
+ */
+export const MAX_POOLED = 100;
+export const MAX_POOLED_WEIGHT = 325_000;
+/**
  * The capacity for described statements, in characters plus a fixed overhead per statement (`weightOf`). It holds about
  * 500 short statements (our choice).
  */
@@ -75,3 +82,8 @@ export const MAX_SAVEPOINTS = 16;
  * server can work in the meantime.
  */
 export const WORTH_A_WRITE = 256;
+
+// statements/statement-sender.ts
+
+/** The row limit of an Execute has 32 bits. */
+export const MAX_ROW_LIMIT = 0x7fffffff;

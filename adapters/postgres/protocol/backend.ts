@@ -10,6 +10,7 @@ import type { Failure } from "../../../src/model/failure.ts";
 import type { Notification, TransactionState } from "../../../src/ports/connector.ts";
 import type { BackendKey } from "./cancel-request.ts";
 import { connectionFailure } from "./failure.ts";
+import { MAX_TAGS } from "./limits.ts";
 
 /** One column of a RowDescription. `table` is its table's OID, or 0; `number` is its attribute number in that table. */
 export interface FieldDescription {
@@ -53,10 +54,6 @@ export function readReadyForQuery(bytes: Buffer, at: number, end: number): Trans
   throw malformed();
 }
 
-/**
- * The number of slots in the cache of command tags. Comparing bytes with a cached tag is cheaper than decoding them.
- */
-const MAX_TAGS = 64;
 const tags: string[] = /* @__PURE__ */ Array.from({ length: MAX_TAGS }, () => "");
 
 /** The tag of a CommandComplete. */

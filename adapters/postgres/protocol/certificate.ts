@@ -5,12 +5,9 @@
  */
 
 import { Buffer } from "node:buffer";
+import { BIT_STRING, LONG_FORM, SEQUENCE, VERSION } from "./codes.ts";
 
 type Bytes = Buffer<ArrayBuffer>;
-
-const BIT_STRING = 0x03, SEQUENCE = 0x30, VERSION = 0xa0;
-/** From this value on, the first byte of a length counts the bytes that follow. */
-const LONG_FORM = 0x80;
 
 /** The hash of a signature algorithm, by its OID: RSA (RFC 4055), then ECDSA (RFC 5758). */
 const HASHES: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 /**
- * The numbers within messages (PostgreSQL manual, "Message Formats").
+ * The numbers within messages (PostgreSQL manual, "Message Formats") and certificates (X.690).
  *
  * @module
  */
@@ -23,3 +23,10 @@ export const SASL_FINAL = 12;
 // The formats of a value.
 export const TEXT_FORMAT = 0;
 export const BINARY_FORMAT = 1;
+
+// The tags of DER in a certificate.
+export const BIT_STRING = 0x03;
+export const SEQUENCE = 0x30;
+export const VERSION = 0xa0;
+/** From this value on, the first byte of a length in DER counts the bytes that follow. */
+export const LONG_FORM = 0x80;

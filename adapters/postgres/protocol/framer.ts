@@ -6,18 +6,12 @@
 
 import { Buffer } from "node:buffer";
 import { int32At, malformed } from "./backend.ts";
-import { MAX_STARTUP_MESSAGE_BYTES } from "./limits.ts";
+import { MAX_KEPT_PARTIAL_BYTES, MAX_STARTUP_MESSAGE_BYTES, MIN_PARTIAL_BYTES } from "./limits.ts";
 
 /** PostgreSQL itself takes and sends no message above 1 GiB (`PQ_LARGE_MESSAGE_LIMIT`, `MaxAllocSize`). */
 export const MAX_MESSAGE_BYTES = 0x40000000;
 /** A message's header: one byte for the type and four for the length. */
 const HEADER_BYTES = 5;
-/**
- * The buffer for incomplete messages gets `MIN_PARTIAL_BYTES` of spare room whenever it grows. Once empty, it is freed
- * if it is larger than `MAX_KEPT_BYTES` (both our choice).
- */
-const MIN_PARTIAL_BYTES = 4_096;
-const MAX_KEPT_BYTES = 65_536;
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /** Receives each complete message, `bytes[at .. end]`. The bytes may be overwritten after the handler returns. */
@@ -55,7 +49,9 @@ export class Framer {
     }
     this.#retained = undefined;
     if (at < size) this.#append(chunk, at, size, size - at);
-    else if (this.#have === 0 && this.#partial.length > MAX_KEPT_BYTES) this.#partial = EMPTY;
+    else if (this.#have === 0 && this.#partial.length > MAX_KEPT_PARTIAL_BYTES) {
+      this.#partial = EMPTY;
+    }
   }
 
   /** Copies the handler's buffer, keeping the offsets. All messages of one chunk share the copy. */
@@ -79,7 +75,8 @@ export class Framer {
     this.#append(chunk, at, to, whole);
     const have = this.#have;
     if (
-      have < whole && (have < MAX_KEPT_BYTES || !this.truncates?.(this.#partial[0] ?? 0, whole))
+      have < whole &&
+      (have < MAX_KEPT_PARTIAL_BYTES || !this.truncates?.(this.#partial[0] ?? 0, whole))
     ) {
       return size;
     }

@@ -6,17 +6,12 @@
 
 import { Buffer } from "node:buffer";
 import { BINARY_FORMAT, PROTOCOL_3_0, SSL_REQUEST_CODE, TEXT_FORMAT } from "./codes.ts";
-import { MEASURED_FROM } from "./limits.ts";
+import { MAX_KEPT_BYTES, MEASURED_FROM, SHORT_TEXT, SLAB_BYTES } from "./limits.ts";
 
 /** An encoded parameter: a string, a positive 32-bit integer, bytes for the binary format, or NULL. */
 export type BindValue = string | number | Uint8Array | null;
 
-const SLAB_BYTES = 16_384;
-/** A buffer up to this size is reused. It holds a bulk insert of several thousand parameters. */
-const MAX_KEPT_BYTES = 262_144;
 const EMPTY: Buffer = Buffer.alloc(0);
-/** Up to this length, copying an ASCII string in a loop is faster than `Buffer.write`. */
-const SHORT_TEXT = 40;
 const NONE: readonly number[] = [];
 
 /**

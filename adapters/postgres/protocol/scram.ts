@@ -7,10 +7,8 @@
 import { connectFailure } from "./failure.ts";
 import { saslprep } from "./saslprep.ts";
 import { evictOldest } from "./evict-oldest.ts";
-import { MAX_ITERATIONS } from "./limits.ts";
+import { MAX_CACHED, MAX_ITERATIONS } from "./limits.ts";
 
-/** The maximum number of passwords with cached keys. The oldest is evicted. */
-const MAX_CACHED = 64;
 const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})(?:,|$)/;
 
 /**

@@ -19,6 +19,7 @@ import {
   ELEMENT_TYPES,
   JSON_TYPE,
   JSONB,
+  NUMBER_TYPES,
   TIMESTAMP,
   TIMESTAMPTZ,
 } from "./type-oids.ts";
@@ -71,8 +72,7 @@ export const BUILT_IN: ReadonlyMap<number, Codec> = new Map<number, Codec>([
     decodeText: (text) => text === "t",
     encode: (value) => value === true ? "t" : value === false ? "f" : parameterText(value),
   }],
-  // int2, int4, oid, float4, float8
-  ...[21, 23, 26, 700, 701].map((type) => [type, NUMBER] as const),
+  ...NUMBER_TYPES.map((type) => [type, NUMBER] as const),
   [JSON_TYPE, DOCUMENT],
   [JSONB, DOCUMENT],
   ...dateCodecs(undefined),

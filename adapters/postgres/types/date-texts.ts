@@ -6,7 +6,7 @@
  */
 
 import { writeInstant } from "./dates.ts";
-import { MAX_LENGTH } from "./limits.ts";
+import { MAX_DATE_TEXT_LENGTH } from "./limits.ts";
 
 /** `2026`, `2026-11`, and a year that is 0 or has a sign (ECMAScript, "Date Time String Format"). */
 const SHORT_OR_SIGNED = /^(?:\d{4}(?:-\d\d)?|(?:[+-]\d{6}|0000)(?:-\d\d){0,2})(?:T\d\d:.*)?$/;
@@ -37,7 +37,7 @@ export function isJsDateText(text: string): boolean {
 
 /** The text to send. `isInstant`: the type is `timestamptz`, the only one that applies an offset. */
 export function dateText(given: string, isInstant: boolean): string {
-  if (given.length > MAX_LENGTH || !CANDIDATE.test(given)) return given;
+  if (given.length > MAX_DATE_TEXT_LENGTH || !CANDIDATE.test(given)) return given;
   const trimmed = given.trim();
   // Without a zone in its type, the text of a `Date` is stored in UTC, as by postgres.js.
   if (SHORT_OR_SIGNED.test(trimmed) || (!isInstant && /GMT[-+]\d{4}/.test(trimmed))) {

@@ -7,7 +7,7 @@
 // date-texts.ts
 
 /** `String(date)` is shorter in every language (our choice). */
-export const MAX_LENGTH = 200;
+export const MAX_DATE_TEXT_LENGTH = 200;
 
 // row-decoder.ts
 
@@ -38,11 +38,18 @@ export const MIN_UNREAD_BYTES = 256;
 
 // rows/small-json.ts
 
+/**
+ * The number of slots in the cache of object keys, which is indexed by a hash of a key's bytes. Reusing a key saves the
+ * JavaScript engine from interning a new string for each property.
+ */
+export const MAX_KEYS = 512;
 /** A double preserves any number of up to this many characters. */
 export const MAX_NUMBER_LENGTH = 15;
 
 // rows/strings.ts
 
+/** From this size on, Deno's `TextDecoder` is faster than its `Buffer`: three times as fast at 5 kB on Deno 2.9.6. */
+export const MIN_DECODER_BYTES = 512;
 /** A substring may keep its whole window in memory, so a window is limited to this size and to one row. */
 export const MAX_WINDOW_BYTES = 256;
 /** Only values up to this size are checked for ASCII. For longer values the check costs more than native decoding. */

@@ -22,6 +22,8 @@ export const DATE = 1082;
 export const TIMESTAMP = 1114;
 export const TIMESTAMPTZ = 1184;
 export const DATE_TYPES: readonly number[] = [DATE, TIMESTAMP, TIMESTAMPTZ];
+/** int2, int4, oid, float4, float8: the types that are read as numbers. */
+export const NUMBER_TYPES: readonly number[] = [21, 23, 26, 700, 701];
 /** name, text, bpchar, varchar: a column of these types takes a value of any type. */
 export const STRING_TYPES: readonly number[] = [19, 25, 1042, 1043];
 

@@ -8,15 +8,14 @@ import { Buffer } from "node:buffer";
 import { MAX_CACHED_WEIGHT, TextCache, weightOf } from "../../../../src/model/text-cache.ts";
 import { fits, isCurrent } from "./descriptions.ts";
 import type { Statement } from "./plan.ts";
-import { MAX_DESCRIBED_WEIGHT, MAX_PER_TEXT, RUNS_TO_DISPLACE } from "../limits.ts";
+import {
+  MAX_DESCRIBED_WEIGHT,
+  MAX_PER_TEXT,
+  MAX_POOLED,
+  MAX_POOLED_WEIGHT,
+  RUNS_TO_DISPLACE,
+} from "../limits.ts";
 
-/**
- * The maximum number and total weight of prepared statements behind a pooler. Supavisor closes a connection that
- * prepares more than 100 statements or 1 MB (`protocol/prepared_statements/storage.ex`); a character takes up to three
- * bytes.
- */
-const MAX_POOLED = 100;
-const MAX_POOLED_WEIGHT = 325_000;
 /** The number of added statements from which `hasMany` is true (our choice). */
 const MANY = 100;
 

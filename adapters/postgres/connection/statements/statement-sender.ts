@@ -30,6 +30,7 @@ import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
 import { SAVEPOINT, writeCheck } from "./type-check.ts";
+import { MAX_ROW_LIMIT } from "../limits.ts";
 
 /** Whether the types assumed for a statement are outdated, may be wrong, or did not affect its outcome. */
 export type TypeStaleness = "outdated" | "perhaps" | "none";
@@ -46,8 +47,6 @@ const OUTDATED = /^(?:0A000|26000|42883|42704|42804|42809|42846|XX000)$/;
  * the statement. Cancels, timeouts and deadlocks while Parse or Bind waits for a lock are unrelated to types.
  */
 const PARAMETER_ERROR = /^(?:22|23|42|P0)/;
-/** The row limit of an Execute has 32 bits. */
-const MAX_ROW_LIMIT = 0x7fffffff;
 const NO_SCRIPT =
   "A COPY, or a text of several statements, cannot have a session's settings where Hyperdrive's cache may answer it: " +
   "use batch() or stream(), or a binding without a cache (cached: false)";

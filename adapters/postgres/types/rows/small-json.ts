@@ -23,13 +23,8 @@ import {
   SPACE,
   ZERO,
 } from "./ascii.ts";
-import { MAX_NUMBER_LENGTH } from "../limits.ts";
+import { MAX_KEYS, MAX_NUMBER_LENGTH } from "../limits.ts";
 
-/**
- * The number of slots in the cache of object keys, which is indexed by a hash of a key's bytes. Reusing a key saves the
- * JavaScript engine from interning a new string for each property.
- */
-const MAX_KEYS = 512;
 const keys: string[] = /* @__PURE__ */ Array.from({ length: MAX_KEYS }, () => "");
 
 /** The offset of the next unread byte. */

@@ -8,7 +8,7 @@
 
 import { Buffer } from "node:buffer";
 import { malformed } from "../../protocol/backend.ts";
-import { MAX_SHORT_BYTES, MAX_WINDOW_BYTES } from "../limits.ts";
+import { MAX_SHORT_BYTES, MAX_WINDOW_BYTES, MIN_DECODER_BYTES } from "../limits.ts";
 
 /** The internal methods behind `Buffer.toString`, which spends a third of its time checking arguments. */
 interface Sliceable extends Buffer {
@@ -19,8 +19,6 @@ interface Sliceable extends Buffer {
 /** In V8, `String.fromCharCode` builds a short string three times as fast as native decoding. In Bun it does not. */
 const isFastFromCodes = !("Bun" in globalThis);
 const MAX_CODES = isFastFromCodes ? 12 : 1;
-/** From this size on, Deno's `TextDecoder` is faster than its `Buffer`: three times as fast at 5 kB on Deno 2.9.6. */
-const MIN_DECODER_BYTES = 512;
 const decoder = "Deno" in globalThis ? new TextDecoder("utf-8", { ignoreBOM: true }) : undefined;
 
 const window = { text: "", from: 0, to: 0, rowEnd: 0 };
