@@ -7,6 +7,7 @@
 
 import type { ConnectorProblem } from "../../../src/ports/connector.ts";
 import { type Conninfo, readConninfo, readUri, splitUri } from "./conninfo.ts";
+import { MAX_LENGTH, MAX_TYPOS } from "./limits.ts";
 
 /** PostgreSQL's URL schemes, including the forms of JDBC, SQLAlchemy (`postgresql+asyncpg`) and Django (`postgis`). */
 const SCHEME = /^(?:jdbc:)?(?:postgres(?:ql)?|pg|postgis)(?:\+\w+)?:\/\//i;
@@ -16,11 +17,6 @@ const HOST_PORT = /^(?:\[[0-9a-f:.%]*\]|[^\s:[\]<>\\^|]*)(?::(\d{0,5}))?$/i;
 const MARGIN =
   // oxlint-disable-next-line no-control-regex -- control characters are meant to match
   /^[\s\0-\x1f\x7f-\x9f\u200b]+|(?<![\s\0-\x1f\x7f-\x9f\u200b])[\s\0-\x1f\x7f-\x9f\u200b]+$/g;
-/**
- * Longer connection strings are rejected. The limit is about twice the longest token that PostgreSQL accepts as a
- * password (65,535 bytes).
- */
-const MAX_LENGTH = 131_072;
 
 /** The hint for a user name or password with characters that need percent-encoding. */
 const ESCAPES = "%2F for /, %3F for ?, %23 for #, %40 for @ and %25 for % in names and passwords";
@@ -158,9 +154,6 @@ const CRITICAL_PARAMETERS = [
   "target_session_attrs",
   "password",
 ];
-
-/** The maximum edit distance that counts as a misspelling. */
-const MAX_TYPOS = 2;
 
 /**
  * Classifies a parameter that no connector handles. `setting`: a server setting, sent at login. `misspelt`: close to

@@ -12,7 +12,7 @@ import type { Account } from "../protocol/authentication.ts";
 import { clientFailure } from "../protocol/failure.ts";
 import { nodeModule } from "../protocol/node-modules.ts";
 import type { Conninfo } from "./conninfo.ts";
-import { isLoopback, modeOf, readFile } from "./tls.ts";
+import { FILES, isLoopback, modeOf, readFile } from "./tls.ts";
 
 /**
  * Not imported, which on Node opens stdin, stdout and stderr (15 ms). Read here, so that workerd creates it (6 ms) at
@@ -42,7 +42,6 @@ const LOGIN_PARAMETERS = [
   "require_auth",
   "requirepeer",
 ];
-const FILES = ["sslrootcert", "sslcert", "sslkey", "sslcrl"];
 const SHORTER: Record<string, string> = { application_name: "PGAPPNAME", timezone: "PGTZ" };
 
 /** The parameters that the environment adds to a connection string and its options. */
@@ -58,13 +57,13 @@ export function defaultsFor(
     "options",
     ...(hosts ? [] : [...ADDRESS_PARAMETERS, ...LOGIN_PARAMETERS]),
     ...(takesMode ? ["sslmode"] : []),
-    ...(mode === "disable" ? [] : ["channel_binding", "gssencmode", ...FILES]),
+    ...(mode === "disable" ? [] : ["channel_binding", "gssencmode", ...Object.keys(FILES)]),
   ];
   return names.filter((name) => !conninfo.has(name)).flatMap((name) => {
     const variable = SHORTER[name] ?? `PG${name.replaceAll("_", "").toUpperCase()}`;
     const value = read(variable);
     // libpq ignores a missing file.
-    const isMissing = !value || (FILES.includes(name) && value !== "system" && !readFile(value));
+    const isMissing = !value || (name in FILES && value !== "system" && !readFile(value));
     return isMissing ? [] : [{ name, value, variable }];
   });
 }

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { readUrl, type SessionType, type UrlParts } from "./url.ts";
 import type { Failure } from "../../../src/model/failure.ts";
 import type { Answer } from "../../../src/model/result.ts";
 import type { ConnectionOptions } from "node:tls";
@@ -25,7 +26,6 @@ import { formatHostPort, parseHostPort } from "./primary-conninfo.ts";
 import { type Address, addressesOf, isKnownToScaleToZero } from "./addresses.ts";
 import { defaultsFor } from "./environment.ts";
 import { isTlsMode, planTls, type Refuse, TLS_MODES, type TlsMode } from "./tls.ts";
-import { readUrl, type SessionType, type UrlParts } from "./url.ts";
 import type { Rules } from "../../../src/ports/inspector.ts";
 
 /**

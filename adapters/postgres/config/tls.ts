@@ -107,7 +107,7 @@ const SYNONYMS: Readonly<Record<string, TlsMode>> = {
 };
 
 /** Parameters that name a file, each with the `tls.connect` option for the file's content. */
-const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key", sslcrl: "crl" } as const;
+export const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key", sslcrl: "crl" } as const;
 
 /** All TLS parameters. Those on the last line are accepted and ignored, and Node's defaults apply. */
 export const TLS_PARAMETERS: ReadonlySet<string> = new Set([

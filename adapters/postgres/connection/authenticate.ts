@@ -50,7 +50,7 @@ function isCertificateVerified(tls: TlsPlan, socket: Socket): boolean {
   if (isWorkerd) return true;
   const { rejectUnauthorized, checkServerIdentity } = tls.options;
   return rejectUnauthorized !== false && checkServerIdentity === undefined &&
-    "authorized" in socket && socket.authorized === true;
+    (socket as Partial<TLSSocket>).authorized === true;
 }
 
 /**

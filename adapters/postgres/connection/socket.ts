@@ -156,7 +156,16 @@ async function handshake(
       "tls: { ca } is ignored. Workers trust public certificate authorities only: for a private authority use Hyperdrive",
     );
   }
-  const secured = wrap(socket, tls, protocols);
+  const own: unknown = socket;
+  let secured = socket as TLSSocket;
+  if (own instanceof WorkerSocket) own.startTls();
+  else {
+    secured = nodeModule("tls").connect({
+      ...(isWorkerd ? tls.own : tls.options),
+      socket,
+      ...(protocols && { ALPNProtocols: protocols }),
+    }).on("error", () => {});
+  }
   try {
     // No await may come before this one: Deno (2.9.6) may emit `secureConnect` before the next microtask.
     await next(secured, "secureConnect", deadline);
@@ -185,24 +194,6 @@ function accepts(bytes: Buffer, tls: TlsPlan & { readonly on: true }): boolean {
   );
 }
 
-function wrap(
-  socket: Socket,
-  tls: TlsPlan & { readonly on: true },
-  protocols?: string[],
-): TLSSocket {
-  const own: unknown = socket;
-  if (own instanceof WorkerSocket) {
-    own.startTls();
-    return socket as TLSSocket;
-  }
-  const secured = nodeModule("tls").connect({
-    ...(isWorkerd ? tls.own : tls.options),
-    socket,
-    ...(protocols === undefined ? {} : { ALPNProtocols: protocols }),
-  });
-  return secured.on("error", () => {});
-}
-
 /** Waits for one socket event. Rejects with a `Failure` on error, close or timeout. */
 function next<T = void>(
   socket: Socket,
@@ -218,12 +209,12 @@ function next<T = void>(
       socket.off("error", onError);
       socket.off("close", closed);
     };
-    const onEvent = (bytes?: Buffer): void => {
+    const onEvent = (bytes: Buffer): void => {
       done();
       deadline.onProgress();
       try {
         // Without `take`, `T` is `void`.
-        resolve(take?.(bytes ?? Buffer.alloc(0)) as T);
+        resolve(take?.(bytes) as T);
       } catch (error) {
         reject(socketFailure(error));
       }

@@ -103,7 +103,7 @@ export class Scram {
 
   /** Whether the server's last message proves that it knows the password too. */
   isProof(serverFinal: string): boolean {
-    return serverFinal.replace(",", "\0").split("\0")[0] === this.#expected;
+    return serverFinal.split(/[,\0]/)[0] === this.#expected;
   }
 
   /**

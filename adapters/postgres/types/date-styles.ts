@@ -50,7 +50,7 @@ const FIXED = /^(?:Etc\/)?(?:[a-z]{3,}|<[^>]*>)?([-+]?)(\d+)(?::(\d+))?(?::(\d+)
 /** When clocks go back and an hour repeats, the zone abbreviation distinguishes summer from winter time. */
 const SUMMER = /^(?:[A-Z]+DT|[CEMW]EST|BST|MSD)$/;
 const WINTER = /^(?:[CEMW]ET|GMT|(?:[ACEHMNP]|AK|A[CEW]|NZ)ST)$/;
-const DAY_MS = 86_400_000;
+export const DAY_MS = 86_400_000;
 
 /** Non-ISO styles give only an ambiguous zone abbreviation, so the offset is looked up in the session's time zone. */
 export function offsetText(

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { offsetMs } from "./date-styles.ts";
+import { DAY_MS, offsetMs } from "./date-styles.ts";
 
 /** `2026-07-01 10:00:00.123456+02`, `0044-03-15 BC` */
 const ISO =
@@ -12,7 +12,7 @@ const ISO =
 /** The days from the last day of February of the year 0 until 1970. */
 const DAYS_UNTIL_1970 = 719_469;
 const DAYS_IN_400_YEARS = 146_097;
-export const DAY_MS = 86_400_000;
+export { DAY_MS };
 
 /** Parses a date or timestamp. A `date` is midnight in UTC, as in postgres.js. */
 export function readInstant(text: string): Date | number {

@@ -12,6 +12,7 @@ import { offsetMs, offsetText } from "./date-styles.ts";
 import { DAY_MS, writeDate, writeInstant } from "./dates.ts";
 import { ELEMENT_TYPES, TIMESTAMP } from "./type-oids.ts";
 import { warnOnce } from "../protocol/warn-once.ts";
+import { quietly } from "../../../src/model/quietly.ts";
 
 /** The time zone of a `Date` in a `timestamp` or `date` column: UTC, or that of the process. */
 export type TimestampZone = "utc" | "local";
@@ -64,11 +65,9 @@ function warnOfShift(): void {
 
 function shifts(ms: number): boolean {
   const date = new Date(ms);
-  try {
-    const offset = offsetText(writeDate(date), "", { dateStyle: undefined, timeZone: sentZone });
-    return offsetMs(offset) !== date.getTimezoneOffset() * -60_000;
-  } catch {
-    // The runtime does not know the zone's offset at that time.
-    return false;
-  }
+  // The runtime may not know the zone's offset at that time.
+  const offset = quietly(() =>
+    offsetText(writeDate(date), "", { dateStyle: undefined, timeZone: sentZone })
+  );
+  return offset !== undefined && offsetMs(offset) !== date.getTimezoneOffset() * -60_000;
 }

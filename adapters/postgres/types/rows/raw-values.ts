@@ -10,10 +10,13 @@ import {
   BOOL,
   BYTEA,
   ELEMENT_TYPES,
-  JSON_TYPE,
-  JSONB,
+  isJson,
+  NUMBER_TYPES,
+  TEXT,
   TIMESTAMP,
   TIMESTAMPTZ,
+  UUID,
+  VARCHAR,
 } from "../type-oids.ts";
 import type { TypeMap } from "../type-map.ts";
 import { readString } from "./strings.ts";
@@ -24,7 +27,7 @@ import { OPEN_BRACE, OPEN_BRACKET } from "./ascii.ts";
  * Types that this driver and `pg` decode alike, also in arrays: bool, int2, int4, text, oid, float4, float8, varchar,
  * uuid.
  */
-const SAME_TYPES: readonly number[] = [BOOL, 21, 23, 25, 26, 700, 701, 1043, 2950];
+const SAME_TYPES: readonly number[] = [BOOL, ...NUMBER_TYPES, TEXT, VARCHAR, UUID];
 
 /**
  * Adapts `read`, the driver's own reader of a column, for a raw row. Returns `undefined` if the column must stay text.
@@ -41,7 +44,7 @@ export function rawValueReader(
   if (!types.isBuiltIn(type) || !types.isBuiltIn(element)) return undefined;
   // `read` returns bytea as a `Buffer`, which matches `PG_PARSERS` only if the runtime has a global `Buffer`.
   if (SAME_TYPES.includes(element) || (type === BYTEA && "Buffer" in globalThis)) return read;
-  if (type === JSON_TYPE || type === JSONB) {
+  if (isJson(type)) {
     return (bytes, from, to) =>
       bytes[from] === OPEN_BRACE || bytes[from] === OPEN_BRACKET
         ? read(bytes, from, to)
