@@ -12,6 +12,8 @@
 import { Failure } from "../../../src/model/failure.ts";
 import { firstRow, isRefusal, jsonArray, type RunQuery } from "./internal-query.ts";
 import { TransactionBlocks } from "./transaction-blocks.ts";
+import { evictOldest } from "../protocol/evict-oldest.ts";
+import { CATALOG_VALID_MS, MAX_REFUSED } from "./limits.ts";
 
 /**
  * The functions in internal queries that a server may lack, or deny to a role. They must have no overloads, because
@@ -59,14 +61,6 @@ const CATALOG = `from (select array(
   ) as denied offset 0) as privileges`;
 /** The select list for {@link CATALOG}. `random()` bypasses query caches (Hyperdrive caches reads for a minute). */
 const DENIED = "select array_to_string(denied, ','), random()";
-
-/** The catalog is queried again after this time, so that a GRANT takes effect without a restart (our choice). */
-const CATALOG_VALID_MS = 60_000;
-/**
- * The maximum number of remembered refusals, chosen to exceed the number of internal queries. At the limit, the oldest
- * refusal is forgotten.
- */
-const MAX_REFUSED = 128;
 
 /** SQLSTATEs that the catalog can explain: insufficient privilege, undefined function. */
 const IN_CATALOG = ["42501", "42883"];
@@ -175,9 +169,8 @@ export class Refusals {
     const named = functionsIn(text).filter((name) => message.split(/\W/).includes(name));
     // A syntax error may quote a function name that is merely near the error.
     const [refused = text] = named.length === 1 && code !== "42601" ? named : [];
-    const [oldest = ""] = this.#refused;
-    if (this.#refused.size === MAX_REFUSED) this.#refused.delete(oldest);
     this.#refused.add(refused);
+    evictOldest(this.#refused, MAX_REFUSED);
   }
 
   /**

@@ -10,6 +10,9 @@
  * @module
  */
 
+import { evictOldest } from "../protocol/evict-oldest.ts";
+import { MAX_SAMPLES, MAX_SERVERS } from "./limits.ts";
+
 /**
  * Returns `[server, standby, now, lastMessageAt, overdue, end, replayed, committed]`, with times in milliseconds and
  * positions in bytes.
@@ -53,12 +56,6 @@ interface WalSample {
   readonly end: number;
 }
 
-/** The maximum number of samples that replay has not reached yet. Above the limit, every second sample is dropped. */
-const MAX_SAMPLES = 32;
-
-/** The maximum number of servers tracked per address. At the limit, the server that was added first is forgotten. */
-const MAX_SERVERS = 16;
-
 /** Tracks the lag of each server at one address. A load balancer's address has several servers. */
 export class Lags {
   readonly #byServer = new Map<unknown, Lag>();
@@ -67,10 +64,9 @@ export class Lags {
   read([server, ...values]: readonly unknown[]): number | undefined {
     let lag = this.#byServer.get(server);
     if (lag === undefined) {
-      const [oldest] = this.#byServer.keys();
-      if (this.#byServer.size === MAX_SERVERS) this.#byServer.delete(oldest);
       lag = new Lag();
       this.#byServer.set(server, lag);
+      evictOldest(this.#byServer, MAX_SERVERS);
     }
     return lag.read(values);
   }

@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { builtinModule } from "../../runtimes/async-local.ts";
-import { connectionFailure, socketFailure } from "../protocol/failure.ts";
+import { connectFailure, socketFailure } from "../protocol/failure.ts";
 import { MessageWriter } from "../protocol/frontend.ts";
 import { nodeModule } from "../protocol/node-modules.ts";
 import type { ConnectDeadline } from "./connect-deadline.ts";
@@ -16,13 +16,13 @@ import type { Address } from "../config/addresses.ts";
 import type { TlsPlan } from "../config/tls.ts";
 import { type NativeSockets, WORKER_READ_BYTES, WorkerSocket } from "./worker-socket.ts";
 import { isWorkerd } from "./workerd.ts";
+import { warnOnce } from "../protocol/warn-once.ts";
+import { checkChain } from "./deno-chain.ts";
+import { SSL_ACCEPTED, SSL_DECLINED } from "../protocol/codes.ts";
+import { CLOSE_TIMEOUT_MS, MIN_FREED_BYTES, READ_BUFFER_BYTES } from "./limits.ts";
 
 const isBun = "Bun" in globalThis;
-const YES = 83; // S
-const NO = 78; // N
 const ALPN = "postgresql";
-/** The size of the shared read buffer (our choice). */
-const READ_BUFFER_BYTES = 262_144;
 
 /**
  * Opens a socket. On error, closes it and rejects with a `Failure` in phase `connecting`. If a `data` event has a
@@ -41,7 +41,7 @@ export async function openSocket(address: Address, deadline: ConnectDeadline): P
     return address.tls.on ? await secure(socket, address.tls, deadline) : socket;
   } catch (error) {
     socket.destroy();
-    const isUnexplained = !isConnected && socketFailure(error, "connecting").code === undefined;
+    const isUnexplained = !isConnected && socketFailure(error).code === undefined;
     if (!(isUnexplained && socket instanceof WorkerSocket)) throw error;
     failedAddresses.add(address);
     return await openSocket(address, deadline);
@@ -88,7 +88,7 @@ function dial({ host, port, keepAliveMs, tls }: Address): Socket {
     socket = nodeModule("net").connect({ ...destination, ...reading });
   } catch (error) {
     // Deno 2.5 and earlier refuse `onread`.
-    if (socketFailure(error, "connecting").code !== "ERR_NOT_IMPLEMENTED") throw error;
+    if (socketFailure(error).code !== "ERR_NOT_IMPLEMENTED") throw error;
     socket = nodeModule("net").connect(destination);
   }
   return socket;
@@ -109,9 +109,6 @@ function readBuffer(bufferSize: () => number): Buffer | (() => Uint8Array) {
   return shared ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
 }
 
-/** The smallest chunk that `freeChunk` frees. Freeing smaller chunks brings no measurable gain. */
-const MIN_FREED_BYTES = 65_536;
-
 /**
  * On Bun, frees a large chunk as soon as it has been processed. Bun allocates a chunk per read, and would otherwise
  * need new memory pages for each until the next garbage collection. Those pages cost a fifth of the client's CPU time
@@ -128,14 +125,14 @@ async function secure(
   deadline: ConnectDeadline,
 ): Promise<Socket> {
   if (tls.direct && !isWorkerd) {
-    const secured = await established(wrap(socket, tls, [ALPN]), deadline);
+    const secured = await handshake(socket, tls, deadline, [ALPN]);
     if (secured.alpnProtocol === ALPN) return secured;
     // Without ALPN, the peer may be another service with a valid certificate, which must not get the password.
     secured.destroy();
     const message =
       "The server did not agree on PostgreSQL's protocol (ALPN), which direct TLS requires. " +
       "Before PostgreSQL 17, or behind a proxy without it, use sslnegotiation=postgres";
-    throw connectionFailure("ERR_TLS_ALPN", "connecting", message);
+    throw connectFailure("ERR_TLS_ALPN", message);
   }
   socket.write(new MessageWriter().sslRequest().take());
   // Start TLS synchronously in the event: workerd begins its next read right after, and cannot upgrade a socket with a
@@ -144,23 +141,41 @@ async function secure(
     socket,
     "data",
     deadline,
-    (bytes) => accepts(bytes, tls) ? established(wrap(socket, tls), deadline) : socket,
+    (bytes) => accepts(bytes, tls) ? handshake(socket, tls, deadline) : socket,
   );
 }
 
-/**
- * Waits for the TLS handshake. Call this right after `wrap`, with no await in between: Deno (2.9.6) may emit
- * `secureConnect` before the next microtask.
- */
-async function established(secured: TLSSocket, deadline: ConnectDeadline): Promise<TLSSocket> {
+async function handshake(
+  socket: Socket,
+  tls: TlsPlan & { readonly on: true },
+  deadline: ConnectDeadline,
+  protocols?: string[],
+): Promise<TLSSocket> {
+  if (isWorkerd && tls.options.ca) {
+    warnOnce(
+      "tls: { ca } is ignored. Workers trust public certificate authorities only: for a private authority use Hyperdrive",
+    );
+  }
+  const own: unknown = socket;
+  let secured = socket as TLSSocket;
+  if (own instanceof WorkerSocket) own.startTls();
+  else {
+    secured = nodeModule("tls").connect({
+      ...(isWorkerd ? tls.own : tls.options),
+      socket,
+      ...(protocols && { ALPNProtocols: protocols }),
+    }).on("error", () => {});
+  }
   try {
+    // No await may come before this one: Deno (2.9.6) may emit `secureConnect` before the next microtask.
     await next(secured, "secureConnect", deadline);
+    if ("Deno" in globalThis) await checkChain(secured, tls.options);
     return secured;
   } catch (error) {
     secured.destroy();
     // workerd reports a rejected certificate only as "internal error".
-    if (isWorkerd && socketFailure(error, "connecting").code === undefined) {
-      throw connectionFailure("TLS_HANDSHAKE", "connecting");
+    if (isWorkerd && socketFailure(error).code === undefined) {
+      throw connectFailure("TLS_HANDSHAKE");
     }
     throw error;
   }
@@ -169,33 +184,14 @@ async function established(secured: TLSSocket, deadline: ConnectDeadline): Promi
 /** Whether the server accepted the SSLRequest. Throws if it declined and plaintext is not allowed. */
 function accepts(bytes: Buffer, tls: TlsPlan & { readonly on: true }): boolean {
   // Extra bytes may have been injected by an attacker, to be read as if they were encrypted (CVE-2021-23222).
-  if (bytes.length !== 1) throw connectionFailure("PROTOCOL", "connecting");
-  if (bytes[0] === YES) return true;
-  if (bytes[0] !== NO) throw connectionFailure("PROTOCOL", "connecting");
+  if (bytes.length !== 1) throw connectFailure("PROTOCOL");
+  if (bytes[0] === SSL_ACCEPTED) return true;
+  if (bytes[0] !== SSL_DECLINED) throw connectFailure("PROTOCOL");
   if (tls.orClear) return false;
-  throw connectionFailure(
+  throw connectFailure(
     "ERR_TLS_NOT_OFFERED",
-    "connecting",
     'The server has no TLS. If the network is trusted, use sslmode=disable in the URL, or tls: "disable", and leave out channel_binding=require',
   );
-}
-
-function wrap(
-  socket: Socket,
-  tls: TlsPlan & { readonly on: true },
-  protocols?: string[],
-): TLSSocket {
-  const own: unknown = socket;
-  if (own instanceof WorkerSocket) {
-    own.startTls();
-    return socket as TLSSocket;
-  }
-  const secured = nodeModule("tls").connect({
-    ...(isWorkerd ? tls.own : tls.options),
-    socket,
-    ...(protocols === undefined ? {} : { ALPNProtocols: protocols }),
-  });
-  return secured.on("error", () => {});
 }
 
 /** Waits for one socket event. Rejects with a `Failure` on error, close or timeout. */
@@ -213,21 +209,21 @@ function next<T = void>(
       socket.off("error", onError);
       socket.off("close", closed);
     };
-    const onEvent = (bytes?: Buffer): void => {
+    const onEvent = (bytes: Buffer): void => {
       done();
       deadline.onProgress();
       try {
         // Without `take`, `T` is `void`.
-        resolve(take?.(bytes ?? Buffer.alloc(0)) as T);
+        resolve(take?.(bytes) as T);
       } catch (error) {
-        reject(socketFailure(error, "connecting"));
+        reject(socketFailure(error));
       }
     };
     const onError = (error: unknown): void => {
       done();
-      reject(socketFailure(error, "connecting"));
+      reject(socketFailure(error));
     };
-    const closed = (): void => onError(connectionFailure("CONNECTION_CLOSED", "connecting"));
+    const closed = (): void => onError(connectFailure("CONNECTION_CLOSED"));
     socket.on(event, onEvent);
     socket.on("error", onError);
     socket.on("close", closed);
@@ -246,9 +242,6 @@ export function setReading(socket: Socket, isOn: boolean): void {
   if (!("Deno" in globalThis) || socket.destroyed) return;
   (socket as OverTcp)._handle?._parent?.[isOn ? "readStart" : "readStop"]?.();
 }
-
-/** How long a graceful close may take before the socket is destroyed. */
-const CLOSE_TIMEOUT_MS = 1000;
 
 /** Sends a last message, and resolves when the socket is closed. Never rejects. */
 export function closeGracefully(socket: Socket, last: Buffer): Promise<void> {

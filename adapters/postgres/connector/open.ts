@@ -4,6 +4,8 @@
  * @module
  */
 
+import { Descriptions } from "../connection/statements/descriptions.ts";
+import { ConnectDeadline } from "../connection/connect-deadline.ts";
 import type { Connection, ConnectOptions } from "../../../src/ports/connector.ts";
 import { Refusals } from "../admin/refusals.ts";
 import { Lags } from "../admin/replication-lag.ts";
@@ -11,9 +13,7 @@ import { accountOf } from "../config/environment.ts";
 import { atBinding } from "../config/at-binding.ts";
 import type { Target } from "../config/options.ts";
 import { Canceller } from "../connection/cancel.ts";
-import { ConnectDeadline } from "../connection/connect-deadline.ts";
 import { openSocket } from "../connection/socket.ts";
-import { Descriptions } from "../connection/statements/descriptions.ts";
 import { socketFailure } from "../protocol/failure.ts";
 import { UserDefinedTypes } from "../types/user-defined-types.ts";
 import { knownServer, type Open } from "./known-servers.ts";
@@ -62,7 +62,7 @@ export function opener(target: Target, logins: Logins): Connect {
           await opened.login(ahead && { began: ahead.began, sendEarly: send }, options.asksRole);
           return opened;
         } catch (error) {
-          const failure = socketFailure(error, "connecting");
+          const failure = socketFailure(error);
           opened.end(failure);
           const fewer = withoutRefused(sent, failure.message);
           if (fewer === undefined) throw error;
@@ -75,7 +75,7 @@ export function opener(target: Target, logins: Logins): Connect {
       const logIn = () => known.logins.connect(open, () => hasTime);
       return await logins.attempt(account, logIn);
     } catch (error) {
-      throw socketFailure(error, "connecting");
+      throw socketFailure(error);
     } finally {
       deadline.stop();
     }

@@ -4,16 +4,11 @@
  * @module
  */
 
-import { connectionFailure } from "./failure.ts";
+import { connectFailure } from "./failure.ts";
 import { saslprep } from "./saslprep.ts";
+import { evictOldest } from "./evict-oldest.ts";
+import { MAX_CACHED, MAX_ITERATIONS } from "./limits.ts";
 
-/**
- * The login fails if the server requests more PBKDF2 iterations than this, because hashing cannot be cancelled and may
- * block the event loop. PostgreSQL's default is 4096; a million take about a second.
- */
-const MAX_ITERATIONS = 1_000_000;
-/** The maximum number of passwords with cached keys. The oldest is evicted. */
-const MAX_CACHED = 64;
 const SERVER_FIRST = /^r=([^,]+),s=([A-Za-z0-9+/=]+),i=([1-9]\d{0,6})(?:,|$)/;
 
 /**
@@ -94,7 +89,7 @@ export class Scram {
     const [, nonce = "", salt = "", iterations] = SERVER_FIRST.exec(serverFirst) ?? [];
     const added = nonce.slice(this.#nonce.length);
     if (!nonce.startsWith(this.#nonce) || added === "" || Number(iterations) > MAX_ITERATIONS) {
-      throw connectionFailure("PROTOCOL", "connecting");
+      throw connectFailure("PROTOCOL");
     }
     this.isLikePostgres = POSTGRES_NONCE.test(added);
     const keys = yield* this.#keysOf(saslprep(password), salt, Number(iterations));
@@ -108,7 +103,7 @@ export class Scram {
 
   /** Whether the server's last message proves that it knows the password too. */
   isProof(serverFinal: string): boolean {
-    return serverFinal.replace(",", "\0").split("\0")[0] === this.#expected;
+    return serverFinal.split(/[,\0]/)[0] === this.#expected;
   }
 
   /**
@@ -132,9 +127,8 @@ export class Scram {
     const clientKey = yield crypto.hmac(salted, "Client Key");
     const storedKey = yield crypto.digest(clientKey);
     const keys = { clientKey, storedKey, serverKey: yield crypto.hmac(salted, "Server Key") };
-    const [oldest] = cache.keys();
-    if (cache.size === MAX_CACHED && oldest !== undefined) cache.delete(oldest);
     cache.set(key, keys);
+    evictOldest(cache, MAX_CACHED);
     return keys;
   }
 }

@@ -7,13 +7,23 @@
 export const BOOL = 16;
 export const BYTEA = 17;
 export const INT8 = 20;
+export const INT4 = 23;
+export const TEXT = 25;
+export const FLOAT4 = 700;
 export const FLOAT8 = 701;
+export const BPCHAR = 1042;
+export const VARCHAR = 1043;
+export const TIME = 1083;
+export const NUMERIC = 1700;
+export const UUID = 2950;
 export const JSON_TYPE = 114;
 export const JSONB = 3802;
 export const DATE = 1082;
 export const TIMESTAMP = 1114;
 export const TIMESTAMPTZ = 1184;
 export const DATE_TYPES: readonly number[] = [DATE, TIMESTAMP, TIMESTAMPTZ];
+/** int2, int4, oid, float4, float8: the types that are read as numbers. */
+export const NUMBER_TYPES: readonly number[] = [21, 23, 26, 700, 701];
 /** name, text, bpchar, varchar: a column of these types takes a value of any type. */
 export const STRING_TYPES: readonly number[] = [19, 25, 1042, 1043];
 
