@@ -89,6 +89,7 @@ export class Holdfast implements AsyncDisposable {
     this.#source = sourceOfClient(client);
     this.#root = new Session(this.#source, has, NO_OPTIONS);
     this.#scoped = client.currentSession = new CurrentSession<Session>(client.runtime);
+    this.#scoped.hasWarned = client.settings.warnings === false;
   }
 
   #current(): Session {

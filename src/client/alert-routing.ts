@@ -52,17 +52,20 @@ export function raise(
 function isLeftToStore(client: ClientState, { rule, endpoint }: AlertChange): boolean {
   const { endpoints, runtime, running, usage, settings } = client;
   const all = [...endpoints.values()];
-  const isAverage = (rule === "lowScore" || rule === "fewEndpoints") &&
-    settings.alerts.rules.some(({ of }) => of === "replicaDown");
+  const hasOutageRules = settings.alerts.rules.some(({ of }) => of === "replicaDown");
   const hasNoCalls = runtime.coordinates === true ||
     (running > 0 && all.every(({ answered }) => answered === 0));
   return all.some((one) => {
-    const isSubject = one.id === endpoint || (rule === "noPrimary" && countsAsPrimary(client, one));
+    const isPrimary = countsAsPrimary(client, one);
+    const isSubject = one.id === endpoint || (rule === "noPrimary" && isPrimary);
+    const isEffect = hasOutageRules &&
+      (rule === "lowScore" || rule === "fewEndpoints" ||
+        (rule === "replicationStopped" && isPrimary));
     const [last] = one.shared.changes;
     const isJustBack = last?.change === "back" && last.agoMs < RECOVERY_MS;
-    if (isJustBack && (isSubject || (isAverage && hasNoCalls))) return true;
+    if (isJustBack && (isSubject || (isEffect && hasNoCalls))) return true;
     const since = one.downSince ?? one.suspicion?.since;
-    return (isSubject || isAverage) && since !== undefined &&
+    return (isSubject || isEffect) && since !== undefined &&
       (hasNoCalls || since < (usage?.startedAt ?? since));
   });
 }

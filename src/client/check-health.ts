@@ -90,6 +90,7 @@ async function check(
   const probing = Promise.all(due.map(async (one) => {
     // The monitor joins this check, and moves the circuit by it.
     one.probes.requestedAt = client.runtime.clock.now();
+    one.isReported = true;
     await probe(scope, one, "full");
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.

@@ -18,34 +18,33 @@ const DOWN = "is down";
 /** Starts to watch the client's events. */
 export function watchFaults(client: ClientState): void {
   const warned = new WeakMap<EndpointState, string | undefined>();
+  const { sharedState } = client;
+  const check = client.checkFaults = (answeredBy?: string): void => {
+    // The first snapshot may show that the fault is known.
+    if (sharedState?.counts.syncs === 1 && sharedState.syncingSince !== undefined) return;
+    for (const endpoint of client.endpoints.values()) {
+      const { id, downSince, suspicion } = endpoint;
+      const [fault, because] = faultOf(client, endpoint) ?? [];
+      const before = warned.has(endpoint) || downSince === undefined ? warned.get(endpoint) : DOWN;
+      const hasAnswered = id === answeredBy || answeredAt(endpoint) > (downSince ?? -Infinity);
+      if (fault === before || (fault === undefined && !(hasAnswered && isWell(endpoint)))) continue;
+      warned.set(endpoint, fault);
+      if (fault === DOWN && !hasAnswered && suspicion !== undefined) continue;
+      warn(client, `endpoint "${id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`);
+    }
+  };
   client.bus.on("*", (event) => {
-    if (client.sharedState?.isApplying === true) return;
+    if (sharedState?.isApplying === true) return;
     if (event.type === "history") warn(client, event.because);
     if (event.type === "role" && event.from === "replica" && event.to === "primary") {
       warn(client, `endpoint "${event.endpoint}" is now the primary`);
     }
-    for (const endpoint of client.endpoints.values()) {
-      const before = warned.get(endpoint);
-      const [fault, because] = faultOf(endpoint) ?? [];
-      const hasAnswered = (event.type === "probe" && event.ok && event.endpoint === endpoint.id) ||
-        answeredAt(endpoint) > (endpoint.downSince ?? -Infinity);
-      if (fault === undefined) {
-        const isOpen = warned.has(endpoint) ? before : endpoint.downSince;
-        if (isOpen === undefined || !hasAnswered || !isWell(endpoint)) continue;
-      } else if (fault === before) continue;
-      warned.set(endpoint, fault);
-      const isKnown = fault === DOWN && answeredAt(endpoint) === -Infinity &&
-        (endpoint.suspicion ?? endpoint.downSince) !== undefined;
-      if (isKnown) continue;
-      warn(
-        client,
-        `endpoint "${endpoint.id}" ${fault ?? "is back"}${because ? `: ${because}` : ""}`,
-      );
-    }
+    check(event.type === "probe" && event.ok ? event.endpoint : undefined);
   });
 }
 
 function faultOf(
+  { endpoints }: ClientState,
   endpoint: EndpointState,
 ): readonly [fault: string, because?: string | undefined] | undefined {
   const { health, circuit, member, lastError } = endpoint;
@@ -55,7 +54,10 @@ function faultOf(
     return [DOWN, failureOf(endpoint)];
   }
   if (isBarred(member.role)) return [`is ${member.role}, and gets no calls`];
-  return hasStopped(member.load) ? ["has stopped replicating"] : undefined;
+  // Without its primary a replica has nothing to replicate.
+  const hasSource = (): boolean =>
+    [...endpoints.values()].some((one) => one.member.role === "primary" && isWell(one));
+  return hasStopped(member.load) && hasSource() ? ["has stopped replicating"] : undefined;
 }
 
 function isWell({ health, circuit }: EndpointState): boolean {

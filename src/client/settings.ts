@@ -9,7 +9,6 @@ import type { ExactlyOnceSettings } from "../exactly-once/state.ts";
 import type { Endpoint } from "../model/endpoint.ts";
 import type { QueryLogOptions } from "../observability/query-log.ts";
 import type { Connector } from "../ports/connector.ts";
-import type { Observer } from "../ports/observer.ts";
 import type { OwnFunctions } from "../statement/statement-cache.ts";
 
 /** A declared endpoint with its connector. */
@@ -24,6 +23,5 @@ export interface ConfiguredEndpoint {
 export interface Settings extends OwnFunctions, ExactlyOnceSettings {
   readonly retryBudget: BudgetOptions;
   readonly closeTimeoutMs: number;
-  readonly observer: Observer | undefined;
   readonly logQueries: QueryLogOptions | undefined;
 }

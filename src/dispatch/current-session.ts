@@ -40,7 +40,7 @@ function hasIdentity(session: { readonly defaults: SessionTerms } | undefined): 
 export class CurrentSession<S extends ScopedSession<S>> implements SessionContext {
   /** The request that each of a framework's objects stands for (`adapters/requests/same-request.ts`). */
   readonly requests: WeakMap<object, object> = new WeakMap();
-  /** Whether a wrapper has warned of a bookmark that it could not set. */
+  /** Whether a wrapper has warned of a bookmark that it could not set, or is not to. */
   hasWarned = false;
   readonly #runtime: Runtime;
   /** Made at its first use: before Node 24 it makes every promise of the process slower. */

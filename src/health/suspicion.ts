@@ -27,9 +27,9 @@ export function hasOnlyFailed(endpoint: HealthEndpoint): boolean {
 
 /** The health that an operator is shown. A new client does not live to see the failures that take an endpoint down. */
 export function shownHealth(client: HealthClient, endpoint: HealthEndpoint): HealthState {
-  const { health: { state }, downSince = -Infinity, roleCheck } = endpoint;
+  const { health: { state }, downSince = -Infinity, isReported } = endpoint;
   const isDown = refusedLogin(endpoint) !== undefined || answeredAt(endpoint) < downSince ||
-    (hasOnlyFailed(endpoint) && roleCheck.checkedAt > -Infinity);
+    (hasOnlyFailed(endpoint) && isReported === true);
   if (isDown) return "down";
   return state === "alive" && isSuspect(client, endpoint) ? "suspect" : state;
 }

@@ -12,7 +12,7 @@ import type { BoundText } from "../model/transaction.ts";
 import type { Transfer } from "../model/transfer.ts";
 import type { Topology } from "../model/topology.ts";
 import type { Trace, TracedCall } from "../ports/trace.ts";
-import type { AlertSink } from "../ports/observer.ts";
+import type { AlertSink, Observer } from "../ports/observer.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import type { Plans } from "../statement/statement-cache.ts";
 import type { AlertingState } from "./alert-state.ts";
@@ -46,7 +46,8 @@ export type ClientTracer = (
 export interface ObservabilitySettings {
   readonly tracer: ClientTracer | undefined;
   readonly alerts: AlertSettings;
-  /** `undefined`: unless a listener receives every event. */
+  readonly observer: Observer | undefined;
+  /** `undefined`: unless the observer or a listener receives every event. */
   readonly warnings: boolean | undefined;
 }
 

@@ -100,7 +100,7 @@ export function resolveOptions(options: unknown, has: OptionReaders): Resolved {
       read(given["requireTenant"], has.sessionSettings.readRequired),
     closeTimeoutMs,
     observer,
-    warnings: given.warnings ?? (observer && false),
+    warnings: given.warnings,
     logQueries,
     tracer: logQueries ? withQueryLog(tracer, logQueries) : tracer,
   } satisfies Settings;

@@ -54,11 +54,22 @@ export function outageAlerts(client: SharingClient): readonly SharedAlert[] {
     if (rule.of === "missingPrimaries") {
       // Of several that may be the primary, all have to be down.
       const one = primaries.find(({ downSince }) => downSince === undefined) ?? primaries[0];
-      return (one && alertFor(client, rule, one, true)) ?? [];
+      return (one && alertFor(client, rule, successorOf(one, all) ?? one, true)) ?? [];
     }
     if (rule.of !== "replicaDown") return [];
     return all.flatMap((one) => alertFor(client, rule, one, countsAsReplica(client, one)) ?? []);
   });
+}
+
+/** Clients follow a promotion one by one. Meanwhile the record decides, or they would fire and clear the alert in turn. */
+function successorOf(
+  primary: SharingEndpoint,
+  all: readonly SharingEndpoint[],
+): SharingEndpoint | undefined {
+  const downMs = openChange(primary.shared.changes)?.agoMs ?? 0;
+  return all.find(({ shared: { changes: [last] } }) =>
+    last?.change === "primary" && last.agoMs < downMs
+  );
 }
 
 function alertFor(

@@ -37,6 +37,8 @@ export interface SharingClient extends CallClient {
   readonly scope: SharingScope;
   /** The shared state; `undefined`: there is no store. */
   readonly sharedState: SharedState | undefined;
+  /** Writes the warnings that have waited for a sync. */
+  checkFaults?: () => void;
   /** Called when a snapshot has been applied. */
   afterSnapshot?: () => void;
   /** Syncs for an operator: ahead of the schedule if `isUrgent`. Never rejects. */

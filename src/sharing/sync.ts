@@ -63,6 +63,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     fail(client, sharedState, error);
   } finally {
     if (sharedState.syncingSince === startedAt) sharedState.syncingSince = undefined;
+    client.checkFaults?.();
   }
 }
 

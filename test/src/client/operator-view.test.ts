@@ -124,6 +124,18 @@ describe("alerts", () => {
     expect(f.sent()).toEqual([]);
   });
 
+  test("do not fire again from a client that has not followed a promotion yet", async () => {
+    const f = fleet(), db = f.client();
+    await f.use(2, db);
+    f.a.die();
+    await f.use(20, db);
+    f.b.condition = "silent";
+    f.store.hear("other", { id: "b", saw: "up", agoMs: 0, role: { role: "primary", agoMs: 0 } });
+    await f.use(2, db);
+    expect(db.stats().primary).toBe("a");
+    expect(f.sent("noPrimary")).toEqual(["firing", "resolved"]);
+  });
+
   test("about one process come from each process", async () => {
     const f = fleet();
     const rule = { name: "own", says: "x", of: "totalConnections", when: "above", threshold: 0 };
@@ -154,6 +166,7 @@ describe("warnings", () => {
     const f = fleet();
     f.b.die();
     await f.use(5, f.client());
+    f.store.mood = { slowMs: 400 };
     for (let i = 0; i < 5; i++) await f.use(3, f.client());
     expect(f.lines).toHaveLength(1);
   });
