@@ -77,6 +77,13 @@ describe.skipIf(whyNoCluster())("the bookmark of a request", () => {
     expect(warn.mock.calls).toEqual(WARNING);
   });
 
+  test("does not warn if warnings are off", async () => {
+    await db.close();
+    db = connect(urls(), { warnings: false });
+    await act(post(), data);
+    expect(warn.mock.calls).toEqual([]);
+  });
+
   test("does not warn if none is needed, or it is set", async () => {
     await sessionPerRequest(db, (_request: Request) => db.query("select 1"), COOKIE)(post());
     await act(post(), data, {});
