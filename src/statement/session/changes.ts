@@ -108,8 +108,8 @@ function readCalls(span: Span, text: string): readonly SessionChange[] {
     OF_A_CONSTANT.test(wordOf(token))
       ? token.kind + text.slice(token.start, token.end)
       : toArgument([token], text);
-  const isCall = (at: number) => tokens[at]?.text === "set_config" && words[at + 1] === "(";
-  return words.map((_, at) => at).filter(isCall).map((at) => {
+  return tokens.flatMap((token, at) => {
+    if (token.text !== "set_config" || words[at + 1] !== "(") return [];
     const [first = [], value, third = []] = argumentsOf(tokens, at);
     const name = toArgument(first, text);
     return {
