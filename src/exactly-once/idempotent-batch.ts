@@ -13,11 +13,16 @@ import { type BatchCall, checkBatch, indexed, runEach } from "../transactions/ba
 import { runsSteps } from "../transactions/steps.ts";
 import type { OpenTransaction } from "../transactions/transaction.ts";
 import { type Keeping, MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
-import { commandResult, markedOf, refusesForm, withOwnPosition } from "./idempotent-write.ts";
+import {
+  commandResult,
+  fingerprintsOf,
+  markedOf,
+  refusesForm,
+  withOwnPosition,
+} from "./idempotent-write.ts";
 import { keepResult, makersIn, reviveResult, TO_THE_DEADLINE } from "./kept-result.ts";
 import { decode, encode } from "./rules/codec.ts";
-import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
-import { termsV1 } from "./rules/terms-v1.ts";
+import { type GivenStatement } from "./rules/fingerprint-v1.ts";
 import type { ExactlyOnceScope } from "./state.ts";
 import { explained } from "./token-error.ts";
 import { RAW } from "../pool/send.ts";
@@ -55,17 +60,10 @@ export async function runBatchOnce(
       refused.plan.marked = "never";
     }
   }
-  const makers = makersIn(scope.client.runtime);
+  const makers = makersIn(client.runtime);
   const keeping: Keeping<Result[]> = {
     token,
-    fingerprints: token.kind === "chosen"
-      ? fingerprintsV1({
-        kind: "batch",
-        statements: [...texts, ...termsV1(call)],
-        raw: call.options?.raw === true,
-        dialect: scope.client.dialect,
-      })
-      : [],
+    fingerprints: token.kind === "chosen" ? fingerprintsOf(client, "batch", texts, call) : [],
     isDeferred: true,
     keep: (results) => encode(results.map(keepResult)),
     revive: (kept) => (decode(kept, makers) as string[]).map((one) => reviveResult(one, makers)),

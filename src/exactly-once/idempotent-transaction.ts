@@ -23,8 +23,7 @@ import {
 } from "./resolve-outcome.ts";
 import { explained, isInDoubt, isTaken } from "./token-error.ts";
 import type { OpenTransaction, TransactionCall } from "../transactions/transaction.ts";
-import type { QueuedStatement } from "../transactions/queued-statement.ts";
-import type { ExactlyOnceClient, ExactlyOnceScope } from "./state.ts";
+import type { ExactlyOnceScope } from "./state.ts";
 import { type Break, refuseAfterCrashes } from "../call/retry/crashes.ts";
 import { RAW } from "../pool/send.ts";
 
@@ -59,14 +58,10 @@ export async function runTransactionOnce<T>(
 ): Promise<Once<T>> {
   const { client } = scope;
   const breaks: Break[] = [];
-  const call = { ...given, breaks, hasIdempotencyKey: true };
   const { clock } = client.runtime;
-  const bounds = {
-    deadlineAt: clock.now() + call.timeoutMs,
-    signal: call.signal,
-    settings: call.settings,
-  };
-  const { token } = keeping;
+  const deadlineAt = clock.now() + given.timeoutMs;
+  const call = { ...given, breaks, deadlineAt, hasIdempotencyKey: true };
+  const { token, fingerprints: [print = ""], keep } = keeping;
   /** The results of the runs whose commit was sent, by the number of the run. */
   const sent = new Map<string, T>();
   let doubted: HoldfastError | undefined;
@@ -76,16 +71,24 @@ export async function runTransactionOnce<T>(
    */
   let thrownByWork: unknown;
   deposit(client.budget, clock.now());
-  const presence = beginCall(client, bounds.deadlineAt);
+  const presence = beginCall(client, deadlineAt);
   try {
     for (let run = 1;; run++) {
       let failed: unknown;
       try {
-        const value = await runOnce(scope, call, bounds.deadlineAt, async (open) => {
-          // An earlier run in doubt had inserted the same key. That it could be inserted again
-          // shows that the earlier run was rolled back.
-          const onResult = (): void => doubted = undefined;
-          open.defer({ ...tokenInsert(client, keeping, String(run)), onResult });
+        const value = await runOnce(scope, call, deadlineAt, async (open) => {
+          const params = token.kind === "chosen"
+            ? [token.id, print, null]
+            : [token.id, null, String(run)];
+          // The key goes first. A second transaction with the same key then waits here for the end of the first one, and
+          // does nothing.
+          open.defer({
+            call: { text: client.tokenTexts().insert, params, options: keep ? undefined : RAW },
+            // An earlier run in doubt had inserted the same key. That it could be inserted again
+            // shows that the earlier run was rolled back.
+            onResult: () => doubted = undefined,
+            toError: (error) => isTaken(error) ? new Taken(error) : explained(client, error),
+          });
           if (keeping.isDeferred !== true) await open.flush();
           let value: T;
           try {
@@ -94,7 +97,12 @@ export async function runTransactionOnce<T>(
             thrownByWork = error;
             throw error;
           }
-          if (token.kind === "chosen") storeOutcome(client, open, keeping, value);
+          if (token.kind === "chosen" && keep) {
+            // The result is sent with the COMMIT.
+            open.defer({
+              call: { text: client.tokenTexts().keep, params: [outcomeOf(value, keep), token.id] },
+            });
+          }
           sent.set(String(run), value);
           return value;
         });
@@ -106,7 +114,7 @@ export async function runTransactionOnce<T>(
       doubted = inDoubt ?? doubted;
       const doubt = failed instanceof Taken ? failed.refusal : inDoubt;
       if (doubt !== undefined) {
-        const found = await resolveOutcome(scope, token, bounds, doubt);
+        const found = await resolveOutcome(scope, token, call, doubt);
         if (found !== "absent") return { value: valueOf(keeping, sent, found), found };
         if (run >= call.attempts) throw unresolved(token, doubted ?? doubt);
         failed = doubt;
@@ -117,8 +125,8 @@ export async function runTransactionOnce<T>(
       const before = clock.now();
       if (!isHoldfastError(failed)) throw failed;
       const error = failed;
-      await refuseAfterCrashes(scope, { ...bounds, breaks }, () => doubted ?? error);
-      if (!(await pauseAfter(scope, bounds, run, failed.retryAfterMs))) throw failed;
+      await refuseAfterCrashes(scope, call, () => doubted ?? error);
+      if (!(await pauseAfter(scope, call, run, failed.retryAfterMs))) throw failed;
       tellRerun(client, failed, run, clock.now() - before);
     }
   } catch (thrown) {
@@ -141,48 +149,19 @@ class Taken extends Error {
   }
 }
 
-/**
- * Inserts the key before anything else. A second transaction with the same key then waits here for
- * the end of the first one, and does nothing.
- */
-function tokenInsert<T>(
-  client: ExactlyOnceClient,
-  keeping: Keeping<T>,
-  run: string,
-): QueuedStatement {
-  const { token, fingerprints: [print = ""] } = keeping;
-  const params = token.kind === "chosen" ? [token.id, print, null] : [token.id, null, run];
-  return {
-    call: { text: client.tokenTexts().insert, params, options: keeping.keep ? undefined : RAW },
-    toError: (error) => isTaken(error) ? new Taken(error) : explained(client, error),
-  };
-}
-
-/** The result is sent with the COMMIT. */
-function storeOutcome<T>(
-  client: ExactlyOnceClient,
-  open: OpenTransaction,
-  { token, keep }: Keeping<T>,
-  value: T,
-): void {
-  if (keep === undefined) return;
-  let outcome: string;
+/** The result as it is stored. Throws a `UsageError` if it cannot be. */
+function outcomeOf<T>(value: T, keep: (value: T) => string): string {
+  let problem = `: at most ${MAX_OUTCOME_LENGTH} characters of it, and this is longer`;
   try {
-    outcome = keep(value);
+    const outcome = keep(value);
+    if (outcome.length <= MAX_OUTCOME_LENGTH) return outcome;
   } catch (error) {
     if (!(error instanceof Unkeepable)) throw error;
-    throw new UsageError(
-      `What a transaction with an idempotency key returns is kept with the key, and ${error.message}, which cannot ` +
-        "be kept: return plain data. Nothing was committed",
-    );
+    problem = `, and ${error.message}, which cannot be kept: return plain data`;
   }
-  if (outcome.length > MAX_OUTCOME_LENGTH) {
-    throw new UsageError(
-      `What a transaction with an idempotency key returns is kept with the key: at most ${MAX_OUTCOME_LENGTH} ` +
-        "characters of it, and this is longer. Nothing was committed",
-    );
-  }
-  open.defer({ call: { text: client.tokenTexts().keep, params: [outcome, token.id] } });
+  throw new UsageError(
+    `What a transaction with an idempotency key returns is kept with the key${problem}. Nothing was committed`,
+  );
 }
 
 const COMMITTED_INSIDE =
@@ -193,11 +172,14 @@ const COMMITTED_INSIDE =
  * The result of the run that was committed: from the memory of this call, or as it was stored with
  * the key.
  */
-function valueOf<T>(keeping: Keeping<T>, sent: ReadonlyMap<string, T>, found: TokenFound): T {
-  const { token, fingerprints, revive } = keeping;
+function valueOf<T>(
+  { token, fingerprints, keep, revive }: Keeping<T>,
+  sent: ReadonlyMap<string, T>,
+  found: TokenFound,
+): T {
   refuseReusedKey(token, found, fingerprints);
   const { outcome = "" } = found;
-  if (token.kind === "chosen" || keeping.keep === undefined) {
+  if (token.kind === "chosen" || keep === undefined) {
     if (found.outcome !== undefined) return parseOutcome(token, found, revive);
   } else if (sent.has(outcome)) {
     return sent.get(outcome) as T; // a drawn token's row holds the number of a run made here

@@ -13,7 +13,7 @@
 
 import { AmbiguousWriteError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import type { Result } from "../model/result.ts";
-import type { Token, TokenFound } from "../model/token.ts";
+import type { Token } from "../model/token.ts";
 import { COUNTED, type Marked, markWith } from "../statement/attach-idempotency-key.ts";
 import { bind } from "../statement/placeholders.ts";
 import { fingerprintsV1, type GivenStatement } from "./rules/fingerprint-v1.ts";
@@ -25,7 +25,6 @@ import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { query } from "../call/query.ts";
 import { MAX_OUTCOME_LENGTH, runTransactionOnce } from "./idempotent-transaction.ts";
 import {
-  type Bounds,
   parseOutcome,
   pauseAfter,
   refuseReusedKey,
@@ -52,27 +51,18 @@ export async function writeOnce<R>(scope: ExactlyOnceScope, call: MarkedCall): P
   const { client } = scope;
   const plan = planFor(client.plans, call.text, client.dialect);
   if (!carriesToken(client, plan, call)) return await query<R>(scope, call);
-  const timeoutMs = timeoutOf(client, call);
-  const once: Once = {
-    scope,
-    call,
-    token: call.token,
-    fingerprints: call.token.kind === "chosen" ? fingerprintsOf(client, call) : [],
-    timeoutMs,
-    deadlineAt: client.runtime.clock.now() + timeoutMs,
-    signal: call.signal,
-    settings: call.settings,
-  };
-  const marked = markedOf(client, plan);
-  if (marked !== undefined) {
+  const fingerprints = call.token.kind === "chosen"
+    ? fingerprintsOf(client, "statement", [call], call)
+    : [];
+  if (markedOf(client, plan) !== undefined) {
     try {
-      return await inOneStatement<R>(once, plan, marked);
+      return await inOneStatement<R>(scope, call, fingerprints, plan);
     } catch (error) {
       if (!refusesForm(error)) throw error;
       plan.marked = "never";
     }
   }
-  return await asTransaction<R>(once);
+  return await asTransaction<R>(scope, call, fingerprints);
 }
 
 /** The statement's forms in which the server counts its rows, if it has them. */
@@ -85,17 +75,15 @@ export function markedOf(
   return plan.marked === "never" ? undefined : plan.marked;
 }
 
-function fingerprintsOf({ dialect }: ExactlyOnceClient, call: MarkedCall): readonly string[] {
+/** The fingerprints of statements with the terms of their call. */
+export function fingerprintsOf(
+  { dialect }: ExactlyOnceClient,
+  kind: "statement" | "batch",
+  statements: readonly GivenStatement[],
+  call: Parameters<typeof termsV1>[0] & Pick<Call, "options">,
+): readonly string[] {
   const raw = call.options?.raw === true;
-  return fingerprintsV1({ kind: "statement", statements: [call, ...termsV1(call)], raw, dialect });
-}
-
-interface Once extends Bounds {
-  readonly scope: ExactlyOnceScope;
-  readonly call: Call;
-  readonly token: Token;
-  readonly fingerprints: readonly string[];
-  readonly timeoutMs: number;
+  return fingerprintsV1({ kind, statements: [...statements, ...termsV1(call)], raw, dialect });
 }
 
 /**
@@ -133,21 +121,30 @@ export function refusesForm(error: unknown): error is HoldfastError {
     (error.sqlState === "0A000" || error.sqlState === "42601");
 }
 
-async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promise<Result<R>> {
-  const { scope, call, token, fingerprints: [print = ""] } = once;
+async function inOneStatement<R>(
+  scope: ExactlyOnceScope,
+  call: MarkedCall,
+  fingerprints: readonly string[],
+  plan: Plan,
+): Promise<Result<R>> {
+  const { text, shift } = plan.marked as Marked; // `markedOf` has found it
   const { client } = scope;
+  const { clock } = client.runtime;
+  const { token, signal, settings } = call;
+  const startedAt = clock.now();
   const own = bind(plan.placeholders, call.params);
-  const params = [...own, token.id, token.kind === "chosen" ? print : null];
+  const params = [...own, token.id, fingerprints[0] ?? null];
   let doubt: HoldfastError | undefined;
   const breaks: Break[] = [];
+  const bounds = { deadlineAt: startedAt + timeoutOf(client, call), signal, settings, breaks };
   for (let run = 1;; run++) {
-    const timeoutMs = Math.max(0, once.deadlineAt - client.runtime.clock.now());
+    const timeoutMs = Math.max(0, bounds.deadlineAt - clock.now());
     let answer: Result<unknown>;
     try {
       answer = await query<unknown>(scope, {
         ...call,
         options: call.options && { ...call.options, limit: undefined },
-        text: marked.text,
+        text,
         params,
         intent: "write",
         idempotent: true,
@@ -155,7 +152,7 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
         timeoutMs,
       });
     } catch (error) {
-      const told = explainedBeside(client, withOwnPosition(error, marked.shift));
+      const told = explainedBeside(client, withOwnPosition(error, shift));
       if (!isHoldfastError(error) || told instanceof UsageError) throw told;
       if (isInDoubt(error)) doubt = error;
       // Sent before with the same key, the statement may fail on rows that it wrote itself, before
@@ -164,31 +161,49 @@ async function inOneStatement<R>(once: Once, plan: Plan, marked: Marked): Promis
       const mayBeThere = isTakenBeside(client, error) ||
         (isQueryError(error) && token.kind === "chosen");
       if (doubt === undefined && !mayBeThere) throw told;
-      const found = await resolveOutcome(scope, token, once, doubt ?? error);
+      const found = await resolveOutcome(scope, token, bounds, doubt ?? error);
       if (found !== "absent") {
-        return withOwnCommand(plan, recovered<R>(once, found, error.attempts));
+        refuseReusedKey(token, found, fingerprints);
+        if (found.outcome === undefined) {
+          throw withToken(new UsageError("The token is there, and nothing is kept with it"), token);
+        }
+        return withOwnCommand(plan, {
+          ...parseOutcome(token, found, (kept) => reviveResult<R>(kept, makersIn(client.runtime))),
+          attempts: error.attempts,
+          elapsedMs: clock.now() - startedAt,
+          servedBy: found.endpoint,
+          recovered: true,
+        });
       }
       if (isQueryError(error) && !isTakenBeside(client, error)) {
         throw doubt === undefined ? told : unresolved(token, doubt);
       }
       const { message, attempts, endpoint } = doubt ?? error;
-      const facts = {
-        attempts,
-        kind: "disconnected",
-        endpoint,
-      } as const;
       await refuseAfterCrashes(
         scope,
-        { ...once, breaks },
-        () => withToken(new AmbiguousWriteError(message, facts), token),
+        bounds,
+        () =>
+          withToken(
+            new AmbiguousWriteError(message, { attempts, kind: "disconnected", endpoint }),
+            token,
+          ),
       );
-      if (!(await pauseAfter(scope, once, run, error.retryAfterMs))) {
+      if (!(await pauseAfter(scope, bounds, run, error.retryAfterMs))) {
         throw unresolved(token, doubt ?? error);
       }
       continue;
     }
-    const outcome = countIn(answer) ?? await storedCount(once, answer);
-    return commandResult<R>(plan, Number(outcome), answer);
+    let count = countIn(answer);
+    if (count === undefined) {
+      // The same number is stored with the key.
+      const unread = new AmbiguousWriteError(
+        "The write was answered, but its result could not be read",
+        { endpoint: answer.servedBy, attempts: answer.attempts },
+      );
+      const found = await resolveOutcome(scope, token, bounds, unread);
+      if (found !== "absent") count = found.outcome;
+    }
+    return commandResult<R>(plan, Number(count ?? 0), answer);
   }
 }
 
@@ -203,19 +218,6 @@ function countIn({ rowsAffected, rows: [row] }: Result<unknown>): string | undef
   return count?.[1] ?? (rowsAffected === 0 ? "0" : undefined);
 }
 
-/** The same number, as it is stored with the key. */
-async function storedCount(once: Once, { servedBy, attempts }: Result<unknown>): Promise<string> {
-  const doubt = new AmbiguousWriteError(
-    "The write was answered, but its result could not be read",
-    {
-      endpoint: servedBy,
-      attempts,
-    },
-  );
-  const found = await resolveOutcome(once.scope, once.token, once, doubt);
-  return found === "absent" ? "0" : found.outcome ?? "0";
-}
-
 /** The server reports the command of the combined statement, not the caller's own. */
 function withOwnCommand<R>({ classification }: Plan, result: Result<R>): Result<R> {
   return { ...result, command: classification.queryType.toUpperCase() };
@@ -227,8 +229,12 @@ export function withOwnPosition(error: unknown, shift: number): unknown {
   return reworded(error, { position: Math.max(1, error.position - shift) });
 }
 
-async function asTransaction<R>(once: Once): Promise<Result<R>> {
-  const { scope, call, token, fingerprints, timeoutMs, signal } = once;
+async function asTransaction<R>(
+  scope: ExactlyOnceScope,
+  call: MarkedCall,
+  fingerprints: readonly string[],
+): Promise<Result<R>> {
+  const { token, signal } = call;
   const startedAt = scope.client.runtime.clock.now();
   const check = call.options?.limit?.store(MAX_OUTCOME_LENGTH);
   const { value, found } = await runTransactionOnce<Result<R>>(
@@ -237,7 +243,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
       readOnly: false,
       isolation: undefined,
       deferrable: false,
-      timeoutMs,
+      timeoutMs: timeoutOf(scope.client, call),
       signal,
       preference: undefined,
       bookmark: call.bookmark,
@@ -258,24 +264,7 @@ async function asTransaction<R>(once: Once): Promise<Result<R>> {
     (open) => open.run<R>({ text: call.text, params: call.params, options: call.options }),
   );
   const elapsedMs = scope.client.runtime.clock.now() - startedAt;
-  if (found === undefined) return { ...value, elapsedMs };
-  return { ...value, elapsedMs, servedBy: found.endpoint, recovered: true };
-}
-
-function recovered<R>(once: Once, found: TokenFound, attempts: number): Result<R> {
-  const { scope, token, fingerprints, deadlineAt, timeoutMs } = once;
-  refuseReusedKey(token, found, fingerprints);
-  if (found.outcome === undefined) {
-    throw withToken(new UsageError("The token is there, and nothing is kept with it"), token);
-  }
-  const elapsedMs = scope.client.runtime.clock.now() - (deadlineAt - timeoutMs);
-  return {
-    ...parseOutcome(token, found, (text) => reviveResult<R>(text, makersIn(scope.client.runtime))),
-    servedBy: found.endpoint,
-    attempts,
-    elapsedMs,
-    recovered: true,
-  };
+  return { ...value, elapsedMs, ...found && { servedBy: found.endpoint, recovered: true } };
 }
 
 /** The result of a statement of which only the number of rows is known. */
@@ -285,6 +274,13 @@ export function commandResult<R>(
   answer?: Result<unknown>,
 ): Result<R> {
   const { servedBy = "", attempts = 1, elapsedMs = 0 } = answer ?? {};
-  const counts = { rowsAffected, servedBy, attempts, elapsedMs };
-  return withOwnCommand(plan, { kind: "command", rows: [], fields: [], ...counts });
+  return withOwnCommand(plan, {
+    kind: "command",
+    rows: [],
+    fields: [],
+    rowsAffected,
+    servedBy,
+    attempts,
+    elapsedMs,
+  });
 }

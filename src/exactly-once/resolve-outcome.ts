@@ -63,7 +63,8 @@ export async function resolveOutcome(
       // The key may be stored as the application's own serializer for `text` wrote it.
       return await findToken(scope, token.id, bounds, false);
     } catch (error) {
-      if (!isTransient(error)) throw unresolved(token, doubt, explained(scope.client, error));
+      const isTransient = isHoldfastError(error) && !PERMANENT.test(error.code);
+      if (!isTransient) throw unresolved(token, doubt, explained(scope.client, error));
     }
     if (!(await pauseAfter(scope, bounds, asked))) throw unresolved(token, doubt);
   }
@@ -101,9 +102,9 @@ export async function findToken(
   // By position where a transform has changed the names.
   const [print, outcome] = ["print", "outcome"].map((column, position) => {
     const at = fields.findIndex(({ name }) => name === column);
-    return values[at < 0 ? position : at];
+    return values[at < 0 ? position : at] ?? undefined;
   });
-  return { print: print ?? undefined, outcome: outcome ?? undefined, endpoint: servedBy };
+  return { print, outcome, endpoint: servedBy };
 }
 
 /** The columns `print` and `outcome`, in this order. */
@@ -126,19 +127,8 @@ export async function pauseAfter(
   return (await wait(scope, bounds.signal, delayMs)) === "late";
 }
 
-/** Whether another endpoint, or the same one a moment later, may answer. */
-function isTransient(error: unknown): boolean {
-  return isHoldfastError(error) && !PERMANENT.has(error.code);
-}
-
-const PERMANENT: ReadonlySet<string> = new Set([
-  "QUERY",
-  "USAGE",
-  "OPTION",
-  "PARAMETER",
-  "CLOSED",
-  "ABORTED",
-]);
+/** After any other code another endpoint, or the same one a moment later, may answer. */
+const PERMANENT = /^(?:QUERY|USAGE|OPTION|PARAMETER|CLOSED|ABORTED)$/;
 
 /** The error of a write whose outcome is unknown. */
 export function unresolved(token: Token, doubt: HoldfastError, cause?: unknown): HoldfastError {
@@ -167,24 +157,18 @@ export function refuseReusedKey(
   fingerprints: readonly string[],
 ): void {
   if (token.kind === "drawn" || fingerprints.includes(found.print ?? "")) return;
-  if (found.print !== undefined && !FORM_V1.test(found.print)) {
-    throw withToken(
-      new UnreadableOutcomeError(
-        `Something was committed with this idempotency key by a newer version of holdfast, and this one cannot tell ` +
-          `whether it was the same work: ${UPDATE}. Nothing was run now`,
-        { endpoint: found.endpoint, executed: "unknown" },
-      ),
-      token,
-    );
-  }
-  throw withToken(
-    new KeyReusedError(
+  const error = found.print !== undefined && !FORM_V1.test(found.print)
+    ? new UnreadableOutcomeError(
+      `Something was committed with this idempotency key by a newer version of holdfast, and this one cannot tell ` +
+        `whether it was the same work: ${UPDATE}. Nothing was run now`,
+      { endpoint: found.endpoint, executed: "unknown" },
+    )
+    : new KeyReusedError(
       "This idempotency key was used before, for another statement or with other parameters or settings; nothing was run. " +
         "A key belongs to one piece of work",
       { endpoint: found.endpoint },
-    ),
-    token,
-  );
+    );
+  throw withToken(error, token);
 }
 
 /** The result that is stored with a key. */

@@ -29,7 +29,7 @@ export function isTakenBeside(client: ExactlyOnceClient, error: unknown): error 
 /** The same error, or advice on a table that is missing, outdated or not permitted to this role. */
 export function explained(client: ExactlyOnceClient, error: unknown): unknown {
   if (!isQueryError(error)) return error;
-  const advice = ADVICE.get(error.sqlState ?? "")?.(client.settings.tokens.table);
+  const advice = adviceOn(error, client.settings.tokens.table);
   if (advice === undefined) return error;
   return new UsageError(`${advice}. Nothing was run`, { attempts: error.attempts, cause: error });
 }
@@ -73,24 +73,21 @@ export function reworded(
   return Object.assign(again, error, { position });
 }
 
-const noTable = (table: string): string =>
-  `There is no table "${table}" for tokens: make it once with db.tokens.prepare(), or by a migration with ` +
-  "tokenTableSql()";
-const noColumn = (table: string): string =>
-  `The table "${table}" of tokens is of an earlier version: bring it up to date with db.tokens.prepare()`;
-const noRight = (table: string): string =>
-  `This role may not use the table "${table}" of tokens: grant it select, insert and update on that, and ` +
-  "delete to the role that prunes";
-
 /** By the SQLSTATE of PostgreSQL, and the error number of MySQL. */
-const ADVICE: ReadonlyMap<string, (table: string) => string> = new Map([
-  ["42P01", noTable],
-  ["1146", noTable],
-  ["42703", noColumn],
-  ["1054", noColumn],
-  ["42501", noRight],
-  ["1142", noRight],
-]);
+function adviceOn({ sqlState }: QueryError, table: string): string | undefined {
+  if (sqlState === "42P01" || sqlState === "1146") {
+    return `There is no table "${table}" for tokens: make it once with db.tokens.prepare(), or by a migration with ` +
+      "tokenTableSql()";
+  }
+  if (sqlState === "42703" || sqlState === "1054") {
+    return `The table "${table}" of tokens is of an earlier version: bring it up to date with db.tokens.prepare()`;
+  }
+  if (sqlState === "42501" || sqlState === "1142") {
+    return `This role may not use the table "${table}" of tokens: grant it select, insert and update on that, and ` +
+      "delete to the role that prunes";
+  }
+  return undefined;
+}
 
 /** By its code, because two copies of the package have two classes. */
 export function isQueryError(error: unknown): error is QueryError {

@@ -11,7 +11,7 @@ import { hasDateTag } from "../../model/parameter-rule.ts";
 /** A deeper value has a circular reference, or is not worth storing (our choice). */
 const MAX_DEPTH = 100;
 
-type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
+type Json = null | boolean | number | string | Json[] | { readonly [key: string]: Json };
 
 /** The value cannot be stored. The message names the place in it and what stands there. */
 export class Unkeepable extends Error {}
@@ -40,9 +40,8 @@ function toJson(value: unknown, path: string, depth: number): Json {
     case "string":
       return value;
     case "number":
-      return Number.isFinite(value) && !Object.is(value, -0)
-        ? value
-        : tagged("number", Object.is(value, -0) ? "-0" : String(value));
+      if (Object.is(value, -0)) return tagged("number", "-0");
+      return Number.isFinite(value) ? value : tagged("number", String(value));
     case "bigint":
       return tagged("bigint", String(value));
     case "undefined":
@@ -64,7 +63,8 @@ function objectToJson(value: object, path: string, depth: number): Json {
   if (Symbol.for("holdfast.exactNumber") in value) return toJson(Number(value), path, depth);
   if (isDate(value)) return tagged("date", value.getTime());
   if (value instanceof Uint8Array) {
-    return tagged(isBuffer(value) ? "buffer" : "bytes", hexOf(value));
+    // By a method that only a Buffer has: the class is not known here.
+    return tagged("readUInt8" in value ? "buffer" : "bytes", hexOf(value));
   }
   const prototype: unknown = Object.getPrototypeOf(value);
   // Not by identity: under Jest, what Node makes (`response.json()`) has another `Object.prototype`.
@@ -89,12 +89,12 @@ function tagged(tag: string, is: Json): Json {
 
 function fromJson(json: Json, makers: Makers): unknown {
   if (typeof json !== "object" || json === null) return json;
-  if (isList(json)) return json.map((one) => fromJson(one, makers));
+  if (Array.isArray(json)) return json.map((one) => fromJson(one, makers));
   const tag = json[TAG];
   if (tag === undefined) return fromEntries(json, makers);
   const is = json["is"] ?? null;
   const said = typeof is === "string" ? is : "";
-  switch (typeof tag === "string" ? tag : "") {
+  switch (tag as string) {
     case "number":
       return Number(is);
     case "bigint":
@@ -102,7 +102,7 @@ function fromJson(json: Json, makers: Makers): unknown {
     case "undefined":
       return undefined;
     case "date":
-      return makers.dateOf(is === null ? Number.NaN : Number(is));
+      return makers.dateOf(Number(is ?? Number.NaN));
     case "bytes":
       return bytesOf(said);
     case "buffer":
@@ -114,21 +114,12 @@ function fromJson(json: Json, makers: Makers): unknown {
   }
 }
 
-function isList(json: Json): json is readonly Json[] {
-  return Array.isArray(json);
-}
-
 function fromEntries(json: { readonly [key: string]: Json }, makers: Makers): unknown {
   return Object.fromEntries(Object.entries(json).map(([key, one]) => [key, fromJson(one, makers)]));
 }
 
 function isDate(value: object): value is { getTime(): number } {
   return hasDateTag(value) && "getTime" in value;
-}
-
-/** By a method that only a Buffer has: the class is not known here. */
-function isBuffer(value: Uint8Array): boolean {
-  return "readUInt8" in value;
 }
 
 function bytesOf(hex: string): Uint8Array {

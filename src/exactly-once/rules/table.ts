@@ -55,35 +55,28 @@ export function tokenTableStatements(
   present: readonly PresentColumn[] = [],
 ): readonly string[] {
   const name = quoted(dialect, table);
+  // A BRIN index on PostgreSQL: the rows lie in the order of their time, so the smallest kind of index finds the old ones.
+  const index = dialect === "mysql"
+    ? `alter table ${name} add key ${MYSQL_INDEX} (at)`
+    : `create index if not exists ${
+      quoted(dialect, `${ownName(table)}_at`)
+    } on ${name} using brin (at)`;
   const columns = Object.entries(COLUMNS[dialect]);
   if (present.length > 0) {
     const missing = columns.filter(([column]) => present.every((one) => one.name !== column));
     const isIndexed = present.some((one) => one.name === "at" && Number(one.indexed) === 1);
     return [
       ...missing.map(([column, type]) => `alter table ${name} add column ${column} ${type}`),
-      ...(isIndexed ? [] : [indexOn(dialect, table)]),
+      ...(isIndexed ? [] : [index]),
     ];
   }
   const lines = columns.map(([column, type]) => `  ${column} ${type}`);
   if (dialect === "mysql") lines.push(`  key ${MYSQL_INDEX} (at)`);
   const create = `create table if not exists ${name} (\n${lines.join(",\n")}\n)`;
-  return dialect === "mysql" ? [create] : [create, indexOn(dialect, table)];
+  return dialect === "mysql" ? [create] : [create, index];
 }
 
 const MYSQL_INDEX = "holdfast_at";
-
-/**
- * A BRIN index on PostgreSQL: the rows lie in the order of their time, so the smallest kind of
- * index finds the old ones.
- */
-function indexOn(dialect: Dialect, table: string): string {
-  const name = quoted(dialect, table);
-  return dialect === "mysql"
-    ? `alter table ${name} add key ${MYSQL_INDEX} (at)`
-    : `create index if not exists ${
-      quoted(dialect, `${ownName(table)}_at`)
-    } on ${name} using brin (at)`;
-}
 
 /** Asks for the columns of the table, found by the same search path as in the other statements. */
 export function tokenTableQuestion(
@@ -99,11 +92,10 @@ where a.attrelid = pg_catalog.to_regclass($1) and a.attnum > 0 and not a.attisdr
       params: [quoted(dialect, table)],
     };
   }
-  const [schema, own] = table.includes(".") ? table.split(".") : [undefined, table];
   return {
     text: `select column_name as name, column_key <> '' as indexed from information_schema.columns
-where table_schema = ${schema === undefined ? "database()" : "?"} and table_name = ?`,
-    params: schema === undefined ? [own ?? ""] : [schema, own ?? ""],
+where table_schema = ${table.includes(".") ? "?" : "database()"} and table_name = ?`,
+    params: table.split("."),
   };
 }
 
@@ -171,9 +163,9 @@ export function names(table: string, said: string): boolean {
 
 /** Whether the table that an error names is this one. */
 export function isNamed(table: string, name: string, schema: string | undefined): boolean {
-  const isElsewhere = table.includes(".") && schema !== undefined &&
-    schema !== table.split(".")[0];
-  return name === ownName(table) && !isElsewhere;
+  return schema !== undefined && table.includes(".")
+    ? table === `${schema}.${name}`
+    : name === ownName(table);
 }
 
 function ownName(table: string): string {
