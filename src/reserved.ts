@@ -168,7 +168,9 @@ export class ReservedConnection implements AsyncDisposable {
     const { client, listeners, noticeListeners } = this.#reservation;
     const own = inSession(client, listener, client.currentSession?.get());
     // The overloads say which listener goes with which event.
-    return addTo<never>(type === "notice" ? noticeListeners : listeners, own);
+    const all: Set<typeof own> = type === "notice" ? noticeListeners : listeners;
+    all.add(own);
+    return () => void all.delete(own);
   }
 
   /**
@@ -194,11 +196,6 @@ export class ReservedConnection implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
-}
-
-function addTo<T>(listeners: Set<(event: T) => void>, listener: (event: T) => void): () => void {
-  listeners.add(listener);
-  return () => void listeners.delete(listener);
 }
 
 function withOptions(

@@ -26,7 +26,7 @@ import { type HandedBookmark, JUST_WRITTEN, writeBookmark } from "../options/boo
 import type { Bookmark } from "../model/replication-position.ts";
 import { mayHaveReplayed } from "../topology/replication-positions.ts";
 import type { Signer } from "../ports/signer.ts";
-import type { ClientState, ScopeSource } from "../client/client-state.ts";
+import type { ScopeSource } from "../client/client-state.ts";
 
 /** How long a call waits for the primary's position at most, and what ends the wait. */
 export interface WaitLimit {
@@ -59,7 +59,13 @@ export class Bookmarks {
   constructor(source: ScopeSource, handed: HandedBookmark | undefined) {
     const { client } = this.#source = source;
     this.own = new OwnWrites(client, () => source.current());
-    this.#signers = signersOf(client);
+    const { signer } = client.runtime;
+    this.#signers = client.settings.session.bookmarkSecrets.map((secret) => {
+      if (signer !== undefined) return signer(secret);
+      throw new UsageError(
+        "session.bookmarkSecret needs a runtime that can sign: it has no signer",
+      );
+    });
     this.#given = this.#handed = handed;
     if (handed === undefined) return;
     const isSigned = handed.signature !== undefined;
@@ -209,23 +215,20 @@ export class Bookmarks {
         const isOlder = !this.isReady && availablePrimary(scope.client) !== undefined;
         if (!(error instanceof UnavailableError) || isOlder || waits === MAX_WAITS) throw error;
         // A call, so that it waits by the same options and in the same queue as the others.
-        const call = { text: "select 1", params: [], onPrimary: true, timeoutMs: left(), signal };
-        await query(scope, { ...call, mayOnlyRead: false }, true).catch((cause: unknown) => {
+        const call = {
+          text: "select 1",
+          params: [],
+          onPrimary: true,
+          timeoutMs: left(),
+          signal,
+          mayOnlyRead: false,
+        };
+        await query(scope, call, true).catch((cause: unknown) => {
           throw cause instanceof AbortedError || cause instanceof ClosedError ? cause : error;
         });
       }
     }
   }
-}
-
-function signersOf(client: ClientState): readonly Signer[] {
-  const { bookmarkSecrets } = client.settings.session;
-  if (bookmarkSecrets.length === 0) return [];
-  const { signer } = client.runtime;
-  if (signer === undefined) {
-    throw new UsageError("session.bookmarkSecret needs a runtime that can sign: it has no signer");
-  }
-  return bookmarkSecrets.map((secret) => signer(secret));
 }
 
 const NOT_SIGNED = "options.bookmark is not signed, and session.bookmarkSecret asks for that";

@@ -49,7 +49,11 @@ export class SessionReads {
 
   /** The terms of a call with this read preference, or without one. */
   where(given: QueryOptions["readPreference"]): ReadTerms {
-    const preference = this.#preference(given);
+    const preference = given !== undefined
+      ? this.preferenceOf(given)
+      : this.#own === undefined
+      ? undefined
+      : this.usual;
     const { mode } = preference ?? this.#client.settings.readPreference;
     if (mode === "primary") return this.onPrimary(preference);
     const need = this.#bookmarks?.need();
@@ -70,11 +74,6 @@ export class SessionReads {
   /** A call's own read preference, completed by the session's. */
   preferenceOf(given: NonNullable<QueryOptions["readPreference"]>): ReadPreference {
     return withLimit(parsePreference(given), this.usual);
-  }
-
-  #preference(given: QueryOptions["readPreference"]): ReadPreference | undefined {
-    if (given !== undefined) return this.preferenceOf(given);
-    return this.#own === undefined ? undefined : this.usual;
   }
 }
 

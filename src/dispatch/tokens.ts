@@ -73,7 +73,16 @@ export class Tokens {
       const present = rows.map(([name, indexed]): PresentColumn => ({ name: name ?? "", indexed }));
       const changes = tokenTableStatements(dialect, table, present);
       try {
-        for (const text of changes) await this.#change(text, rows.length > 0);
+        for (const text of changes) {
+          if (rows.length === 0 || dialect === "mysql") await this.#session.execute(text);
+          else {
+            // The lock timeout is short, because other statements that need the table queue behind this one while it waits.
+            await this.#session.transaction(async (tx) => {
+              await tx.query("set local lock_timeout = '500ms'");
+              await tx.query(text);
+            }, { exactlyOnce: false, attempts: MAX_LOCK_TRIES });
+          }
+        }
         return;
       } catch (error) {
         // Of two processes that make the same change at once, one is refused. It finds the change made when it
@@ -98,7 +107,14 @@ export class Tokens {
 
   /** Deletes old tokens in small batches, and returns the number deleted. */
   async prune({ olderThanMs, limit = Infinity }: PruneOptions): Promise<number> {
-    refuseLimits(olderThanMs, limit);
+    const inspector = new Inspector();
+    if (!(olderThanMs >= 0 && olderThanMs <= Number.MAX_SAFE_INTEGER)) {
+      inspector.refuse("options.olderThanMs", olderThanMs, "milliseconds, not negative");
+    }
+    if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 1)) {
+      inspector.refuse("options.limit", limit, "a whole number from 1");
+    }
+    inspector.finish();
     let deleted = 0;
     while (deleted < limit) {
       const most = Math.min(BATCH, limit - deleted);
@@ -112,18 +128,6 @@ export class Tokens {
     return deleted;
   }
 
-  /**
-   * Changes the table. The lock timeout is short, because other statements that need the table queue behind
-   * this one while it waits.
-   */
-  async #change(text: string, isInUse: boolean): Promise<void> {
-    if (!isInUse || this.#client.dialect === "mysql") return void await this.#session.execute(text);
-    await this.#session.transaction(async (tx) => {
-      await tx.query("set local lock_timeout = '500ms'");
-      await tx.query(text);
-    }, { exactlyOnce: false, attempts: MAX_LOCK_TRIES });
-  }
-
   async #ask(text: string, params: readonly unknown[]): Promise<Result> {
     try {
       return await this.#session.execute(text, params, { idempotent: true });
@@ -131,15 +135,4 @@ export class Tokens {
       throw explained(this.#client, error);
     }
   }
-}
-
-function refuseLimits(olderThanMs: number, limit: number): void {
-  const inspector = new Inspector();
-  if (!(olderThanMs >= 0 && olderThanMs <= Number.MAX_SAFE_INTEGER)) {
-    inspector.refuse("options.olderThanMs", olderThanMs, "milliseconds, not negative");
-  }
-  if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 1)) {
-    inspector.refuse("options.limit", limit, "a whole number from 1");
-  }
-  inspector.finish();
 }

@@ -85,8 +85,8 @@ export function listenError(thrown: unknown, on: HealthEndpoint | undefined): Ho
 }
 
 /** Whether a failed connect shows a database that is waking up. No probe may have found that yet. */
-export function showsWaking(thrown: unknown, { connector }: HealthEndpoint): boolean {
-  return connector.scalesToZero === true &&
+export function showsWaking(thrown: unknown, on: HealthEndpoint | undefined): boolean {
+  return on?.connector.scalesToZero === true &&
     classifyFailure(asFailure(thrown), "postgres").isThere === true;
 }
 

@@ -8,7 +8,6 @@
 import { cancelAll, type CancelSet, wait } from "../async/wait.ts";
 import { ClosedError, type HoldfastError } from "../errors.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Notification } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import { isLasting, listenError, showsWaking } from "./listen-errors.ts";
 import { ListeningConnection, selectPrimary } from "./listening-connection.ts";
@@ -107,7 +106,11 @@ export class Subscriptions implements SubscriptionSet {
       if (this.over) return;
       this.#connection = await ListeningConnection.open(this.#scope, this, endpoint, {
         onLost: () => this.#wake?.(),
-        onNotification: (notification) => this.#deliver(notification),
+        onNotification: (notification) => {
+          for (const one of this.#byChannel.get(notification.channel) ?? []) {
+            one.notify(notification);
+          }
+        },
       });
       await this.#serve(this.#connection);
       await this.#connection.close();
@@ -116,7 +119,7 @@ export class Subscriptions implements SubscriptionSet {
       this.#connection = undefined;
       this.#failures++;
       if (this.over) return;
-      this.#foundWaking ||= endpoint !== undefined && showsWaking(thrown, endpoint);
+      this.#foundWaking ||= showsWaking(thrown, endpoint);
       this.#fail(this.#subscribers(), this.lastError = listenError(thrown, endpoint));
     }
   }
@@ -163,10 +166,6 @@ export class Subscriptions implements SubscriptionSet {
       if (channels.length === 1) return this.#fail(this.#subscribers(channels), error);
       for (const channel of channels) await this.#apply(connection, [channel]);
     }
-  }
-
-  #deliver(notification: Notification): void {
-    for (const one of this.#byChannel.get(notification.channel) ?? []) one.notify(notification);
   }
 
   /** A subscriber that has listened is told and stays. A `listen()` under way rejects if waiting is of no use. */

@@ -76,11 +76,10 @@ function readRules(inspector: Inspector, value: unknown): AlertRule[] {
 /** A rule with the name of a default one replaces it, as in `[...DEFAULT_ALERTS, mine]`. */
 function isWanted(rule: unknown, _: number, all: readonly unknown[]): boolean {
   const ours = DEFAULT_ALERTS.find((one) => one === rule);
-  return ours === undefined || !all.some((other) => other !== rule && nameOf(other) === ours.name);
-}
-
-function nameOf(rule: unknown): unknown {
-  return typeof rule === "object" && rule !== null && "name" in rule ? rule.name : undefined;
+  return ours === undefined ||
+    !all.some((other) =>
+      other !== rule && typeof other === "object" && (other as AlertRule | null)?.name === ours.name
+    );
 }
 
 function readRule(inspector: Inspector, path: string, value: unknown): AlertRule {

@@ -213,7 +213,7 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
   const given = inspector.record("options", options);
   inspector.onlyKnown("options", given, keys);
   const { timeoutMs, intent, isolation, attempts, signal, hedge } = given as AnyOptions;
-  const { ctx, waitUntil, deferrable, readOnly } = given as AnyOptions;
+  const { ctx, waitUntil, deferrable, readOnly, onResult, rowMode } = given as AnyOptions;
   if (
     timeoutMs !== undefined &&
     !(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= MAX_MS)
@@ -242,11 +242,9 @@ export function checkedOptions(options: AnyOptions, keys: readonly string[]): An
     inspector.refuse("options.waitUntil", waitUntil, "a function, and not beside ctx");
   }
   if (hedge !== undefined) readHedge(inspector, hedge, "options.hedge");
-  const { raw, prepare, withoutTenant } = given;
-  refuseFlag(inspector, "raw", raw);
-  refuseFlag(inspector, "prepare", prepare);
-  refuseFlag(inspector, "withoutTenant", withoutTenant);
-  const { onResult, rowMode } = given as AnyOptions;
+  refuseFlag(inspector, "raw", given["raw"]);
+  refuseFlag(inspector, "prepare", given["prepare"]);
+  refuseFlag(inspector, "withoutTenant", given["withoutTenant"]);
   if (rowMode !== undefined) inspector.word("options.rowMode", rowMode, ["object", "array"]);
   if (onResult !== undefined && typeof onResult !== "function") {
     inspector.refuse("options.onResult", onResult, "a function");

@@ -11,8 +11,9 @@ import { unsupported } from "../listening/listen-errors.ts";
 import { canListen } from "../listening/listening-connection.ts";
 import { subscribe } from "../listening/subscribe.ts";
 import type { ListenOptions, NotificationListener, Subscription } from "../listening/types.ts";
-import { fitsAsName, MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
+import { MAX_NAME_BYTES } from "../statement/tag/name-length.ts";
 import { checkedOptions } from "./call.ts";
+import { isName } from "./session-settings.ts";
 import { Inspector, show } from "../ports/inspector.ts";
 
 /** Checks the arguments, and subscribes. Throws a `UsageError` or an `OptionError`. */
@@ -22,7 +23,7 @@ export function listenOn(
   listener: NotificationListener,
   options: ListenOptions = {},
 ): Promise<Subscription> {
-  if (!isChannel(channel)) {
+  if (!isName(channel)) {
     throw new UsageError(
       `listen() needs a channel's name of 1 to ${MAX_NAME_BYTES} bytes of UTF-8, without NUL; got ${
         show(channel)
@@ -34,16 +35,6 @@ export function listenOn(
       "listen() takes a function and then options: listen(channel, (payload) => { ... }, { onListen })",
     );
   }
-  const given = readListen(options);
-  const { client } = source;
-  const connectors = [...client.endpoints.values()].map(({ connector }) => connector);
-  if (connectors[0] !== undefined && !connectors.some(canListen)) throw unsupported(connectors[0]);
-  const scope = source.current();
-  startBackgroundTasks(client);
-  return subscribe(client.runtime.persistentIO ? client.scope : scope, channel, listener, given);
-}
-
-function readListen(options: ListenOptions): ListenOptions {
   const callbacks = ["onListen", "onError"] as const;
   const given = checkedOptions(options, [...callbacks, "signal", "timeoutMs"]) as ListenOptions;
   const inspector = new Inspector();
@@ -53,11 +44,10 @@ function readListen(options: ListenOptions): ListenOptions {
     }
   }
   inspector.finish();
-  return given;
-}
-
-function isChannel(name: unknown): boolean {
-  // With the flag `u`, the range matches only a surrogate without its pair.
-  if (typeof name !== "string" || name === "" || /[\0\ud800-\udfff]/u.test(name)) return false;
-  return fitsAsName(name);
+  const { client } = source;
+  const connectors = [...client.endpoints.values()].map(({ connector }) => connector);
+  if (connectors[0] !== undefined && !connectors.some(canListen)) throw unsupported(connectors[0]);
+  const scope = source.current();
+  startBackgroundTasks(client);
+  return subscribe(client.runtime.persistentIO ? client.scope : scope, channel, listener, given);
 }

@@ -5,7 +5,6 @@
  */
 
 import { READ_PREFERENCE_MODES, type ReadPreference } from "../model/read-preference.ts";
-import type { Tags } from "../model/endpoint.ts";
 import { readTags } from "./endpoints.ts";
 import type { Inspector } from "../ports/inspector.ts";
 import { RULES } from "./generated/rules.ts";
@@ -30,19 +29,13 @@ export function readPreference(
   const { mode = "primary", tags, latencyWindowMs, maxLagMs } = given;
   const word = inspector.word(isObject ? `${path}.mode` : path, mode, MODE_WORDS);
   return {
-    mode: word === "replica"
-      ? "secondary"
-      : word === "replicaPreferred"
-      ? "secondaryPreferred"
-      : word ?? "primary",
-    tags: readTagSets(inspector, `${path}.tags`, tags),
+    mode: (word?.replace("replica", "secondary") ?? "primary") as ReadPreference["mode"],
+    tags: Array.isArray(tags)
+      ? tags.map((set, i) => readTags(inspector, `${path}.tags[${i}]`, set))
+      : tags === undefined
+      ? []
+      : [readTags(inspector, `${path}.tags`, tags)],
     latencyWindowMs,
     maxLagMs,
   };
-}
-
-function readTagSets(inspector: Inspector, path: string, value: unknown): Tags[] {
-  if (value === undefined) return [];
-  if (!Array.isArray(value)) return [readTags(inspector, path, value)];
-  return value.map((set: unknown, i) => readTags(inspector, `${path}[${i}]`, set));
 }

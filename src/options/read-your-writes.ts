@@ -26,11 +26,9 @@ export function readYourWrites(inspector: Inspector, value: unknown): ReadYourWr
 
 function readSecrets(inspector: Inspector, secret: unknown): readonly string[] {
   if (secret === undefined) return [];
-  const list: readonly unknown[] = Array.isArray(secret) ? secret : [secret];
-  const secrets = list.filter((one) => typeof one === "string" && one.length >= LEAST_SECRET);
-  if (secrets.length === list.length && list.length >= 1 && list.length <= MAX_SECRETS) {
-    return secrets as string[]; // filtered so
-  }
+  const list: readonly unknown[] = Array.isArray(secret) ? [...secret as unknown[]] : [secret];
+  const areSecrets = list.every((one) => typeof one === "string" && one.length >= LEAST_SECRET);
+  if (areSecrets && list.length >= 1 && list.length <= MAX_SECRETS) return list as string[];
   inspector.add(
     "session.bookmarkSecret",
     Array.isArray(secret)

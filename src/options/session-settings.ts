@@ -86,8 +86,7 @@ function textOf(name: string, value: unknown): string | undefined {
     if (!Array.isArray(value) || !value.every(isName)) return undefined;
     return value.map((schema) => quoteName(schema)).join(", ");
   }
-  const isNumber = typeof value === "number" && Number.isFinite(value);
-  return isNumber || typeof value === "bigint" || typeof value === "boolean"
+  return Number.isFinite(value) || typeof value === "bigint" || typeof value === "boolean"
     ? String(value)
     : undefined;
 }
@@ -113,6 +112,7 @@ function isSendable(text: string): boolean {
   return !text.includes("\0") && text.isWellFormed();
 }
 
-function isName(name: unknown): name is string {
+/** Whether the server takes it as a name, unchanged. */
+export function isName(name: unknown): name is string {
   return typeof name === "string" && name !== "" && isSendable(name) && fitsAsName(name);
 }

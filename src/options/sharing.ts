@@ -81,13 +81,11 @@ export function readSharing(
     panicRatio: outlier.panicRatio,
     rampMs,
   };
-  return { store: readStore(inspector, given["store"]), timeoutMs, coldWaitMs, rules };
-}
-
-function readStore(inspector: Inspector, value: unknown): Store | undefined {
-  if (value === undefined || isStore(value)) return value;
-  inspector.refuse("store", value, "a store: memoryStore(), redisStore(…), durableObject(…), …");
-  return undefined;
+  const { store } = given;
+  if (store !== undefined && !isStore(store)) {
+    inspector.refuse("store", store, "a store: memoryStore(), redisStore(…), durableObject(…), …");
+  }
+  return { store: store as Store | undefined, timeoutMs, coldWaitMs, rules };
 }
 
 function isStore(value: unknown): value is Store {

@@ -35,7 +35,15 @@ function readFragment(
   params: readonly unknown[] | undefined,
 ): GivenStatement {
   statement = nested(statement);
-  if (statement instanceof Promise) refuseRunning();
+  // The calls of Neon's driver are lazy, so its users pass their promises to a batch.
+  if (statement instanceof Promise) {
+    const value =
+      "the promise of a statement that has already run alone, and may have changed data";
+    const allowed = "a text, { text, params }, or sql`…`";
+    throw Object.assign(new OptionError([{ path: "statement", value, allowed }]), {
+      executed: "unknown",
+    });
+  }
   if (!isSqlFragment(statement)) {
     const isOfPg = typeof statement === "object" && statement !== null && "text" in statement;
     const advice = isOfPg ? '. Give a tool that expects pg a new Pool(db) of "holdfast/pg"' : "";
@@ -47,15 +55,6 @@ function readFragment(
   }
   const { text, params: own } = render(statement, client.dialect);
   return { text, params: own, fragment: statement };
-}
-
-/** The calls of Neon's driver are lazy, so its users pass their promises to a batch. */
-function refuseRunning(): never {
-  const value = "the promise of a statement that has already run alone, and may have changed data";
-  const allowed = "a text, { text, params }, or sql`…`";
-  throw Object.assign(new OptionError([{ path: "statement", value, allowed }]), {
-    executed: "unknown",
-  });
 }
 
 /** Reports the type of an invalid value, never the value itself: parameters are data. */

@@ -30,9 +30,10 @@ export function tokenFor(
   defaults: SessionDefaults,
 ): Token | undefined {
   if (idempotencyKey !== undefined) return { id: idempotencyKey, kind: "chosen", explicit: true };
-  if (exactlyOnce !== undefined) return exactlyOnce ? newToken(client, true) : undefined;
-  const isUsual = defaults.exactlyOnce ?? client.settings.tokens.exactlyOnce;
-  return isUsual ? newToken(client, false) : undefined;
+  if (!(exactlyOnce ?? defaults.exactlyOnce ?? client.settings.tokens.exactlyOnce)) {
+    return undefined;
+  }
+  return newToken(client, exactlyOnce !== undefined);
 }
 
 function newToken({ runtime }: ClientState, explicit: boolean): Token {

@@ -125,43 +125,37 @@ export class ConnectionFactory {
     if (now < dueAt) return this.#growLater(now, dueAt);
     // The pools of other requests wait for this login.
     pause.until = now + this.#pauseMs(pause.count, FULL_PAUSES);
-    void this.#connect(this.#reason());
+    void this.#connect();
   }
 
   #growNow(): void {
-    const { permits, leases, waiters, counts: { fullPause } } = this.#host;
+    const { permits, leases, waiters, counts, limits, keeps, earlyReads } = this.#host;
     if (permits.waiting === 1 && waiters.at(0)?.wasRefused && leases.size > 0) return;
     const now = this.#host.clock.now();
-    if (fullPause !== undefined && permits.waiting > 0) {
-      return this.#growAtFullServer(fullPause, now);
+    if (counts.fullPause !== undefined && permits.waiting > 0) {
+      return this.#growAtFullServer(counts.fullPause, now);
     }
     const isPausing = now < this.#pausedUntil;
     if (!(isPausing && leases.size > 0)) {
       const isForCallers = this.#host.watch.isPaused?.() === true;
-      const limits = this.#isWarm && !isPausing && !isForCallers
-        ? this.#host.limits
-        : this.#coldLimits;
-      const wanted = connectsToBegin(permits, limits, (place) => this.#waitLeftMs(place, now) <= 0);
-      for (let n = wanted; n > 0; n--) void this.#connect(this.#reason());
-      if (wanted === 0 && !isForCallers && this.#isTestWorthIt()) {
+      const isWarm = this.#isWarm && !isPausing && !isForCallers;
+      const wanted = connectsToBegin(
+        permits,
+        isWarm ? limits : this.#coldLimits,
+        (place) => this.#waitLeftMs(place, now) <= 0,
+      );
+      for (let n = wanted; n > 0; n--) void this.#connect();
+      // After a refusal a connect is tried although no caller waits. So it is known whether new connections can be opened
+      // before they are needed, and before the open ones may be closed.
+      const isTestWorthIt = counts.refusal !== undefined && !counts.isFull && keeps &&
+        earlyReads === undefined && leases.size > 0 && permits.connecting === 0;
+      if (wanted === 0 && !isForCallers && isTestWorthIt) {
         void this.#connect("callers waited");
       }
     }
-    if (permits.waiting > permits.connecting && mayGrow(permits, this.#host.limits)) {
+    if (permits.waiting > permits.connecting && mayGrow(permits, limits)) {
       this.#growLater(now, this.#pausedUntil);
     }
-  }
-
-  /**
-   * Whether to try a connect although no caller waits, because the last one was refused. So it is
-   * known whether new connections can be opened before they are needed, and before the open ones
-   * may be closed.
-   */
-  #isTestWorthIt(): boolean {
-    const { permits, counts, leases, keeps } = this.#host;
-    const isRequest = this.#host.earlyReads !== undefined;
-    return counts.refusal !== undefined && !counts.isFull && keeps && !isRequest &&
-      leases.size > 0 && permits.connecting === 0 && mayGrow(permits, this.#host.limits);
   }
 
   /**
@@ -238,7 +232,7 @@ export class ConnectionFactory {
     return leases.size === 0 ? "first need" : "callers waited";
   }
 
-  async #connect(because: ConnectReason): Promise<void> {
+  async #connect(because = this.#reason()): Promise<void> {
     const host = this.#host;
     const { clock, permits, generation, counts } = host;
     const cancelled = this.#cancelled;

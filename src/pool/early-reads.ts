@@ -33,66 +33,51 @@ export interface EarlyRead {
 export class EarlyReads {
   readonly #host: EarlyReadHost;
   /** The callers that have left the queue and still wait. */
-  readonly #waiters = new Set<Waiter>();
+  readonly waiters: Set<Waiter> = new Set();
   readonly #running = new Set<Connection>();
 
   constructor(host: EarlyReadHost) {
     this.#host = host;
   }
 
-  get hasWaiters(): boolean {
-    return this.#waiters.size > 0;
-  }
-
   /** A connect begins. */
   begin(): EarlyRead {
-    let isOver = false;
-    let sent: { readonly waiter: Waiter; readonly connection: Connection } | undefined;
+    const { permits, waiters } = this.#host;
+    let maySend = true;
+    let requeue: (() => void) | undefined;
     return {
       send: (connection) => {
-        const waiter = isOver || sent !== undefined ? undefined : this.#send(connection);
-        if (waiter !== undefined) sent = { waiter, connection };
-        return waiter !== undefined;
+        if (!maySend || permits.inUse + this.waiters.size >= permits.allowed) return false;
+        // Only the first, so that calls begin in the order of their arrival.
+        const waiter = waiters.at(0);
+        const answer = waiter?.sendEarly?.(connection);
+        if (waiter === undefined || answer === undefined) return false;
+        maySend = false;
+        permits.waiting--;
+        waiters.take();
+        this.waiters.add(waiter);
+        this.#running.add(connection);
+        const ended = (): boolean => this.#running.delete(connection);
+        answer.then(ended, ended);
+        requeue = () => {
+          requeue = undefined;
+          if (!this.waiters.delete(waiter)) return this.abandon(connection);
+          if (this.#host.isClosed) return waiter.refused(poolClosed());
+          if (permits.inUse >= permits.allowed) this.abandon(connection);
+          waiters.insert(waiter, () => true);
+          permits.waiting++;
+        };
+        return true;
       },
       end: () => {
-        if (sent !== undefined && !isOver) this.#requeue(sent.waiter, sent.connection);
-        isOver = true;
+        maySend = false;
+        requeue?.();
       },
     };
-  }
-
-  /** A caller waits no longer. */
-  forget(waiter: Waiter): void {
-    this.#waiters.delete(waiter);
   }
 
   /** Cuts the connection if its early read still runs: no other caller could use it. */
   abandon(connection: Connection): void {
     if (this.#running.has(connection)) connection.destroy();
-  }
-
-  #send(connection: Connection): Waiter | undefined {
-    const { permits, waiters } = this.#host;
-    if (permits.inUse + this.#waiters.size >= permits.allowed) return undefined;
-    // Only the first, so that calls begin in the order of their arrival.
-    const waiter = waiters.at(0);
-    const answer = waiter?.sendEarly?.(connection);
-    if (waiter === undefined || answer === undefined) return undefined;
-    waiters.take();
-    permits.waiting--;
-    this.#waiters.add(waiter);
-    this.#running.add(connection);
-    const ended = (): void => void this.#running.delete(connection);
-    answer.then(ended, ended);
-    return waiter;
-  }
-
-  #requeue(waiter: Waiter, connection: Connection): void {
-    const { permits, waiters, isClosed } = this.#host;
-    if (!this.#waiters.delete(waiter)) return this.abandon(connection);
-    if (isClosed) return waiter.refused(poolClosed());
-    if (permits.inUse >= permits.allowed) this.abandon(connection);
-    waiters.insert(waiter, () => true);
-    permits.waiting++;
   }
 }

@@ -31,8 +31,7 @@ export interface RequestPoolEnvironment extends PoolEnvironment {
 export class RequestPool extends Pool {
   declare readonly waitUntil: WaitUntil;
   readonly earlyReads: EarlyReads = new EarlyReads(this);
-  readonly #endpoint: PoolEndpoint;
-  readonly #onRelease: () => void;
+  readonly #environment: RequestPoolEnvironment;
   #connector: Connector;
   #generation: number;
 
@@ -43,8 +42,7 @@ export class RequestPool extends Pool {
       ? MAX_CONNECTIONS_PER_ENDPOINT
       : limits.maxConnecting;
     super(endpoint.connector, environment, { ...limits, maxConnecting }, watch);
-    this.#endpoint = endpoint;
-    this.#onRelease = environment.onRelease;
+    this.#environment = environment;
     this.waitUntil = environment.waitUntil;
     this.#connector = endpoint.connector;
     this.#generation = endpoint.pool.generation;
@@ -59,7 +57,7 @@ export class RequestPool extends Pool {
       this.permits.most = max;
       this.allow(max);
     }
-    const { connector, pool } = this.#endpoint;
+    const { connector, pool } = this.#environment.endpoint;
     if (this.#connector === connector && this.#generation === pool.generation) return;
     this.#generation = pool.generation;
     if (this.#connector === connector) return this.clear("retired");
@@ -68,17 +66,17 @@ export class RequestPool extends Pool {
   }
 
   override forget(waiter: Waiter): void {
-    this.earlyReads.forget(waiter);
+    this.earlyReads.waiters.delete(waiter);
     super.forget(waiter);
   }
 
   override cancelUnwantedConnects(): void {
-    if (!this.earlyReads.hasWaiters) super.cancelUnwantedConnects();
+    if (this.earlyReads.waiters.size === 0) super.cancelUnwantedConnects();
   }
 
   override release(lease: Lease, reuse: boolean, now: number): void {
     this.earlyReads.abandon(lease.connection);
     super.release(lease, reuse, now);
-    this.#onRelease();
+    this.#environment.onRelease();
   }
 }

@@ -19,7 +19,6 @@ import {
 import { hasDoubtedRole } from "../health/suspicion.ts";
 import { presumePrimary } from "../topology/presumed-primary.ts";
 import { probe } from "../health/probes/probe.ts";
-import { noResponse } from "../pool/pool-failure.ts";
 import { boundOf, wait, withTimeout } from "../async/wait.ts";
 import type { PositionAnswer, SessionClient, SessionScope } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -36,14 +35,14 @@ const MAX_PASSED = 8;
 export function askPrimary(scope: SessionScope): Promise<PositionAnswer> {
   const { positionQueries } = scope.pending;
   if (positionQueries.underway === undefined) {
-    positionQueries.underway = ask(scope).finally(() => positionQueries.underway = undefined);
-    return positionQueries.underway;
+    return positionQueries.underway = ask(scope).finally(() =>
+      positionQueries.underway = undefined
+    );
   }
-  positionQueries.next ??= positionQueries.underway.then(() => {
+  return positionQueries.next ??= positionQueries.underway.then(() => {
     positionQueries.next = undefined;
     return askPrimary(scope);
   });
-  return positionQueries.next;
 }
 
 /** As `askPrimary`. If none answers, the primary is searched for and asked once more. */
@@ -76,41 +75,32 @@ async function ask(scope: SessionScope): Promise<PositionAnswer> {
   const endpoint = presumedPrimary(scope.client);
   if (endpoint === undefined || scope.over) return "unreachable";
   if (endpoint.connector.places !== true || hasNoPosition(endpoint)) return "untold";
+  const { clock } = scope.runtime;
   try {
-    return await askOn(scope, endpoint, await takeLease(scope, endpoint));
+    const lease = await takeLease(scope, endpoint);
+    if (lease === undefined) return "unreachable";
+    const pool = scope.poolOf(endpoint);
+    if (lease.connection.place === undefined) pool.putBack(lease, clock.now());
+    else {
+      let place: ReplicationPosition | undefined;
+      try {
+        place = await withTimeout(
+          lease.connection.place(),
+          boundOf(scope, silenceMs(scope.client, endpoint)),
+        );
+      } catch {
+        pool.destroy(lease, "failed a probe");
+        return "unreachable";
+      }
+      pool.release(lease, true, clock.now());
+      if (place !== undefined) return notePrimary(scope, endpoint, lease, place);
+    }
+    endpoint.reportsNoPosition = endpoint.member.role;
+    return "untold";
   } catch {
     // This failure does not count against the endpoint: its calls and probes decide whether it is alive.
     return "unreachable";
   }
-}
-
-async function askOn(
-  scope: SessionScope,
-  endpoint: FailoverEndpoint,
-  lease: Lease,
-): Promise<PositionAnswer> {
-  const { client } = scope;
-  const { clock } = client.runtime;
-  const pool = scope.poolOf(endpoint);
-  const { connection } = lease;
-  if (connection.place === undefined) {
-    pool.putBack(lease, clock.now());
-    return untold(endpoint);
-  }
-  const bound = boundOf(scope, silenceMs(client, endpoint));
-  let place: ReplicationPosition | undefined;
-  try {
-    place = await withTimeout(
-      connection.place(),
-      bound,
-      () => noResponse("The primary did not report its replication position"),
-    );
-  } catch (thrown) {
-    pool.destroy(lease, "failed a probe");
-    throw thrown;
-  }
-  pool.release(lease, true, clock.now());
-  return place === undefined ? untold(endpoint) : notePrimary(scope, endpoint, lease, place);
 }
 
 /** Records the position that the primary's endpoint has reported, unless its server is no primary or an old one. */
@@ -121,8 +111,8 @@ export function notePrimary(
   place: ReplicationPosition,
 ): PositionAnswer {
   const { client } = scope;
-  const { topology, replicationPositions } = client;
-  const { system = place.system, timeline, primary } = replicationPositions.history;
+  const { topology } = client;
+  const { system = place.system, timeline, primary } = client.replicationPositions.history;
   // Which cluster counts is for the topology to say, where health checks report system identifiers.
   const isKnown = system === place.system;
   const isRight = isKnown ? place.timeline >= timeline : topology.system === undefined;
@@ -163,31 +153,28 @@ function recordPrimary(client: SessionClient, place: ReplicationPosition): void 
   learnTimelines(client);
 }
 
-function untold(endpoint: FailoverEndpoint): PositionAnswer {
-  endpoint.reportsNoPosition = endpoint.member.role;
-  return "untold";
-}
-
-/** Stays in the pool's queue for as long as that moves, as calls do, and the endpoint is the primary. */
-async function takeLease(scope: SessionScope, endpoint: FailoverEndpoint): Promise<Lease> {
+/**
+ * Stays in the pool's queue for as long as that moves, as calls do, and the endpoint is the primary. `undefined`: it got
+ * no connection.
+ */
+async function takeLease(
+  scope: SessionScope,
+  endpoint: FailoverEndpoint,
+): Promise<Lease | undefined> {
   const pool = scope.poolOf(endpoint);
-  let waiter: Waiter | undefined;
-  let isGranted = false;
-  const granted = new Promise<Lease>((resolve, refused) => {
-    const take = (lease: Lease): void => {
-      isGranted = true;
-      resolve(lease);
-    };
-    waiter = { waitsSince: 0, granted: take, refused };
-    const lease = pool.acquire(waiter, scope.runtime.clock.now());
-    if (lease !== undefined) take(lease);
+  let waiter!: Waiter;
+  let lease: Lease | undefined;
+  const answered = new Promise((resolve, refused) => {
+    waiter = { waitsSince: 0, granted: (given) => resolve(lease = given), refused };
+    const idle = pool.acquire(waiter, scope.runtime.clock.now());
+    if (idle !== undefined) waiter.granted(idle);
   });
   for (;;) {
     const served = pool.counts.waited;
-    const end = await wait(scope, undefined, scope.client.settings.pool.acquireTimeoutMs, granted);
-    if (end === "done" || isGranted) return await granted;
+    const end = await wait(scope, undefined, scope.client.settings.pool.acquireTimeoutMs, answered);
+    if (lease !== undefined) return lease;
     if (end !== "late" || pool.counts.waited === served || !isWriter(endpoint.member)) break;
   }
-  if (waiter !== undefined) pool.forget(waiter);
-  throw noResponse(`No connection to endpoint "${endpoint.id}" came free in time`);
+  pool.forget(waiter);
+  return undefined;
 }

@@ -120,7 +120,13 @@ export class OwnWrites {
     this.#followCluster();
     this.#written++;
     if (this.shared) this.#sharedSeen = ++this.shared.count;
-    this.#noteUncovered();
+    const { timeline } = this.#history;
+    let position = 0;
+    for (const { member, positionHistory } of this.#client.endpoints.values()) {
+      if (isWriter(member)) position = positionHistory[0]?.value ?? 0;
+    }
+    this.#coverUpTo(timeline);
+    this.#uncovered = { timeline, position, isBefore: true };
     this.#writtenAt = this.#client.runtime.clock.now();
     const isWanted = this.shared?.isWanted;
     if (this.#pinMs === 0 && !isWanted) return;
@@ -133,9 +139,10 @@ export class OwnWrites {
   /** What the next read needs, if its preference allows a replica. */
   need(): ReadNeed {
     this.#followCluster();
-    if (this.shared) this.shared.isWanted ||= this.#client.endpoints.size > 1 && this.#pinMs > 0;
-    if (this.shared && this.shared.count > this.#sharedSeen) {
-      this.#sharedSeen = this.shared.count;
+    const { shared } = this;
+    if (shared) shared.isWanted ||= this.#client.endpoints.size > 1 && this.#pinMs > 0;
+    if (shared && shared.count > this.#sharedSeen) {
+      this.#sharedSeen = shared.count;
       this.#written++;
       this.#writtenAt = this.#client.runtime.clock.now();
       if (this.#hasNoPositions) this.#pin();
@@ -165,8 +172,8 @@ export class OwnWrites {
     const question = this.#question;
     if (question?.upTo === this.#written && question.scope === this.#scope()) await question.answer;
     this.#followCluster();
-    if (this.#covered === this.#written || this.#hasNoPositions) return this.#bookmark;
-    if ((await this.#updateBookmark(askAnyPrimary)) === "unreachable") {
+    const mustAsk = this.#covered !== this.#written && !this.#hasNoPositions;
+    if (mustAsk && (await this.#updateBookmark(askAnyPrimary)) === "unreachable") {
       throw new UnavailableError(`No bookmark could be taken, ${NO_PRIMARY}`);
     }
     return this.#bookmark;
@@ -183,7 +190,7 @@ export class OwnWrites {
     }
     this.#followCluster();
     if (primary === "untold") return worse(this.#settled, "unknown");
-    const all = [...this.#earlier, ...this.#bookmark === undefined ? [] : [this.#bookmark]];
+    const all = this.#earlier.concat(this.#bookmark ?? []);
     const { forks } = this.#history;
     // A health check tells where the primary's timeline has forked.
     if (all.some(({ timeline }) => timeline < primary.timeline) && !forks.has(primary.timeline)) {
@@ -218,16 +225,6 @@ export class OwnWrites {
     this.#earlier.length = 0;
     this.#written++;
     this.#writtenAt = this.#client.runtime.clock.now();
-  }
-
-  #noteUncovered(): void {
-    const { timeline } = this.#history;
-    let position = 0;
-    for (const { member, positionHistory } of this.#client.endpoints.values()) {
-      if (isWriter(member)) position = positionHistory[0]?.value ?? 0;
-    }
-    this.#coverUpTo(timeline);
-    this.#uncovered = { timeline, position, isBefore: true };
   }
 
   /** A position on this timeline says nothing of a write on an earlier one. */

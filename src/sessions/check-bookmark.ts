@@ -44,7 +44,6 @@ export function isUndecided(scope: SessionScope, bookmark: Bookmark): boolean {
  * back, and the session must neither write to it nor read from it.
  */
 export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Promise<boolean> {
-  const { replicationPositions } = scope.client;
   if (isCurrent(scope, bookmark)) return true;
   await scope.client.awaitSharedState?.(scope);
   const isReachable = await logInToPrimary(scope);
@@ -67,7 +66,7 @@ export async function checkBookmark(scope: SessionScope, bookmark: Bookmark): Pr
   const refusal = whyInvalid(scope, bookmark);
   if (refusal !== undefined) throw new BookmarkError(refusal);
   if (told === "untold") return false;
-  const { timeline } = replicationPositions.history;
+  const { timeline } = scope.client.replicationPositions.history;
   if (isCurrent(scope, bookmark)) return true;
   throw new UnavailableError(
     told === "unreachable"

@@ -10,7 +10,7 @@ import { deposit, withdraw } from "../call/rules/retry-budget.ts";
 import { delayBefore } from "../call/rules/retry-delay.ts";
 import { isHoldfastError, UsageError } from "../errors.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
-import { type Reservation, reserve } from "../transactions/reservation.ts";
+import { reserve } from "../transactions/reservation.ts";
 import { transferLost } from "../transactions/reserve-loss.ts";
 import { tellRerun } from "../transactions/retry-transaction.ts";
 import { isPlainRead, refuseConnector, type SessionHost, type TransferCall } from "./host.ts";
@@ -23,9 +23,9 @@ const TRANSIENT = /^(?:unavailable|disconnected|overloaded|conflict)$/;
 /** Resolves to `undefined` if it was stopped. */
 export async function runOnOwnConnection<T>(
   host: SessionHost,
-  call: TransferCall<T>,
+  { plan, options, activity, work }: TransferCall<T>,
 ): Promise<T | undefined> {
-  const { plan, activity, options: { intent, bulk, readPreference, timeoutMs: givenMs } } = call;
+  const { intent, bulk, readPreference, timeoutMs: givenMs } = options;
   const { client } = host.owner;
   const { runtime: { clock, random }, settings: { execution: { retry, timeout } } } = client;
   if (plan.refusal !== undefined) throw new UsageError(plan.refusal);
@@ -66,7 +66,23 @@ export async function runOnOwnConnection<T>(
       mayStartAgain,
     });
     try {
-      return await runOnce(reservation, call, cancel);
+      refuseConnector(client, plan, reservation.endpointId);
+      await reservation.run({ text: "begin", params: [], mayDefer: true });
+      // A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then.
+      const value = await work((statement) => {
+        activity.onStop.add(cancel);
+        return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
+      });
+      if (activity.isStopped) return undefined;
+      try {
+        await reservation.run({ text: "commit", params: [] });
+      } catch (error) {
+        // All rows of the read have come.
+        if (!(reservation.isLost && isPlainRead(plan, options))) throw error;
+      }
+      // A signal that fires from now on must not report a write as undone.
+      if (!isPlainRead(plan, options)) activity.end();
+      return value;
     } catch (error) {
       if (!isHoldfastError(error) || activity.isStopped) throw error;
       // As with a query: what a replica refuses as a write goes to the primary.
@@ -88,28 +104,4 @@ export async function runOnOwnConnection<T>(
     await wait(scope, signal, delayMs);
     if (activity.isStopped) return undefined;
   }
-}
-
-/** A loop that is left costs the connection only while a statement runs: `cancel` is the way to stop the server then. */
-async function runOnce<T>(
-  reservation: Reservation,
-  { plan, options, activity, work }: TransferCall<T>,
-  cancel: () => void,
-): Promise<T | undefined> {
-  refuseConnector(reservation.client, plan, reservation.endpointId);
-  await reservation.run({ text: "begin", params: [], mayDefer: true });
-  const value = await work((statement) => {
-    activity.onStop.add(cancel);
-    return reservation.run(statement).finally(() => activity.onStop.delete(cancel));
-  });
-  if (activity.isStopped) return undefined;
-  try {
-    await reservation.run({ text: "commit", params: [] });
-  } catch (error) {
-    // All rows of the read have come.
-    if (!(reservation.isLost && isPlainRead(plan, options))) throw error;
-  }
-  // A signal that fires from now on must not report a write as undone.
-  if (!isPlainRead(plan, options)) activity.end();
-  return value;
 }

@@ -72,8 +72,20 @@ export function stream<R>(
     await sink.drained();
     const fetch: Fetch = (maxRows, to) =>
       send({ kind: "fetch", portal, maxRows, sink: to, progress: activity });
+    // No batch is handed out before its end: an error would abort the transaction under the loop's statements.
+    const fetchWhole: Fetch = async (maxRows, to) => {
+      const batch: [Row, number][] = [];
+      const push = (row: Row, bytes: number): boolean => batch.push([row, bytes]) > 0;
+      await send({
+        kind: "fetch",
+        portal,
+        maxRows,
+        sink: { push, drained: () => Promise.resolve() },
+      });
+      for (const [row, bytes] of batch) to.push(row, bytes);
+    };
     if ((host.kind !== "session" || host.onOpen) && host.limit === undefined) {
-      if (rows.length > 0) await fetchBatches(wholeBatches(send, portal), sink, activity, rows);
+      if (rows.length > 0) await fetchBatches(fetchWhole, sink, activity, rows);
       await send({ kind: "close", portal });
     } else if (rows.length > 0 && !activity.isStopped) {
       await (portal.needsBatches || host.limit
@@ -89,21 +101,6 @@ export function stream<R>(
   );
   // The caller says what its rows look like.
   return rows as AsyncIterableIterator<R>;
-}
-
-/** No batch is handed out before its end: an error would abort the transaction under the loop's statements. */
-function wholeBatches(send: (transfer: Transfer) => Promise<unknown>, portal: Portal): Fetch {
-  return async (maxRows, sink) => {
-    const rows: [Row, number][] = [];
-    const push = (row: Row, bytes: number): boolean => rows.push([row, bytes]) > 0;
-    await send({
-      kind: "fetch",
-      portal,
-      maxRows,
-      sink: { push, drained: () => Promise.resolve() },
-    });
-    for (const [row, bytes] of rows) sink.push(row, bytes);
-  };
 }
 
 /** No batch is read ahead. */

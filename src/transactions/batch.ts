@@ -8,7 +8,7 @@
 import { isHoldfastError, UsageError } from "../errors.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Answer, Result } from "../model/result.ts";
-import type { Classification, Safety, Statement } from "../model/statement.ts";
+import type { Classification, Statement } from "../model/statement.ts";
 import type { BoundText } from "../model/transaction.ts";
 import { bind } from "../statement/placeholders.ts";
 import { freshPace } from "../time/pace.ts";
@@ -44,8 +44,32 @@ export async function runBatch(
 ): Promise<Result[]> {
   const { client } = scope;
   const statements = checkBatch(client, texts);
+  const writes = statements.some(({ classification: { intent, feared } }) =>
+    intent !== "read" && intent !== "session" && feared !== true
+  );
   if ([...client.endpoints.values()].every(({ connector }) => connector.batches === true)) {
-    return await runInOneMessage(scope, statements, call);
+    // All statements go in one message: one round trip.
+    const { readOnly, isolation, deferrable, timeoutMs, signal, options } = call;
+    const plan = planOfBatch(statements);
+    const batch: Batch = { statements, terms: { readOnly, isolation, deferrable }, plan };
+    const whole = await query<Answer>(scope, {
+      text: plan.text,
+      // All parameters, so that their values are redacted in messages.
+      params: statements.flatMap(({ params }) => params),
+      batch,
+      // The database itself refuses writes in a read-only transaction.
+      intent: readOnly ? "read" : "write",
+      mayOnlyRead: !writes,
+      idempotent: call.idempotent === true,
+      timeoutMs,
+      signal,
+      preference: call.preference,
+      bookmark: call.bookmark,
+      options,
+      settings: call.settings,
+      trace: call.trace,
+    });
+    return resultsOf(whole, options, statements);
   }
   // A batch does nothing outside the database, so it is retried as often as a single statement.
   const isWhole = statements.every(({ text, classification }) =>
@@ -53,29 +77,15 @@ export async function runBatch(
   );
   const attempts = isWhole ? client.settings.execution.retry.maxAttempts : 1;
   const hasSteps = runsSteps(scope);
-  const safety = safetyOf(statements, call, hasSteps);
+  // How safe it is to commit it twice. Its texts are only asked where that saves a round trip.
+  const isRead = hasSteps &&
+    (call.readOnly ||
+      !call.idempotent && statements.every(({ classification }) => isPureRead(classification)));
+  const safety = isRead ? "read" : call.idempotent ? "idempotent" : "write";
   // Any other COMMIT goes alone: a connection that is lost before it has certainly kept nothing.
   const isCommitSentAlong = safety !== "write" && call.onResult === undefined && hasSteps;
   const work = runEach(texts, call, isCommitSentAlong);
-  return await runTransaction(
-    scope,
-    { ...call, attempts, safety, writes: hasWrite(statements) },
-    work,
-  );
-}
-
-function hasWrite(statements: readonly Statement[]): boolean {
-  return statements.some(({ classification: { intent, feared } }) =>
-    intent !== "read" && intent !== "session" && feared !== true
-  );
-}
-
-/** How safe it is to commit a batch twice. Its texts are only asked where that saves a round trip. */
-function safetyOf(statements: readonly Statement[], call: BatchCall, hasSteps: boolean): Safety {
-  if (call.readOnly && hasSteps) return "read";
-  if (call.idempotent === true) return "idempotent";
-  const onlyReads = statements.every(({ classification }) => isPureRead(classification));
-  return onlyReads && hasSteps ? "read" : "write";
+  return await runTransaction(scope, { ...call, attempts, safety, writes }, work);
 }
 
 /** Checks all statements before anything is sent. Throws for the first wrong one. */
@@ -83,7 +93,7 @@ export function checkBatch(
   client: SessionClient,
   texts: readonly BoundText[],
 ): readonly Statement[] {
-  const statements = texts.map((one, index) => withIndex(index, () => checkStatement(client, one)));
+  const statements = texts.map((one, index) => checkStatement(client, one, index));
   const refusal = refusalTogether(client.plans, texts.map(({ text }) => text), client.dialect);
   if (refusal !== undefined) throw new UsageError(refusal);
   return statements;
@@ -105,7 +115,8 @@ export function runEach(
       open.defer({
         call: { text, params, options: limit ? { ...options, limit } : options },
         // A caller that limits the size of the results has to see each before the next one is read.
-        isAwaited: onResult !== undefined && mayReturnRows(open.client, text),
+        isAwaited: onResult !== undefined &&
+          mayReturnRows(open.connection.planOf({ text, params })),
         onResult: (result) => {
           onResult?.(result, index);
           results.push(result);
@@ -118,55 +129,33 @@ export function runEach(
   };
 }
 
-function mayReturnRows({ plans, dialect }: SessionClient, text: string): boolean {
-  const { queryType } = planFor(plans, text, dialect).classification;
+function mayReturnRows({ text, classification: { queryType } }: Plan): boolean {
   const changesRows = queryType === "insert" || queryType === "update" || queryType === "delete";
   return !changesRows || /returning/i.test(text);
 }
 
-/** Sends all statements in one message: one round trip. */
-async function runInOneMessage(
-  scope: SessionScope,
-  statements: readonly Statement[],
-  call: BatchCall,
-): Promise<Result[]> {
-  const { readOnly, isolation, deferrable, timeoutMs, signal, options } = call;
-  const plan = planOfBatch(statements);
-  const batch: Batch = { statements, terms: { readOnly, isolation, deferrable }, plan };
-  const whole = await query<Answer>(scope, {
-    text: plan.text,
-    // All parameters, so that their values are redacted in messages.
-    params: statements.flatMap(({ params }) => params),
-    batch,
-    // The database itself refuses writes in a read-only transaction.
-    intent: readOnly ? "read" : "write",
-    mayOnlyRead: !hasWrite(statements),
-    idempotent: call.idempotent === true,
-    timeoutMs,
-    signal,
-    preference: call.preference,
-    bookmark: call.bookmark,
-    options,
-    settings: call.settings,
-    trace: call.trace,
-  });
-  return resultsOf(whole, options, statements);
-}
-
-/** Checks one statement, and binds its parameters. */
-export function checkStatement(client: SessionClient, { text, params }: BoundText): Statement {
-  refuseTooMany(client, params.length);
-  const { classification, placeholders } = planFor(client.plans, text, client.dialect);
-  if (classification.statements !== 1) {
-    const held = classification.statements === 0 ? "nothing" : "several";
-    throw new UsageError(`A statement of a batch is one statement, and this text holds ${held}`);
+/** Checks one statement, and binds its parameters. Its error gets the `index`. */
+export function checkStatement(
+  client: SessionClient,
+  { text, params }: BoundText,
+  index: number,
+): Statement {
+  try {
+    refuseTooMany(client, params.length);
+    const { classification, placeholders } = planFor(client.plans, text, client.dialect);
+    if (classification.statements !== 1) {
+      const held = classification.statements === 0 ? "nothing" : "several";
+      throw new UsageError(`A statement of a batch is one statement, and this text holds ${held}`);
+    }
+    if (classification.intent === "transaction") {
+      throw new UsageError(
+        "A batch is a transaction as a whole: nothing in it may begin, end or mark one",
+      );
+    }
+    return { text: placeholders.text, params: bind(placeholders, params), classification };
+  } catch (error) {
+    throw indexed(error, index);
   }
-  if (classification.intent === "transaction") {
-    throw new UsageError(
-      "A batch is a transaction as a whole: nothing in it may begin, end or mark one",
-    );
-  }
-  return { text: placeholders.text, params: bind(placeholders, params), classification };
 }
 
 /** The plan of the statements as a whole. */
@@ -187,15 +176,6 @@ export function planOfBatch(statements: readonly Statement[]): Plan {
     pace: freshPace(),
     cost: unknownCost(),
   };
-}
-
-/** Runs `work`, and adds the statement's index to its error. */
-export function withIndex<T>(index: number, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    throw indexed(error, index);
-  }
 }
 
 /** Adds the index of a batch's statement to its error. */

@@ -65,22 +65,6 @@ export function controlStatement(text: string): QueuedStatement {
   return { call: { text, params: [] }, isControl: true };
 }
 
-export function commitStatement(
-  { readOnly, safety = "write" }: TransactionCall,
-  onResult: (result: Result) => void,
-): QueuedStatement {
-  const mayCommit = !(readOnly && safety === "read");
-  return {
-    call: { text: "commit", params: [] },
-    isControl: true,
-    intent: !readOnly ? "write" : mayCommit ? undefined : "read",
-    idempotent: safety !== "write",
-    mayCommit,
-    isCommit: true,
-    onResult,
-  };
-}
-
 /** Ends its trace, if it has one. */
 export function endStatement(
   statement: QueuedStatement | undefined,

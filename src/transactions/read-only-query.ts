@@ -16,7 +16,7 @@ import { classifyFailure } from "../outcomes/classify-failure.ts";
 import { asFailure } from "../pool/pool-failure.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import { planFor } from "../statement/statement-cache.ts";
-import { checkStatement, planOfBatch, withIndex } from "./batch.ts";
+import { checkStatement, planOfBatch } from "./batch.ts";
 import { runsSteps } from "./steps.ts";
 import type { TransactionCall } from "./queued-statement.ts";
 import { tooLate } from "./transaction-connection.ts";
@@ -34,7 +34,7 @@ export async function queryReadOnly(
 ): Promise<Result | undefined> {
   const { client } = scope;
   if (!runsSteps(scope)) return undefined;
-  const statement = withIndex(0, () => checkStatement(client, given));
+  const statement = checkStatement(client, given, 0);
   const { pace, cost, session, classification } = planFor(client.plans, given.text, client.dialect);
   const options = { ...read, prepare: true, readOnly: true };
   const steps = [{ text: statement.text, params: statement.params, options }];

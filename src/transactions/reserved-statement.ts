@@ -20,7 +20,7 @@ import type { Plan } from "../statement/statement-cache.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
 import type { QueuedStatement } from "./queued-statement.ts";
-import { lent, perhapsLent } from "./reserve-loss.ts";
+import { lent } from "./reserve-loss.ts";
 
 /** What a reserved connection is asked for, after its options were checked. */
 export interface ReserveTerms {
@@ -73,11 +73,14 @@ export async function keepsSession({ scope, endpoint, connection }: Holder): Pro
 export async function refuseLoss(holder: Holder, plan: Plan, call: ReservedCall): Promise<void> {
   const { scope, endpoint, connection } = holder;
   if (!endpoint || !connection || plan.loss === undefined || stateOf(holder) !== "idle") return;
-  if (call.native !== undefined && endsWithItself(plan)) return;
+  // Such as a lone `set local`: with `pg` it has no effect, and is no error.
+  if (
+    call.native && plan.left === undefined &&
+    !plan.session?.some(({ reads }) => reads !== undefined)
+  ) return;
   const lending = await lendingOf(scope, endpoint, connection);
   if (lending === "kept") return;
-  const message = lending === "lent" ? lent(endpoint, plan.loss) : perhapsLent(endpoint, plan.loss);
-  throw new UsageError(message, { endpoint: endpoint.id });
+  throw new UsageError(lent(endpoint, plan.loss, lending === "lent"), { endpoint: endpoint.id });
 }
 
 /** How to send a statement now. Notes on the holder what follows from an open transaction, or from the lack of one. */
@@ -105,8 +108,7 @@ export function reservedStatement(holder: Holder, plan: Plan, call: ReservedCall
 export function reservedError(holder: Holder, error: unknown): unknown {
   const { terms, endpoint, lease } = holder;
   if (!isHoldfastError(error) || endpoint === undefined) return error;
-  if (error.executed !== "no") terms.written(error.executed === "unknown");
-  else if (isDuplicate(error)) terms.written(false);
+  if (error.executed !== "no" || isDuplicate(error)) terms.written(error.executed === "unknown");
   const isUndone = lease === undefined && !holder.commits;
   return isUndone && !(error instanceof DeadlineError) ? transactionLost(endpoint, error) : error;
 }
@@ -128,11 +130,6 @@ const STAYS = /\b(?:prepare|deallocate|discard|load|setseed)\b|dblink|replicatio
 /** Whether a text may leave such state. The query of a cursor is not classified. */
 export function leavesForGood({ text, classification: { intent, leavesState } }: Plan): boolean {
   return intent === "unknown" || (leavesState || intent === "session") && STAYS.test(text);
-}
-
-/** Such as a lone `set local`: with `pg` it has no effect, and is no error. */
-function endsWithItself({ left, session = [] }: Plan): boolean {
-  return left === undefined && session.every(({ reads }) => reads === undefined);
 }
 
 /** Whether a text may commit what a transaction has done so far. In doubt it may. */

@@ -38,8 +38,8 @@ export async function runTransaction<T>(
   const presence = beginCall(client, deadlineAt);
   try {
     for (let run = 1;; run++) {
+      const isSecondCopy = doubt !== undefined && call.safety === "read";
       try {
-        const isSecondCopy = doubt !== undefined && call.safety === "read";
         return await runOnce(
           scope,
           run > 1 ? { ...call, isSecondCopy, attempts: call.attempts - run + 1 } : call,
@@ -48,7 +48,7 @@ export async function runTransaction<T>(
         );
       } catch (error) {
         if (!isLocalError(error)) throw error;
-        if (doubt !== undefined && call.safety === "read" && error.kind === "readOnly") {
+        if (doubt && isSecondCopy && error.kind === "readOnly") {
           throw wroteAfterAll(doubt);
         }
         const isRepeatable = (call.safety ?? "write") !== "write" && error.code === "UNAVAILABLE" &&

@@ -34,9 +34,10 @@ export class SavepointStack {
   /** Records a write that the server has acknowledged. */
   wrote(caller: Caller): void {
     const writers = this.#frames.at(-1)?.writers;
-    const isSame = ({ scope, handle, isGuess }: Caller): boolean =>
-      scope === caller.scope && handle === caller.handle && isGuess === caller.isGuess;
-    if (writers !== undefined && !writers.slice(-1).some(isSame)) writers.push(caller);
+    const last = writers?.at(-1);
+    const isSame = last?.scope === caller.scope && last.handle === caller.handle &&
+      last.isGuess === caller.isGuess;
+    if (!isSame) writers?.push(caller);
   }
 
   async begin(scope: Scope): Promise<void> {

@@ -26,19 +26,14 @@ const MAX_AHEAD = 100;
  */
 const MAX_IDLE_MS = 1_000;
 
-/** What savepoints need of their transaction. */
-export interface SavepointHost {
-  readonly connection: TransactionConnection;
-  readonly context: AsyncLocal<Scope> | undefined;
-  /** Runs `task` after all that was asked for before, and before all that is asked for later. */
-  inTurn<T>(task: () => Promise<T>): Promise<T>;
-  /** Sends a statement at once. */
-  send(text: string): Promise<unknown>;
-}
+/** Runs `task` after all that was asked for before, and before all that is asked for later. */
+type InTurn = <T>(task: () => Promise<T>) => Promise<T>;
 
 /** Made with a transaction's first savepoint. */
 export class Savepoints {
-  readonly #host: SavepointHost;
+  readonly #connection: TransactionConnection;
+  readonly #context: AsyncLocal<Scope> | undefined;
+  readonly #inTransactionTurn: InTurn;
   readonly #stack: SavepointStack;
   readonly #root: Scope = { maker: undefined, state: "running", isHandleUsed: false };
   readonly #running: Scope[] = [];
@@ -54,9 +49,16 @@ export class Savepoints {
   #paused: Promise<void> = Promise.resolve();
   #tasks = 0;
 
-  constructor(host: SavepointHost) {
-    this.#host = host;
-    this.#stack = new SavepointStack((text) => host.send(text));
+  /** @param send sends a statement at once */
+  constructor(
+    connection: TransactionConnection,
+    inTurn: InTurn,
+    send: (text: string) => Promise<unknown>,
+  ) {
+    this.#connection = connection;
+    this.#context = connection.client.runtime.asyncLocal?.();
+    this.#inTransactionTurn = inTurn;
+    this.#stack = new SavepointStack(send);
   }
 
   /** Runs a statement in its turn. `handle` is `undefined` for the transaction's own. */
@@ -79,7 +81,7 @@ export class Savepoints {
     const scope: Scope = { maker, state: "waiting", isHandleUsed: false };
     const before = this.#lastIn.get(ownerOf(maker));
     this.#lastIn.set(ownerOf(maker), scope);
-    const turn = before === undefined ? undefined : this.#unfinished.get(before);
+    const turn = before && this.#unfinished.get(before);
     let finish = (): void => {};
     this.#unfinished.set(scope, new Promise<void>((resolve) => finish = resolve));
     try {
@@ -100,9 +102,9 @@ export class Savepoints {
   }
 
   /** The reason not to commit, if there is one. */
-  refusal(): UsageError | undefined {
+  refusal(): string | undefined {
     if (!this.#stack.hasLost(this.#root)) return undefined;
-    return new UsageError(`The transaction was rolled back, not committed: ${OVERLAPPED}`);
+    return `The transaction was rolled back, not committed: ${OVERLAPPED}`;
   }
 
   async #runAfter<T>(
@@ -117,7 +119,7 @@ export class Savepoints {
       const value = await this.#work(scope, work);
       await this.#inTurn(async () => {
         // A release that sends no statement would not notice.
-        this.#host.connection.refuseIfLost();
+        this.#connection.refuseIfLost();
         if (this.#stack.hasLost(scope)) {
           throw new UsageError(`The savepoint was rolled back: ${OVERLAPPED}`);
         }
@@ -126,7 +128,7 @@ export class Savepoints {
       return value;
     } catch (error) {
       scope.state = "undone";
-      if (this.#host.connection.state === "open") {
+      if (this.#connection.state === "open") {
         await this.#inTurn(() => this.#stack.rollBack(scope));
       }
       throw error;
@@ -138,14 +140,19 @@ export class Savepoints {
     this.#running.push(scope);
     this.#resume({ handle: scope, scope, isGuess: false });
     try {
-      const { context } = this.#host;
+      const context = this.#context;
       return await (context === undefined ? work(scope) : context.run(scope, () => work(scope)));
     } finally {
       for (let inner = this.#endOfInner(scope); inner; inner = this.#endOfInner(scope)) await inner;
       scope.state = "kept";
       this.#running.splice(this.#running.indexOf(scope), 1);
-      this.#detachInner(scope);
-      if (this.#running.length === 0) this.#host.context?.disable();
+      // A savepoint that was made through an outer handle, and outlasts this one, is no part of it.
+      for (const inner of this.#unfinished.keys()) {
+        if (inner.maker?.scope === scope) {
+          inner.maker = { ...inner.maker, scope: inner.maker.handle };
+        }
+      }
+      if (this.#running.length === 0) this.#context?.disable();
     }
   }
 
@@ -156,20 +163,13 @@ export class Savepoints {
     return undefined;
   }
 
-  /** A savepoint that was made through an outer handle, and outlasts this one, is no part of it. */
-  #detachInner(scope: Scope): void {
-    for (const inner of this.#unfinished.keys()) {
-      if (inner.maker?.scope === scope) inner.maker = { ...inner.maker, scope: inner.maker.handle };
-    }
-  }
-
   /** Statements that were asked for beside a savepoint go first, so that its rollback cannot undo them. */
   async #letOthersGoAhead(): Promise<void> {
     for (let ahead = 0; ahead < MAX_AHEAD; ahead++) {
-      const last = this.#host.connection.lastTurn;
+      const last = this.#connection.lastTurn;
       await last;
       await microtasks();
-      if (last === this.#host.connection.lastTurn) return;
+      if (last === this.#connection.lastTurn) return;
     }
   }
 
@@ -191,14 +191,14 @@ export class Savepoints {
     this.#idleTimer?.cancel();
     this.#idleTimer = undefined;
     if (this.#waiting.size === 0 || this.#tasks > 0) return;
-    this.#idleTimer = this.#host.connection.client.runtime.clock.background(MAX_IDLE_MS, () => {
+    this.#idleTimer = this.#connection.client.runtime.clock.background(MAX_IDLE_MS, () => {
       for (const start of this.#waiting) start();
     });
   }
 
   #callerOf(handle: Scope = this.#root): Caller {
     handle.isHandleUsed = true;
-    const { context } = this.#host;
+    const context = this.#context;
     const known = context && { handle, scope: context.getStore() ?? this.#root, isGuess: false };
     return callerOf(handle, known ?? this.#resumed, this.#running);
   }
@@ -206,7 +206,7 @@ export class Savepoints {
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
     this.#tasks++;
     this.#watchIdle();
-    return this.#host.inTurn(async () => {
+    return this.#inTransactionTurn(async () => {
       try {
         await this.#paused;
         return await task();

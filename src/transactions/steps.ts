@@ -108,7 +108,13 @@ export class Steps {
     whole.attempts = 1;
     whole.circuitRound = this.#endpoint.circuit.round;
     const answered = awaitConfirmation(this.#endpoint, whole)
-      ?.then(() => attempt<Row>(this.#endpoint, whole), (thrown) => this.#giveUp(thrown));
+      ?.then(() => attempt<Row>(this.#endpoint, whole), (thrown) => {
+        // As an attempt that is given up: steps that were sent with the login may still run on the connection.
+        const pinned = whole.pinnedConnection as PinnedConnection;
+        if (pinned.lease) this.#scope.poolOf(this.#endpoint).destroy(pinned.lease, "abandoned");
+        pinned.lease = undefined;
+        throw thrown;
+      });
     return (answered ?? attempt<Row>(this.#endpoint, whole)).then(
       (answer) => this.#ended(whole.batch?.request?.outcome?.answers ?? [answer]),
       (thrown: unknown) => {
@@ -120,14 +126,6 @@ export class Steps {
         return this;
       },
     );
-  }
-
-  /** As an attempt that is given up: steps that were sent with the login may still run on the connection. */
-  #giveUp(thrown: unknown): never {
-    const pinned = this.#whole.pinnedConnection as PinnedConnection;
-    if (pinned.lease) this.#scope.poolOf(this.#endpoint).destroy(pinned.lease, "abandoned");
-    pinned.lease = undefined;
-    throw thrown;
   }
 
   /** Reports the steps, and makes their results. Those before `from` get none, and `failed.at` counts from there. */
@@ -211,17 +209,18 @@ export class Steps {
     const last = operations[lastAt] as Operation;
     const at = Math.min(this.#answers.length, lastAt);
     if (thrown instanceof Failure && thrown.connection === "usable") return { at, isKnown: true };
-    const isAttemptError = thrown instanceof Failure || thrown instanceof LocalFailure;
-    const outcome = isAttemptError
+    const isLocal = thrown instanceof LocalFailure;
+    const outcome = isLocal || thrown instanceof Failure
       ? classifyAttempt(thrown, this.#endpoint, last).outcome
       : undefined;
     if (last.mayCommit && outcome?.executed !== "no") return { at: lastAt, isKnown: false };
-    const isCallers = thrown instanceof LocalFailure && outcome?.kind !== "disconnected";
+    const isCallers = isLocal && outcome?.kind !== "disconnected";
     // A timeout or a signal ends the caller's statement, not the BEGIN before it.
-    const skips = isCallers && lastAt > 0 && operations[0].plan.control?.leavesOpen;
-    const from = skips === true ? 1 : at;
-    const isReported = thrown instanceof Failure && thrown.origin === "server";
-    return { at: from, isKnown: isReported || from === lastAt };
+    const from = isCallers && lastAt > 0 && operations[0].plan.control?.leavesOpen ? 1 : at;
+    return {
+      at: from,
+      isKnown: thrown instanceof Failure && thrown.origin === "server" || from === lastAt,
+    };
   }
 }
 

@@ -135,8 +135,9 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
         else if (this.begin) judged = await this.#sendWithBegin(this.begin, this.#stepsOf(group));
         else judged = this.judge(await this.send(group, this.#timeoutOrThrow()));
       } catch (thrown) {
-        const toError = this.beginFailure === undefined ? next.toError : undefined;
-        const error = toError === undefined ? thrown : toError(thrown);
+        const error = this.beginFailure === undefined && next.toError
+          ? next.toError(thrown)
+          : thrown;
         endStatement(next, { error });
         throw error;
       }
@@ -147,8 +148,12 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   /** Sends a statement by itself. */
   #runMovable(movable: MovableTransaction, statement: QueuedStatement): Promise<JudgedSteps> {
     const send = async () => this.judge(await this.send([statement], this.#timeoutOrThrow()));
-    const leftMs = (): number => this.#remainingMs();
-    return movable.run(statement.call, leftMs, send, ({ failed }) => failed?.error);
+    return movable.run(
+      statement.call,
+      () => this.#remainingMs(),
+      send,
+      ({ failed }) => failed?.error,
+    );
   }
 
   /** After BEGIN. Returns whether the transaction may have to move. */

@@ -21,12 +21,10 @@ import type { Result, Row } from "../model/result.ts";
 import type { InsideCall } from "../call/prepare-operation.ts";
 import type { SessionClient } from "../sessions/state.ts";
 import { settingsGuard } from "../sessions/session-context.ts";
-import { endLocks } from "../call/end-locks.ts";
+import { endLocks, namesLock } from "../call/end-locks.ts";
 import type { Scope } from "./rules/savepoint-scope.ts";
 import { Savepoints } from "./savepoints.ts";
-import { SessionUseInTransaction } from "./session-use.ts";
 import {
-  commitStatement,
   controlStatement,
   type QueuedStatement,
   type TransactionCall,
@@ -38,6 +36,8 @@ export type { TransactionCall };
 /** Statements that are asked for within so many microtasks count as started together: a query builder takes a few (our choice). */
 const GATHER_MICROTASKS = 8;
 
+const LISTENS = /^\s*listen\b/i;
+
 /** A statement whose caller waits for it alone. */
 interface AskedStatement extends QueuedStatement {
   readonly reject: (error: unknown) => void;
@@ -48,7 +48,11 @@ export class OpenTransaction {
   declare readonly client: SessionClient;
   declare readonly connection: TransactionConnection;
   #savepoints: Savepoints | undefined;
-  readonly #session: SessionUseInTransaction;
+  /** Whether a statement may have taken a lock of the session. */
+  #hasLocked = false;
+  #hasWorked = false;
+  /** A transaction that only listens is refused: that takes effect with the commit, and then the connection is closed. */
+  #listenRefusal: string | undefined;
   /** The statements of the last turn, while it has not begun and others may join it. */
   #gathered: AskedStatement[] | undefined;
   #deferred: QueuedStatement[] = [];
@@ -57,7 +61,6 @@ export class OpenTransaction {
     this.client = connection.client;
     this.connection = connection;
     connection.otherSettings = settingsGuard(this.client, connection.terms.settings);
-    this.#session = new SessionUseInTransaction(this.client);
   }
 
   /** With savepoints, the error of a statement that nobody awaits is no unhandled rejection. */
@@ -76,14 +79,14 @@ export class OpenTransaction {
     if (this.#savepoints === undefined) return forCaller(this.#gather(call)) as Promise<Result<R>>;
     const { intent, callsUnknown } = this.connection.planOf(call).classification;
     return this.#savepoints.statement(handle, intent !== "read" || callsUnknown === true, () => {
-      this.#session.note(call.text);
+      this.#noteSessionUse(call);
       return this.#runNow(call) as Promise<Result<R>>;
     });
   }
 
   /** Adds a statement to those that `flush` or `commit` sends. None of them runs after one that has failed. */
   defer(statement: QueuedStatement): void {
-    this.#session.note(statement.call.text);
+    this.#noteSessionUse(statement.call);
     this.#deferred.push(statement);
   }
 
@@ -96,12 +99,11 @@ export class OpenTransaction {
   /** Runs `work` under a savepoint; when it throws, only what it did is undone. */
   savepoint<T>(work: (scope: Scope) => Promise<T>, handle?: Scope): Promise<T> {
     if (this.connection.exclusiveUse) return Promise.reject(this.connection.refusal());
-    this.#savepoints ??= new Savepoints({
-      connection: this.connection,
-      context: this.client.runtime.asyncLocal?.(),
-      inTurn: (task) => forAnyCaller(this.#inTurn(task)),
-      send: (text) => this.#runNow({ text, params: [] }),
-    });
+    this.#savepoints ??= new Savepoints(
+      this.connection,
+      (task) => forAnyCaller(this.#inTurn(task)),
+      (text) => this.#runNow({ text, params: [] }),
+    );
     return this.#savepoints.run(handle, work);
   }
 
@@ -126,19 +128,28 @@ export class OpenTransaction {
     const { connection } = this;
     if (connection.opening !== undefined) await connection.opening;
     if (connection.beginFailure !== undefined) throw connection.beginFailure.error;
-    const refusal = this.#session.refusal() ??
-      this.#savepoints?.refusal();
+    const refusal = this.#listenRefusal ?? this.#savepoints?.refusal();
     if (refusal !== undefined) {
       await this.#rollBackNow();
       await this.#end();
-      throw refusal;
+      throw new UsageError(refusal);
     }
     const queue = this.#deferred.splice(0);
     if (queue.length === 0 && connection.begin !== undefined && connection.state === "open") {
       return connection.release();
     }
     let command: string | undefined;
-    queue.push(commitStatement(connection.terms, (result) => command = result.command));
+    const { readOnly, safety = "write" } = connection.terms;
+    const mayCommit = !(readOnly && safety === "read");
+    queue.push({
+      call: { text: "commit", params: [] },
+      isControl: true,
+      intent: !readOnly ? "write" : mayCommit ? undefined : "read",
+      idempotent: safety !== "write",
+      mayCommit,
+      isCommit: true,
+      onResult: (result) => command = result.command,
+    });
     try {
       await connection.runAll(queue);
     } catch (error) {
@@ -147,7 +158,7 @@ export class OpenTransaction {
       else connection.isTainted = true;
       throw error;
     } finally {
-      if (this.#session.hasLocked) await this.#end();
+      if (this.#hasLocked) await this.#end();
       else connection.release();
     }
     // PostgreSQL answers ROLLBACK, and no error, to the COMMIT of a transaction in which a statement failed.
@@ -167,23 +178,30 @@ export class OpenTransaction {
 
   /** Ends the transaction while the caller's function still runs: the connection is closed, so nothing is kept. */
   giveUp(how: "late" | "aborted" | "closed"): HoldfastError {
-    const { endpoint } = this.connection;
+    const { endpoint, terms } = this.connection;
     this.connection.lose();
     const facts: ErrorFacts = { attempts: 1, endpoint: endpoint?.id };
-    switch (how) {
-      case "late":
-        return tooLate(this.connection.terms.timeoutMs, facts);
-      case "aborted":
-        return new AbortedError(
-          "The caller's signal fired during the transaction; nothing of it is kept",
-          { ...facts, cause: this.connection.terms.signal?.reason },
-        );
-      case "closed":
-        return new ClosedError(
-          "This holdfast was closed during the transaction; nothing of it is kept",
-          facts,
-        );
-    }
+    if (how === "late") return tooLate(terms.timeoutMs, facts);
+    return how === "aborted"
+      ? new AbortedError(
+        "The caller's signal fired during the transaction; nothing of it is kept",
+        { ...facts, cause: terms.signal?.reason },
+      )
+      : new ClosedError(
+        "This holdfast was closed during the transaction; nothing of it is kept",
+        facts,
+      );
+  }
+
+  /** Called before each statement. Most texts need no plan here: that of a long one is not cached. */
+  #noteSessionUse(call: InsideCall): void {
+    this.#hasLocked ||= namesLock(call.text) &&
+      this.connection.planOf(call).classification.leavesState;
+    if (this.#hasWorked) return;
+    this.#listenRefusal = LISTENS.test(call.text)
+      ? this.connection.planOf(call).refusal
+      : undefined;
+    this.#hasWorked = this.#listenRefusal === undefined;
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -193,7 +211,7 @@ export class OpenTransaction {
 
   /** Adds a statement to the last turn if that has not begun, so that statements started together are sent together. */
   #gather(call: InsideCall): Promise<Result> {
-    this.#session.note(call.text);
+    this.#noteSessionUse(call);
     if (this.#gathered === undefined) {
       this.#gathered = [];
       this.connection.lastTurn = this.#runGathered(this.#gathered);
@@ -238,7 +256,7 @@ export class OpenTransaction {
   async #end(): Promise<void> {
     const { connection } = this;
     const { endpoint, lease } = connection;
-    if (this.#session.hasLocked && endpoint !== undefined && lease !== undefined) {
+    if (this.#hasLocked && endpoint !== undefined && lease !== undefined) {
       if (connection.state === "open") connection.state = "over";
       await endLocks(connection.scope, endpoint, lease.connection);
     }
