@@ -44,10 +44,10 @@ export interface OwnView {
 /** What the process has to do. */
 export interface Adoption {
   /** For the process's own circuit breaker. */
-  readonly event: CircuitEvent | undefined;
+  readonly event?: CircuitEvent | undefined;
   /** The slow start of all processes together; `undefined`: none. */
-  readonly ramp: Ramp | undefined;
-  readonly adopted: AdoptedState | undefined;
+  readonly ramp?: Ramp | undefined;
+  readonly adopted?: AdoptedState | undefined;
 }
 
 /** What the decision depends on besides the endpoint. */
@@ -66,32 +66,27 @@ export function validMs(nextSyncMs: number): number {
 
 /** What the shared state means for one endpoint. */
 export function adopt(entry: CachedEndpoint, own: OwnView, around: Surroundings): Adoption {
-  switch (entry.phase) {
-    case "isolated":
-      return {
-        event: own.circuit.phase === "isolated" ? undefined : { type: "isolate" },
-        ramp: undefined,
-        adopted: { kind: "isolated" },
-      };
-    case "open":
-    case "halfOpen":
-      return adoptOpen(entry, own, around);
-    case "closed":
-      return entry.held ? adoptHeld(entry, own, around) : adoptClosed(entry, own);
-    default:
-      return entry.phase satisfies never;
+  const { phase, held, ramp } = entry;
+  const { circuit, adopted } = own;
+  if (phase === "isolated") {
+    const event = circuit.phase === "isolated" ? undefined : { type: "isolate" as const };
+    return { event, adopted: { kind: "isolated" } };
   }
-}
-
-function adoptOpen(entry: CachedEndpoint, own: OwnView, around: Surroundings): Adoption {
-  const { now, nextSyncMs } = around;
-  if (own.circuit.phase === "isolated") return endIsolation(own);
-  if (own.circuit.phase === "closed" && own.answeredAt > entry.openedAt) {
-    return { event: undefined, ramp: undefined, adopted: own.adopted };
+  if (phase === "closed" && !held) return { event: returnEvent(own), ramp };
+  // An isolation that was commanded for all processes ends. One that was commanded in this process stays.
+  if (circuit.phase === "isolated") {
+    return adopted?.kind === "isolated" ? { event: { type: "release" } } : { adopted };
   }
-  const adopted: AdoptedState = { kind: "open" };
-  const until = Math.max(now, entry.until) + validMs(nextSyncMs);
-  return { event: { type: "told", until }, ramp: undefined, adopted };
+  const hasAnswered = own.answeredAt > entry.openedAt;
+  // The last endpoint of its kind is never taken out, but processes take turns in trying it.
+  if (phase === "closed") {
+    return hasAnswered
+      ? { ramp, adopted: { kind: "held", round: circuit.round } }
+      : awaitTurn(own, around);
+  }
+  if (circuit.phase === "closed" && hasAnswered) return { adopted };
+  const until = Math.max(around.now, entry.until) + validMs(around.nextSyncMs);
+  return { event: { type: "told", until }, adopted: { kind: "open" } };
 }
 
 /**
@@ -99,67 +94,32 @@ function adoptOpen(entry: CachedEndpoint, own: OwnView, around: Surroundings): A
  * This happens once for each time that the endpoint went down: after the process's own trial its
  * own circuit breaker decides.
  */
-function awaitTurn(round: number, own: OwnView, around: Surroundings): Adoption {
-  const { now, nextSyncMs } = around;
-  const isAgain = own.adopted?.round === round;
-  const turnAt = isAgain ? own.adopted?.turnAt ?? now : now + turnMs(around);
-  const until = Math.min(turnAt, now + validMs(nextSyncMs));
-  const event = isAgain && turnAt <= now ? undefined : { type: "told" as const, until };
-  return { event, ramp: undefined, adopted: { kind: "held", round, turnAt } };
-}
-
-/**
- * Ends an isolation that was commanded for all processes. One that was commanded in this process
- * stays.
- */
-function endIsolation({ adopted }: OwnView): Adoption {
-  return adopted?.kind === "isolated"
-    ? { event: { type: "release" }, ramp: undefined, adopted: undefined }
-    : { event: undefined, ramp: undefined, adopted };
-}
-
-/** The last endpoint of its kind is never taken out, but processes take turns in trying it. */
-function adoptHeld(entry: CachedEndpoint, own: OwnView, around: Surroundings): Adoption {
-  const { circuit } = own;
-  if (circuit.phase === "isolated") return endIsolation(own);
-  const adopted: AdoptedState = { kind: "held", round: circuit.round };
-  if (own.answeredAt > entry.openedAt) return { event: undefined, ramp: entry.ramp, adopted };
+function awaitTurn(
+  { circuit, adopted }: OwnView,
+  { now, nextSyncMs, fleet, random }: Surroundings,
+): Adoption {
   // The circuit breaker will open because of this, and that begins its next round.
   const round = circuit.phase === "closed" ? circuit.round + 1 : circuit.round;
-  return awaitTurn(round, own, around);
-}
-
-/**
- * When this process may try the endpoint, if each makes a trial of its own. On average every other
- * process has one turn before that.
- */
-function turnMs({ fleet, random }: Surroundings): number {
-  return (2 * random * fleet * 1_000) / TRIALS_PER_SECOND;
+  const isAgain = adopted?.round === round;
+  // On average every other process has one turn before this one.
+  const turnAt = isAgain
+    ? adopted.turnAt ?? now
+    : now + (2 * random * fleet * 1_000) / TRIALS_PER_SECOND;
+  const until = Math.min(turnAt, now + validMs(nextSyncMs));
+  const event = isAgain && turnAt <= now ? undefined : { type: "told" as const, until };
+  return { event, adopted: { kind: "held", round, turnAt } };
 }
 
 /**
  * The endpoint is in use again in the shared state. This ends what others had reported, and not
  * what the process found out by itself.
  */
-function adoptClosed({ ramp }: CachedEndpoint, { circuit, adopted }: OwnView): Adoption {
-  const nothing = { event: undefined, ramp, adopted: undefined };
-  if (adopted === undefined || circuit.phase === "closed") return nothing;
-  switch (adopted.kind) {
-    case "isolated":
-      return { ...nothing, event: { type: "release" } };
-    case "open":
-      // If this process itself found the endpoint down, it needs a trial of its own: that others
-      // reach the endpoint proves nothing about this process.
-      return { ...nothing, event: isOwn(circuit) ? { type: "alive" } : { type: "recovered" } };
-    case "held":
-      // The last endpoint of its kind has answered another process: the pause ends, and the next
-      // call is the trial.
-      return { ...nothing, event: { type: "alive" } };
-    default:
-      return adopted.kind satisfies never;
-  }
-}
-
-function isOwn(circuit: Circuit): boolean {
-  return circuit.phase === "halfOpen" || (circuit.phase === "open" && !circuit.isTold);
+function returnEvent({ circuit, adopted }: OwnView): CircuitEvent | undefined {
+  if (adopted === undefined || circuit.phase === "closed") return undefined;
+  if (adopted.kind === "isolated") return { type: "release" };
+  // If this process itself found the endpoint down, it needs a trial of its own: that others
+  // reach the endpoint proves nothing about this process.
+  const isOwn = circuit.phase === "halfOpen" || (circuit.phase === "open" && !circuit.isTold);
+  // If the last endpoint of its kind has answered another process, the pause ends, and the next call is the trial.
+  return { type: isOwn || adopted.kind === "held" ? "alive" : "recovered" };
 }

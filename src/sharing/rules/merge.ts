@@ -65,18 +65,13 @@ export function merge(
   now: number,
 ): CachedSnapshot {
   if (held?.origin === snapshot.origin && snapshot.version < held.version) return held;
-  const { origin, version, spreadMs, fleet, probes, assignment } = snapshot;
+  const { assignment } = snapshot;
   return {
-    origin,
-    version,
+    ...snapshot,
     takenAt: now,
     nextSyncMs: Math.min(snapshot.nextSyncMs, MAX_SYNC_MS),
-    spreadMs,
-    fleet,
-    probes,
     endpoints: snapshot.endpoints.map((one) => onOwnClock(one, now)),
     assignment: assignment && withInstant(assignment, now),
-    alerts: snapshot.alerts,
   };
 }
 
@@ -88,16 +83,13 @@ function withInstant<T extends { readonly agoMs: number }>(
 }
 
 function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
-  const { id, phase, held = false, accused = false, because = "", removed = false } = told;
+  const { phase, held = false, accused = false, because = "", removed = false } = told;
   const { ramp, role, lag, openForMs = 0, remainingMs = 0 } = told;
   return {
-    id,
-    phase,
+    ...told,
     held,
     accused,
     suspectSince: told.suspectForMs === undefined ? undefined : now - told.suspectForMs,
-    trial: told.trial,
-    outdated: told.outdated,
     openedAt: now - openForMs,
     until: now + remainingMs,
     openings: told.openings ?? (phase === "closed" ? 0 : 1),
@@ -106,6 +98,5 @@ function onOwnClock(told: EndpointSnapshot, now: number): CachedEndpoint {
     role: role && withInstant(role, now),
     lag: lag && withInstant(lag, now),
     removed,
-    changes: told.changes,
   };
 }
