@@ -65,9 +65,6 @@ const WELL: ScoreInput = {
   window: { calls: 0, failures: 0, slow: 0 },
   suspicion: "alive",
   slowness: 0,
-  usedRatio: undefined,
-  lagMs: undefined,
-  canTransact: undefined,
 };
 
 /** Emits an event if the set of warnings changed. */

@@ -54,18 +54,14 @@ function compareEndpoints(client: HealthClient, now: number): void {
   for (const endpoint of client.endpoints.values()) {
     // `found.returned` would not do: it does not name an endpoint that is no peer any more.
     if (endpoint.ejectedUntil > 0 && !isEjected(client.outliers, endpoint.id, now)) {
-      endEjection(client, endpoint, now);
+      const because = now < endpoint.ejectedUntil ? "too few others are left" : "its time is over";
+      endpoint.ejectedUntil = 0;
+      client.ejections--;
+      client.bus.emit({ type: "ejection", endpoint: endpoint.id, change: "returned", because });
+      beginSlowStart(client, endpoint);
     }
   }
   updatePanic(client);
-}
-
-function endEjection(client: HealthClient, endpoint: HealthEndpoint, now: number): void {
-  const because = now < endpoint.ejectedUntil ? "too few others are left" : "its time is over";
-  endpoint.ejectedUntil = 0;
-  client.ejections--;
-  client.bus.emit({ type: "ejection", endpoint: endpoint.id, change: "returned", because });
-  beginSlowStart(client, endpoint);
 }
 
 /** Only endpoints that may serve reads are compared. */

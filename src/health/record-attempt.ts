@@ -15,13 +15,7 @@ import { circuitInput, moveCircuit, rescore } from "./circuit-breaker.ts";
 import { lowerLimit, recordServiceTime, recordTimeout } from "./adaptive-concurrency.ts";
 import { sweepIfDue } from "./outlier-detection.ts";
 import { countRead } from "../topology/replication-positions.ts";
-import {
-  ANSWERED_PROBE,
-  ANSWERED_QUERY,
-  FAILED_PROBE,
-  FAILED_QUERY,
-  updateHealth,
-} from "./health-state.ts";
+import { ANSWERED_PROBE, ANSWERED_QUERY, updateHealth } from "./health-state.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import { isMonitored, isRemoved } from "./probes/is-monitored.ts";
 import { isBackAtOnce, isBriefStall } from "./stall.ts";
@@ -150,7 +144,7 @@ export function reportEndpointFailure(
   endpoint.sweep.calls++;
   endpoint.sweep.failures++;
   sweepIfDue(client, now);
-  updateHealth(client, endpoint, by === "probe" ? FAILED_PROBE : FAILED_QUERY);
+  updateHealth(client, endpoint, { type: "failed", by });
   moveCircuit(
     client,
     endpoint,

@@ -8,7 +8,7 @@
  * @module
  */
 
-import { beginLadder, climb, type LadderStep, noLadder } from "./rules/recovery-ladder.ts";
+import { beginLadder, climb, noLadder } from "./rules/recovery-ladder.ts";
 import type { RecoveryStep } from "../model/event.ts";
 import type { Connector } from "../ports/connector.ts";
 import type { HealthClient, HealthEndpoint } from "./state.ts";
@@ -44,31 +44,24 @@ function takeDueStep(client: HealthClient, endpoint: HealthEndpoint | undefined)
     // A connection that comes back from its caller has answered, and stays: logins may be all that fails.
     const { pool } = endpoint;
     const present = [...pool.leases].filter(({ generation }) => generation === pool.generation);
-    carryOut(client, endpoint, next.last);
+    const { rung, attempt } = next.last;
+    client.bus.emit({
+      type: "recovery",
+      endpoint: endpoint.id,
+      rung,
+      phase: "started",
+      attempt,
+      because: REASONS[rung],
+    });
+    if (rung === "rebuildClient") endpoint.connector = renewClient(endpoint.connector);
+    if (rung === "refresh") pool.clear("recovery");
+    else if (rung !== "isolate") pool.rebuild(endpoint.connector);
     for (const lease of present) lease.generation = pool.generation;
   }
   endpoint.recoveryTimer?.cancel();
   const delayMs = Math.max(0, endpoint.ladder.dueAt - clock.now());
   if (delayMs === Infinity || !background) return;
   endpoint.recoveryTimer = clock.background(delayMs, () => takeDueStep(client, endpoint));
-}
-
-function carryOut(
-  client: HealthClient,
-  endpoint: HealthEndpoint,
-  { rung, attempt }: LadderStep,
-): void {
-  client.bus.emit({
-    type: "recovery",
-    endpoint: endpoint.id,
-    rung,
-    phase: "started",
-    attempt,
-    because: REASONS[rung],
-  });
-  if (rung === "rebuildClient") endpoint.connector = renewClient(endpoint.connector);
-  if (rung === "refresh") endpoint.pool.clear("recovery");
-  else if (rung !== "isolate") endpoint.pool.rebuild(endpoint.connector);
 }
 
 /** If a new client cannot be made, the old one stays, and the next step is due all the same. */

@@ -13,7 +13,7 @@ import { endpointsOf } from "../topology/find-endpoints.ts";
 /** How long a replica's probe waits for the primary's: a frozen primary must not hide a promotion (our choice). */
 const COMPARISON_MS = 500;
 
-type Probe = (endpoint: HealthEndpoint) => Promise<unknown>;
+type Probe = (scope: HealthScope, endpoint: HealthEndpoint) => Promise<unknown>;
 
 /**
  * Probes the primaries after a replica that does not tell its timeline: its next report is compared
@@ -30,15 +30,15 @@ export function probeForComparison(
   for (const one of member.role === "primary" ? endpoints.values() : []) {
     const isUnjudged = isInDoubt(topology, one.member) &&
       one.member.presumption?.epoch === undefined;
-    if (isUnjudged && one.member.absence === undefined) scope.keep(probe(one));
+    if (isUnjudged && one.member.absence === undefined) scope.keep(probe(scope, one));
   }
   const others = endpointsOf(scope.client, comparedWith(topology, member));
   if (others.length === 0) return undefined;
+  const probing = Promise.all(others.map((other) => probeAnew(scope, other, probe)));
   if (isInDoubt(topology, member)) {
-    scope.keep(settleDoubt(scope, endpoint, others, probe));
+    scope.keep(settleDoubt(scope, endpoint, probing, probe));
     return undefined;
   }
-  const probing = Promise.all(others.map((other) => probeAnew(scope, other, probe)));
   scope.keep(probing);
   return wait(scope, undefined, COMPARISON_MS, probing);
 }
@@ -46,22 +46,22 @@ export function probeForComparison(
 /** A probe that is under way may have read its position before the replica's was read. */
 async function probeAnew(scope: HealthScope, other: HealthEndpoint, probe: Probe): Promise<void> {
   await scope.pending.probes.get(other);
-  if (!scope.over) await probe(other);
+  if (!scope.over) await probe(scope, other);
 }
 
 /** Probes the primaries and then the replica again. It serves meanwhile, so nobody waits for this. */
 async function settleDoubt(
   scope: HealthScope,
   endpoint: HealthEndpoint,
-  primaries: readonly HealthEndpoint[],
+  primaryProbes: Promise<unknown>,
   probe: Probe,
 ): Promise<void> {
   const { client } = scope;
-  await Promise.all(primaries.map((other) => probeAnew(scope, other, probe)));
+  await primaryProbes;
   const since = endpoint.member.presumption?.since ?? -Infinity;
   if (scope.over || client.runtime.clock.now() - since >= REJOIN_EXPECTED_MS) return;
   await wait(scope, undefined, IN_TRANSIT_MS);
-  if (!scope.over && isInDoubt(client.topology, endpoint.member)) await probe(endpoint);
+  if (!scope.over && isInDoubt(client.topology, endpoint.member)) await probe(scope, endpoint);
 }
 
 /**

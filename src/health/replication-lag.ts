@@ -146,14 +146,14 @@ function sourcesOf(
   { member }: HealthEndpoint,
   { report }: LagReading,
 ): LastRoleReport[] {
-  const all = topology.members.flatMap((one) =>
-    one !== member && one.said?.report.role === one.role && one.said.report.system === report.system
+  // Beside a primary that answers, a replica that is further on may have another history.
+  const isLed = topology.members.some((one) => one.role === "primary" && one.said && !one.absence);
+  return topology.members.flatMap((one) =>
+    one !== member && one.said?.report.role === one.role &&
+      one.said.report.system === report.system && (!isLed || one.role === "primary")
       ? [one.said]
       : []
   );
-  // Beside a primary that answers, a replica that is further on may have another history.
-  const isLed = topology.members.some((one) => one.role === "primary" && one.said && !one.absence);
-  return all.filter((one) => !isLed || one.report.role === "primary");
 }
 
 /** Those that may be the primary. One that is in trouble or asleep is left alone. */

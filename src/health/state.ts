@@ -75,11 +75,11 @@ export interface HealthSettings extends TopologySettings {
 export type ProbeResult =
   | {
     readonly alive: true;
-    readonly report: RoleReport | undefined;
+    readonly report?: RoleReport | undefined;
     /** The failed check, of those that an endpoint can fail while it is alive. */
-    readonly failed: Check | undefined;
+    readonly failed?: Check | undefined;
   }
-  | { readonly alive: false; readonly failure: Failure };
+  | { readonly alive: false; readonly report?: never; readonly failure: Failure };
 
 /** The probes of an endpoint, as far as requests that cannot share a promise need to know them. */
 export interface SharedProbe {

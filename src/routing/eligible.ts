@@ -54,7 +54,7 @@ export function eligible(
   return afterSlowStart(client, withoutSuspects(client, served), operation.now);
 }
 
-function mayServe(
+export function mayServe(
   client: RoutingClient,
   member: Member,
   { now, tried }: RoutingOperation,

@@ -17,6 +17,7 @@ import {
   eligible,
   isEligible,
   isFenced,
+  mayServe,
   type SelectionFilter,
   UNSUSPECTED,
   UNTRIED,
@@ -70,14 +71,15 @@ export function selectHedgeEndpoint(
   operation: RoutingOperation,
   isSilent: boolean,
 ): HealthEndpoint | undefined {
-  const tried = operation.plan.classification.callsUnknown === true
-    ? [...operation.tried, ...idsOfNonReplicas(client)]
-    : operation.tried;
+  const { callsUnknown } = operation.plan.classification;
   const takesOldRows = operation.bookmark === undefined &&
     operation.preference.maxLagMs === undefined;
-  const unverified = [...client.endpoints.values()]
-    .filter((one) => isUnverified(one) || (isPresumed(one) && !takesOldRows)).map(({ id }) => id);
-  const others = { ...operation, tried: [...tried, ...unverified] };
+  const unfit = [...client.endpoints.values()]
+    .filter((one) =>
+      isUnverified(one) || (isPresumed(one) && !takesOldRows) ||
+      (callsUnknown === true && !isOnlyReplica(one.member))
+    ).map(({ id }) => id);
+  const others = { ...operation, tried: [...operation.tried, ...unfit] };
   const chosen = pick(
     client,
     tiersFor(client, operation),
@@ -91,22 +93,11 @@ export function selectHedgeEndpoint(
   return chosen;
 }
 
-function idsOfNonReplicas({ topology }: RoutingClient): readonly string[] {
-  return topology.members.filter((m) => !isOnlyReplica(m)).map((m) => m.endpoint.id);
-}
-
 /** Whether there is another endpoint that the call may use and has not tried. */
 export function elsewhere(client: RoutingClient, operation: RoutingOperation): boolean {
-  for (const tier of tiersFor(client, operation)) {
-    for (const member of tier) {
-      if (
-        !operation.tried.includes(member.endpoint.id) && isEligible(client, member, operation.now)
-      ) {
-        return true;
-      }
-    }
-  }
-  return false;
+  return tiersFor(client, operation).some((tier) =>
+    tier.some((member) => mayServe(client, member, operation, UNTRIED))
+  );
 }
 
 /** Whether one of those is as good for the read as `endpoint`, and neither suspect nor the primary. */
@@ -117,9 +108,9 @@ export function hasPeer(
 ): boolean {
   for (const tier of tiersFor(client, operation)) {
     for (const member of tier) {
-      const other = client.endpoints.get(member.endpoint.id);
-      if (!other || member.role === "primary" || operation.tried.includes(other.id)) continue;
-      if (isEligible(client, member, operation.now) && !isSuspect(client, other)) return true;
+      if (member.role !== "primary" && mayServe(client, member, operation, UNSUSPECTED)) {
+        return true;
+      }
     }
     if (tier.includes(endpoint.member)) break;
   }
@@ -145,7 +136,11 @@ export function whyNoLonger(
   if (isFenced(client, endpoint)) return "unavailable";
   if (hasOpenedSince(endpoint, operation)) return "unavailable";
   if (operation.work === "read" && operation.preference.mode !== "primary") {
-    return mayStillRead(client, endpoint, operation) ? undefined : "unavailable";
+    const { member } = endpoint;
+    // Its role or its replication lag may have changed during the wait.
+    const mayStillRead = !lacksLag(client, operation, member) &&
+      tiersFor(client, operation).some((tier) => tier.includes(member));
+    return mayStillRead ? undefined : "unavailable";
   }
   if (told !== "replica" && mayStillBePrimary(client, endpoint, operation)) return undefined;
   return takesLoneReplica(client, operation) ? undefined : "readOnly";
@@ -160,16 +155,6 @@ function mayStillBePrimary(
   if (role === "unknown") return topology.epoch === epoch;
   const isOld = generation !== undefined && generation < generationOf(topology);
   return role === "primary" && !isOld;
-}
-
-/** Whether the read may still go there: its role or its replication lag may have changed during the wait. */
-function mayStillRead(
-  client: RoutingClient,
-  { member }: HealthEndpoint,
-  operation: RoutingOperation,
-): boolean {
-  if (lacksLag(client, operation, member)) return false;
-  return tiersFor(client, operation).some((tier) => tier.includes(member));
 }
 
 /**

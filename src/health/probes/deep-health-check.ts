@@ -15,20 +15,20 @@ import { rescore } from "../circuit-breaker.ts";
 import { emitWarnings } from "../health-state.ts";
 import { isMonitored } from "./is-monitored.ts";
 import { type Bound, withTimeout } from "../../async/wait.ts";
-import type { HealthClient, HealthEndpoint } from "../state.ts";
+import type { HealthEndpoint, HealthScope } from "../state.ts";
 
 /**
  * Runs the checks that the connector offers, each within its time limit, and records the results.
  * Resolves to the check that failed. A connection that did not answer in time is cut.
  */
 export async function runDeepHealthCheck(
-  endpoint: HealthEndpoint,
-  connection: Connection,
-  { client, known, bound }: {
-    readonly client: HealthClient;
-    readonly known: Inspection;
-    readonly bound: Bound;
+  { scope: { client }, endpoint }: {
+    readonly scope: HealthScope;
+    readonly endpoint: HealthEndpoint;
   },
+  connection: Connection,
+  bound: Bound,
+  known: Inspection,
 ): Promise<Check | undefined> {
   const failedTransaction = await checkTransaction(endpoint, connection, bound, known);
   const failedMeasurement = await readVitals(endpoint, connection, bound, known);

@@ -40,7 +40,8 @@ const FIRST_CALL_MS = 1_000;
 
 /** Listens to the events that bring a check forward. */
 export function watchDoubts(client: HealthClient): void {
-  const doubt = (id: string): void => {
+  const doubt = ({ endpoint: id, to }: { endpoint: string; to: string }): void => {
+    if (to !== "open" && to !== "outdated" && to !== "suspect") return;
     const history = client.endpoints.get(id)?.probes;
     // Only the first doubt counts: failures that come and go would put the check off for ever.
     if (history !== undefined && history.doubtedAt <= history.endedAt) {
@@ -48,9 +49,9 @@ export function watchDoubts(client: HealthClient): void {
     }
     planProbes(client);
   };
-  client.bus.on("circuit", ({ to, endpoint }) => to === "open" ? doubt(endpoint) : undefined);
-  client.bus.on("role", ({ to, endpoint }) => to === "outdated" ? doubt(endpoint) : undefined);
-  client.bus.on("health", ({ to, endpoint }) => to === "suspect" ? doubt(endpoint) : undefined);
+  client.bus.on("circuit", doubt);
+  client.bus.on("role", doubt);
+  client.bus.on("health", doubt);
 }
 
 /** Starts the checks at intervals, if the platform allows work between requests. */
@@ -259,7 +260,7 @@ async function probeAndReport(scope: HealthScope, endpoint: HealthEndpoint): Pro
     admits(endpoint.circuit, now, client.settings.circuit);
   if (onTrial) takeTrial(client, endpoint);
   const found = await probe(scope, endpoint, "full");
-  const answers = found.alive && found.report !== undefined;
+  const answers = found.report !== undefined;
   if (!onTrial) return answers ? reportAnswered(client, endpoint) : undefined;
   if (answers) reportProbeSuccess(client, endpoint);
   // "Too many connections" speaks neither for the endpoint nor against it.

@@ -68,7 +68,7 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
   const limitMs = checkLimitMs(client, endpoint);
   if (scope.over) return notAsked(endpoint);
   if (typeof how !== "string") {
-    return { alive: true, report: noteReport(client, endpoint, how), failed: undefined };
+    return { alive: true, report: noteReport(client, endpoint, how) };
   }
   const bound = boundOf(scope, limitMs);
   try {
@@ -84,12 +84,14 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
     return await askOverNew(run, half);
   } catch (thrown) {
     const failure = thrown instanceof Failure ? thrown : noAnswer(endpoint.id, limitMs);
-    if (isOtherRequestIo(failure) || isOwnLimit(failure, endpoint)) return NO_NEWS;
+    const { kind, scope: blamed } = classifyFailure(failure, endpoint.connector.dialect);
+    // The endpoint was not asked because this process, or this request, has no connection left.
+    const isOwnLimit = kind === "exhausted" && blamed === "client";
+    if (isOtherRequestIo(failure) || isOwnLimit) return NO_NEWS;
     endpoint.lacksCredentials = failure.code === NO_CALLER;
     if (endpoint.lacksCredentials) return withoutCredentials(endpoint, failure);
-    const open = await askInUse(run, bound, failure);
+    const open = await askInUse(run, bound, failure, kind === "overloaded");
     if (open !== undefined) return open;
-    const { kind } = classifyFailure(failure, endpoint.connector.dialect);
     // A failure does not count if close() caused it, or if the endpoint has answered a call
     // meanwhile.
     const isNews = !scope.over && endpoint.answeredAt <= startedAt;
@@ -101,9 +103,7 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
     const answered = failure.origin === "server" && kind !== "unavailable" &&
       kind !== "disconnected";
     if (isNews && !answered) noteStall(run, failure);
-    return answered
-      ? { alive: true, report: undefined, failed: undefined }
-      : { alive: false, failure };
+    return answered ? { alive: true } : { alive: false, failure };
   }
 }
 
@@ -129,7 +129,7 @@ function withoutCredentials(endpoint: HealthEndpoint, failure: Failure): ProbeRe
       message: redact(failure),
       said: { networkCode: CREDENTIALS_FAILED },
     });}
-  return { alive: true, report, failed: undefined };
+  return { alive: true, report };
 }
 
 /**
@@ -170,6 +170,7 @@ async function askInUse(
   run: ProbeRun,
   bound: Bound,
   failure: Failure,
+  isFull: boolean,
 ): Promise<ProbeResult | undefined> {
   const { scope, endpoint, startedAt } = run;
   const pool = scope.poolOf(endpoint);
@@ -182,7 +183,6 @@ async function askInUse(
     // While the connect was without an answer, the open connections had time to answer.
     const elapsedMs = bound.clock.now() - startedAt;
     const limitMs = Math.min(bound.limitMs, Math.max(FREE_MS, usualMs)) - elapsedMs;
-    const isFull = classifyFailure(failure, endpoint.connector.dialect).kind === "overloaded";
     const lease = limitMs > 0 ? await nextFree(pool, { ...bound, limitMs }, isFull) : undefined;
     if (isFull) pool.counts.probeRefusedAt = bound.clock.now();
     const result = lease && await askIdle(run, bound, lease);
@@ -230,7 +230,7 @@ async function askOver(
       if (role !== before && !knowsRole && !lease) return pool.closer.close(connection);
       // The connection reported the endpoint's new role itself, so it does not belong to the time
       // before.
-      const isNew = role !== before && result.alive && result.report?.role === role;
+      const isNew = role !== before && result.report?.role === role;
       if (isNew && knowsRole && lease) pool.renew(lease);
       borrowed.giveBack(askedAt);
     };
@@ -241,22 +241,15 @@ async function askOver(
   }
 }
 
-/**
- * Whether the endpoint was not asked because this process, or this request, has no connection left.
- */
-function isOwnLimit(failure: Failure, { connector }: HealthEndpoint): boolean {
-  const { kind, scope } = classifyFailure(failure, connector.dialect);
-  return kind === "exhausted" && scope === "client";
-}
-
 /** The endpoint was not asked, and its state stays as it was. */
-export const NO_NEWS: ProbeResult = { alive: true, report: undefined, failed: undefined };
+export const NO_NEWS: ProbeResult = { alive: true };
 
 async function runChecks(
-  { scope: { client }, endpoint, how }: ProbeRun,
+  run: ProbeRun,
   bound: Bound,
   { connection, lease }: BorrowedConnection,
 ): Promise<ProbeResult> {
+  const { scope: { client }, endpoint, how } = run;
   const atLogin = lease === undefined ? connection.loginReport : undefined;
   const { clock, limitMs } = bound;
   const askedAt = clock.now();
@@ -271,11 +264,7 @@ async function runChecks(
   const isAwaited = report.role === "primary" && endpoint.member.role === "unknown" &&
     client.running > 0 && told.vitals === undefined;
   const failed = how === "full" && !isAwaited
-    ? await runDeepHealthCheck(endpoint, connection, {
-      client,
-      known: { ...told, ...report },
-      bound,
-    })
+    ? await runDeepHealthCheck(run, connection, bound, { ...told, ...report })
     : undefined;
   endpoint.lastError = undefined;
   endpoint.lacksCredentials &&= false;

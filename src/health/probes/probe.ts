@@ -187,7 +187,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     ...(failed === undefined ? {} : { failed }),
   });
   noteWriteRefusal(client, endpoint, found);
-  if (found !== NO_NEWS && !(found.alive && found.report !== undefined)) {
+  if (found !== NO_NEWS && found.report === undefined) {
     // A probe that took longer was frozen with its process.
     const latest = startedAt + client.settings.pool.connectTimeoutMs;
     noteChecked(endpoint, Math.min(client.runtime.clock.now(), latest));
@@ -223,7 +223,7 @@ async function probeAndApply(run: ProbeRun): Promise<ProbeResult> {
     endRoundIfHeard(scope, endpoint, probes);
     probeRivals(scope, endpoint);
     updateRejoinStatus(client, endpoint, report);
-    const comparing = probeForComparison(scope, endpoint, (other) => probe(scope, other));
+    const comparing = probeForComparison(scope, endpoint, probe);
     if (comparing !== undefined) await comparing;
   }
   return found;
@@ -280,7 +280,7 @@ function noteWriteRefusal(
   const now = client.runtime.clock.now();
   const isKnown = now - endpoint.shared.probedAt < REFUSAL_VALID_MS;
   const since = isKnown ? endpoint.refusesWritesSince : undefined;
-  const report = found.alive ? found.report : undefined;
+  const { report } = found;
   // A database's own read-only mode is only worth a wait if it may be a cutover.
   const isRefusing = report?.refusesWrites === true || (report?.readOnlyMs !== undefined &&
     client.topology.members.some(({ role, claim }) => isBarred(role) && claim !== undefined));
@@ -340,7 +340,7 @@ function correctedByCalls(
   askedAt: number,
 ): ProbeResult {
   if (found.alive || endpoint.answeredAt <= askedAt) return found;
-  return { alive: true, report: undefined, failed: failedCheck(found) };
+  return { alive: true, failed: failedCheck(found) };
 }
 
 function failedCheck(found: ProbeResult): Check | undefined {

@@ -144,16 +144,9 @@ export function at(circuit: Circuit, now: number): Circuit {
  * Whether an attempt may go to the endpoint now. On a half-open circuit it must then take a trial.
  */
 export function admits(circuit: Circuit, now: number, options: CircuitOptions): boolean {
-  switch (circuit.phase) {
-    case "closed":
-      return true;
-    case "open":
-      return now >= circuit.until;
-    case "halfOpen":
-      return circuit.trials < options.halfOpenTrials || areTrialsLost(circuit, now, options);
-    case "isolated":
-      return false;
-  }
+  return circuit.phase === "halfOpen"
+    ? circuit.trials < options.halfOpenTrials || areTrialsLost(circuit, now, options)
+    : cooldownMs(circuit, now) === 0;
 }
 
 /** The rest of the pause; 0 when there is none, `Infinity` while isolated. */
@@ -178,11 +171,10 @@ export function stepCircuit(
     case "trial":
       return takeTrial(circuit, now, options);
     case "answered":
-      return circuit.phase === "open" && circuit.openings === 1
+    case "alive":
+      return circuit.phase === "open" && (event.type === "alive" || circuit.openings === 1)
         ? at({ ...circuit, until: now }, now)
         : circuit;
-    case "alive":
-      return circuit.phase === "open" ? at({ ...circuit, until: now }, now) : circuit;
     case "down":
       return circuit.phase === "closed"
         ? opened(circuit, now + pauseMs(1, event.random, options))

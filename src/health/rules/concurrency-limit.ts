@@ -127,7 +127,7 @@ export type LimitEvent =
 
 /** A new limit: the maximum, as for a pool without one. */
 export function fullLimit(options: LimitOptions): Limit {
-  return { value: within(Infinity, options), refused: false };
+  return limitAt(Infinity, options);
 }
 
 /** How many simultaneous calls are allowed. */
@@ -177,17 +177,17 @@ function afterWindow(limit: Limit, event: WindowEvent, options: LimitOptions): L
   if (isUsed && tolerance !== undefined) {
     // Busy and no answer at all: it may hang. Nothing is known, so nothing changes.
     if (event.calls === 0) return { ...limit, value };
-    if (event.slowness > tolerance) return slowed(limit, event, options);
+    if (event.slowness > tolerance) return slowed({ ...limit, value }, event, options);
   }
-  return { value: within(grown(value, event, options), options), refused: false };
+  return limitAt(grown(value, event, options), options);
 }
 
 function slowed(limit: Limit, event: WindowEvent, options: LimitOptions): Limit {
-  const value = within(limit.value, options);
+  const { value } = limit;
   const { slowness, calls, peakInUse } = event;
-  if (calls < ENOUGH_CALLS) return { ...limit, value };
+  if (calls < ENOUGH_CALLS) return limit;
   if (limit.rest !== undefined) {
-    return restingLimit(limit.rest, grown(value, event, options), options);
+    return limitAt(grown(value, event, options), options, limit.rest - 1);
   }
   const gradient = Math.max(LEAST_GRADIENT, (options.tolerance ?? slowness) / slowness);
   const lower = within(value * (1 - SMOOTHING * (1 - gradient)), options);
@@ -198,7 +198,7 @@ function slowed(limit: Limit, event: WindowEvent, options: LimitOptions): Limit 
   const descent = { from, slowness: Math.max(slowest, slowness), windows: windows + 1 };
   const isJudged = value <= JUDGED_RATIO * from && descent.windows > JUDGED_WINDOWS;
   const isInVain = isJudged && slowness > HELPED_RATIO * descent.slowness;
-  if (isInVain) return restingLimit(REST_WINDOWS + 1, from, options);
+  if (isInVain) return limitAt(from, options, REST_WINDOWS);
   return {
     value: lower,
     refused: false,
@@ -207,12 +207,12 @@ function slowed(limit: Limit, event: WindowEvent, options: LimitOptions): Limit 
 }
 
 /**
- * A limit that is not lowered, and rises little by little: it may have fallen far below the
- * maximum.
+ * For `rest` windows the limit is not lowered, and rises little by little: it may have fallen far
+ * below the maximum.
  */
-function restingLimit(rest: number, value: number, options: LimitOptions): Limit {
+function limitAt(value: number, options: LimitOptions, rest = 0): Limit {
   const limit: Limit = { value: within(value, options), refused: false };
-  return rest > 1 ? { ...limit, rest: rest - 1 } : limit;
+  return rest > 0 ? { ...limit, rest } : limit;
 }
 
 /**

@@ -54,15 +54,22 @@ export type HealthEvent =
 export const freshHealth: Health = { state: "alive", failures: 0, successes: 0 };
 
 /** Applies one event to the health state. */
-export function stepHealth(health: Health, event: HealthEvent, options: HealthOptions): Health {
-  switch (event.type) {
-    case "answered":
-      return answered(health, event.by, options);
-    case "failed":
-      return failed(health, event.by, options);
-    case "recovered":
-      return freshHealth;
+export function stepHealth(
+  health: Health,
+  event: HealthEvent,
+  { rise, fall }: HealthOptions,
+): Health {
+  const { state } = health;
+  if (event.type === "recovered") return freshHealth;
+  if (state === "down" && event.by === "query") return health;
+  if (event.type === "failed") {
+    const failures = Math.min(health.failures + 1, fall);
+    const falls = state === "down" || (event.by === "probe" && failures >= fall);
+    return { state: falls ? "down" : "suspect", failures, successes: 0 };
   }
+  if (state === "alive") return health;
+  const successes = health.successes + 1;
+  return successes >= rise ? freshHealth : { state, failures: 0, successes };
 }
 
 /** Why the event led to this state, in words for the user. */
@@ -72,20 +79,4 @@ export function reason(after: Health, event: HealthEvent): string {
   return after.state === "down" && after.failures > 1
     ? `${after.failures} or more failures in a row, including a health check`
     : `a ${event.by} failed`;
-}
-
-function answered(health: Health, by: HealthSource, { rise }: HealthOptions): Health {
-  if (health.state === "alive") return health;
-  if (health.state === "down" && by === "query") return health;
-  const successes = health.successes + 1;
-  return successes >= rise ? freshHealth : { state: health.state, failures: 0, successes };
-}
-
-function failed(health: Health, by: HealthSource, { fall }: HealthOptions): Health {
-  const { state: before } = health;
-  if (before === "down" && by === "query") return health;
-  const failures = Math.min(health.failures + 1, fall);
-  const falls = before === "down" || (by === "probe" && failures >= fall);
-  const state = falls ? "down" : "suspect";
-  return { state, failures, successes: 0 };
 }

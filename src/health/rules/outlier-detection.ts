@@ -205,7 +205,7 @@ function aged(standing: OutlierRecord, now: number): OutlierRecord {
 interface Finding {
   readonly id: string;
   /** What is wrong with the endpoint, in words; `undefined`: nothing. */
-  readonly because: string | undefined;
+  readonly because?: string;
   /** The worst endpoint is ejected first: failing ones before slow ones. */
   readonly severity: number;
 }
@@ -218,7 +218,7 @@ function findingOf(
   const { id, slowness, latencyMs } = one;
   const peers = judged.filter((other) => other !== one);
   // Without peers there is nothing to compare with, so it is no outlier.
-  if (peers.length === 0) return { id, because: undefined, severity: 0 };
+  if (peers.length === 0) return { id, severity: 0 };
   const ratio = failureRatioOf(one);
   const usualRatio = median(peers.map(failureRatioOf));
   if (ratio >= usualRatio + options.failureRatio) {
@@ -229,7 +229,7 @@ function findingOf(
   const isSlow = slowness >= options.slownessRatio &&
     slowness >= options.slownessRatio * usualSlowness &&
     latencyMs >= median(peers.map((peer) => peer.latencyMs)) + options.minSlowerMs;
-  if (!isSlow) return { id, because: undefined, severity: 0 };
+  if (!isSlow) return { id, severity: 0 };
   const because = `its answers take ${slowness.toFixed(1)} times as long as usual, ` +
     `its peers' ${usualSlowness.toFixed(1)} times`;
   return { id, because, severity: slowness };

@@ -36,14 +36,14 @@ export interface ScoreInput {
   /** The present answer time over the usual one: 1 is as usual, 0 unknown. */
   readonly slowness: number;
   /** The share of the endpoint's connections (`max_connections`) in use by any client, 0 to 1. */
-  readonly usedRatio: number | undefined;
+  readonly usedRatio?: number | undefined;
   /** How far it is behind its primary. */
-  readonly lagMs: number | undefined;
+  readonly lagMs?: number | undefined;
   /**
    * Whether its last transaction check succeeded: begin, on a primary be allowed to write, roll
    * back.
    */
-  readonly canTransact: boolean | undefined;
+  readonly canTransact?: boolean | undefined;
   /** Why it refuses this client's logins, while no connection is open. */
   readonly refusal?: string | undefined;
   readonly hasStopped?: boolean;
@@ -73,9 +73,13 @@ export function score(signs: ScoreInput): number {
 
 /** Each loss in words and numbers, the gravest kind first: `"12 of 40 calls failed: −30"`. */
 export function because(signs: ScoreInput): string[] {
-  const trial = ["its circuit is half-open", lostToTrial(signs, lostToSigns(signs))] as const;
-  return [...LOSSES.map(({ says, takes }) => [says(signs), takes(signs)] as const), trial]
-    .flatMap(([says, lost]) => lost > 0 ? `${says}: −${lost}` : []);
+  const trial: Loss = {
+    takes: () => lostToTrial(signs, lostToSigns(signs)),
+    says: () => "its circuit is half-open",
+  };
+  return [...LOSSES, trial].flatMap(({ takes, says }) =>
+    takes(signs) > 0 ? `${says(signs)}: −${takes(signs)}` : []
+  );
 }
 
 /** A row of the table above. */

@@ -40,10 +40,8 @@ function equally(): number {
 export function weightedRoundRobin(weights?: Readonly<Record<string, number>>): Strategy {
   if (weights === undefined) return (candidates, draw) => inTurn(candidates, draw, weightOf);
   const own: ReadonlyMap<string, number> = new Map(Object.entries(weights));
-  const weigh = (member: Member): number => {
-    const weight = own.get(member.endpoint.id);
-    return weight === undefined ? weightOf(member) : usableWeight(weight);
-  };
+  const weigh = ({ endpoint }: Member): number =>
+    usableWeight(own.get(endpoint.id) ?? endpoint.weight);
   return (candidates, draw) => inTurn(candidates, draw, weigh);
 }
 

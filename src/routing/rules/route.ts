@@ -77,34 +77,23 @@ function readTiers(members: readonly Member[], preference: ReadPreference): read
 
 /** Tags do not apply to the primary in the modes that name it (MongoDB server selection). */
 function tiersOfMode(members: readonly Member[], preference: ReadPreference): readonly Tier[] {
-  const { mode } = preference;
-  switch (mode) {
-    case "primary":
-      return [readers(members, "primary")];
-    case "primaryPreferred":
-      return [readers(members, "primary"), ...secondaries(members, preference)];
-    case "secondary":
-      return secondaries(members, preference);
-    case "secondaryPreferred":
-      return [...secondaries(members, preference), readers(members, "primary")];
-    case "nearest":
-      return nearest(members, preference);
-  }
-}
-
-function secondaries(members: readonly Member[], preference: ReadPreference): readonly Tier[] {
-  const { tags } = preference;
-  const replicas = readers(members, "replica").filter((m) => isFresh(m, preference));
-  return [...byTags(replicas, tags), ...byTags(readers(members, "unknown"), tags)];
-}
-
-function nearest(members: readonly Member[], preference: ReadPreference): readonly Tier[] {
-  const { tags, latencyWindowMs } = preference;
-  const known = members.filter((m) =>
-    (m.role === "primary" || m.role === "replica") && mayRead(m) && isFresh(m, preference)
+  const { mode, tags, latencyWindowMs } = preference;
+  if (mode === "primary") return [readers(members, "primary")];
+  const isNearest = mode === "nearest";
+  const known = byTags(
+    members.filter((m) =>
+      (m.role === "replica" || (isNearest && m.role === "primary")) && mayRead(m) &&
+      isFresh(m, preference)
+    ),
+    tags,
   );
-  const near = byTags(known, tags).flatMap((tier) => byLatency(tier, latencyWindowMs));
-  return [...near, ...byTags(readers(members, "unknown"), tags)];
+  const tiers = [
+    ...(isNearest ? known.flatMap((tier) => byLatency(tier, latencyWindowMs)) : known),
+    ...byTags(readers(members, "unknown"), tags),
+  ];
+  if (mode === "primaryPreferred") tiers.unshift(readers(members, "primary"));
+  if (mode === "secondaryPreferred") tiers.push(readers(members, "primary"));
+  return tiers;
 }
 
 /** Whether its last measured lag is within `maxLagMs`. */

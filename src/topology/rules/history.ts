@@ -80,7 +80,7 @@ export function adoptHistory(
     if (isForeign({ system }, m)) return m.role === "foreign" ? m : { ...m, role: "foreign" };
     if (m.role === "foreign") {
       const isRival = told?.role === "primary" && !isSameServer(told, report);
-      return isRival ? { ...m, role: "outdated" } : { ...m, role: "replica" };
+      return { ...m, role: isRival ? "outdated" : "replica" };
     }
     if (m.role !== "replica") return m;
     // It has rows that the primary lacks, and cannot follow it.
@@ -130,8 +130,7 @@ export function historyChange(
   // A server that only answered sooner than the primary, and got no write, was no primary of this process.
   const wasEarly = after.firstRoundUntil === Infinity ||
     (written === undefined && losers.some((m) => m.endpoint.id === before.lastPrimary?.id));
-  const isFirst = before.lastPrimary === undefined;
-  const change = wasEarly || isFirst ? undefined : changeOfPrimary(before, after);
+  const change = wasEarly ? undefined : changeOfPrimary(before, after);
   if (change !== undefined || from === undefined || endpoint === undefined) return change;
   const because =
     `Endpoint "${endpoint}" is the primary; "${from}" claims to be it too, and took ` +
@@ -152,16 +151,14 @@ function metTogether(topology: Topology, now: number): readonly Member[] {
 }
 
 /** What the new primary lacks of the former one. */
-function changeOfPrimary(
-  before: Topology,
-  { lastPrimary: next, members }: Topology,
-): HistoryEventRecord | undefined {
-  const { lastPrimary: former } = before;
+function changeOfPrimary(before: Topology, after: Topology): HistoryEventRecord | undefined {
+  const former = before.lastPrimary;
+  const next = after.lastPrimary;
   if (former === undefined || next === undefined) return undefined;
   const [old, now] = [former.report, next.report];
   const who = { type: "history", endpoint: next.id, from: former.id } as const;
   const is = `Endpoint "${next.id}" is the primary`;
-  if (isForeign(old, { system: now.system })) {
+  if (isForeign(old, now)) {
     const because = `${is} with the system identifier ${now.system}; that of "${former.id}" was ` +
       `${old.system}. An upgrade or a blue/green switch does that. Whatever was not copied to the ` +
       `new database is gone: the old one was last seen at ${placeOf(old)}`;
@@ -172,8 +169,7 @@ function changeOfPrimary(
   const isOlder = now.generation < old.generation;
   // Later writes may have gone through the same address to the new primary.
   const untilAt = former.id === next.id ? before.vacantSince ?? -Infinity : Infinity;
-  const member = (former.id === next.id ? before.members : members)
-    .find(({ endpoint }) => endpoint.id === former.id);
+  const member = findMember(former.id === next.id ? before : after, former.id);
   const lost = lossOf(former, member, untilAt, now);
   if (!isOlder && lost === undefined) return undefined;
   const { lostTransactions, lostMs } = lost ?? {};

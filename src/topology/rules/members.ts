@@ -67,25 +67,35 @@ export function updateMember(
   id: string,
   change: (member: Member) => Member,
 ): Topology {
-  let changed = false;
-  const members = topology.members.map((m) => {
+  return withMembers(topology, (m) => {
     if (m.endpoint.id !== id) return m;
     const next = change(m);
-    if (isSame(m, next)) return m;
-    changed = true;
-    return next;
+    return isSame(m, next) ? m : next;
   });
-  return changed ? { ...topology, members } : topology;
+}
+
+/** Maps all members. Returns the same topology if each of them stays the same. */
+export function withMembers(topology: Topology, change: (member: Member) => Member): Topology {
+  const members = topology.members.map(change);
+  return members.every((m, i) => m === topology.members[i]) ? topology : { ...topology, members };
 }
 
 export function isSame(one: Member, other: Member): boolean {
-  return one.role === other.role && one.generation === other.generation &&
-    one.confirmedAt === other.confirmedAt && one.draining === other.draining &&
-    one.system === other.system && one.timeline === other.timeline &&
-    one.rightSince === other.rightSince && one.appointed === other.appointed &&
-    isAlike(one.said, other.said) && isAlike(one.claim, other.claim) &&
-    isAlike(one.absence, other.absence) && isAlike(one.trend, other.trend);
+  return PLAIN_FIELDS.every((key) => one[key] === other[key]) &&
+    NESTED_FIELDS.every((key) => isAlike(one[key], other[key]));
 }
+
+const PLAIN_FIELDS = [
+  "role",
+  "generation",
+  "confirmedAt",
+  "draining",
+  "system",
+  "timeline",
+  "rightSince",
+  "appointed",
+] as const;
+const NESTED_FIELDS = ["said", "claim", "absence", "trend"] as const;
 
 /** Whether two records have the same content. */
 export function isAlike(one: object | undefined, other: object | undefined): boolean {

@@ -25,6 +25,7 @@ import {
   isSameServer,
   runningPrimaries,
   updateMember,
+  withMembers,
 } from "./members.ts";
 import { mayTakeWrites } from "./system-identifier.ts";
 
@@ -157,8 +158,8 @@ function presentPrimary(topology: Topology, claimant: Member): Member | undefine
  */
 export function undecidedBy(topology: Topology, id: string): readonly string[] {
   const member = findMember(topology, id);
-  const leader = member && presentPrimary(topology, member);
   if (member === undefined) return [];
+  const leader = presentPrimary(topology, member);
   const contest = contestOf(topology, member, leader);
   const isRival = member.role === "outdated" && runningPrimaries(topology).includes(member);
   const isNew = isClaimant(topology, member, leader);
@@ -177,7 +178,7 @@ export function makePrimary(
 ): Topology {
   const { id } = primary.endpoint;
   const { epoch, generations } = topology;
-  const members = topology.members.map((m): Member => {
+  const next = withMembers(topology, (m) => {
     if (m.endpoint.id === id) return isSame(m, primary) ? m : primary;
     // An endpoint that is being removed may finish its statements: its server is still the primary.
     if (m.role === "primary" && isSameServer(m.said?.report, primary.said?.report)) {
@@ -188,9 +189,8 @@ export function makePrimary(
       (m.role === "replica" && generations === true && isBehind(m, epoch));
     return isOut ? { ...m, role: "outdated" } : m;
   });
-  if (members.every((m, i) => m === topology.members[i])) return topology;
-  const isCounted = generations !== true && isNews(topology, members, id);
-  return { ...topology, members, epoch: isCounted ? epoch + 1 : epoch };
+  const isCounted = next !== topology && generations !== true && isNews(topology, next.members, id);
+  return isCounted ? { ...next, epoch: epoch + 1 } : next;
 }
 
 /** Whether the primary has changed. The first one, if it was declared so, is no change. */

@@ -102,7 +102,10 @@ export function followersLead({ newer, older, replicas }: Contest): number {
     : present.filter(({ said }) =>
       said?.report.receiving === true && said.report.timeline === newer.generation
     ).length;
-  const theirs = present.filter((one) => followsOlder(one, newer, older)).length;
+  const theirs =
+    present.filter((one) =>
+      one.said?.report.timeline !== undefined && mayFollowOlder(one, newer, older)
+    ).length;
   if (mine + theirs > 0) return mine - theirs;
   const others = older?.absence === undefined ? older?.said?.report.followers ?? 0 : 0;
   return (newer.said?.report.followers ?? 0) - others;
@@ -114,11 +117,18 @@ export function followersLead({ newer, older, replicas }: Contest): number {
  */
 export function lacksAny(contest: Contest): boolean {
   const { newer, older, replicas } = contest;
-  const { since = 0, forkedAt, hadMore } = newer.claim ?? {};
+  const { since = 0, forkedAt, hadMore, replicatedAt } = newer.claim ?? {};
   const wasGone = older?.said === undefined ||
     (older.absence !== undefined && older.said.at <= since);
   const underwayMs = wasGone ? UNDERWAY_MS : 0;
-  if (hadMore || replicas.some((one) => hasMore(one, { newer, older, underwayMs }))) return true;
+  // Whether a replica has a transaction that the newer primary lacked when it was promoted, apart from the last ones.
+  const hasMore = (replica: Member): boolean => {
+    const at = replica.said?.report.replicatedAt;
+    return at !== undefined && replicatedAt !== undefined
+      ? at - replicatedAt > underwayMs
+      : isOfOlder(replica, newer, older) && missingBeside(newer, [replica]) > 0;
+  };
+  if (hadMore || replicas.some(hasMore)) return true;
   if (older?.said === undefined) return false;
   const { absence, said, load } = older;
   if (!wasGone && (load.wroteAt ?? 0) > since) return true;
@@ -129,29 +139,9 @@ export function lacksAny(contest: Contest): boolean {
   return missingBeside(newer, [older]) > 0 || (said.report.position ?? 0) - has > IDLE_BYTES;
 }
 
-/**
- * Whether a replica has a transaction that the newer primary lacked when it was promoted, apart
- * from the last ones.
- */
-function hasMore(
-  replica: Member,
-  { newer, older, underwayMs }: Omit<Contest, "replicas"> & { readonly underwayMs: number },
-): boolean {
-  const { claim } = newer;
-  const replicatedAt = replica.said?.report.replicatedAt;
-  if (replicatedAt !== undefined && claim?.replicatedAt !== undefined) {
-    return replicatedAt - claim.replicatedAt > underwayMs;
-  }
-  return isOfOlder(replica, newer, older) && missingBeside(newer, [replica]) > 0;
-}
-
 function missingBeside({ claim }: Member, others: readonly Member[]): number {
   const has = claim?.transactions ?? Infinity;
   return Math.max(0, ...others.map((one) => transactionsOf(one) - has));
-}
-
-function followsOlder(replica: Member, newer: Member, older: Member | undefined): boolean {
-  return replica.said?.report.timeline !== undefined && mayFollowOlder(replica, newer, older);
 }
 
 function mayFollowOlder(replica: Member, newer: Member, older: Member | undefined): boolean {

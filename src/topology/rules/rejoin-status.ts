@@ -66,7 +66,12 @@ function statusOf(
 ): Omit<RejoinStatus, "since"> {
   const { epoch } = topology;
   if (member.role === "foreign") {
-    return { state: "foreign", because: explainForeign(topology, member) };
+    return {
+      state: "foreign",
+      because:
+        `It is another database than the rest: its system identifier is ${member.system}, and not ${topology.system}. ` +
+        "Nothing is sent there: correct its address, make it a replica of the primary, or remove the endpoint",
+    };
   }
   if (isAbandoned(topology, report)) {
     const because = `It is a replica of a timeline that was given up: the primary's is ${epoch}. ` +
@@ -124,11 +129,6 @@ function hasDiverged(
     (reached !== primary.position && now - stillSince >= DIVERGED_AFTER_MS);
 }
 
-function explainForeign({ system }: Topology, member: Member): string {
-  return `It is another database than the rest: its system identifier is ${member.system}, and not ${system}. ` +
-    "Nothing is sent there: correct its address, make it a replica of the primary, or remove the endpoint";
-}
-
 /**
  * Servers that take writes as a primary, besides one in use that answers. Two of one generation may be one
  * server with two names, unless their changes forked from the others' at different places.
@@ -158,7 +158,7 @@ export function stillPrimary(topology: Topology, member: Member): string {
   const leader = primaryOf(topology);
   const other = leader === undefined ? "the primary" : `"${leader.endpoint.id}"`;
   const lead = generations === true ? (generation ?? epoch) - epoch : 0;
-  if (lead > 0) return explainUnproven(topology, member, other);
+  if (lead > 0) return explainUnproven(topology, member, leader, other);
   const claim = lead < 0
     ? `It is up as a primary of timeline ${generation}, which is over: the primary's is ${epoch}`
     : `It reports itself as the primary, and so does ${other}`;
@@ -189,22 +189,27 @@ export function explainDispute(ids: readonly string[]): string {
 }
 
 /** The words for a claim with a newer timeline and no other evidence. */
-function explainUnproven(topology: Topology, member: Member, other: string): string {
-  const leader = primaryOf(topology);
+function explainUnproven(
+  topology: Topology,
+  member: Member,
+  leader: Member | undefined,
+  other: string,
+): string {
   const missing = missingTransactions(contestOf(topology, member, leader));
   const lacks = missing > 0 ? `It lacks ${transactions(missing)} of ${other}, and no` : "No";
   // One host of an endpoint cannot be removed.
   const orRemove = leader?.endpoint.host === undefined ? ", or remove its endpoint" : "";
-  const says = leader?.absence === undefined
-    ? `It reports itself as the primary, of timeline ${member.generation}, and so does ${other}, of ${topology.epoch}`
-    : `It reports itself as the primary, of timeline ${member.generation}; ${other}, of ${topology.epoch}, does not answer`;
-  return `${says}. ${lacks} more replicas follow it: nothing is sent there. If it is a restored backup, or was promoted to ` +
+  const ofLeader = leader?.absence === undefined
+    ? `, and so does ${other}, of ${topology.epoch}`
+    : `; ${other}, of ${topology.epoch}, does not answer`;
+  return `It reports itself as the primary, of timeline ${member.generation}${ofLeader}. ` +
+    `${lacks} more replicas follow it: nothing is sent there. If it is a restored backup, or was promoted to ` +
     "inspect its data, let no other client write to it, and make it from a new base backup before it is a replica again. If it " +
     `is the new primary, point the replicas at it and stop ${other}${orRemove}`;
 }
 
 function transactions(count: number): string {
-  return `${count} ${count === 1 ? "transaction" : "transactions"}`;
+  return `${count} transaction${count === 1 ? "" : "s"}`;
 }
 
 function explainDiverged(timeline: number, epoch: number): string {

@@ -10,7 +10,7 @@ import type { Member, Topology } from "../../model/topology.ts";
 /** Whether an endpoint is known to belong to another database than the rest. */
 export function isForeign(
   { system }: { readonly system?: string | undefined },
-  member: Pick<Member, "system">,
+  member: { readonly system?: string | undefined },
 ): boolean {
   return system !== undefined && member.system !== undefined && member.system !== system;
 }

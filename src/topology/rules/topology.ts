@@ -59,6 +59,7 @@ import {
   isAlike,
   isSameServer,
   updateMember,
+  withMembers,
 } from "./members.ts";
 import { asFurtherAddress, isFurtherAddress } from "./further-address.ts";
 import { isAbandoned, withLastPrimary } from "./history.ts";
@@ -161,9 +162,12 @@ function applyEvent(topology: Topology, event: TopologyEvent, now: number): Topo
     case "added":
       return add(topology, event.member);
     case "draining":
-      return updateMember(topology, event.id, (m) => ({ ...m, draining: true }));
     case "kept":
-      return updateMember(topology, event.id, (m) => ({ ...m, draining: false }));
+      return updateMember(
+        topology,
+        event.id,
+        (m) => ({ ...m, draining: event.type === "draining" }),
+      );
     case "removed":
       return remove(topology, event.id);
   }
@@ -178,9 +182,8 @@ function applyReport(topology: Topology, id: string, said: RoleReport, now: numb
   if (said.role === "replica" && !isOther) {
     return updateMember(topology, id, () => applyReplicaReport(topology, member, said, now));
   }
-  const role = member.role === "foreign" && !isOther ? "unknown" : member.role;
-  const heard: Member = { ...reported, role };
-  if (isOther) return updateMember(topology, id, () => ({ ...heard, appointed: undefined }));
+  if (isOther) return updateMember(topology, id, () => ({ ...reported, appointed: undefined }));
+  const heard: Member = member.role === "foreign" ? { ...reported, role: "unknown" } : reported;
   if (isFurtherAddress(topology, member, said)) {
     return updateMember(topology, id, () => asFurtherAddress(topology, heard, said));
   }
@@ -305,11 +308,10 @@ function applyHint(topology: Topology, id: string, role: Role | "unknown"): Topo
   if (role !== "primary") return updateMember(topology, id, (m) => ({ ...m, role }));
   const rivals = topology.members.filter((m) => m.role === "primary" && areRivals(m, member));
   if (rivals.some((rival) => rival.confirmedAt !== undefined)) return topology;
-  const members = topology.members.map((m): Member => {
+  return withMembers(topology, (m) => {
     if (m === member) return m.role === role ? m : { ...m, role };
     return rivals.includes(m) ? { ...m, role: "unknown" } : m;
   });
-  return members.every((m, i) => m === topology.members[i]) ? topology : { ...topology, members };
 }
 
 function applyHandshake(
