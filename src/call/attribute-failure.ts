@@ -98,7 +98,8 @@ export function recordLoadFailure(attempt: RunningAttempt, reason: Error, elapse
     if (isOurs && reason.phase === "connecting") abandoned(load);
     else if (reason.connection === "usable") ended(load, elapsedMs, now);
     else failed(load, elapsedMs, now);
-  } else if (lease === undefined || !(reason instanceof LocalFailure)) abandoned(load);
-  else if (reason.outcome.kind === "aborted") abandoned(load);
+  } else if (
+    lease === undefined || !(reason instanceof LocalFailure) || reason.outcome.kind === "aborted"
+  ) abandoned(load);
   else failed(load, elapsedMs, now);
 }

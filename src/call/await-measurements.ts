@@ -37,47 +37,32 @@ export function awaitMeasurements(
   const criteria = { maxLagMs, distance, score, intervalMs: settings.probe.intervalMs };
   operation.lagsAsOf = operation.now;
   for (const endpoint of endpoints.values()) {
-    if (isDue(endpoint, criteria, operation.now)) {
-      return new Measurements(operation, criteria).begin();
-    }
+    if (isDue(endpoint, criteria, operation.now)) return measureTiers(operation, criteria);
   }
   return undefined;
 }
 
-/** The measurements for one selection. */
-class Measurements {
-  readonly #operation: Operation;
-  readonly #criteria: Criteria;
-  readonly #since: number;
-  readonly #asked = new Set<HealthEndpoint>();
-  readonly #awaited = new Map<HealthEndpoint, Promise<unknown>>();
+/** Makes the measurements for one selection. Returns a promise if the read has to wait for them. */
+function measureTiers(operation: Operation, wanted: Criteria): Promise<void> | undefined {
+  const { scope, signal, preference, deadlineAt, now: since } = operation;
+  const asked = new Set<HealthEndpoint>();
+  const awaited = new Map<HealthEndpoint, Promise<unknown>>();
   /** When the read first had an endpoint, while that one's equals were still being measured. */
-  #servableAt: number | undefined;
+  let servableAt: number | undefined;
+  const firstMs = step();
+  return firstMs >= 1 ? awaitAnswers() : undefined;
 
-  constructor(operation: Operation, criteria: Criteria) {
-    this.#operation = operation;
-    this.#criteria = criteria;
-    this.#since = operation.now;
-  }
-
-  begin(): Promise<void> | undefined {
-    const waitMs = this.#step();
-    return waitMs >= 1 ? this.#wait(waitMs) : undefined;
-  }
-
-  async #wait(firstMs: number): Promise<void> {
-    const operation = this.#operation;
-    const { scope, signal, deadlineAt } = operation;
-    for (let waitMs = firstMs; waitMs >= 1; waitMs = this.#step()) {
+  async function awaitAnswers(): Promise<void> {
+    for (let waitMs = firstMs; waitMs >= 1; waitMs = step()) {
       // The first step of a login shortens the patience.
       const limitMs = Math.min(waitMs, PEERS_MS, deadlineAt - operation.now);
-      const end = await wait(scope, signal, limitMs, Promise.race(this.#awaited.values()));
+      const end = await wait(scope, signal, limitMs, Promise.race(awaited.values()));
       operation.now = scope.runtime.clock.now();
       if (end === "aborted" || end === "closed" || operation.now >= deadlineAt) return;
     }
     // The read will not go there, and the client may end before the check does: the next one is to know.
-    for (const endpoint of this.#awaited.keys()) {
-      const isSilent = this.#silentAt(endpoint, true) - operation.now < 1;
+    for (const endpoint of awaited.keys()) {
+      const isSilent = silentAt(endpoint, true) - operation.now < 1;
       if (isSilent && endpoint.health.state === "alive") {
         updateHealth(scope.client, endpoint, FAILED_QUERY);
       }
@@ -85,70 +70,63 @@ class Measurements {
   }
 
   /** Measures tier after tier, until one can serve the read. Returns how long to wait for answers. */
-  #step(): number {
-    const { scope: { client }, preference, now, deadlineAt } = this.#operation;
-    const tiers = candidates(client, this.#operation);
+  function step(): number {
+    const { now } = operation;
+    const tiers = candidates(scope.client, operation);
     // A silent endpoint must not use up a short timeout.
-    const latest = (this.#since + deadlineAt) / 2;
+    const latest = (since + deadlineAt) / 2;
     for (const tier of tiers) {
-      const criteria = tier.length > 1
-        ? this.#criteria
-        : { ...this.#criteria, distance: false, score: false };
+      const criteria = tier.length > 1 ? wanted : { ...wanted, distance: false, score: false };
       const canServe = tier.some((one) =>
-        !this.#awaited.has(one) && isMeasured(one, criteria, this.#since) &&
+        !awaited.has(one) && isMeasured(one, criteria, since) &&
         isFresh(one.member, preference)
       );
-      for (const one of tier) this.#measureIfDue(one, criteria, canServe);
-      const awaited = tier.filter((one) => this.#awaited.has(one));
-      const ends = awaited.map((one) =>
-        canServe ? this.#peerLateAt(one) : this.#silentAt(one, false)
-      );
+      for (const one of tier) measureIfDue(one, criteria, canServe);
+      const pending = tier.filter((one) => awaited.has(one));
+      const ends = pending.map((one) => canServe ? peerLateAt(one) : silentAt(one, false));
       const waitMs = Math.min(latest, Math.max(...ends)) - now;
       if (canServe || waitMs >= 1) return waitMs;
     }
-    return this.#awaited.size > 0 && preference.maxLagMs !== undefined ? Infinity : 0;
+    return awaited.size > 0 && preference.maxLagMs !== undefined ? Infinity : 0;
   }
 
-  #measureIfDue(endpoint: HealthEndpoint, criteria: Criteria, hasPeer: boolean): void {
-    const { scope, now } = this.#operation;
-    if (this.#asked.has(endpoint) || !isDue(endpoint, criteria, this.#since)) return;
+  function measureIfDue(endpoint: HealthEndpoint, criteria: Criteria, hasPeer: boolean): void {
+    const { now } = operation;
+    if (asked.has(endpoint) || !isDue(endpoint, criteria, since)) return;
     const { measurementAskedAt: last = -Infinity } = endpoint;
     // If a first read took whichever is known first, new clients would all take the same one.
-    const isAwaited = !isMeasured(endpoint, criteria, this.#since) &&
+    const isAwaited = !isMeasured(endpoint, criteria, since) &&
       (!hasPeer || last === -Infinity);
     if (!isAwaited && now - last < renewalMs(criteria.intervalMs)) return;
-    this.#asked.add(endpoint);
+    asked.add(endpoint);
     endpoint.measurementAskedAt = now;
     endpoint.member.load.roundTripMs ??= Infinity;
-    const measuring = measure(scope, endpoint, criteria).then(() => this.#awaited.delete(endpoint));
+    const measuring = measure(scope, endpoint, criteria).then(() => awaited.delete(endpoint));
     scope.keep(measuring);
-    if (isAwaited) this.#awaited.set(endpoint, measuring);
+    if (isAwaited) awaited.set(endpoint, measuring);
   }
 
   /** Until when an endpoint is waited for although an equal one can serve. */
-  #peerLateAt({ roleCheck }: HealthEndpoint): number {
-    const { preference, now } = this.#operation;
-    const servableAt = this.#servableAt ??= now;
+  function peerLateAt({ roleCheck }: HealthEndpoint): number {
+    servableAt ??= operation.now;
     // The system of a frozen server still accepts the socket: its silence begins after that.
-    const start = Math.max(this.#since, Math.min(roleCheck.stageAt, this.#since + LOOK_MS));
+    const start = Math.max(since, Math.min(roleCheck.stageAt, since + LOOK_MS));
     const lateAt = Math.max(start + PEERS_MS, servableAt + LOOK_MS);
-    return this.#criteria.distance
-      ? Math.min(lateAt, servableAt + preference.latencyWindowMs)
-      : lateAt;
+    return wanted.distance ? Math.min(lateAt, servableAt + preference.latencyWindowMs) : lateAt;
   }
 
   /** When the endpoint counts as silent, by the rule for a read's own connect. */
-  #silentAt(endpoint: HealthEndpoint, hasPeer: boolean): number {
+  function silentAt(endpoint: HealthEndpoint, hasPeer: boolean): number {
     const { lagReading, roleCheck, connector, pool } = endpoint;
     // It has answered, and the primary is being asked.
     const comparedAt = (lagReading?.at ?? -Infinity) + COMPARISON_MS;
-    return Math.max(this.#since, roleCheck.stageAt, comparedAt) + patienceMs({
+    return Math.max(since, roleCheck.stageAt, comparedAt) + patienceMs({
       on: "connect",
       hasPeer,
       isReported: false,
       isWholeConnect: roleCheck.stage === "loggingIn" || connector.transport === "http",
-      usualMs: pool.counts.connectMs ?? (this.#servableAt ?? this.#since) - this.#since,
-      isAsleep: mayBeAsleep(endpoint, this.#since),
+      usualMs: pool.counts.connectMs ?? (servableAt ?? since) - since,
+      isAsleep: mayBeAsleep(endpoint, since),
     });
   }
 }
@@ -177,7 +155,7 @@ async function measure(
   const found = await probe(scope, endpoint, isFull ? "full" : "quick");
   // A check that ended with its request says nothing against the endpoint.
   if (scope.over) return;
-  if (!found.alive || found.report === undefined) {
+  if (found.report === undefined) {
     endpoint.measurementFailedAt = scope.runtime.clock.now();
     return;
   }

@@ -94,21 +94,15 @@ async function lendingFor(
 }
 
 function insteadOf({ state, by }: Left): string {
-  switch (state) {
-    case "setting":
-      return by === "set_config()"
-        ? "Give set_config() true as its third argument: then it ends with the transaction"
-        : "Use set local (or set_config(…, true)), which ends with the transaction";
-    case "lock":
-      return "Use pg_advisory_xact_lock() or pg_try_advisory_xact_lock(), which end with the transaction";
-    case "temporary":
-      return "Use create temp table … on commit drop, which ends with the transaction";
-    case "cursor":
-      return "Declare the cursor without hold, and read it in its transaction";
-    case "listen":
-    case "variable":
-    case "prepared":
-    case "other":
-      return "It needs a session of its own";
-  }
+  return state === "setting" && by === "set_config()"
+    ? "Give set_config() true as its third argument: then it ends with the transaction"
+    : INSTEAD[state] ?? "It needs a session of its own";
 }
+
+const INSTEAD: { readonly [State in Left["state"]]?: string } = {
+  setting: "Use set local (or set_config(…, true)), which ends with the transaction",
+  lock:
+    "Use pg_advisory_xact_lock() or pg_try_advisory_xact_lock(), which end with the transaction",
+  temporary: "Use create temp table … on commit drop, which ends with the transaction",
+  cursor: "Declare the cursor without hold, and read it in its transaction",
+};

@@ -93,14 +93,6 @@ export function toError(
       { ...facts, cause: cause === undefined ? answer : cause },
     );
   }
-  const unavailable = (): HoldfastError => {
-    // Advice follows the first sentence, and stays at the end.
-    const text = said.replace(
-      /(?=\. [A-Z])|$/,
-      () => ` ${where}; no further attempt, because ${because}`,
-    );
-    return new UnavailableError(worded(text), facts);
-  };
   switch (outcome.kind) {
     case "statement":
     case "cancelled":
@@ -154,13 +146,18 @@ export function toError(
       if (operation.pinnedConnection?.lease !== undefined || endpoint.member.role === "primary") {
         return queryError(facts);
       }
-      return unavailable();
+      break;
     case "unavailable":
     case "disconnected":
     case "overloaded":
     case "misconfigured":
-      return unavailable();
   }
+  // Advice follows the first sentence, and stays at the end.
+  const text = said.replace(
+    /(?=\. [A-Z])|$/,
+    () => ` ${where}; no further attempt, because ${because}`,
+  );
+  return new UnavailableError(worded(text), facts);
 }
 
 /** Whether any attempt may have run the statement. Of a transaction without a commit, nothing is kept. */

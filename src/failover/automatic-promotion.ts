@@ -65,13 +65,12 @@ function failOverFrom(client: FailoverClient, endpoint: FailoverEndpoint): void 
   void attempt(client, endpoint, own).then((end) => {
     // The endpoint was alive since, or there is another primary: the result of this try no longer counts.
     if (endpoint.promotionAttempts !== own || client.closed) return;
-    const { to, because } = end ?? {};
-    const type = to === undefined ? "postponed" : "failed";
+    const type = end === undefined ? "postponed" : "failed";
     const { clock, random } = client.runtime;
     endpoint.promotionAttempts = endAttempt(own, type, clock.now(), random());
-    if (to !== undefined && endpoint.promotionAttempts.failed === MAX_TRIES) {
+    if (end !== undefined && endpoint.promotionAttempts.failed === MAX_TRIES) {
       const advice = `holdfast stops after ${MAX_TRIES} tries, fail over by hand`;
-      emitFailed(client, endpoint.id, to.id, `${advice}: ${because}`);
+      emitFailed(client, endpoint.id, end.to.id, `${advice}: ${end.because}`);
     }
   });
 }

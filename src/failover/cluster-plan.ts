@@ -73,7 +73,7 @@ export function clusterPlan(
       synchronous: sessions.state(epoch).synchronous,
       steps: sessions.steps,
       ...(lease.token === undefined ? {} : { token: lease.token }),
-      ...whyCommitsWait(sessions, id),
+      because: whyCommitsWait(sessions, id),
     };
   }
 
@@ -191,12 +191,11 @@ interface NewPrimary {
 }
 
 /** Why commits on the new primary wait: callers would only see timeouts. */
-function whyCommitsWait(sessions: ServerSessions, id: string): { because?: string } {
+function whyCommitsWait(sessions: ServerSessions, id: string): string | undefined {
   const count = sessions.of(id)?.view?.synchronous ?? 0;
   // All replicas count, as they may still be connecting to the new primary.
   const replicas = sessions.all.filter(({ view }) => view?.role === "replica").length;
-  return replicas >= count ? {} : {
-    because:
-      `commits on "${id}" wait until another server follows it: ${count} must have each, and ${replicas} can be reached`,
-  };
+  return replicas >= count
+    ? undefined
+    : `commits on "${id}" wait until another server follows it: ${count} must have each, and ${replicas} can be reached`;
 }

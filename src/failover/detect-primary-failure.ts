@@ -72,29 +72,19 @@ function investigate(client: FailoverClient, endpoint: HealthEndpoint): void {
   void failOver(sessions).then((because) => {
     sessions.close();
     failoverMemory.isInvestigating = false;
-    scheduleNext(client, endpoint, because);
+    if (because === undefined) {
+      failoverMemory.postponed = 0;
+      failoverMemory.lastReportedReason = undefined;
+    }
+    const pauseMs = because === undefined
+      ? AGAIN_MS
+      : backoffMs(++failoverMemory.postponed, client.runtime.random(), {
+        firstMs: AGAIN_MS,
+        maxMs: MAX_AGAIN_MS,
+      });
+    failoverMemory.nextInvestigationAt = client.runtime.clock.now() + pauseMs;
+    reportOnce(client, endpoint.id, because);
   });
-}
-
-/** Sets when the next investigation may begin, and reports why this one led to no failover. */
-function scheduleNext(
-  client: FailoverClient,
-  endpoint: HealthEndpoint,
-  because: string | undefined,
-): void {
-  const { failoverMemory, runtime: { clock } } = client;
-  if (because === undefined) {
-    failoverMemory.postponed = 0;
-    failoverMemory.lastReportedReason = undefined;
-    failoverMemory.nextInvestigationAt = clock.now() + AGAIN_MS;
-    return;
-  }
-  const pauseMs = backoffMs(++failoverMemory.postponed, client.runtime.random(), {
-    firstMs: AGAIN_MS,
-    maxMs: MAX_AGAIN_MS,
-  });
-  failoverMemory.nextInvestigationAt = clock.now() + pauseMs;
-  reportOnce(client, endpoint.id, because);
 }
 
 /** Investigates, and fails over from a dead primary. Returns why there was no failover; `undefined`: done, or no need. */
@@ -182,7 +172,8 @@ function primaryResponse(
   if (session === undefined || session.view !== undefined) return "lives";
   const { failure } = session;
   const silent = answersOthers ? "lives" : "silent";
-  if (failure === undefined || failure.origin !== "network") return failure ? "lives" : silent;
+  if (failure === undefined) return silent;
+  if (failure.origin !== "network") return "lives";
   // A certificate that is not accepted, or a password that cannot be had.
   if (judgeNetwork(failure).kind === "misconfigured" || failure.code === CREDENTIALS_FAILED) {
     return "lives";

@@ -37,7 +37,7 @@ export interface FailoverTerms {
 /** How a plan ended. `because`: why commits still wait. */
 export type PlanResult =
   & Omit<FailoverReport, "from" | "elapsedMs">
-  & Pick<FailoverEventRecord, "because">;
+  & { readonly because?: string | undefined };
 
 /** The steps that lead to a new primary. */
 export interface FailoverPlan {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { FailoverState, FailoverStep, ObservedServer } from "./rules/state.ts";
+import type { FailoverState, FailoverStep } from "./rules/state.ts";
 import { hasRecord, notePrimary } from "./rules/synchronous-evidence.ts";
 import { ServerSession } from "./server-session.ts";
 import type { FailoverClient } from "./state.ts";
@@ -42,18 +42,6 @@ export class ServerSessions {
     const waitedFor = this.all.filter(({ silent }) => !silent);
     for (const session of this.all) if (session.silent) void session.query();
     await Promise.all(waitedFor.map((session) => session.query()));
-  }
-
-  /** The servers' answers, as input of the plan. */
-  #observed(): readonly ObservedServer[] {
-    return this.all.map(({ endpoint, view, locked }) => ({
-      id: endpoint.id,
-      name: this.client.failoverMemory.standbyNames.get(endpoint.id),
-      view,
-      locked,
-      isPromotable: isPromotable(endpoint),
-      followAt: endpoint.connector.followAt ?? endpoint.id,
-    }));
   }
 
   /** Stores what a primary could no longer report when it is dead. */
@@ -131,7 +119,14 @@ export class ServerSessions {
       synchronousNames: known?.view.synchronousNames,
       demanded: isAutomatic ? settings.recovery.synchronous : 0,
       known,
-      servers: this.#observed(),
+      servers: this.all.map(({ endpoint: { id, member, circuit, connector }, view, locked }) => ({
+        id,
+        name: failoverMemory.standbyNames.get(id),
+        view,
+        locked,
+        isPromotable: member.endpoint.promotable && circuit.phase !== "isolated",
+        followAt: connector.followAt ?? id,
+      })),
       isWaitOver,
     };
   }
@@ -152,8 +147,4 @@ export function isFailoverServer({ connector, member }: HealthEndpoint): boolean
 export function isReplicated(client: FailoverClient, from: HealthEndpoint): boolean {
   const endpoints = failoverServers(client);
   return endpoints.includes(from) && endpoints.length > 1;
-}
-
-function isPromotable({ member, circuit }: HealthEndpoint): boolean {
-  return member.endpoint.promotable && circuit.phase !== "isolated";
 }

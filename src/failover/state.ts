@@ -188,6 +188,8 @@ export interface WaitQueue {
   /** When the last round of probes began. */
   roundAt: number;
   readonly subrequests: Subrequests;
+  /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
+  atBegin?: Readonly<WaitQueue["counts"]> | undefined;
   /** The rounds' backoff for each endpoint that is full. */
   fullProbes?: WeakMap<HealthEndpoint, { count: number; askedAt: number; pauseMs: number }>;
   /** When a call last began to wait that had made no attempt. */
@@ -202,6 +204,4 @@ export interface WaitQueueCounts {
   refused: number;
   expired: number;
   lastPauseMs: number;
-  /** The counts when the first call joined the present buffering; `undefined`: none has, and no event reports it. */
-  atBegin: Readonly<Record<"admitted" | "refused" | "expired", number>> | undefined;
 }

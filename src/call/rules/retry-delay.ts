@@ -45,31 +45,23 @@ function rawDelay(
       const grown = strategy.initialDelayMs + strategy.incrementMs * (failedAttempt - 1);
       return Math.min(grown, strategy.maxDelayMs ?? LINEAR_MAX_DELAY_MS);
     }
-    case "exponential":
-      return exponential(strategy, failedAttempt, previousDelayMs, random);
+    case "exponential": {
+      const { jitter, multiplier } = strategy;
+      const maxMs = bounded(strategy.maxDelayMs);
+      const firstMs = Math.min(bounded(strategy.initialDelayMs), maxMs);
+      if (jitter !== "decorrelated") {
+        const backoff = { firstMs, maxMs, multiplier, jitterRatio: 1 };
+        return backoffMs(failedAttempt, jitter === "none" ? 1 : random(), backoff);
+      }
+      const top = Math.max(firstMs, 3 * bounded(previousDelayMs));
+      return Math.min(maxMs, firstMs + random() * (top - firstMs));
+    }
     case "custom": {
       const { delaysMs } = strategy;
       if (typeof delaysMs === "function") return delaysMs(failedAttempt);
       return delaysMs[Math.min(failedAttempt, delaysMs.length) - 1] ?? 0;
     }
   }
-}
-
-function exponential(
-  strategy: Extract<RetryStrategy, { type: "exponential" }>,
-  failedAttempt: number,
-  previousDelayMs: number,
-  random: Random,
-): number {
-  const cap = bounded(strategy.maxDelayMs);
-  const initial = Math.min(bounded(strategy.initialDelayMs), cap);
-  const jitter = strategy.jitter ?? "full";
-  const backoff = { firstMs: initial, maxMs: cap, multiplier: strategy.multiplier, jitterRatio: 1 };
-  if (jitter !== "decorrelated") {
-    return backoffMs(failedAttempt, jitter === "none" ? 1 : random(), backoff);
-  }
-  const top = Math.max(initial, 3 * bounded(previousDelayMs));
-  return Math.min(cap, initial + random() * (top - initial));
 }
 
 function bounded(delayMs: number): number {

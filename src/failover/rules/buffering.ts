@@ -37,16 +37,18 @@ export interface Buffering {
 
 /** What changes the state of buffering. */
 export type BufferingEvent =
-  /** There is no primary. `prolongsRest`: during a rest, that rest begins anew. */
-  | { readonly type: "lost"; readonly prolongsRest: boolean }
+  /** There is no primary. */
+  | "lost"
+  /** The same, but during a rest, that rest begins anew. */
+  | "stillLost"
   /** There is one. */
-  | { readonly type: "found" }
+  | "found"
   /** An admitted call was answered, or runs for long. After a failed one, no more run at once than before. */
-  | { readonly type: "answered" }
+  | "answered"
   /** No call waits for a primary any more. */
-  | { readonly type: "emptied" }
+  | "emptied"
   /** Time may have passed. */
-  | { readonly type: "tick" };
+  | "tick";
 
 /** There is a primary, as far as is known. */
 export const notBuffering: Buffering = {
@@ -66,9 +68,21 @@ export function stepBuffering(
   now: number,
   limits: BufferingLimits,
 ): Buffering {
-  switch (event.type) {
+  switch (event) {
     case "lost":
-      return lost(buffer, event.prolongsRest, now, limits);
+    case "stillLost":
+      if (buffer.phase === "buffering") return buffer;
+      if (now < (buffer.noneBefore ?? now)) {
+        return event === "stillLost"
+          ? { ...buffer, noneBefore: now + limits.minBetweenMs }
+          : buffer;
+      }
+      // Admitted calls and waiting calls are from the same outage, and share its window.
+      return {
+        ...notBuffering,
+        phase: "buffering",
+        since: buffer.phase === "draining" ? buffer.since : now,
+      };
     case "found":
       if (buffer.phase !== "buffering") return buffer.phase === "idle" ? notBuffering : buffer;
       return { ...buffer, phase: "draining", maxAdmitted: limits.drain };
@@ -93,19 +107,4 @@ export function endsAt({ since }: Pick<Buffering, "since">, { windowMs }: Buffer
 /** Whether the next call may be admitted, while `admitted` calls have not ended yet. */
 export function mayAdmit({ phase, maxAdmitted }: Buffering, admitted: number): boolean {
   return phase === "draining" && admitted < maxAdmitted;
-}
-
-function lost(
-  buffer: Buffering,
-  prolongsRest: boolean,
-  now: number,
-  { minBetweenMs }: BufferingLimits,
-): Buffering {
-  const { phase, noneBefore } = buffer;
-  if (phase === "buffering") return buffer;
-  if (noneBefore !== undefined && now < noneBefore) {
-    return prolongsRest ? { ...buffer, noneBefore: now + minBetweenMs } : buffer;
-  }
-  // Admitted calls and waiting calls are from the same outage, and share its window.
-  return { ...notBuffering, phase: "buffering", since: phase === "draining" ? buffer.since : now };
 }

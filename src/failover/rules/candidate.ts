@@ -8,9 +8,8 @@ import { type AnsweringServer, follows, isPrepared } from "./quorum.ts";
 
 /** Positive: `a` has more changes than `b`. The timeline decides first, as positions of two timelines cannot be compared. */
 export function compareAdvance(a: AnsweringServer, b: AnsweringServer): number {
-  const timelines = (a.view.timeline ?? 0) - (b.view.timeline ?? 0);
-  if (timelines !== 0) return timelines;
-  return Math.sign(Number(a.view.position - b.view.position));
+  return (a.view.timeline ?? 0) - (b.view.timeline ?? 0) ||
+    Math.sign(Number(a.view.position - b.view.position));
 }
 
 /** Whether the replicas can be compared: all report their timeline, or none does. */

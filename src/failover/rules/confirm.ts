@@ -4,7 +4,13 @@
  * @module
  */
 
-import { type AnsweringServer, computeQuorum, countVoters, idsOf, type Quorum } from "./quorum.ts";
+import {
+  absentIds,
+  type AnsweringServer,
+  computeQuorum,
+  countVoters,
+  type Quorum,
+} from "./quorum.ts";
 import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
 
 /**
@@ -51,10 +57,8 @@ export function requireStandby(
   });
   if (countVoters(then, then.replicas) >= then.needed) return undefined;
   // A former primary that is up confirms no commit until it follows.
-  const absent = state.servers.filter(({ id }) => !replicas.some((one) => one.id === id));
+  const absent = absentIds(quorum).sort().join(" or ");
   return refuse(
-    `no standby could confirm the commits of ${candidate.id}: bring ${
-      idsOf(absent).join(" or ")
-    } back`,
+    `no standby could confirm the commits of ${candidate.id}: bring ${absent} back`,
   );
 }

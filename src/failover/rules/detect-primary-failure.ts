@@ -101,22 +101,18 @@ function judge(
   const [first] = receiving;
   const isPlain = response === "refused" || (response === "broken" && synchronous);
   if (isPlain && first === undefined) return { is: "dead" };
-  const moving = receiving.find(({ id }) => !hasStood(investigation, id, now));
+  const moving = receiving.find(({ id }) =>
+    investigation.positions.some((one) => one.id === id && now - one.since < STILL_MS)
+  );
   if (moving !== undefined) return doubtAfter(2 * STILL_MS, stillReceives(moving.id));
   if (response === "refused" && first !== undefined) {
     return doubtAfter(2 * STILL_MS, `endpoint "${first.id}" is still connected to it`);
   }
-  const isSilent = investigation.silentSince !== undefined &&
-    now - investigation.silentSince >= STILL_MS;
+  const isSilent = now - (investigation.silentSince ?? now) >= STILL_MS;
   return { is: isSilent ? "dead" : "open" };
 }
 
 /** Why a primary that does not answer is not replaced. */
 export function stillReceives(id: string): string {
   return `endpoint "${id}" still receives changes: the primary seems to be alive, and only unreachable from here`;
-}
-
-function hasStood({ positions }: Investigation, id: string, now: number): boolean {
-  const mark = positions.find((one) => one.id === id);
-  return mark !== undefined && now - mark.since >= STILL_MS;
 }

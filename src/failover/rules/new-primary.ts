@@ -11,7 +11,9 @@ import { type AnsweringServer, computeQuorum, newestPrimaries } from "./quorum.t
 /** The new primary; `undefined`: there is none, or there are two of the same timeline. */
 export function newPrimaryIn(state: FailoverState): AnsweringServer | undefined {
   const quorum = computeQuorum(state);
-  const newer = quorum.others.filter(({ view }) => (view.timeline ?? Infinity) > state.epoch);
-  const [first, second] = newestPrimaries(newer.filter((one) => !isStray(quorum, one)));
+  const newer = quorum.others.filter((one) =>
+    (one.view.timeline ?? Infinity) > state.epoch && !isStray(quorum, one)
+  );
+  const [first, second] = newestPrimaries(newer);
   return second === undefined ? first : undefined;
 }

@@ -29,6 +29,7 @@ import { FENCED } from "../../model/server-view.ts";
 import { type FailoverState, type FailoverStep, refuse } from "./state.ts";
 import { refuseBesideStray } from "./restored-primary.ts";
 import {
+  absentIds,
   type AnsweringServer,
   computeQuorum,
   countVoters,
@@ -69,14 +70,10 @@ export function requireQuorum(
   const { state, replicas, voters, needed } = quorum;
   const answering = countVoters(quorum, replicas);
   if (answering < needed) {
-    const whom = state.servers.filter(({ id }) =>
-      id !== state.from && !replicas.some((one) => one.id === id)
-    );
+    const whom = absentIds(quorum).filter((id) => id !== state.from);
     return refuse(
       `${needed} of the ${voters} standbys that had to confirm commits have to answer, and ${answering} do ` +
-        `(missing: ${
-          [...whom.map(({ id }) => id), ...missingStandbys(quorum)].join(", ") || "none"
-        })`,
+        `(missing: ${[...whom, ...missingStandbys(quorum)].join(", ") || "none"})`,
     );
   }
   // Two promotions from one timeline would make two timelines with the same number.

@@ -13,16 +13,16 @@ import type { FailoverState, FailoverStep } from "./state.ts";
 export function promoteCandidate(quorum: Quorum, candidate: AnsweringServer): FailoverStep {
   const { state, replicas, voters, needed } = quorum;
   const others = replicas.filter(({ id }) => id !== candidate.id);
-  const absent = (): FailoverStep | undefined => awaitStandbys(state, others, candidate);
+  const absent = awaitStandbys(state, others, candidate);
   const { synchronous } = candidate.view;
   const astray = others.find((one) => !follows(one, candidate));
   if (astray !== undefined) return { do: "follow", id: astray.id, to: candidate.followAt };
   // A first list of standbys takes effect only when the checkpointer reads it, which a busy disk can delay for seconds
   // (`SyncRepUpdateSyncStandbysDefined`).
-  return (synchronous === 0 ? absent() : undefined) ??
+  return (synchronous === 0 ? absent : undefined) ??
     synchronise(state, others, candidate) ??
     // Another coordinator may reach only the candidate: then the standbys streaming from it show that it is one.
-    (needed < voters ? absent() : undefined) ??
+    (needed < voters ? absent : undefined) ??
     (candidate.view.refusesWrites
       ? { do: "refuseWrites", id: candidate.id, refuses: false }
       : { do: "promote", id: candidate.id });

@@ -9,6 +9,7 @@
 
 import type { ServerView } from "../../model/server-view.ts";
 import type { FailoverState, ObservedServer } from "./state.ts";
+import { isForeign } from "../../topology/rules/system-identifier.ts";
 
 /** A server that answered and belongs to the same database. */
 export interface AnsweringServer extends ObservedServer {
@@ -38,9 +39,7 @@ const UNNAMED = "walreceiver";
 
 /** Computes the quorum. */
 export function computeQuorum(state: FailoverState): Quorum {
-  const answering = state.servers.filter(isAnswering).filter(({ view }) =>
-    state.system === undefined || view.system === undefined || view.system === state.system
-  );
+  const answering = state.servers.filter(isAnswering).filter(({ view }) => !isForeign(state, view));
   const others = answering.filter(({ id }) => id !== state.from);
   const voterNames = votersByName(state, others);
   const voters = voterNames?.size ??
@@ -80,9 +79,7 @@ export function livingPrimary(quorum: Quorum): AnsweringServer | undefined {
 
 /** How many of these servers may confirm a commit. */
 export function countVoters({ voterNames }: Quorum, servers: readonly AnsweringServer[]): number {
-  return voterNames === undefined
-    ? servers.length
-    : servers.filter(({ view }) => voterNames.has(view.name)).length;
+  return servers.filter(({ view }) => voterNames?.has(view.name) ?? true).length;
 }
 
 /** Whether a replica is configured to follow that server. */
@@ -130,9 +127,7 @@ function votersByName(
   { synchronous, synchronousNames, from, servers }: FailoverState,
   others: readonly AnsweringServer[],
 ): ReadonlySet<string> | undefined {
-  if (synchronous === 0 || synchronousNames === undefined || synchronousNames.length === 0) {
-    return undefined;
-  }
+  if (synchronous === 0) return undefined;
   const names = new Set(synchronousNames);
   const namesOfOthers = new Set(others.map(({ view }) => view.name));
   // Only lists on servers that count already: a server that was still to be added may have a list that was never used.
@@ -168,4 +163,9 @@ export function waitsFor(
 ): boolean {
   return view.synchronous === count && names.length === view.synchronousNames.length &&
     names.every((name) => view.synchronousNames.includes(name));
+}
+
+/** The ids of the servers that do not answer as replicas, in the order of the endpoints. */
+export function absentIds({ state, replicas }: Quorum): string[] {
+  return state.servers.map(({ id }) => id).filter((id) => !replicas.some((one) => one.id === id));
 }

@@ -80,7 +80,9 @@ async function waitInQueue(
   }
   // A failover that fails may leave the old primary in place, which no event reports.
   if (requestWatchdog === undefined) {
-    void runningFailover?.over.then(() => admitIfWaiting(client, call));
+    void runningFailover?.over.then(() => {
+      if (call.state === "waiting") (call.needsPrimary ? admitToPrimary : admitWaiting)(client);
+    });
   }
   if (call.needsPrimary) admitToPrimary(client);
   const end = await (requestWatchdog === undefined ? beWoken(client, call) : poll(client, call));
@@ -103,10 +105,6 @@ async function waitInQueue(
     operation.laggingReplicas = [];
     if (retry !== undefined) await retry;
   }
-}
-
-function admitIfWaiting(client: FailoverClient, { state, needsPrimary }: WaitingCall): void {
-  if (state === "waiting") (needsPrimary ? admitToPrimary : admitWaiting)(client);
 }
 
 async function beWoken(client: FailoverClient, call: WaitingCall): Promise<WaitEnd> {

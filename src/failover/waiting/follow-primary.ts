@@ -21,11 +21,11 @@ export function beginPrimarySearch(client: FailoverClient, missed?: HealthEndpoi
   const policy = primaryPolicy(client);
   if (policy === undefined) return false;
   // Without background timers, nothing has noticed that the last outage has ended.
-  applyBufferingEvent(client, { type: "tick" });
+  applyBufferingEvent(client, "tick");
   if (waitQueue.buffer.phase === "idle") admitToPrimary(client);
   noteFailure(client, missed);
   const wasBuffering = waitQueue.buffer.phase === "buffering";
-  applyBufferingEvent(client, { type: "lost", prolongsRest: policy !== FAILOVER });
+  applyBufferingEvent(client, policy === FAILOVER ? "lost" : "stillLost");
   const isBuffering = waitQueue.buffer.phase === "buffering";
   const isNews = isBuffering && !wasBuffering;
   // Where nothing says that a failover comes, the search begins with the first call that waits.

@@ -140,7 +140,7 @@ async function askNewSession(scope: FailoverScope, endpoint: HealthEndpoint): Pr
     }
     if (refusals?.takesWrites === true) replaceReaders(client, endpoint, refusals);
     opened.giveBack(askedAt);
-    return { alive: true, report, failed: undefined };
+    return { alive: true, report };
   } catch {
     opened?.destroy();
     return NO_NEWS;

@@ -141,7 +141,7 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
   const { client } = scope;
   const { subrequests, lostPrimary, refusals } = client.waitQueue;
   client.waitQueue.roundAt = now;
-  applyBufferingEvent(client, { type: "tick" });
+  applyBufferingEvent(client, "tick");
   releaseSlowTickets(client, now);
   admitWaiting(client);
   // A failover in this process queries all servers itself.
@@ -155,7 +155,7 @@ function round(scope: FailoverScope, now: number, maySpend = true): void {
       subrequests.inRound++;
     }
     const heard = (found: ProbeResult): void => {
-      if (found.alive && found.report !== undefined) admitNews(client, endpoint);
+      if (found.report !== undefined) admitNews(client, endpoint);
     };
     scope.keep((maySpend ? probeOnNewSession : probe)(scope, endpoint).then(heard));
     const isAwaited = isKnownPrimary(endpoint) && client.waitQueue.forPrimary.size > 0;

@@ -26,6 +26,5 @@ export interface BufferStats {
 
 /** The present statistics. */
 export function bufferStats({ buffer: { phase }, waiting, bytes, counts }: WaitQueue): BufferStats {
-  const { atBegin: _, ...totals } = counts;
-  return { phase, waiting, bytes, ...totals };
+  return { phase, waiting, bytes, ...counts };
 }

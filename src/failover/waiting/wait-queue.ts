@@ -40,7 +40,7 @@ export function createWaitQueue(limits: BufferSettings): WaitQueue {
     overtaking: {},
     roundAt: -Infinity,
     subrequests: { count: 0, inRound: 0, roundAt: -Infinity },
-    counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0, atBegin: undefined },
+    counts: { admitted: 0, refused: 0, expired: 0, lastPauseMs: 0 },
   };
 }
 
@@ -57,12 +57,11 @@ export function applyBufferingEvent(client: FailoverClient, event: BufferingEven
 }
 
 function reportEnded({ waitQueue, requestWatchdog, bus }: FailoverClient, elapsedMs: number): void {
-  const { counts, buffer } = waitQueue;
+  const { counts, buffer, atBegin } = waitQueue;
   // Without background timers only waiting calls search for the primary, and none is left.
   if (requestWatchdog !== undefined) waitQueue.searchingSince = undefined;
-  const { atBegin } = counts;
   if (atBegin === undefined) return;
-  counts.atBegin = undefined;
+  waitQueue.atBegin = undefined;
   counts.lastPauseMs = elapsedMs;
   bus.emit({
     type: "buffer",
@@ -110,8 +109,8 @@ export function joinQueue(
   }
   (needsPrimary ? waitQueue.forPrimary : waitQueue.others).add(call);
   client.requestWatchdog?.add(call, operation.now);
-  if (isCounted(policy) && waitQueue.buffer.phase !== "idle" && counts.atBegin === undefined) {
-    counts.atBegin = { ...counts };
+  if (isCounted(policy) && waitQueue.buffer.phase !== "idle" && waitQueue.atBegin === undefined) {
+    waitQueue.atBegin = { ...counts };
     client.bus.emit({ type: "buffer", phase: "begun", windowMs: limits.windowMs });
   }
   return call;
@@ -123,7 +122,7 @@ export function leaveQueue(client: FailoverClient, call: WaitingCall): void {
   const { forPrimary, others } = client.waitQueue;
   (call.needsPrimary ? forPrimary : others).delete(call);
   endWait(client, call, "left");
-  if (forPrimary.size === 0) applyBufferingEvent(client, { type: "emptied" });
+  if (forPrimary.size === 0) applyBufferingEvent(client, "emptied");
 }
 
 function endWait(client: FailoverClient, call: WaitingCall, state: "admitted" | "left"): void {
@@ -204,7 +203,7 @@ export function admitToPrimary(client: FailoverClient): void {
   if (waitQueue.buffer === notBuffering) return;
   const endpoint = availablePrimary(client);
   if (endpoint === undefined && primaryPolicy(client) !== undefined) return;
-  applyBufferingEvent(client, { type: "found" });
+  applyBufferingEvent(client, "found");
   // While the circuit is not closed each call is a half-open trial: one at a time.
   const most = endpoint === undefined || endpoint.circuit.phase === "closed" ? Infinity : 1;
   while (mayAdmit(waitQueue.buffer, waitQueue.tickets.size) && waitQueue.tickets.size < most) {
@@ -214,7 +213,7 @@ export function admitToPrimary(client: FailoverClient): void {
     waitQueue.tickets.add(call.operation.ticket = ticket);
     endWait(client, call, "admitted");
   }
-  if (waitQueue.forPrimary.size === 0) applyBufferingEvent(client, { type: "emptied" });
+  if (waitQueue.forPrimary.size === 0) applyBufferingEvent(client, "emptied");
 }
 
 function next({ forPrimary, searcher }: WaitQueue): WaitingCall | undefined {
@@ -230,7 +229,7 @@ export function returnTicket(
   how: "answered" | "unanswered",
 ): void {
   if (!client.waitQueue.tickets.delete(ticket)) return;
-  if (how === "answered") applyBufferingEvent(client, { type: how });
+  if (how === "answered") applyBufferingEvent(client, how);
   if (client.waitQueue.buffer.phase !== "draining") return;
   admitToPrimary(client);
   if (client.waitQueue.forPrimary.size === 0) admitOthers(client);

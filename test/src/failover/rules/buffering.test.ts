@@ -11,12 +11,12 @@ import {
 
 const LIMITS = { windowMs: 100, minBetweenMs: 1_000, drain: 1 };
 
-const LOST: BufferingEvent = { type: "lost", prolongsRest: false };
-const STILL_LOST: BufferingEvent = { type: "lost", prolongsRest: true };
-const FOUND: BufferingEvent = { type: "found" };
-const ANSWERED: BufferingEvent = { type: "answered" };
-const EMPTIED: BufferingEvent = { type: "emptied" };
-const TICK: BufferingEvent = { type: "tick" };
+const LOST: BufferingEvent = "lost";
+const STILL_LOST: BufferingEvent = "stillLost";
+const FOUND: BufferingEvent = "found";
+const ANSWERED: BufferingEvent = "answered";
+const EMPTIED: BufferingEvent = "emptied";
+const TICK: BufferingEvent = "tick";
 
 function after(events: readonly BufferingEvent[], now = 0, from = notBuffering): Buffering {
   return events.reduce((buffer, event) => stepBuffering(buffer, event, now, LIMITS), from);
