@@ -191,7 +191,7 @@ describe("adopt() with a held endpoint (down, but the last of its role)", () => 
 
   test("ends the delay when another process gets a response", () => {
     const adopted = { kind: "held", round: 2 } as const;
-    expect(adopt(CLOSED, { ...OWN, circuit: OWN_OPEN, adopted }, AROUND)).toMatchObject({
+    expect(adopt(CLOSED, { ...OWN, circuit: OWN_OPEN, adopted }, AROUND)).toEqual({
       event: { type: "alive" },
       adopted: undefined,
     });
