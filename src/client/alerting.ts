@@ -83,7 +83,9 @@ export async function checkAlerts(client: ClientState): Promise<void> {
     for (const change of changes) {
       const of = settings.alerts.rules.find(({ name }) => name === change.rule)?.of;
       const named = { ...change, ...(endpoint && { endpoint }) };
-      const says = [change.says, ...detailsOf(client, stats, named, of)].join(". ");
+      const says = endpoint && change.phase === "resolved"
+        ? `Endpoint "${endpoint}" no longer counts as down`
+        : [change.says, ...detailsOf(client, stats, named, of)].join(". ");
       raise(client, { ...named, says }, of);
     }
   }
@@ -105,12 +107,7 @@ function detailsOf(
   if (endpoint !== undefined) {
     const one = endpoints.get(endpoint);
     const because = one && (refusalOf(refusedLogin(one)) ?? failureOf(one));
-    const isDown = phase === "firing";
-    return [
-      `Endpoint "${endpoint}" ${
-        isDown ? `is down: ${because ?? "it does not answer"}` : "no longer counts as down"
-      }`,
-    ];
+    return [`Endpoint "${endpoint}" is down: ${because ?? "it does not answer"}`];
   }
   if (phase !== "firing") return [];
   if (of === "historyChanges") {

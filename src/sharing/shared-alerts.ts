@@ -87,10 +87,11 @@ function alertFor(
   const { forMs = ALERT_RULE_NUMBERS.forMs } = rule;
   const clearForMs = rule.clearForMs ?? 0;
   if (isFiring ? !mayFire || last.agoMs < forMs : last.agoMs < clearForMs) return undefined;
+  const state = `Endpoint "${id}" is ${last.change}: ${last.because}`;
   const change = {
     ...changeFor(rule, isFiring, Number(isFiring)),
     ...((isOfReplica || namesServers(rule)) &&
-      { says: `${rule.says}. Endpoint "${id}" is ${last.change}: ${last.because}` }),
+      { says: isFiring ? `${rule.says}. ${state}` : state }),
     ...(isOfReplica && { endpoint: id }),
   };
   const key = keyOf(client, change);

@@ -38,7 +38,7 @@ export interface RpcError {
 
 function describeFailure({ message, overloaded, remote, retryable }: RpcError): string {
   if (/does not (?:implement|support RPC)|is not a function|not an? RPC/i.test(message)) {
-    return "reached an object of another class: the binding's class has to extend `coordinator(DurableObject)`, in the " +
+    return "reached an object of another class: the binding's class has to extend `coordinator(db, DurableObject)`, in the " +
       "same version everywhere";
   }
   if (overloaded) return "is overloaded: more isolates report than one object can take";

@@ -59,7 +59,7 @@ export function readReply(reply: unknown): unknown {
 export function invalidReplyError(): StoreError {
   return new StoreError(
     "The durable-object store's object sent an invalid response: is the binding that of the class " +
-      "which extends `coordinator(DurableObject)`?",
+      "which extends `coordinator(db, DurableObject)`?",
   );
 }
 
