@@ -8,6 +8,6 @@ test("durableObject() bound to the wrong class fails with an explanatory StoreEr
   for (const name of objects) {
     const told = await (await place.fetch(`/${name}`)).text();
     expect(told).toMatch(/^StoreError: The durable-object store/);
-    expect(told).toMatch(/binding.+class.+coordinator\(DurableObject\)/);
+    expect(told).toMatch(/binding.+class.+coordinator\(db, DurableObject\)/);
   }
 });

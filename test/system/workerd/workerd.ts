@@ -147,7 +147,9 @@ export async function startWorkerd(options: WorkerdOptions): Promise<Workerd> {
     unsafeInspectDurableObjects: true,
     handleStructuredLogs: ({ message }: { readonly message: string }) => {
       // With another flag for V8, workerd cannot use the code that was compiled for it, and says so.
-      if (!message.includes("bootstrap compile cache")) logs.push(message);
+      if (message.includes("bootstrap compile cache")) return;
+      // Tests stop servers and stores on purpose, and each such fault has its warning.
+      if (!/^holdfast: (endpoint "|the \S+ store )/.test(message)) logs.push(message);
     },
     workers: isolates.map((isolate) => workerOf(isolate, contents, options)),
   });
