@@ -187,9 +187,7 @@ export class Holdfast implements AsyncDisposable {
     first?: ReserveOptions | ((connection: ReservedConnection) => Promise<T>),
     second?: ReserveOptions,
   ): Promise<T | ReservedConnection> {
-    return typeof first === "function"
-      ? this.#current().reserve(first, second)
-      : this.#current().reserve(first);
+    return this.#current().reserve<T>(first as never, second); // the session has the same overloads
   }
 
   /**
@@ -259,7 +257,7 @@ export class Holdfast implements AsyncDisposable {
     // A session with settings of its own is meant for a tenant, as in a job that visits each of them.
     const withoutTenant = given.withoutTenant ?? (!hasOwn && around?.withoutTenant === true);
     const defaults = { ...given, settings, withoutTenant, request: around?.request };
-    const source = sourceOfSession(this.#source, { waitUntil, context }, isBound);
+    const source = sourceOfSession(this.#source, waitUntil, context, isBound);
     if (handed === undefined && (outer !== undefined || this.#has.readYourWrites === undefined)) {
       return new Session(source, this.#has, defaults, outer?.internals.bookmarks);
     }
@@ -440,9 +438,16 @@ export class Holdfast implements AsyncDisposable {
   /** Calls `listener` for every event. The returned function removes the listener. */
   on(type: "*", listener: (event: HoldfastEvent) => void): () => void;
   on(type: EventType | "*" | "release", listener: (event: never) => void): () => void {
-    if (type !== "release") return listen(this.#client, type, listener);
-    suspensionOf(this.#client)?.attach();
-    return () => {};
+    if (type === "release") {
+      suspensionOf(this.#client)?.attach();
+      return () => {};
+    }
+    if (type !== "*" && !EVENT_TYPES.includes(type)) {
+      const known = ["*", ...EVENT_TYPES].join(", ");
+      throw new UsageError(`There is no event ${show(type)}; there are ${known}`);
+    }
+    checkListener(type, listener);
+    return this.#client.bus.listen(type, outward(this.#client, listener as Observer)); // it only gets its type
   }
 
   /**
@@ -481,18 +486,4 @@ export class Holdfast implements AsyncDisposable {
   #refuseIfClosed(): void {
     if (this.#client.closed) throw closedError(this.#client);
   }
-}
-
-/** Adds a listener of a client's events. Throws a `UsageError` for an unknown event. */
-function listen(
-  client: ClientState,
-  type: EventType | "*",
-  listener: (event: never) => void,
-): () => void {
-  if (type !== "*" && !EVENT_TYPES.includes(type)) {
-    const known = ["*", ...EVENT_TYPES].join(", ");
-    throw new UsageError(`There is no event ${show(type)}; there are ${known}`);
-  }
-  checkListener(type, listener);
-  return client.bus.listen(type, outward(client, listener as Observer)); // it only gets its type
 }

@@ -26,6 +26,8 @@ const RECENT_MS = 22_000;
 /** What the result is for. A stream of statistics and readiness are asked all day, and add no sync to the schedule. */
 export type HealthQuestion = "readiness" | "statistics" | "stream";
 
+type Answer = (value: unknown) => void;
+
 /**
  * Reads the store, and checks the endpoints whose last result is too old. Resolves to whether a primary can serve a call.
  * `keep` gets the checks, which may go on after that.
@@ -35,19 +37,19 @@ export async function checkHealth(
   question: HealthQuestion,
   keep: (work: Promise<unknown>) => void,
 ): Promise<boolean> {
-  if (client.sharedState !== undefined && !client.closed) {
-    startBackgroundTasks(client);
-    await new Promise((resolve, reject) => {
-      keep(inCallerScope(client, (scope) => readStore(scope, question, resolve)).catch(reject));
+  /** Waits until the task answers, which may be before its end. */
+  const untilAnswer = (task: (scope: IoScope, answer: Answer) => Promise<void>): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      startBackgroundTasks(client);
+      keep(inCallerScope(client, (scope) => task(scope, resolve)).catch(reject));
     });
+  if (client.sharedState !== undefined && !client.closed) {
+    await untilAnswer((scope, answer) => readStore(scope, question, answer));
   }
   const all = [...client.endpoints.values()];
   const due = all.filter((one) => ageMs(client, one) > maxAgeMs(client, one, question));
   if (due.length > 0 && !client.closed) {
-    startBackgroundTasks(client);
-    await new Promise((resolve, reject) => {
-      keep(inCallerScope(client, (scope) => check(scope, due, question, resolve)).catch(reject));
-    });
+    await untilAnswer((scope, answer) => check(scope, due, question, answer));
   }
   return !client.closed && all.some(canServeWrites);
 }
@@ -55,7 +57,7 @@ export async function checkHealth(
 async function readStore(
   scope: IoScope,
   question: HealthQuestion,
-  answer: (value: unknown) => void,
+  answer: Answer,
 ): Promise<void> {
   const { client } = scope;
   const isFirst = client.sharedState?.counts.syncs === 0;
@@ -74,7 +76,7 @@ async function check(
   scope: IoScope,
   due: readonly EndpointState[],
   question: HealthQuestion,
-  answer: (value: unknown) => void,
+  answer: Answer,
 ): Promise<void> {
   const { client } = scope;
   const isRecent = (one: EndpointState): boolean =>
@@ -90,7 +92,7 @@ async function check(
   const probing = Promise.all(due.map(async (one) => {
     // The monitor joins this check, and moves the circuit by it.
     one.probes.requestedAt = client.runtime.clock.now();
-    one.isReported = true;
+    one.isCheckRequested = true;
     await probe(scope, one, "full");
     if (!isKnown && mayBePrimary(one) && isWaking(one)) {
       // A call, so that it waits by the same options and in the same queue as the others.

@@ -37,7 +37,8 @@ export function frozenLimits({ runtime, settings: { pool } }: ClientState): Part
 export function limitsOf(
   { pool, probe }: Settings,
   connector: Connector,
-  { min, max }: { readonly min: number; readonly max: number },
+  min: number,
+  max: number,
 ): PoolLimits {
   const sleeps = connector.scalesToZero === true;
   const idleTimeoutMs = Math.min(pool.idleTimeoutMs || Infinity, ASLEEP_IDLE_MS);
@@ -51,19 +52,15 @@ export function limitsOf(
   };
 }
 
-/** What the owner of a pool does about its events. */
-export interface PoolCallbacks {
-  /** Takes in what the server reported in the handshake. */
-  readonly onHandshake: (connection: Connection, askedAt: number) => void;
-  /** Whether the endpoint answers. */
-  readonly isAlive: () => Promise<boolean>;
-}
-
-/** Turns the events of a pool into events of the client. */
+/**
+ * Turns the events of a pool into events of the client. `onHandshake` takes in what the server reported in the handshake;
+ * `isAlive` finds out whether the endpoint answers.
+ */
 export function watchPool(
   client: ClientState,
   id: string,
-  { onHandshake, isAlive }: PoolCallbacks,
+  onHandshake: (connection: Connection, askedAt: number) => void,
+  isAlive: () => Promise<boolean>,
 ): PoolWatch {
   return {
     opened: (connection, askedAt, because) => {
@@ -79,9 +76,8 @@ export function watchPool(
       onHandshake(connection, askedAt);
     },
     asksRole: () => needsReport(client, client.endpoints.get(id)),
-    closed: (because) => {
-      client.bus.emit({ type: "connection", endpoint: id, change: "closed", because });
-    },
+    closed: (because) =>
+      client.bus.emit({ type: "connection", endpoint: id, change: "closed", because }),
     keepsOne: () => keepsConnection(client, id),
     isPaused: () => client.suspension?.isPaused === true,
     refused: (failure, giveUp) => {

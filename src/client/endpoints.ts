@@ -12,7 +12,6 @@ import { noPromotionAttempts } from "../failover/rules/promotion-attempts.ts";
 import { freshHealth } from "../health/rules/health-state.ts";
 import { freshLoad, type Member } from "../model/topology.ts";
 import { createSketch } from "../observability/rules/latency.ts";
-import type { Connector } from "../ports/connector.ts";
 import type { Runtime } from "../ports/runtime.ts";
 import { createBudget } from "../call/rules/retry-budget.ts";
 import { freshPace } from "../time/pace.ts";
@@ -27,7 +26,6 @@ import { updatePanic } from "../health/panic-threshold.ts";
 import { createReplicationPositions } from "../topology/replication-positions.ts";
 import { createPlans } from "../statement/statement-cache.ts";
 import { Pool } from "../pool/pool.ts";
-import type { PoolEnvironment } from "../pool/pool-limits.ts";
 import { handleHandshake, isAlive } from "../health/probes/probe.ts";
 import { applyWithheldReports } from "../topology/split-brain.ts";
 import { RequestWatchdog } from "../async/request-watchdog.ts";
@@ -81,7 +79,6 @@ export function createClientState(
     sleepers: 0,
     panic: false,
     sharedState: undefined,
-    afterRequest: undefined,
     tickedUntil: 0,
     monitor: {
       timer: undefined,
@@ -134,7 +131,7 @@ export function addEndpoint(
 
 function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointState {
   const { endpoint: declared, connector } = config;
-  const { clock } = client.runtime;
+  const { clock, persistentIO, random } = client.runtime;
   const member: Member = {
     endpoint: declared,
     // That one of several hosts is the primary does not say which.
@@ -149,32 +146,32 @@ function addMember(client: ClientState, config: ConfiguredEndpoint): EndpointSta
     draining: false,
     load: freshLoad(),
   };
-  const { min: leastOpen, max: mostOpen, isMaxDefault = false } = client.settings.pool;
-  const limits = limitsOf(client.settings, connector, {
-    min: leastOpen,
-    max: config.maxConnections ?? client.raisedPoolMax ?? mostOpen,
-  });
-  const { min, max } = limits;
-  const bounds = { min, max, tolerance: client.settings.pool.latencyTolerance };
-  const place = placeOf(client.runtime, connector);
+  const { pool } = client.settings;
+  const max = config.maxConnections ?? client.raisedPoolMax ?? pool.max;
+  const limits = limitsOf(client.settings, connector, pool.min, max);
+  const bounds = { min: limits.min, max, tolerance: pool.latencyTolerance };
   const endpoint: EndpointState = {
     id: declared.id,
     connector,
     pool: new Pool(
       connector,
-      place,
+      {
+        clock,
+        // Connections are kept only if the connector has any and they may outlive a request.
+        keeps: persistentIO && connector.transport === "socket",
+        keepsSessions: persistentIO && connector.transport === "http",
+        invocation: () => client.runtime.invocation?.(),
+        offset: random(),
+      },
       {
         ...limits,
         ...frozenLimits(client),
-        isMaxDefault: isMaxDefault && config.maxConnections === undefined,
+        isMaxDefault: pool.isMaxDefault === true && config.maxConnections === undefined,
       },
-      watchPool(client, declared.id, {
-        onHandshake: (connection, askedAt) => {
-          const own = client.endpoints.get(declared.id);
-          if (own !== undefined) handleHandshake(client.scope, own, connection, askedAt);
-        },
-        isAlive: () => isAlive(client.scope, endpoint),
-      }),
+      watchPool(client, declared.id, (connection, askedAt) => {
+        const own = client.endpoints.get(declared.id);
+        if (own !== undefined) handleHandshake(client.scope, own, connection, askedAt);
+      }, () => isAlive(client.scope, endpoint)),
     ),
     member,
     circuit: closedCircuit,
@@ -308,19 +305,4 @@ async function closeEndpoint(
   if (limitMs > 0) await wait(client, undefined, limitMs, drained);
   endpoint.pool.destroyAll();
   await drained;
-}
-
-/** Connections are kept only if the connector has any and they may outlive a request. */
-function placeOf(
-  runtime: Runtime,
-  { transport }: Connector,
-): PoolEnvironment {
-  const { clock, persistentIO, random } = runtime;
-  return {
-    clock,
-    keeps: persistentIO && transport === "socket",
-    keepsSessions: persistentIO && transport === "http",
-    invocation: () => runtime.invocation?.(),
-    offset: random(),
-  };
 }

@@ -5,6 +5,7 @@
  */
 
 import { isQuiet } from "../health/probes/monitor.ts";
+import { isProber } from "../sharing/monitor-lease.ts";
 import type { ClientState } from "./client-state.ts";
 
 /**
@@ -21,11 +22,6 @@ export function changesPrimary({ settings: { recovery } }: ClientState): boolean
   return recovery.failover === "automatic" || recovery.failback === "automatic";
 }
 
-/** Whether other processes rely on its health checks. */
-export function probesForAll({ runtime, sharedState }: ClientState): boolean {
-  return runtime.coordinates === true || sharedState?.prober === "mine";
-}
-
 /**
  * Whether a connection to the endpoint stays open for health checks: only where they choose between servers, for calls,
  * for other processes or at the application's own interval. A failover has to reach a server that is full.
@@ -35,7 +31,7 @@ export function keepsConnection(client: ClientState, id: string): boolean {
   if (endpoints.size === 1 || endpoints.get(id)?.connector.scalesToZero === true) return false;
   if (!isQuiet(client)) return true;
   // An open connection keeps a Durable Object in memory, which is billed.
-  const isWanted = runtime.background && (probe.isIntervalGiven || probesForAll(client));
+  const isWanted = runtime.background && (probe.isIntervalGiven || isProber(client));
   return probe.intervalMs > 0 && (isWanted || changesPrimary(client));
 }
 

@@ -13,13 +13,6 @@ import { ProcessScope } from "./process-scope.ts";
 import { inOwnScope, type RequestScope } from "./request-scope.ts";
 import { closeWhenUnreachable } from "./usage.ts";
 
-/** What a session is told of its request. */
-export interface GivenRequest {
-  readonly waitUntil?: WaitUntil | undefined;
-  /** The runtime's own execution context, of which a request has one. */
-  readonly context?: object | undefined;
-}
-
 /**
  * The source of the client's own calls.
  *
@@ -36,7 +29,9 @@ export function sourceOfClient(client: ClientState): ScopeSource {
 /** The source of a session's calls. `isBound`: it refuses calls of another request than the given one. */
 export function sourceOfSession(
   ofClient: ScopeSource,
-  { waitUntil, context }: GivenRequest,
+  waitUntil: WaitUntil | undefined,
+  /** The runtime's own execution context, of which a request has one. */
+  context: object | undefined,
   isBound: boolean,
 ): ScopeSource {
   const { client } = ofClient;

@@ -143,19 +143,13 @@ export class RequestScope implements IoScope {
 
   #open(endpoint: EndpointState): RequestPool {
     const { clock, random } = this.client.runtime;
-    const watch = watchPool(this.client, endpoint.id, {
-      onHandshake: (connection, askedAt) => {
-        handleHandshake(this, endpoint, connection, askedAt);
-        // The handshake may have begun a new generation of connections, to which this first one
-        // belongs.
-        this.#pools.get(endpoint)?.follow(this.#maxOf(endpoint));
-      },
-      isAlive: () => isAlive(this, endpoint),
-    });
-    const limits = limitsOf(this.client.settings, endpoint.connector, {
-      min: 0,
-      max: this.#maxOf(endpoint),
-    });
+    const watch = watchPool(this.client, endpoint.id, (connection, askedAt) => {
+      handleHandshake(this, endpoint, connection, askedAt);
+      // The handshake may have begun a new generation of connections, to which this first one
+      // belongs.
+      this.#pools.get(endpoint)?.follow(this.#maxOf(endpoint));
+    }, () => isAlive(this, endpoint));
+    const limits = limitsOf(this.client.settings, endpoint.connector, 0, this.#maxOf(endpoint));
     return new RequestPool(
       {
         endpoint,

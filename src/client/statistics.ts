@@ -17,7 +17,7 @@ import type { ClientState, EndpointState } from "./client-state.ts";
 import { hostsOf, isInUse } from "../health/hosts.ts";
 import { shownRole } from "./host-events.ts";
 import { withAllHosts } from "./host-statistics.ts";
-import type { BookmarkStats, EndpointStats, Stats, TotalStats } from "./stats-types.ts";
+import type { EndpointStats, Stats, TotalStats } from "./stats-types.ts";
 import { shownHealth } from "../health/suspicion.ts";
 
 /** Reads all statistics. */
@@ -25,6 +25,7 @@ export function readStats(client: ClientState): Stats {
   const now = client.runtime.clock.now();
   const endpoints = [...client.endpoints.values()];
   const all = endpoints.filter((one) => isInUse(client, one)).map((one) => rowOf(client, one, now));
+  const { history: _, ...bookmarks } = client.replicationPositions;
   const stats: Stats = {
     dialect: client.dialect,
     endpoints: all,
@@ -36,7 +37,7 @@ export function readStats(client: ClientState): Stats {
     failedCalls: client.failedCalls,
     panic: client.panic,
     retryBudget: balance(client.budget, now),
-    bookmarks: bookmarkStats(client),
+    bookmarks,
     alerts: alertStats(client.alerting),
     buffer: bufferStats(client.waitQueue),
     sharing: undefined,
@@ -47,12 +48,14 @@ export function readStats(client: ClientState): Stats {
   return stats;
 }
 
-function bookmarkStats({ replicationPositions }: ClientState): BookmarkStats {
-  const { history: _, ...counts } = replicationPositions;
-  return counts;
+function percentilesOf(
+  endpoints: readonly EndpointState[],
+  now: number,
+): Pick<TotalStats, "p50Ms" | "p95Ms" | "p99Ms"> {
+  const sketches = endpoints.map((one) => one.latencySketch);
+  const [p50Ms = 0, p95Ms = 0, p99Ms = 0] = quantiles(sketches, [0.5, 0.95, 0.99], now);
+  return { p50Ms, p95Ms, p99Ms };
 }
-
-const QUANTILES = [0.5, 0.95, 0.99];
 
 /** The row of a declared endpoint. */
 function rowOf(client: ClientState, used: EndpointState, now: number): EndpointStats {
@@ -67,7 +70,6 @@ function rowOf(client: ClientState, used: EndpointState, now: number): EndpointS
 function endpointStats(client: ClientState, endpoint: EndpointState, now: number): EndpointStats {
   const { member, vitals } = endpoint;
   const { endpoint: declared, load } = member;
-  const [p50Ms = 0, p95Ms = 0, p99Ms = 0] = quantiles([endpoint.latencySketch], QUANTILES, now);
   const refused = refusedLogin(endpoint);
   const code = codeOf(refused) ?? refused?.kind;
   const health = shownHealth(client, endpoint);
@@ -99,9 +101,7 @@ function endpointStats(client: ClientState, endpoint: EndpointState, now: number
     perSecond: (signs.window.calls * 1_000) / windowMs,
     window: signs.window,
     latencyMs: load.latencyMs,
-    p50Ms,
-    p95Ms,
-    p99Ms,
+    ...percentilesOf([endpoint], now),
     answers: { count: endpoint.latencySketch.count, totalMs: endpoint.latencySketch.totalMs },
     slowness: signs.slowness,
     lagMs: load.lagMs,
@@ -125,11 +125,6 @@ function totalStats(
   all: readonly EndpointStats[],
   now: number,
 ): TotalStats {
-  const [p50Ms = 0, p95Ms = 0, p99Ms = 0] = quantiles(
-    endpoints.map((s) => s.latencySketch),
-    QUANTILES,
-    now,
-  );
   const sum = (read: (one: EndpointStats) => number): number => sumOf(all.map(read));
   return {
     endpoints: all.length,
@@ -137,9 +132,7 @@ function totalStats(
     answered: sum((one) => one.answered),
     failed: sum((one) => one.failed),
     perSecond: sum((one) => one.perSecond),
-    p50Ms,
-    p95Ms,
-    p99Ms,
+    ...percentilesOf(endpoints, now),
     score: all.length === 0 ? 0 : sum((one) => one.score) / all.length,
     connections: sum((one) => one.pool.size),
     waiting: sum((one) => one.pool.waiting),

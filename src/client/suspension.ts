@@ -80,7 +80,7 @@ class IdleSuspension implements Suspension {
     const now = this.#usedAt = client.runtime.clock.now();
     const wasPaused = this.isPaused;
     this.#pausedAt = undefined;
-    const isNew = (waitUntil !== undefined || this.#isAttached) && this.#takeOver(waitUntil, now);
+    const isNew = this.#takeOver(waitUntil, now);
     if (this.#holder !== undefined && (isNew || wasPaused)) this.#checkIn(this.#pauseAt - now);
     if (!wasPaused) return;
     planProbes(client);
@@ -96,13 +96,14 @@ class IdleSuspension implements Suspension {
   awaitClosing(waitUntil: WaitUntil | undefined): void {
     if (!this.isPaused || this.#holder !== undefined) return;
     const now = this.#client.runtime.clock.now();
-    if ((waitUntil === undefined && !this.#isAttached) || !this.#takeOver(waitUntil, now)) return;
+    if (!this.#takeOver(waitUntil, now)) return;
     this.#pausedAt = now;
     this.#checkIn(0);
   }
 
   /** Gives the present request a promise in place of the holder's, unless it ends sooner. Returns whether it did. */
   #takeOver(given: WaitUntil | undefined, now: number): boolean {
+    if (given === undefined && !this.#isAttached) return false;
     const { runtime, endpoints } = this.#client;
     const { waitUntil: found, leftMs } = runtime.invocation?.() ?? {};
     const waitUntil = given ?? found;
@@ -164,7 +165,9 @@ class IdleSuspension implements Suspension {
       if (this.#isBusy) this.#usedAt = now;
       const leftMs = this.#pauseAt - now;
       if (leftMs > 0 && !client.over) return this.#checkIn(leftMs);
-      this.#pause(now);
+      this.#pausedAt = now;
+      for (const giveBack of this.onPause) giveBack();
+      for (const { pool } of client.endpoints.values()) pool.closeIdleOnes();
       // A listener of the closed connections may have made a call.
       if (this.#pausedAt === undefined) return;
     }
@@ -172,12 +175,6 @@ class IdleSuspension implements Suspension {
     if (!this.#isQuiet && now < limitAt) return this.#checkIn(POLL_MS);
     this.#holder = undefined;
     holder.settle();
-  }
-
-  #pause(now: number): void {
-    this.#pausedAt = now;
-    for (const giveBack of this.onPause) giveBack();
-    for (const { pool } of this.#client.endpoints.values()) pool.closeIdleOnes();
   }
 
   /** Whether no connection is open, being opened or being closed, but for reserved ones. */

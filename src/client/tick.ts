@@ -8,7 +8,7 @@
 import { startBackgroundTasks } from "./background-tasks.ts";
 import { sweepIfDue } from "../health/outlier-detection.ts";
 import { planProbes, runDueProbes, startMonitor } from "../health/probes/monitor.ts";
-import type { ClientState, IoScope } from "./client-state.ts";
+import type { IoScope } from "./client-state.ts";
 
 /**
  * After this time without a tick, calls serve as trials of an endpoint that is down: two runs of a
@@ -36,12 +36,9 @@ export async function tick(scope: IoScope): Promise<TickResult> {
   await runDueProbes(scope);
   sweepIfDue(client, clock.now());
   for (const capability of client.capabilities) await capability.afterProbes?.(scope);
-  return { nextInMs: nextInMs(client) };
-}
-
-function nextInMs(client: ClientState): number {
-  const due = [planProbes(client)];
-  const now = client.runtime.clock.now();
-  for (const capability of client.capabilities) due.push(capability.dueAt?.(client) ?? Infinity);
-  return Math.max(1, Math.min(...due, AWAITED_MS + now) - now);
+  const dueAt = Math.min(
+    planProbes(client),
+    ...client.capabilities.map((one) => one.dueAt?.(client) ?? Infinity),
+  );
+  return { nextInMs: Math.max(1, Math.min(dueAt - clock.now(), AWAITED_MS)) };
 }

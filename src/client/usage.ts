@@ -9,8 +9,9 @@
 import { UsageError } from "../errors.ts";
 import { closeClient } from "./endpoints.ts";
 import { planProbes } from "../health/probes/monitor.ts";
-import { changesPrimary, hasListeners, probesForAll, worksWithoutCalls } from "./idle-duties.ts";
+import { changesPrimary, hasListeners, worksWithoutCalls } from "./idle-duties.ts";
 import { digest } from "../sharing/rules/identity/server-name.ts";
+import { isProber } from "../sharing/monitor-lease.ts";
 import type { ClientState, Usage } from "./client-state.ts";
 import { lastCalledAt } from "../health/probes/is-monitored.ts";
 
@@ -43,7 +44,7 @@ export function beginUsage(client: ClientState): Usage {
     unusedSince: () => unusedSince(client, usage),
     isReplaced: () => isReplaced(client, usage),
     isWatched: () =>
-      isFollowed() || hasListeners(client) || probesForAll(client) ||
+      isFollowed() || hasListeners(client) || isProber(client) ||
       (usage.listens > 0 && client.endpoints.size > 1),
     mayBeRead: () => isRecent(usage.watchedAt, UNUSED_MS) || worksWithoutCalls(client),
     followsStore: () => isFollowed() || isRecent(now, WATCHED_MS),

@@ -40,7 +40,7 @@ export function createPoolProxy(
   return new PoolProxy(connector, {
     clock: runtime.clock,
     offset: runtime.random(),
-    limits: limitsOf(settings, connector, { min: 0, max: connections - FOR_PROBES }),
+    limits: limitsOf(settings, connector, 0, connections - FOR_PROBES),
     acquireTimeoutMs: settings.pool.acquireTimeoutMs,
     idleTransactionMs,
     own: settings,

@@ -40,7 +40,7 @@ export function whyNeverPromoted({ settings, endpoints }: FailoverClient): strin
 
 /** Whether this process does the regular work for all that share its store. */
 export function actsForAll(client: FailoverClient): boolean {
-  return client.sharedState === undefined || isProber(client, client.sharedState);
+  return client.sharedState === undefined || isProber(client);
 }
 
 /** Other endpoints that are the primary, or a further address of it, and not known to be down. */

@@ -218,7 +218,7 @@ export interface HealthEndpoint extends TopologyEndpoint {
   /** By the shared state it may not follow the primary. That counts until it has answered a check. */
   mayBeOutdated?: boolean;
   /** A check has run for an operator, who cannot wait for further ones. */
-  isReported?: boolean;
+  isCheckRequested?: boolean;
   /** When the outage began that the store has recorded. It decides no call. */
   downSince?: number | undefined;
   /** Since when other processes suspect it, and until when that holds without news from the store. */

@@ -27,9 +27,9 @@ export function hasOnlyFailed(endpoint: HealthEndpoint): boolean {
 
 /** The health that an operator is shown. A new client does not live to see the failures that take an endpoint down. */
 export function shownHealth(client: HealthClient, endpoint: HealthEndpoint): HealthState {
-  const { health: { state }, downSince = -Infinity, isReported } = endpoint;
+  const { health: { state }, downSince = -Infinity, isCheckRequested } = endpoint;
   const isDown = refusedLogin(endpoint) !== undefined || answeredAt(endpoint) < downSince ||
-    (hasOnlyFailed(endpoint) && isReported === true);
+    (hasOnlyFailed(endpoint) && isCheckRequested === true);
   if (isDown) return "down";
   return state === "alive" && isSuspect(client, endpoint) ? "suspect" : state;
 }

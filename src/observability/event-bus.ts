@@ -66,13 +66,14 @@ export class EventBus {
     // cause first.
     if (this.#pending.length > 1) return;
     for (let next = this.#pending[0]; next !== undefined; next = this.#pending[0]) {
-      this.#notify(this.#listeners.get(next.type), next);
-      this.#notify(this.#listeners.get("*"), next);
+      this.#notify(next.type, next);
+      this.#notify("*", next);
       this.#pending.shift();
     }
   }
 
-  #notify(listeners: ReadonlySet<Observer> | undefined, event: HoldfastEvent): void {
+  #notify(type: EventType | "*", event: HoldfastEvent): void {
+    const listeners = this.#listeners.get(type);
     if (listeners === undefined) return;
     for (const listener of listeners) tellQuietly(listener, event);
   }
@@ -82,18 +83,13 @@ export class EventBus {
 export function tellQuietly<E>(listener: (event: E) => unknown, event: E): void {
   try {
     const result = listener(event);
-    if (isThenable(result)) Promise.resolve(result).catch(ignore);
+    // The rejection of a promise has to be handled, or it would end the process.
+    if (typeof result === "object" && result !== null && "then" in result) {
+      Promise.resolve(result).catch(ignore);
+    }
   } catch {
     // The listener's error is its own affair.
   }
-}
-
-/**
- * Whether a listener returned a promise. Its rejection has to be handled, or it would end the
- * process.
- */
-function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return typeof value === "object" && value !== null && "then" in value;
 }
 
 export function ignore(): void {}

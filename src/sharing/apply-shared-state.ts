@@ -9,15 +9,15 @@ import { recordLag } from "../health/rules/replication-lag.ts";
 import { withHosts } from "./host-entries.ts";
 import { translateAgain } from "./server-identity.ts";
 import { declaredId } from "../model/endpoint.ts";
-import { adopt, type Adoption, validMs } from "./rules/adopt.ts";
+import { adopt, validMs } from "./rules/adopt.ts";
 import type { CachedEndpoint, CachedSnapshot } from "./rules/merge.ts";
-import { isOver, type Ramp } from "../health/rules/slow-start.ts";
+import { isOver } from "../health/rules/slow-start.ts";
 import { moveCircuit, rescore } from "../health/circuit-breaker.ts";
 import { findingsValidMs, isProber } from "./monitor-lease.ts";
 import { forget } from "../health/rules/load.ts";
 import { applyRoles } from "./follow-roles.ts";
 import { probeSoon } from "../health/probes/monitor.ts";
-import { isFresh } from "./shared-state.ts";
+import { entryOf, isFresh } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { answeredAt } from "../topology/split-brain.ts";
 import { updateHealth } from "../health/health-state.ts";
@@ -33,33 +33,29 @@ export function applySnapshot(
 ): void {
   sharedState.isApplying = true;
   try {
-    applyAll(client, sharedState, cached);
+    applyRoles(client, sharedState, cached);
+    for (const entry of withHosts(client, cached.endpoints)) {
+      const endpoint = client.endpoints.get(entry.id);
+      if (endpoint === undefined) continue;
+      const open = openChange(endpoint.shared.changes = entry.changes ?? []);
+      endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
+      applyRemoval(client, endpoint, entry);
+      applyLag(client, sharedState, endpoint, entry);
+      applyCircuit(client, endpoint, entry, cached);
+      const since = entry.suspectSince;
+      endpoint.suspicion = since === undefined
+        ? undefined
+        : { since, until: cached.takenAt + validMs(cached.nextSyncMs) };
+      const isUnchecked = since !== undefined &&
+        since > (endpoint.probes.runningSince ?? endpoint.probes.endedAt);
+      if (!(entry.accused || isUnchecked) || !isProber(client)) continue;
+      probeSoon(client, endpoint);
+      // A caller elsewhere has waited long enough: the check whether the endpoint is alive starts at
+      // once.
+      client.failoverMemory.slowPrimaryWatch?.begin(endpoint, client.scope);
+    }
   } finally {
     sharedState.isApplying = false;
-  }
-}
-
-function applyAll(client: SharingClient, sharedState: SharedState, cached: CachedSnapshot): void {
-  applyRoles(client, sharedState, cached);
-  for (const entry of withHosts(client, cached.endpoints)) {
-    const endpoint = client.endpoints.get(entry.id);
-    if (endpoint === undefined) continue;
-    const open = openChange(endpoint.shared.changes = entry.changes ?? []);
-    endpoint.downSince = open?.change === "down" ? cached.takenAt - open.agoMs : undefined;
-    applyRemoval(client, endpoint, entry);
-    applyLag(client, sharedState, endpoint, entry);
-    applyCircuit(client, endpoint, entry, { share: sharedState, cached });
-    const since = entry.suspectSince;
-    endpoint.suspicion = since === undefined
-      ? undefined
-      : { since, until: cached.takenAt + validMs(cached.nextSyncMs) };
-    const isUnchecked = since !== undefined &&
-      since > (endpoint.probes.runningSince ?? endpoint.probes.endedAt);
-    if (!(entry.accused || isUnchecked) || !isProber(client, sharedState)) continue;
-    probeSoon(client, endpoint);
-    // A caller elsewhere has waited long enough: the check whether the endpoint is alive starts at
-    // once.
-    client.failoverMemory.slowPrimaryWatch?.begin(endpoint, client.scope);
   }
 }
 
@@ -84,11 +80,11 @@ export function applyToOpenCircuit(
   endpoint: SharingEndpoint,
 ): void {
   const { cached } = sharedState;
-  const entry = cached?.endpoints.find((one) => one.id === endpoint.id);
+  const entry = entryOf(sharedState, endpoint.id);
   if (cached === undefined || entry === undefined || entry.phase === "isolated") return;
   if (!isFresh(sharedState, client.runtime.clock.now())) return;
   if (entry.held || entry.phase !== "closed") {
-    applyCircuit(client, endpoint, entry, { share: sharedState, cached });
+    applyCircuit(client, endpoint, entry, cached);
   }
 }
 
@@ -96,60 +92,38 @@ function applyCircuit(
   client: SharingClient,
   endpoint: SharingEndpoint,
   entry: CachedEndpoint,
-  { share, cached }: { readonly share: SharedState; readonly cached: CachedSnapshot },
+  cached: CachedSnapshot,
 ): void {
   const { circuit, shared: { adopted } } = endpoint;
+  const now = client.runtime.clock.now();
   const adoption = adopt(entry, { circuit, answeredAt: answeredAt(endpoint), adopted }, {
-    now: client.runtime.clock.now(),
+    now,
     fleet: cached.fleet,
     nextSyncMs: cached.nextSyncMs,
     random: client.runtime.random(),
   });
   endpoint.shared.adopted = adoption.adopted;
-  // The process that probes for all goes by its own probes.
-  if (isProber(client, share) && adoption.event?.type === "told" && entry.held) return;
-  applyCircuitEvent(client, endpoint, entry, adoption);
-  applySlowStart(client, endpoint, adoption.ramp);
-}
-
-function applyCircuitEvent(
-  client: SharingClient,
-  endpoint: SharingEndpoint,
-  entry: CachedEndpoint,
-  { event }: Adoption,
-): void {
-  if (event === undefined) return;
-  if (event.type === "told") {
-    return moveCircuit(
-      client,
-      endpoint,
-      event,
-      `other processes found it down${entry.because && ": "}${entry.because}`,
-    );
+  const { event, ramp } = adoption;
+  if (event?.type === "told") {
+    // The process that probes for all goes by its own probes.
+    if (isProber(client) && entry.held) return;
+    const because = `other processes found it down${entry.because && ": "}${entry.because}`;
+    moveCircuit(client, endpoint, event, because);
+  } else if (event?.type === "isolate" || event?.type === "release") {
+    // An operator may have isolated the endpoint in this process as well.
+    if (event.type === "isolate" || !endpoint.shared.isIsolatedHere) {
+      moveCircuit(client, endpoint, event, "by hand, for all");
+    }
+  } else if (event !== undefined) {
+    if (event.type === "recovered") {
+      updateHealth(client, endpoint, { type: "recovered" });
+      forget(endpoint.member.load);
+    }
+    moveCircuit(client, endpoint, event, "other processes found it healthy again");
   }
-  // An operator may have isolated the endpoint in this process as well.
-  if (event.type === "release" && endpoint.shared.isIsolatedHere) return;
-  if (event.type === "isolate" || event.type === "release") {
-    return moveCircuit(client, endpoint, event, "by hand, for all");
-  }
-  if (event.type === "recovered") {
-    updateHealth(client, endpoint, { type: "recovered" });
-    forget(endpoint.member.load);
-  }
-  moveCircuit(client, endpoint, event, "other processes found it healthy again");
-}
-
-/**
- * Slow start of all processes together: each sends the same share of its load, and the shares add
- * up to that of the whole.
- */
-function applySlowStart(
-  client: SharingClient,
-  endpoint: SharingEndpoint,
-  ramp: Ramp | undefined,
-): void {
-  if (ramp === undefined || isOver(ramp, client.runtime.clock.now())) return;
-  if (endpoint.circuit.phase !== "closed") return;
+  // Slow start of all processes together: each sends the same share of its load, and the shares add
+  // up to that of the whole.
+  if (ramp === undefined || isOver(ramp, now) || endpoint.circuit.phase !== "closed") return;
   const isNew = endpoint.ramp === undefined;
   endpoint.ramp = ramp;
   if (isNew) {

@@ -28,28 +28,25 @@ const SILENT_MS = 2_000;
 
 /** Builds the next report. */
 export function buildReport(client: SharingClient, sharedState: SharedState, now: number): Report {
-  if (sharedState.reporter === "") sharedState.reporter = drawReporter(client);
-  sharedState.seq++;
+  sharedState.reporter ||= drawReporter(client);
   return {
     v: SHARED_STATE_FORMAT,
     reporter: sharedState.reporter,
-    seq: sharedState.seq,
+    seq: sharedState.counts.syncs,
     sinceMs: sharedState.isCounted ? Math.max(1, now - sharedState.answeredAt) : 0,
     ...(!isSteady(sharedState) && { occasional: true }),
     ...(client.runtime.coordinates === true
       ? { prober: true }
-      : isProber(client, sharedState)
-      ? { looks: true }
-      : {}),
-    endpoints: [...client.endpoints.values()].map((endpoint) => ({
-      ...endpointReportOf(client, endpoint, now),
-      ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
-    })),
+      : isProber(client) && { looks: true }),
+    endpoints: [...client.endpoints.values()].map((endpoint) =>
+      endpointReportOf(client, sharedState, endpoint, now)
+    ),
   };
 }
 
 function endpointReportOf(
-  { topology }: SharingClient,
+  client: SharingClient,
+  sharedState: SharedState,
   endpoint: SharingEndpoint,
   now: number,
 ): EndpointReport {
@@ -57,7 +54,7 @@ function endpointReportOf(
   const { role, generation, confirmedAt } = member;
   // Only the primary's report shows whether a replica follows it.
   const isJudged = endpoint.mayBeOutdated !== true ||
-    topology.members.some((one) => one.role === "primary" && one.said !== undefined);
+    client.topology.members.some((one) => one.role === "primary" && one.said !== undefined);
   const knowsRole = isJudged && confirmedAt !== undefined && confirmedAt !== shared.roleAt &&
     (role === "primary" || (role === "replica" && member.claim === undefined));
   const { lagMs } = member.load;
@@ -69,17 +66,12 @@ function endpointReportOf(
     ...silenceOf(endpoint, now),
     ...(failure && { failure }),
     ...(role === "outdated" && member.said && { outdatedAgoMs: now - member.said.at }),
-    ...(knowsRole
-      ? {
-        role: {
-          role,
-          ...(generation === undefined ? {} : { generation }),
-          agoMs: now - confirmedAt,
-        },
-      }
-      : {}),
-    ...(knowsLag ? { lag: { lagMs, agoMs: now - shared.lagAt } } : {}),
-    ...(shared.trial === undefined ? {} : { trial: shared.trial }),
+    ...(knowsRole && {
+      role: { role, ...(generation !== undefined && { generation }), agoMs: now - confirmedAt },
+    }),
+    ...(knowsLag && { lag: { lagMs, agoMs: now - shared.lagAt } }),
+    ...(shared.trial && { trial: shared.trial }),
+    ...(mayCheck(client, sharedState, endpoint) && { checks: true }),
   };
 }
 

@@ -12,7 +12,7 @@
  */
 
 import { syncWithCall } from "./sync-schedule.ts";
-import { isFresh } from "./shared-state.ts";
+import { isFresh, isStoreWell } from "./shared-state.ts";
 import { awaitMeasurements } from "../call/await-measurements.ts";
 import { pickPreferred } from "../routing/select-endpoint.ts";
 import { NEARBY_MS } from "../topology/rules/confirmation.ts";
@@ -27,11 +27,9 @@ const POLL_MS = 2;
  * Whether calls still wait for the shared state. Nearly always two comparisons. A client that had no call for a while is cold too: its state may be outdated, also by a failover.
  */
 export function isColdStart({ sharedState }: SharingClient, now: number): boolean {
-  if (sharedState === undefined) return false;
-  const { cached, circuit } = sharedState;
-  if (cached !== undefined && isFresh(sharedState, now)) return false;
+  if (sharedState === undefined || isFresh(sharedState, now)) return false;
   // Calls do not wait for a store that has failed.
-  if (circuit.phase !== "closed" || circuit.failures > 0) return false;
+  if (!isStoreWell(sharedState)) return false;
   return sharedState.coldFor !== lastSnapshotAt(sharedState) || now < sharedState.coldUntil;
 }
 

@@ -47,7 +47,7 @@ export function applyRoles(
     // restored backup.
     const isDisputed = role.role === "primary" && primaries.length > 1;
     updateTopology(client, { type: "hinted", id, role: isDisputed ? "unknown" : role.role });
-    if (contradicts(endpoint, role)) checkClaim(client, endpoint, role);
+    checkClaim(client, endpoint, role);
   }
   for (const entry of cached.endpoints) noteOutdated(client, entry);
 }
@@ -128,29 +128,25 @@ function latestPrimaries(words: readonly CachedEndpoint[]): readonly string[] {
     other,
   ) => (other.generation ?? 0) - (one.generation ?? 0) || other.at - one.at);
   if (latest === undefined) return [];
-  const rivals = others.filter(({ generation, at }) =>
-    generation !== undefined && latest.generation !== undefined && at > latest.at - AT_ONCE_MS
+  const rivals = others.filter(({ generation }) =>
+    generation !== undefined && latest.generation !== undefined
   );
   return [latest, ...rivals].map(({ id }) => id);
 }
 
-function contradicts(
-  { member }: SharingEndpoint,
-  told: NonNullable<CachedEndpoint["role"]>,
-): boolean {
-  if (member.confirmedAt === undefined || told.at <= member.confirmedAt) return false;
-  return told.role !== member.role ||
-    (told.generation !== undefined && told.generation !== member.generation);
-}
-
-/** Has the endpoint probed, by the background monitor or beside the next call. */
+/** If a newer claim contradicts the endpoint, has it probed, by the background monitor or beside the next call. */
 function checkClaim(
   client: SharingClient,
   endpoint: SharingEndpoint,
-  { role, generation }: NonNullable<CachedEndpoint["role"]>,
+  { role, generation, at }: NonNullable<CachedEndpoint["role"]>,
 ): void {
+  const { member } = endpoint;
+  if (member.confirmedAt === undefined || at <= member.confirmedAt) return;
+  if (role === member.role && (generation === undefined || generation === member.generation)) {
+    return;
+  }
   const now = client.runtime.clock.now();
-  const claim = `${role} ${generation ?? ""}`;
+  const claim = `${role} ${generation}`;
   const { rejectedClaim } = endpoint.shared;
   if (rejectedClaim?.claim === claim && now - rejectedClaim.at < REFUTED_MS) return;
   endpoint.shared.rejectedClaim = { claim, at: now };

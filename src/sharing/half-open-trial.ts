@@ -10,6 +10,7 @@ import { isLoginError } from "../health/unavailable-reason.ts";
 import { probe } from "../health/probes/probe.ts";
 import type { CachedEndpoint } from "./rules/merge.ts";
 import { agedPauseMs } from "./rules/shared-circuit.ts";
+import { entryOf } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 
 /** The endpoints whose trial the last snapshot grants to this process, unless it has begun. */
@@ -47,7 +48,7 @@ export function endTrial(
   shared.granted.isRunning = false;
   if (!passed && isLoginError(lastError)) return;
   const now = runtime.clock.now();
-  const entry = sharedState.cached?.endpoints.find((one) => one.id === id);
+  const entry = entryOf(sharedState, id);
   const ageMs = now - (entry?.suspectSince ?? entry?.openedAt ?? now);
   // In a long outage that it knows of, the store expects a failure.
   const isKnown = downSince !== undefined || entry?.phase !== "closed";

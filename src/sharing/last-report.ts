@@ -8,7 +8,7 @@
 import { wait } from "../async/wait.ts";
 import { POLL_MS } from "../health/probes/cross-request-probe.ts";
 import { endTrial } from "./half-open-trial.ts";
-import { isSyncing } from "./shared-state.ts";
+import { isStoreWell, isSyncing } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint, SharingScope } from "./state.ts";
 import { sync } from "./sync.ts";
 import { FAILED_PROBE, updateHealth } from "../health/health-state.ts";
@@ -39,32 +39,24 @@ export function outlastReport(scope: SharingScope, sharedState: SharedState): vo
 
 /** Finishes the sync and the checks under way, and reports what is new. `undefined`: there is nothing to do. */
 export function lastReport(client: SharingClient): Promise<void> | undefined {
-  const { sharedState, runtime: { clock }, endpoints, running } = client;
+  const { sharedState, runtime: { clock } } = client;
   if (sharedState === undefined) return undefined;
-  const hasWork = sharedState.hasNews || running > 0 ||
-    isSyncing(client, sharedState, clock.now()) ||
-    [...endpoints.values()].some((one) => isBeingJudged(client, one));
-  return hasWork ? finish(client, sharedState) : undefined;
-}
-
-async function finish(client: SharingClient, sharedState: SharedState): Promise<void> {
-  const { clock } = client.runtime;
   const judged = (): SharingEndpoint[] =>
     [...client.endpoints.values()].filter((one) => isBeingJudged(client, one));
   const isBusy = (): boolean =>
     client.running > 0 || isSyncing(client, sharedState, clock.now()) ||
     judged().some((one) => !isOverdue(client, one));
-  while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
-  for (const endpoint of judged()) {
-    endTrial(client, sharedState, endpoint, false);
-    updateHealth(client, endpoint, FAILED_PROBE);
-  }
-  const { circuit, hasNews } = sharedState;
-  // A store that has just failed would only delay the end.
-  if (hasNews && circuit.phase === "closed" && circuit.failures === 0) {
-    await sync(client, sharedState);
-  }
-  await allDelivered(client);
+  const finish = async (): Promise<void> => {
+    while (!client.over && isBusy()) await wait(client, undefined, POLL_MS);
+    for (const endpoint of judged()) {
+      endTrial(client, sharedState, endpoint, false);
+      updateHealth(client, endpoint, FAILED_PROBE);
+    }
+    // A store that has just failed would only delay the end.
+    if (sharedState.hasNews && isStoreWell(sharedState)) await sync(client, sharedState);
+    await allDelivered(client);
+  };
+  return sharedState.hasNews || isBusy() || judged().length > 0 ? finish() : undefined;
 }
 
 /** Whether a check is under way whose result others need: a trial, one after a failure or a doubt about the role, or one that is overdue. */

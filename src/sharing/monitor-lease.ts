@@ -8,7 +8,7 @@
  */
 
 import { validMs } from "./rules/adopt.ts";
-import { isFresh, isLeasing } from "./shared-state.ts";
+import { entryOf, isFresh, isLeasing, isStoreWell } from "./shared-state.ts";
 import type { SharedState, SharingClient, SharingEndpoint } from "./state.ts";
 import { probesByClock } from "../health/probes/is-monitored.ts";
 import { boundOf, succeeds, withTimeout } from "../async/wait.ts";
@@ -20,8 +20,8 @@ const PROBER = "prober";
 const RENEW_RATIO = 1 / 3;
 
 /** Whether this process probes for all: it holds the lease, or it is the coordinator. */
-export function isProber(client: SharingClient, sharedState: SharedState): boolean {
-  return client.runtime.coordinates === true || sharedState.prober === "mine";
+export function isProber({ runtime, sharedState }: SharingClient): boolean {
+  return runtime.coordinates === true || sharedState?.prober === "mine";
 }
 
 /** Whether another process probes this endpoint, and its findings arrive here. */
@@ -32,32 +32,24 @@ export function isMonitoredElsewhere(client: SharingClient, endpoint: SharingEnd
   const { circuit, shared: { adopted } } = endpoint;
   // An endpoint that is out in every process is probed by the one that was granted the trial.
   const isOut = adopted?.kind === "open" && circuit.phase === "open";
-  if (isProber(client, sharedState)) {
-    const entry = sharedState.cached?.endpoints.find(({ id }) => id === endpoint.id);
+  if (isProber(client)) {
+    const entry = entryOf(sharedState, endpoint.id);
     return isOut && agedPauseMs(now - (entry?.openedAt ?? now), client.settings.sharing.rules) > 0;
   }
   if (isOut) return true;
   // The snapshot is old although the store answers: the client is idle, and its next call will ask the store.
   if (!isFresh(sharedState, now)) {
-    const { cached, circuit: ofStore } = sharedState;
-    return cached !== undefined && ofStore.phase === "closed" && ofStore.failures === 0 &&
+    return sharedState.cached !== undefined && isStoreWell(sharedState) &&
       client.usage?.isWatched() !== true && sharedState.prober === "theirs";
   }
   if (sharedState.cached?.probes !== true && sharedState.prober !== "theirs") return false;
   // Until the shared state and this process agree about an endpoint, each process probes it for
   // itself.
-  if (endpoint.shared.adopted !== undefined) return true;
-  const isWell = endpoint.health.state === "alive" && endpoint.circuit.phase === "closed";
-  return isWell &&
-    now - roleReportedAt(sharedState, endpoint.id) <= findingsValidMs(client, sharedState);
-}
-
-/**
- * When a process last heard the endpoint's role from the endpoint itself. The elected process may
- * not know this endpoint, or not reach it.
- */
-function roleReportedAt({ cached }: SharedState, id: string): number {
-  return cached?.endpoints.find((one) => one.id === id)?.role?.at ?? -Infinity;
+  if (adopted !== undefined) return true;
+  if (endpoint.health.state !== "alive" || circuit.phase !== "closed") return false;
+  // The elected process may not know this endpoint, or not reach it.
+  const roleReportedAt = entryOf(sharedState, endpoint.id)?.role?.at ?? -Infinity;
+  return now - roleReportedAt <= findingsValidMs(client, sharedState);
 }
 
 /**

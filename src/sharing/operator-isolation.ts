@@ -6,8 +6,7 @@
  */
 
 import { isHoldfastError, StoreError, UsageError } from "../errors.ts";
-import type { Snapshot } from "../model/shared-state.ts";
-import { broadcast, type StrongShare, strongShareOf } from "./broadcast-command.ts";
+import { broadcast, strongShareOf } from "./broadcast-command.ts";
 import { isolate } from "../health/record-attempt.ts";
 import type { SharingClient, SharingEndpoint } from "./state.ts";
 
@@ -55,8 +54,19 @@ export async function isolateEverywhere(
     for (const host of hosts) isolate(client, host, type);
     return { reach: "process" };
   }
-  const snapshot = await broadcastConfirmed(client, share, { type, endpoint: id });
-  if (type === "isolate" && !isIsolated(snapshot, id)) {
+  const { endpoints } = await broadcast(client, share, { type, endpoint: id }, LIMIT_MS).catch(
+    (error: unknown) => {
+      if (isHoldfastError(error) && !(error instanceof StoreError)) throw error;
+      // The text of an error from elsewhere may contain a secret, such as an address with a password.
+      const reason = isHoldfastError(error) ? error.message : "Its client failed";
+      throw new StoreError(
+        `The store did not confirm that all processes ${type} endpoint "${id}"; they may do so all the same. Repeat the command, ` +
+          `or db.${type}() for one process. ${reason}`,
+        { endpoint: id, executed: "unknown", cause: error },
+      );
+    },
+  );
+  if (type === "isolate" && !endpoints.some((one) => one.id === id && one.phase === "isolated")) {
     throw new StoreError(
       `The store does not know endpoint "${id}", so no process isolates it: db.isolate() does, for one process`,
       { endpoint: id },
@@ -66,30 +76,6 @@ export async function isolateEverywhere(
     if (type === "release" && host.shared.isIsolatedHere) isolate(client, host, type);
   }
   return { reach: "all" };
-}
-
-async function broadcastConfirmed(
-  client: SharingClient,
-  share: StrongShare,
-  command: IsolationCommand,
-): Promise<Snapshot> {
-  const { type, endpoint } = command;
-  try {
-    return await broadcast(client, share, command, LIMIT_MS);
-  } catch (error) {
-    if (isHoldfastError(error) && !(error instanceof StoreError)) throw error;
-    // The text of an error from elsewhere may contain a secret, such as an address with a password.
-    const reason = isHoldfastError(error) ? error.message : "Its client failed";
-    throw new StoreError(
-      `The store did not confirm that all processes ${type} endpoint "${endpoint}"; they may do so all the same. Repeat the command, ` +
-        `or db.${type}() for one process. ${reason}`,
-      { endpoint, executed: "unknown", cause: error },
-    );
-  }
-}
-
-function isIsolated({ endpoints }: Snapshot, id: string): boolean {
-  return endpoints.some((one) => one.id === id && one.phase === "isolated");
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 
 import type { ServerName, Snapshot } from "../model/shared-state.ts";
-import type { LeasingStore, Store, StrongStore } from "../ports/store.ts";
+import type { LeasingStore, Store } from "../ports/store.ts";
 import { readSnapshot } from "./rules/codec.ts";
 import { databasesOf, serverNames } from "./rules/identity/server-name.ts";
 import { withOwnIds } from "./rules/identity/translate-snapshot.ts";
@@ -29,30 +29,25 @@ export function serverOf(client: SharingClient, id: string): string {
 export function withServerNames(
   client: SharingClient,
   store: Store,
-): Store | Omit<LeasingStore, "claim"> {
+): Store & Partial<Pick<LeasingStore, "command" | "lease" | "unlease">> {
   function exchange<T>(message: T, send: (named: T) => Promise<Snapshot>): Promise<Snapshot> {
     const servers = namesOf(client);
     return servers === undefined
       ? send(message)
       : Promise.resolve(send({ ...message, servers })).then((answer) => translated(client, answer));
   }
-  const advisory: Store = {
+  // A client never claims a trial: the store grants one in a snapshot.
+  return {
     name: store.name,
     consistency: store.consistency,
     sync: (report, terms) => exchange(report, (named) => store.sync(named, terms)),
-  };
-  if (!isStrong(store)) return advisory;
-  // A client never claims a trial: the store grants one in a snapshot.
-  const strong: Omit<StrongStore, "claim"> = {
-    ...advisory,
-    consistency: "strong",
-    command: (command, terms) => exchange(command, (named) => store.command(named, terms)),
-  };
-  if (!isLeasing(store)) return strong;
-  return {
-    ...strong,
-    lease: (request) => store.lease({ ...request, name: leaseName(client, request.name) }),
-    unlease: (request) => store.unlease({ ...request, name: leaseName(client, request.name) }),
+    ...(isStrong(store) && {
+      command: (command, terms) => exchange(command, (named) => store.command(named, terms)),
+    }),
+    ...(isLeasing(store) && {
+      lease: (request) => store.lease({ ...request, name: leaseName(client, request.name) }),
+      unlease: (request) => store.unlease({ ...request, name: leaseName(client, request.name) }),
+    }),
   };
 }
 

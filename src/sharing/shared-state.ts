@@ -12,6 +12,7 @@ import {
   closedCircuit,
 } from "../health/rules/circuit-breaker.ts";
 import { validMs } from "./rules/adopt.ts";
+import type { CachedEndpoint } from "./rules/merge.ts";
 import type { LeasingStore, Store, StrongStore } from "../ports/store.ts";
 import type { EndpointSharedState, SharedState, SharingClient } from "./state.ts";
 
@@ -35,28 +36,21 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
     store,
     sync,
     reporter: "",
-    seq: 0,
-    cached: undefined,
     dueAt: -Infinity,
-    syncingSince: undefined,
     syncedAt: -Infinity,
     answeredAt: -Infinity,
     coldUntil: -Infinity,
-    coldFor: undefined,
     circuit: closedCircuit,
     isStoreLost: false,
     hasWarned: false,
     hasNews: false,
     isApplying: false,
-    lastRoleCommand: undefined,
     prober: "none",
     leaseAt: -Infinity,
-    timer: undefined,
     calledAt: -Infinity,
     isCounted: false,
     isAwaited: false,
     regularSyncs: 0,
-    refusal: undefined,
     startedAt: Infinity,
 
     counts: { syncs: 0, failures: 0, granted: 0 },
@@ -66,18 +60,13 @@ export function createSharedState(store: Store, sync: SharedState["sync"]): Shar
 export function createEndpointSharedState(): EndpointSharedState {
   return {
     changes: [],
-    adopted: undefined,
-    granted: undefined,
     failingSince: -Infinity,
-    trial: undefined,
-    roleAt: undefined,
     lagAt: -Infinity,
     ownLag: false,
     failedAt: -Infinity,
     probedAt: -Infinity,
     slowProbeAt: -Infinity,
     needsProbe: false,
-    rejectedClaim: undefined,
     removedForAll: false,
     isIsolatedHere: false,
   };
@@ -88,6 +77,16 @@ export function isFresh({ cached }: SharedState, now: number): boolean {
   return cached !== undefined && now - cached.takenAt <= validMs(cached.nextSyncMs);
 }
 
+/** What the last snapshot says of an endpoint. */
+export function entryOf({ cached }: SharedState, id: string): CachedEndpoint | undefined {
+  return cached?.endpoints.find((one) => one.id === id);
+}
+
+/** Whether the store has not failed since its last answer. */
+export function isStoreWell({ circuit }: SharedState): boolean {
+  return circuit.phase === "closed" && circuit.failures === 0;
+}
+
 /** Whether the store has strong consistency (compare and set). */
 export function isStrong(store: Store): store is StrongStore {
   return store.consistency === "strong";
@@ -95,8 +94,8 @@ export function isStrong(store: Store): store is StrongStore {
 
 /** Whether the store grants leases, by which processes elect one of them. */
 export function isLeasing(store: Store): store is LeasingStore {
-  return isStrong(store) && "lease" in store && typeof store.lease === "function" &&
-    "unlease" in store && typeof store.unlease === "function";
+  const { lease, unlease } = store as Partial<LeasingStore>; // absent on the others
+  return isStrong(store) && typeof lease === "function" && typeof unlease === "function";
 }
 
 /** A random name for this process: more than 40 bits, without a meaning. */

@@ -5,7 +5,6 @@
  */
 
 import type { StateChange } from "../model/shared-state.ts";
-import type { CachedEndpoint } from "./rules/merge.ts";
 import { isFresh } from "./shared-state.ts";
 import type { SharedState } from "./state.ts";
 
@@ -47,33 +46,29 @@ export interface SharingStats {
 
 export function sharingStats(sharedState: SharedState, now: number): SharingStats {
   const { cached, store, counts } = sharedState;
-  const changes = cached?.endpoints.flatMap(({ id, changes: own = [] }) =>
+  const { endpoints = [], version = 0, fleet = 0, takenAt = now } = cached ?? {};
+  const changes = endpoints.flatMap(({ id, changes: own = [] }) =>
     own.map((one) => ({
       ...one,
       endpoint: id,
-      agoMs: Math.round(one.agoMs + now - cached.takenAt),
+      agoMs: Math.round(one.agoMs + now - takenAt),
     }))
   ).toSorted((one, other) => one.agoMs - other.agoMs);
   return {
     store: store.name,
     state: stateOf(sharedState, now),
-    version: cached?.version ?? 0,
-    ageMs: cached && Math.round(now - cached.takenAt),
-    fleet: cached?.fleet ?? 0,
-    out: idsOf(sharedState, ({ phase, removed }) => phase !== "closed" || removed),
-    held: idsOf(sharedState, ({ held }) => held),
-    ...(changes?.[0] && { changes }),
+    version,
+    ageMs: cached && Math.round(now - takenAt),
+    fleet,
+    out: endpoints.filter(({ phase, removed }) => phase !== "closed" || removed).map(({ id }) =>
+      id
+    ),
+    held: endpoints.filter(({ held }) => held).map(({ id }) => id),
+    ...(changes.length > 0 && { changes }),
     ...counts,
     claims: counts.granted,
     prober: proberOf(sharedState),
   };
-}
-
-function idsOf(
-  { cached }: SharedState,
-  which: (entry: CachedEndpoint) => boolean,
-): readonly string[] {
-  return (cached?.endpoints ?? []).filter(which).map(({ id }) => id);
 }
 
 function stateOf(sharedState: SharedState, now: number): SharingStats["state"] {

@@ -50,9 +50,11 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   client.bus.on("circuit", ({ endpoint: id, to }) => {
     const endpoint = client.endpoints.get(id);
     if (endpoint === undefined) return;
-    if (to === "open") endpoint.shared.failedAt = client.runtime.clock.now();
-    if (to === "open" && !sharedState.isApplying && isFoundDown(endpoint)) {
-      applyToOpenCircuit(client, sharedState, endpoint);
+    if (to === "open") {
+      endpoint.shared.failedAt = client.runtime.clock.now();
+      if (!sharedState.isApplying && isFoundDown(endpoint)) {
+        applyToOpenCircuit(client, sharedState, endpoint);
+      }
     }
     hurry();
   });
@@ -76,26 +78,16 @@ export function startSharing(client: SharingClient, sharedState: SharedState): v
   // server, would not notice it without this report.
   if (!client.runtime.persistentIO) {
     client.failoverMemory.slowPrimaryWatch = {
-      begin: (endpoint: SharingEndpoint, scope: SharingScope) =>
-        reportSilence(scope, sharedState, endpoint),
+      // A store that probes by itself then does so now, before this process is sure.
+      begin(endpoint: SharingEndpoint, scope: SharingScope) {
+        if (sharedState.cached?.probes !== true) return;
+        endpoint.shared.slowProbeAt = client.runtime.clock.now();
+        syncSoon(client, sharedState);
+        scope.keep(syncIfUrgent(scope));
+      },
     };
   }
   if (client.runtime.background) schedule(client, sharedState);
-}
-
-/**
- * Reports an endpoint that does not answer. A store that probes by itself then does so now, before
- * this process is sure.
- */
-function reportSilence(
-  scope: SharingScope,
-  sharedState: SharedState,
-  endpoint: SharingEndpoint,
-): void {
-  if (sharedState.cached?.probes !== true) return;
-  endpoint.shared.slowProbeAt = scope.client.runtime.clock.now();
-  syncSoon(scope.client, sharedState);
-  scope.keep(syncIfUrgent(scope));
 }
 
 /** Brings the next sync forward, because there is something new to report. */

@@ -14,7 +14,7 @@ import { isLeftToOthers, nextSyncAt, urgentSyncAt } from "./rules/reporting.ts";
 import { readSnapshot } from "./rules/codec.ts";
 import { merge } from "./rules/merge.ts";
 import { isHoldfastError, StoreError } from "../errors.ts";
-import type { Report, Snapshot } from "../model/shared-state.ts";
+import type { Snapshot } from "../model/shared-state.ts";
 import type { StoreTerms } from "../ports/store.ts";
 import { buildReport } from "./build-report.ts";
 import { applySnapshot, forgetOldLag } from "./apply-shared-state.ts";
@@ -44,7 +44,13 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
     const isFirst = sharedState.cached === undefined;
     const snapshot = await ask(client, (terms) => sharedState.store.sync(report, terms));
     succeed(client, sharedState, startedAt);
-    forgetReportedTrials(client, report);
+    // The store has received the results of these trials.
+    for (const { id, trial } of report.endpoints) {
+      const endpoint = client.endpoints.get(id);
+      if (endpoint !== undefined && endpoint.shared.trial === trial) {
+        endpoint.shared.trial = undefined;
+      }
+    }
     sharedState.isCounted ||= snapshot.unrecorded !== true;
     noteRefusal(client, sharedState, snapshot);
     receiveSnapshot(client, sharedState, snapshot);
@@ -56,9 +62,7 @@ export async function sync(client: SharingClient, sharedState: SharedState): Pro
         : nextSyncAt(clock.now(), nextSyncMs, random()),
       trialsDueAt(sharedState, clock.now(), random()),
     );
-    if (sharedState.hasNews) {
-      sharedState.dueAt = newsDueAt(client, sharedState);
-    }
+    if (sharedState.hasNews) sharedState.dueAt = newsDueAt(client, sharedState);
   } catch (error) {
     fail(client, sharedState, error);
   } finally {
@@ -92,7 +96,12 @@ function noteRefusal(
   if (refusal === undefined) return;
   sharedState.counts.failures++;
   if (refusal !== sharedState.refusal) {
-    emitStoreEvent(client, sharedState, "lost", refusal);
+    client.bus.emit({
+      type: "store",
+      store: sharedState.store.name,
+      phase: "lost",
+      because: refusal,
+    });
     if (isContended !== true) warn(client, refusal);
   }
   sharedState.refusal = refusal;
@@ -150,16 +159,6 @@ export function receiveSnapshot(
   client.afterSnapshot?.();
 }
 
-/** Forgets the results of trials that the store has received. */
-function forgetReportedTrials(client: SharingClient, { endpoints }: Report): void {
-  for (const { id, trial } of endpoints) {
-    const endpoint = client.endpoints.get(id);
-    if (endpoint !== undefined && endpoint.shared.trial === trial) {
-      endpoint.shared.trial = undefined;
-    }
-  }
-}
-
 function succeed(client: SharingClient, sharedState: SharedState, startedAt: number): void {
   sharedState.answeredAt = startedAt;
   stepStoreCircuit(client, sharedState, { type: "success" });
@@ -167,7 +166,12 @@ function succeed(client: SharingClient, sharedState: SharedState, startedAt: num
   sharedState.hasWarned = false;
   if (!sharedState.isStoreLost) return;
   sharedState.isStoreLost = false;
-  emitStoreEvent(client, sharedState, "found", "it answers again");
+  client.bus.emit({
+    type: "store",
+    store: sharedState.store.name,
+    phase: "found",
+    because: "it answers again",
+  });
 }
 
 function fail(client: SharingClient, sharedState: SharedState, error: unknown): void {
@@ -199,7 +203,7 @@ function fail(client: SharingClient, sharedState: SharedState, error: unknown): 
   if (sharedState.isStoreLost || circuit.phase !== "open") return;
   sharedState.isStoreLost = true;
   dropReportedStates(client);
-  emitStoreEvent(client, sharedState, "lost", because);
+  client.bus.emit({ type: "store", store: sharedState.store.name, phase: "lost", because });
 }
 
 /**
@@ -228,13 +232,4 @@ function stepStoreCircuit(
     client.runtime.clock.now(),
     STORE_CIRCUIT,
   );
-}
-
-function emitStoreEvent(
-  client: SharingClient,
-  { store }: SharedState,
-  phase: "lost" | "found",
-  because: string,
-): void {
-  client.bus.emit({ type: "store", store: store.name, phase, because });
 }

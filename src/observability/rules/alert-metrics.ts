@@ -137,33 +137,27 @@ export function alertMetricsOf(
   const answering = available.filter((e) => e.p50Ms > 0);
   const calls = sum(endpoints.map((e) => e.window.calls));
   const lags = endpoints.map((e) => e.lagMs).filter((lagMs) => lagMs !== undefined);
-  const stoppedReplicas = endpoints.filter((e) => e.replicationStopped).length;
+  const availablePrimaries = available.filter((e) => e.role === "primary").length;
+  const hasPrimary = endpoints.some((e) => e.role === "primary" || e.role === "outdated");
   return {
     totalEndpoints: endpoints.length,
     availableEndpoints: available.length,
     availableRatio: available.length / endpoints.length,
-    availablePrimaries: available.filter((e) => e.role === "primary").length,
+    availablePrimaries,
     secondPrimaries,
     historyChanges,
     avgResponseMs: mean(answering.map((e) => e.latencyMs)),
     avgScore: mean(endpoints.map((e) => e.score)),
-    ...(endpoints.length > 0 ? { lowestScore: Math.min(...endpoints.map((e) => e.score)) } : {}),
-    ...(lags.length > 0 ? { highestLagMs: Math.max(...lags) } : {}),
-    stoppedReplicas,
+    ...(endpoints.length > 0 && { lowestScore: Math.min(...endpoints.map((e) => e.score)) }),
+    ...(lags.length > 0 && { highestLagMs: Math.max(...lags) }),
+    stoppedReplicas: endpoints.filter((e) => e.replicationStopped).length,
     totalConnections: sum(endpoints.map((e) => e.pool.size)),
     waitingCallers: sum(endpoints.map((e) => e.pool.waiting)),
     runningCalls: running,
     failedRatio: sum(endpoints.map((e) => e.window.failures)) / calls,
     retryBudget,
-    ...missingOf(endpoints),
+    ...(hasPrimary && { missingPrimaries: availablePrimaries > 0 ? 0 : 1 }),
   };
-}
-
-function missingOf(endpoints: readonly Observed[]): Pick<AlertMetrics, "missingPrimaries"> {
-  const primaries = endpoints.filter(({ role }) => role === "primary" || role === "outdated");
-  if (primaries.length === 0) return {};
-  const isThere = primaries.some((one) => one.role === "primary" && isAvailable(one));
-  return { missingPrimaries: isThere ? 0 : 1 };
 }
 
 export function sum(values: readonly number[]): number {

@@ -189,21 +189,17 @@ function stepRule(
 ): RuleState | undefined {
   // The defaults are twice the interval at which the rules are checked.
   const { forMs = ALERT_RULE_NUMBERS.forMs, clearForMs = ALERT_RULE_NUMBERS.clearForMs } = rule;
+  const isBeyond = (limit: number): boolean =>
+    rule.when === "above" ? value > limit : value < limit;
   const enter = (phase: RuleState["phase"]): RuleState => ({ rule: rule.name, phase, since: now });
   if (before === undefined || before.phase === "pending") {
-    if (!isAlarming(rule, value)) return undefined;
+    if (!isBeyond(rule.threshold)) return undefined;
     const pending = before ?? enter("pending");
     return now - pending.since >= forMs ? enter("firing") : pending;
   }
-  if (!isOver(rule, value)) return before.phase === "firing" ? before : enter("firing");
+  if (isBeyond(rule.clearAt ?? rule.threshold)) {
+    return before.phase === "firing" ? before : enter("firing");
+  }
   const clearing = before.phase === "clearing" ? before : enter("clearing");
   return now - clearing.since >= clearForMs ? undefined : clearing;
-}
-
-function isAlarming({ when, threshold }: AlertRule, value: number): boolean {
-  return when === "above" ? value > threshold : value < threshold;
-}
-
-function isOver({ when, threshold, clearAt = threshold }: AlertRule, value: number): boolean {
-  return when === "above" ? value <= clearAt : value >= clearAt;
 }

@@ -78,18 +78,10 @@ export function noted(sketches: readonly LatencySketch[], now: number): number {
 function quantile(sketches: readonly LatencySketch[], rank: number): number {
   let seen = 0;
   for (let i = 0; i < BUCKETS; i++) {
-    seen += countAt(sketches, i);
+    for (const { current, previous } of sketches) seen += (current[i] ?? 0) + (previous[i] ?? 0);
     if (seen >= rank && seen > 0) return i === 0 ? FLOOR_MS : FLOOR_MS * GROWTH ** (i - 0.5);
   }
   return FLOOR_MS * GROWTH ** BUCKETS;
-}
-
-function countAt(sketches: readonly LatencySketch[], index: number): number {
-  let count = 0;
-  for (const { current, previous } of sketches) {
-    count += (current[index] ?? 0) + (previous[index] ?? 0);
-  }
-  return count;
 }
 
 function rotate(sketch: LatencySketch, now: number): void {
@@ -97,8 +89,7 @@ function rotate(sketch: LatencySketch, now: number): void {
   // After a pause longer than a span, the current half is outdated too.
   const stale = now - sketch.rotatedAt >= 2 * SPAN_MS;
   sketch.previous = sketch.current;
-  sketch.current = spare;
-  sketch.current.fill(0);
+  sketch.current = spare.fill(0);
   if (stale) sketch.previous.fill(0);
   sketch.previousFrom = stale ? sketch.count : sketch.currentFrom;
   sketch.currentFrom = sketch.count;

@@ -54,7 +54,10 @@ function matching<T extends string>(form: RegExp): (value: unknown) => T | undef
 }
 
 /** It becomes part of a stored id. */
-export const readFailure: (value: unknown) => string | undefined = matching(/^[\w (),]{1,60}$/);
+export function readFailure(value: unknown): string | undefined {
+  return typeof value === "string" && /^[\w (),]{1,60}$/.test(value) ? value : undefined;
+}
+
 const readKey = matching(/^\w{1,13}$/);
 const readPhase = matching<SentAlert["phase"]>(/^(firing|resolved)$/);
 
