@@ -126,8 +126,8 @@ export class AvailabilitySystem implements AsyncDisposable {
     return {
       totalEndpoints: reading.totalEndpoints,
       availableEndpoints: reading.availableEndpoints,
-      avgResponseTimeMs: reading.avgResponseMs ?? 0,
-      avgHealthScore: reading.avgScore ?? 0,
+      avgResponseTimeMs: reading.avgResponseMs || 0,
+      avgHealthScore: reading.avgScore || 0,
       totalConnections: reading.totalConnections,
       endpointsByRole,
     };
