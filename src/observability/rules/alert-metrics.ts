@@ -90,7 +90,7 @@ export interface Standing {
   /** Out of use, because it did worse than its peers (outlier detection). */
   readonly ejected: boolean;
   readonly loginError?: string;
-  readonly health?: HealthState;
+  readonly health: HealthState;
 }
 
 /**

@@ -45,6 +45,7 @@ describe.skipIf(missing)(`the guide's basic settings ${missing ?? ""}`, () => {
   test("the example program reads from a replica, writes to the master and reports statistics", async () => {
     const master = cluster.primary;
     await using system = await build();
+    expect(system.getSystemStats().avgResponseTimeMs).toBe(0);
 
     // 2. Run a read, which goes to a replica by itself:
     //    execute_query("SELECT * FROM users WHERE active = ?", &[Value::Bool(true)], QueryType::Select)

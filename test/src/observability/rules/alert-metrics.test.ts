@@ -10,6 +10,7 @@ const WELL: Observed = {
   draining: false,
   role: "replica",
   circuit: "closed",
+  health: "alive",
   ejected: false,
   lagMs: undefined,
   score: 100,
