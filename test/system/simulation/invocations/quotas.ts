@@ -124,11 +124,18 @@ export async function playDay(day: Day, hours: number, seed: number): Promise<Da
 
 function deploy(world: World, { clients, store, replica }: Day): Deployment {
   const options = { recovery: { failover: "automatic", synchronous: 1 } } as const;
+  // Only a client with a sink claims alerts in the store.
+  const alerts = TRAFFIC[clients].platform === "workers" && store !== "none"
+    ? { deliver: () => {} }
+    : {};
   const deployment = new Deployment(
     world,
-    clients === "failover"
-      ? { store, replicas: 2, hyperdrive: false, options }
-      : { store, replicas: 1, hyperdrive: TRAFFIC[clients].platform === "workers" },
+    clients === "failover" ? { store, replicas: 2, hyperdrive: false, options } : {
+      store,
+      replicas: 1,
+      hyperdrive: TRAFFIC[clients].platform === "workers",
+      options: { alerts },
+    },
   );
   if (replica === "frozen") deployment.replica.condition = "silent";
   if (replica === "refusing") deployment.replica.die();
