@@ -37,9 +37,12 @@ export async function runDeepHealthCheck(
   const at = client.runtime.clock.now();
   const isKept = isMonitored(client, endpoint) || endpoint.measurementAskedAt !== undefined;
   endpoint.lagReading = undefined;
-  if (known.role !== "replica" || !isKept) load.lagMs = undefined;
+  // With a store the figure may be another process's, and expires by its age.
+  if (known.role !== "replica" || !(isKept || client.sharedMonitoring)) load.lagMs = undefined;
   // A replica that cannot be measured is in trouble: then the last known lag is the better guess.
-  else if (failedMeasurement === undefined) endpoint.lagReading = { report: known, lagMs, at };
+  else if (isKept && failedMeasurement === undefined) {
+    endpoint.lagReading = { report: known, lagMs, at };
+  }
   if (endpoint.lagReading === undefined) endpoint.measuredAt = at;
   else settleLag(client, endpoint);
   if (!isKept) {

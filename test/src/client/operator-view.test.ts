@@ -64,6 +64,14 @@ describe("a new client's statistics", () => {
     },
   );
 
+  test("keep the lag from the store where no timer measures it", async () => {
+    const stage = sharedStage({ persistentIO: false }), { store, clock } = stage;
+    store.hear("other", { id: "b", lag: { lagMs: 7_000, agoMs: 0 } });
+    const db = stage.isolate();
+    await clock.runUntil(db.checkHealth("statistics", () => {}));
+    expect(db.stats().endpoints[1]?.lagMs).toBe(7_000);
+  });
+
   test("come without the store if it hangs", async () => {
     const f = fleet();
     f.store.mood = "hangs";
