@@ -138,8 +138,8 @@ describe.skipIf(missing)(`the guide's monitoring and alerts ${missing ?? ""}`, (
     await Promise.all(cluster.replicas.map((node) => node.start()));
     await goOnUntil(alerts, "fewEndpoints resolved", read);
     await goOnUntil(alerts, "lowScore resolved", read);
-    expect(shown.err).toContainEqual(expect.stringContaining(
-      "ALERT: fewer than half of the endpoints are available (fewEndpoints: 0.333, threshold 0.5)",
+    expect(shown.err).toContainEqual(expect.stringMatching(
+      /ALERT: fewer than half of .*"replica1".*"replica2".* \(fewEndpoints: 0.333, threshold 0.5\)/,
     ));
     expect(shown.out).toContainEqual(expect.stringContaining("RESOLVED: the average health score"));
     expect(report(system).err).toEqual([]);
