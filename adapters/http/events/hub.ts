@@ -42,7 +42,7 @@ export class EventHub {
   constructor(db: Holdfast) {
     // A listener for "*" would count as the application's logger, and turn the warnings off.
     for (const type of EVENT_TYPES) {
-      db.on(type, (event: HoldfastEvent) => this.#append(type, { at: Date.now(), event }));
+      db.on(type, (event: HoldfastEvent) => this.#append(event.type, { at: Date.now(), event }));
     }
   }
 
