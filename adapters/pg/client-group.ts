@@ -9,7 +9,6 @@ import type { Holdfast } from "../../src/holdfast.ts";
 import type { QueryOptions } from "../../src/options/call.ts";
 import type { Session } from "../../src/session.ts";
 import { MAX_TIMEOUT_MS, sessionOf } from "../query-builders/session.ts";
-import { IdleHolders } from "./idle-holders.ts";
 import {
   AbortListeners,
   NativeSession,
@@ -64,8 +63,6 @@ export class ConnectionUsage {
   readonly running: RunningStatements = new Map();
   /** The number of connected clients. */
   clients = 0;
-  /** The number of clients that keep a connection because of its session state. */
-  statefulClients = 0;
   /** Shared by the groups without a session of their own, so that many new clients read the catalog once. */
   catalog: Catalog | undefined;
 }
@@ -95,7 +92,6 @@ export class ClientGroup {
   readonly options: GroupOptions;
   readonly usage: ConnectionUsage;
   readonly catalog: Catalog;
-  readonly idleHolders: IdleHolders = new IdleHolders();
   readonly abortListeners: AbortListeners = new AbortListeners();
   readonly allowExitOnIdle: boolean;
   /** The `query_timeout` option, or else the longest possible timeout, because `pg` has no default limit. */
@@ -177,8 +173,9 @@ export class ClientGroup {
     return this.usage.clients > this.session.maxConnections;
   }
 
-  get usesAllConnections(): boolean {
-    return this.usage.clients >= this.session.maxConnections;
+  /** Whether there is nothing to route and nothing to share, so that each client keeps its connection, as in `pg`. */
+  get keepsConnections(): boolean {
+    return this.session.hasOneServerFor(this.usage.clients);
   }
 
   /** Whether a client gets a connection before its first statement, so that it has a `processID`. */
@@ -187,16 +184,9 @@ export class ClientGroup {
     return isUseful && !this.lacksConnections && this.session.hasSessions;
   }
 
-  /**
-   * Updates a counter and raises the holdfast client's default `pool.max` to match. The limit allows one connection per
-   * `pg` client, and at least one connection more than the clients with session state keep.
-   */
-  count(counter: "clients" | "statefulClients", by: 1 | -1): void {
-    const { usage } = this;
-    usage[counter] += by;
-    if (by > 0) {
-      this.session.raiseDefaultPoolMax(Math.max(usage.clients, usage.statefulClients + 1));
-    }
+  /** Counts a client, and raises the holdfast client's default `pool.max` to one connection for each. */
+  count(_: "clients", by: 1 | -1): void {
+    this.session.raiseDefaultPoolMax(this.usage.clients += by);
   }
 
   /** Repeats a statement's `pg_cancel_backend()` call in the background, in case the first call arrives too early. */
@@ -229,12 +219,11 @@ export class ClientGroup {
 
   /** Opens a connection and releases it to the pool, where the first statement can reuse it. */
   async #connectOnce(): Promise<void> {
-    const timeoutMs = this.options.connectionTimeoutMillis;
+    const timeoutMs = this.options.connectionTimeoutMillis || undefined;
     try {
-      const limit = timeoutMs ? { timeoutMs } : {};
       const connection = await this.session.reserve({
         readPreference: "primaryPreferred",
-        ...limit,
+        timeoutMs,
       });
       await connection.release(false);
     } catch (error) {

@@ -1,182 +1,134 @@
 /**
- * Chooses the connection for each statement of a `pg` client. A plain read (a read that leaves no session state) runs
- * on any connection, as with `db.query`. Any other statement pins the client to one connection, called its "own
- * connection" below. The client keeps that connection until the client is released, or longer if session state may
- * remain. Settings pin no connection if they can be carried (`settings/`).
+ * Chooses the way of each statement of a `pg` client. A single read or write is an ordinary call, as of `db.query`: on
+ * the client's own connection (`own-connection.ts`), or, if it is known to be a plain read, on any. Transactions and
+ * session state need that connection reserved. Settings do not if they can be carried (`settings/`).
  *
  * @module
  */
 
+import type {
+  NativeOptions,
+  NativeSession,
+  Reservation,
+} from "../../src/entries/native-session.ts";
 import { isHoldfastError } from "../../src/errors.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow, Result } from "../../src/model/result.ts";
-import type { TransactionState } from "../../src/ports/connector.ts";
+import type { Connection, TransactionState } from "../../src/ports/connector.ts";
+import { hasEffects } from "../../src/statement/session/code.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { ClientCancel } from "./client-cancel.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { BoundStatement, RunResult } from "./messages.ts";
-import type { NativeSession, Reservation } from "../../src/entries/native-session.ts";
-import { type HoldingClient, Pinning } from "./reserved/pinning.ts";
-import type { OwnConnection } from "./reserved/own-connection.ts";
+import { type HoldingClient, OwnConnection } from "./own-connection.ts";
+import { checkPrisma } from "./prisma-sessions.ts";
+import { ReservedStatements, type Statement } from "./reserved-statements.ts";
+import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
 import {
   CarriedSettings,
   type Evaluate,
   isAboutSetting,
   isRejection,
+  withCallers,
 } from "./settings/carried-settings.ts";
-import { commandsOf, type SettingCommand } from "./settings/commands.ts";
-import type { Send } from "./settings/per-transaction.ts";
-import { hasEffects } from "../../src/statement/session/code.ts";
-import { checkPrisma } from "./prisma-sessions.ts";
-import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
-import type { SessionNeeds } from "./state/needs.ts";
-import { StatementOptions } from "./statement-options.ts";
-import { withinLimits } from "./waiting/caller-limits.ts";
+import type { SettingCommand } from "./settings/commands.ts";
+import { checkedNeeds, needsOf, type SessionNeeds } from "./state/needs.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
-
-const PLAIN_READ: SessionNeeds = {
-  connection: false,
-  isPlainRead: true,
-  effects: { sets: false, holds: false },
-  readsSequence: false,
-  mayFreeResources: false,
-  changesSchema: false,
-  definesState: false,
-  definesSharedState: false,
-  callsUnlisted: false,
-  cancels: false,
-};
+import { withinLimits } from "./waiting/caller-limits.ts";
 
 /** Runs the statements of one `pg` client. */
 export class ClientSession implements HoldingClient {
+  readonly own: OwnConnection;
   readonly #group: ClientGroup;
   readonly #listener: SessionListener;
+  readonly #carried = new CarriedSettings();
+  readonly #reserved: ReservedStatements;
   #cancel: ClientCancel;
-  #options: StatementOptions;
   /** The holdfast session that issued the latest statement. */
   #caller: NativeSession;
-  readonly #carried = new CarriedSettings();
-  readonly #pinning: Pinning;
-  /**
-   * Describes the statement that is running on an unreserved connection: whether the client keeps that connection
-   * afterwards, whether it does so permanently, and the backend's process ID.
-   */
-  #unreserved: { keeps: boolean; permanently: boolean; processId: number | undefined } | undefined;
+  /** The session whose signal and timeout apply to that statement. */
+  #limiting: NativeSession;
   /** The failures of all attempts of the current statement, unredacted. */
   #failures: Failure[] = [];
   /** Whether `requireTenant` accepted the caller that began the open transaction. */
   #beganWithTenant = false;
-  #isRunning = false;
+  #running: Statement | undefined;
+  /** Whether the client is in its pool. `undefined`: it is in no `Pool`, and its release is never reported. */
+  #isReleased: boolean | undefined;
   /** Set when the client's server session was lost or could not be opened. */
   #loss: SessionLoss | undefined;
-  #lastProcessId: number | undefined;
 
   constructor(group: ClientGroup, listener: SessionListener) {
     this.#group = group;
     this.#listener = listener;
-    this.#caller = group.session;
-    this.#pinning = new Pinning(group, this, listener, this.#carried);
+    this.#caller = this.#limiting = group.session;
     this.#cancel = new ClientCancel(group.session.signal);
-    this.#options = new StatementOptions(group, this, this.#signal);
-  }
-
-  get #own(): OwnConnection | undefined {
-    return this.#pinning.own;
-  }
-
-  get #signal(): AbortSignal {
-    return this.#cancel.signal;
+    this.own = new OwnConnection(group, this, listener, this.#carried);
+    this.#reserved = new ReservedStatements(group, this.own, this.#optionsOf.bind(this));
   }
 
   get transactionState(): TransactionState {
-    return this.#own?.reservation.transactionState ?? "idle";
+    return this.own.reservation?.transactionState ?? "idle";
   }
 
   get isOver(): boolean {
     return this.#loss?.isFinal === true;
   }
 
-  get isRunning(): boolean {
-    return this.#isRunning;
-  }
-
-  get isAborted(): boolean {
-    return this.#signal.aborted;
-  }
-
-  /** Implements `client.connect()`. Rejects if the database is unreachable. */
-  connect(): Promise<void> {
-    return this.#pinning.connect();
-  }
-
-  /** Called at checkout. Returns `undefined` if there is nothing to wait for. Never rejects. */
-  ensureConnection(): Promise<void> | undefined {
-    return this.#loss === undefined ? this.#pinning.ensureConnection() : undefined;
-  }
-
-  /**
-   * Pins the client to a connection and returns the backend's process ID, or `undefined` if no connection is available
-   * immediately.
-   */
-  claimProcess(): number | undefined {
-    if (this.#signal.aborted || this.#loss !== undefined) return this.#lastProcessId;
-    this.#group.facts.readsProcessIds = true;
-    if (this.#unreserved?.processId !== undefined) {
-      this.#unreserved.permanently = true;
-      return this.#unreserved.processId;
-    }
-    const idle = this.#own === undefined ? this.#group.session.reserveIdle(this) : undefined;
-    const own = idle === undefined ? this.#own : this.#pinning.take(idle);
-    this.#lastProcessId = own?.reservation.connection?.processId;
-    if (this.#lastProcessId !== undefined) {
-      this.#pinning.isSpare = false;
-      own?.keepPermanently();
-    }
-    if (!this.#isRunning) this.#pinning.markIdle();
-    return this.#lastProcessId;
-  }
-
   /** Runs a statement in the current session. Rejects with the error that `pg` would throw. */
   run(bound: BoundStatement): Promise<RunResult> {
     const rollback = this.#loss?.emulateRollback(bound.text);
     if (rollback !== undefined) return Promise.resolve([rollback]);
-    const { session, catalog } = this.#group;
-    const plan = session.planOf(bound.text);
-    this.#caller = this.#group.caller();
-    const refusal = this.#tenantRefusal(plan) ?? checkPrisma(this.#group, this.#caller, bound.text);
-    if (refusal !== undefined) return Promise.reject(toPgError(refusal, [], false));
-    const limiting = this.#limitingSession(plan);
-    if (this.#own?.reservation.isLost === true && !this.#own.isNeeded) this.#pinning.release();
-    if (catalog.needsOf(plan).readsSequence) this.#pinning.isSpare = false;
-    // Release a spare that was kept for `currval()` or `lastval()`, since this statement calls neither. Otherwise a
-    // busy client would keep the connection forever.
-    if (this.#pinning.isSpare && this.#own?.state.hasSequences && !this.#own.applied.isOnSession) {
-      this.#pinning.release();
-    }
-    // A pinned client must not wait for the catalog query, which may itself be waiting for the client's connection.
-    const updated = this.#own === undefined || this.#pinning.isSpare
-      ? catalog.update(plan)
-      : undefined;
-    if (updated !== undefined && this.#group.usesAllConnections) this.#pinning.release();
-    this.#isRunning = true;
+    const group = this.#group, caller = this.#caller = group.caller();
+    const plan = group.session.planOf(bound.text), needs = needsOf(plan);
+    const refusal = this.#tenantRefusal(plan) ?? checkPrisma(group, caller, bound.text);
+    if (refusal !== undefined) return Promise.reject(toPgError(refusal));
+    // The caller's limits must not fail a `commit` or a `rollback`.
+    this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
+    if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
     if (this.#failures.length > 0 && this.#loss === undefined) this.#failures = [];
-    if (limiting !== session) this.#cancel.follow(limiting.signal);
-    const ready = updated && withinLimits(this.#group, limiting, updated);
-    const outcome = ready?.then(() => this.#send(plan, bound), (error: Error) => {
-      if (this.#isPrerequisite(plan)) this.#loseWith(plan, error);
-      throw error;
-    }) ?? this.#send(plan, bound);
-    return outcome.then(this.#onResult, this.#onError);
+    const statement = this.#running = { plan, bound, needs };
+    // A setting that is sent with each statement would hide the value that a function has set.
+    const isDeferred = group.keepsConnections && !this.#sendsSettings ||
+      this.#reserved.hasChangedSchema;
+    return (isDeferred ? this.#send(statement) : this.#checkAndSend(statement))
+      .then(this.#onResult, this.#onError);
+  }
+
+  get #sendsSettings(): boolean {
+    const { own } = this;
+    return this.#carried.current !== undefined && !own.applied.isOnSession &&
+      own.lending !== "lent";
+  }
+
+  /** Adds what the catalog says of the statement's names. It is asked only if the statement's way depends on that. */
+  #checkAndSend({ plan, bound, needs }: Statement): Promise<RunResult> {
+    const { own } = this, { catalog } = this.#group;
+    const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> =>
+      this.#send(this.#running = { plan, bound, needs: checkedNeeds(needs, hidden) });
+    const hasNoChoice = own.reservation || needs.connection || needs.readsSequence ||
+      this.#staysOnPrimary && !this.#sendsSettings;
+    if (hasNoChoice) return send();
+    const known = catalog.effectsOf(needs.names), asks = !known && !catalog.isPaused;
+    if (!asks && own.state.unchecked.size === 0) return send(known);
+    const asked = own.check(false).then(() => asks ? catalog.lookUp(needs.names) : known);
+    return withinLimits(this.#group, this.#limiting, asked).then(send);
+  }
+
+  get #staysOnPrimary(): boolean {
+    const { stays, lease, endpoint } = this.own;
+    return stays && lease !== undefined && endpoint?.member.role !== "replica" &&
+      (this.#isReleased !== undefined || this.#listener.wantsNotices());
   }
 
   /**
-   * Applies `requireTenant`. A transaction has the tenant that began it (`OwnConnection.settingsFor`). BEGIN, COMMIT and
+   * Applies `requireTenant`. A transaction has the tenant that began it (`reserved-statements.ts`). BEGIN, COMMIT and
    * ROLLBACK pass, because they touch no row, and Drizzle 0.45 never releases a client whose `begin` has failed.
    */
   #tenantRefusal({ control, classification, text }: Plan): Error | undefined {
     const refusal = this.#caller.tenantRefusal();
-    if (this.#own?.isInTransaction !== true) this.#beganWithTenant = refusal === undefined;
-    else if (this.#beganWithTenant && !this.#own.wasReleased) return undefined;
+    if (!this.own.state.isInTransaction) this.#beganWithTenant = refusal === undefined;
+    else if (this.#beganWithTenant && !this.#reserved.wasReleased) return undefined;
     if (refusal === undefined) return undefined;
     const isBoundary = control?.movesBoundary === true && classification.statements === 1;
     return isBoundary && !/\bprepare/i.test(text) ? undefined : refusal;
@@ -184,286 +136,268 @@ export class ClientSession implements HoldingClient {
 
   /** Called when the client is checked out of the pool. */
   acquire(): void {
-    this.#pinning.isReleased = false;
-    this.#pinning.isPooled = true;
-    if (this.#own !== undefined) this.#own.wasReleased = true;
-    if (!this.#isRunning) this.#pinning.markIdle();
+    this.#isReleased = false;
+    this.#reserved.wasReleased = true;
+    this.own.reservation?.setDispensable(false);
   }
 
-  /**
-   * Called when the client is released. If it is still busy, a later call of `idle()` decides whether it stays in the
-   * pool.
-   */
+  /** Called when the client is released. If it is still busy, a later `idle()` decides whether it stays in the pool. */
   release(isBusy: boolean): ReleaseAction {
-    this.#pinning.isReleased = true;
+    this.#isReleased = true;
     return isBusy && this.#loss?.isCancel !== true ? "keep" : this.idle();
   }
 
   /**
-   * Called when the client has no statement left to run. A released client keeps its connection while a transaction is
-   * open or session state remains, so that `begin`, a write and `rollback` sent in separate `pool.query` calls run in
-   * one transaction.
+   * Called when the client has no statement left to run. A released client keeps its open transaction, so that `begin`, a
+   * write and `rollback` sent in separate `pool.query` calls run in one.
    */
   idle(): ReleaseAction {
-    if (!this.#pinning.isReleased) {
-      this.#pinning.markIdle();
-      return "keep";
-    }
+    if (!this.#isReleased) return "keep";
     if (this.#loss !== undefined) return this.#loss.isCancel ? "remove" : "lost";
-    return this.#pinning.afterRelease();
+    const { own, own: { state } } = this, group = this.#group;
+    this.#reserved.wasReleased = true;
+    own.settle(true);
+    // As in `pg`, the pool replaces it, and runs its hooks again. Only settings that no hook would restore are worth more.
+    const isReplaced = own.possibleLoss && (!this.#carried.current || group.hasConnectHook());
+    const onlySets = state.sets && !state.holds && !state.isInTransaction;
+    return isReplaced || onlySets && group.lacksConnections ? "remove" : "keep";
   }
 
-  /** Sets whether the client's own connection, if any, keeps the process alive. */
-  setRef(keepsAlive: boolean): void {
-    this.#own?.reservation.connection?.setRef?.(keepsAlive);
+  reconsider(): void {
+    if (this.#running || this.#loss || this.#cancel.signal.aborted) return;
+    this.own.settle(false);
+    if (this.idle() === "remove") this.#listener.leavePool();
   }
 
   /** Ends the client. Resolves when its own connection has been reset or closed. */
   end(): Promise<void> | undefined {
-    const own = this.#pinning.detach();
-    // Release before aborting. An abort drops the connection, whose locks then remain until the server notices.
-    if (own !== undefined && !this.#isRunning) return own.release(false).then(() => this.end());
-    this.#cancel.destroy();
-    return own?.release(true);
+    // Reset before aborting. An abort drops the connection, whose locks then remain until the server notices.
+    if (this.#running) this.#cancel.destroy();
+    return this.own.end()?.then(() => this.#cancel.destroy()) ?? void this.#cancel.destroy();
   }
 
-  failed(failure: Failure): void {
-    this.#failures.push(failure);
-  }
-
-  sent(processId: number | undefined): void {
-    if (this.#unreserved !== undefined) this.#unreserved.processId = processId;
-  }
-
-  wantsConnection(): boolean {
-    return this.#own === undefined &&
-      (this.#unreserved?.keeps === true || this.#unreserved?.permanently === true);
-  }
-
-  keep(reservation: Reservation): void {
-    const own = this.#pinning.take(reservation);
-    own.state.hasSequences = this.#unreserved?.keeps === true;
-    if (this.#unreserved?.permanently === true) own.keepPermanently();
-  }
-
-  written(isDoubtful: boolean): void {
-    this.#caller.noteWrite(isDoubtful);
-  }
-
-  lostIdle(error: Error, fatal: Error | undefined): void {
+  lostState(error: Error, fatal: Error | undefined): void {
     this.#lose(error, false, fatal);
   }
 
-  #send(plan: Plan, bound: BoundStatement): Promise<RunResult> {
-    const { catalog, session } = this.#group;
-    const commands = commandsOf(plan);
+  #send(statement: Statement): Promise<RunResult> {
+    const { own } = this, { commands, readsSequence, isPlainRead, names } = statement.needs;
+    // Without a connection of its own a read can be pipelined.
+    const shares = isPlainRead && names.length === 0 && !this.#group.keepsConnections;
+    own.begin(!readsSequence, shares);
     const mayCarry = commands?.every((one) => one !== undefined) && this.#loss === undefined &&
-      this.#own?.isInTransaction !== true && session.appliesSettings;
-    return mayCarry
-      ? this.#carry(plan, bound, commands)
-      : this.#route(plan, bound, catalog.needsOf(plan));
+      !own.state.isInTransaction && this.#group.session.appliesSettings;
+    return mayCarry ? this.#carry(statement, commands) : this.#route(statement);
   }
 
   /** Runs a text that only changes settings. If they cannot be carried, it is sent as it is, and pins the client. */
-  async #carry(
-    plan: Plan,
-    bound: BoundStatement,
-    commands: readonly SettingCommand[],
-  ): Promise<RunResult> {
-    const own = this.#own;
+  async #carry(statement: Statement, commands: readonly SettingCommand[]): Promise<RunResult> {
+    const { own } = this, { plan, bound } = statement, { settings } = this.#caller;
     let rejection: unknown;
     try {
+      const isKept = own.state.isPresent || own.state.unchecked.size > 0 ||
+        own.applied.isOnSession || this.#group.keepsConnections;
+      const reservation = own.reservation ?? (isKept ? await this.#reserve("read") : undefined);
       // A session that may have other settings is the only place where all of them are known.
-      const isPinned = own?.state.sets === true && await own.applied.keepsSession();
+      const isPinned = reservation && own.state.sets && await own.applied.keepsSession(reservation);
+      const onSession = reservation !== undefined && own.lending === "kept";
+      const evaluate: Evaluate = async (sent, given) => {
+        const evaluation = { settings: onSession ? settings : given, onSession };
+        const of = this.#group.session.planOf(sent.text);
+        const result = await this.#route({
+          plan: of,
+          bound: { ...sent, evaluation },
+          needs: needsOf(this.#group.session.planOf("select")),
+        });
+        return ("rows" in result ? result : result.at(-1)) as Result<RawRow>;
+      };
       const result = !isPinned &&
-        await this.#carried.change(commands, bound, this.#caller.settings, this.#evaluate);
+        await this.#carried.change(commands, bound, { callers: settings, onSession }, evaluate);
+      if (result && onSession) {
+        await own.applied.noteSet(reservation, this.#optionsOf(bound, plan));
+      }
       if (result) return result;
     } catch (error) {
       if (!isRejection(error)) {
-        if (this.#loss === undefined) this.#loseWith(plan, error as Error);
+        this.#loseWith(plan, error as Error);
         throw error;
       }
       if (isAboutSetting(error)) throw error;
       rejection = error;
     }
-    this.#unreserved = undefined;
-    return await this.#route(plan, bound, this.#group.catalog.needsOf(plan)).catch(
-      (error: unknown) => {
-        throw isRefusal(error) ? rejection ?? error : error;
-      },
-    );
-  }
-
-  readonly #evaluate: Evaluate = async (bound, settings) => {
-    const plan = this.#group.session.planOf(bound.text);
-    const result = await this.#route(plan, { ...bound, evaluation: { settings } }, PLAIN_READ);
-    return ("rows" in result ? result : result.at(-1)) as Result<RawRow>;
-  };
-
-  #route(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
-    const group = this.#group;
-    const caller = this.#caller;
-    const pinning = this.#pinning;
-    if (needs.cancels) group.repeatCancel(bound.text, bound.values);
-    if (!needs.isPlainRead || this.#loss !== undefined || !pinning.mayReadElsewhere(caller)) {
-      const needsOwn = this.#needsOwn(needs) || pinning.wantsSettings(plan, needs, caller);
-      if (pinning.isSpare && !needsOwn) pinning.release();
-      if (this.#own !== undefined) group.idleHolders.delete(pinning);
-      pinning.isSpare = false;
-      if (this.#own !== undefined || this.#loss !== undefined || needsOwn) {
-        return this.#runOnOwn(plan, bound, needs);
-      }
-    }
-    this.#unreserved = { keeps: !needs.isPlainRead, permanently: false, processId: undefined };
-    const usual = this.#options.unreserved(bound, plan, caller, this.#carried);
-    if (needs.isPlainRead || plan.classification.intent !== "read") {
-      return caller.query(bound.text, bound.values, usual);
-    }
-    const options = { ...usual, readPreference: group.statefulReadPreference(caller) };
-    return caller.query(bound.text, bound.values, options).then((result) => {
-      if (this.#own !== undefined) caller.noteWrite(false);
-      return result;
+    return await this.#route(statement).catch((error: unknown) => {
+      throw isRefusal(error) ? rejection ?? error : error;
     });
   }
 
-  /** Whether the connection has to be reserved before the statement is sent. */
-  #needsOwn({ connection, isPlainRead, effects, readsSequence }: SessionNeeds): boolean {
-    if (connection || isPlainRead) return connection;
+  #route(statement: Statement): Promise<RunResult> {
+    const { plan, bound, needs } = statement, { own } = this;
+    const group = this.#group, caller = this.#caller, carried = this.#carried.current;
+    if (needs.cancels) group.repeatCancel(bound.text, bound.values);
+    const wantsSettings = carried !== undefined && this.#wantsSettings(plan);
+    const isReserved = own.reservation || this.#loss || wantsSettings || this.#needsReserved(needs);
+    const stayed = !isReserved && this.#staysOnPrimary;
+    own.stays ||= !needs.isPlainRead;
+    if (isReserved) return this.#runReserved(statement, wantsSettings);
+    const isUnchecked = own.expect(needs);
+    const options = this.#optionsOf(bound, plan);
+    const isRead = plan.classification.intent === "read";
+    if (bound.evaluation !== undefined) {
+      options.settings = bound.evaluation.settings;
+      options.isEvaluation = true;
+    } else if (carried !== undefined) {
+      options.settings = withCallers(carried, caller.settings);
+      options.native = { ...options.native, settingsOn: this.#settingsOn };
+    }
+    // A second attempt at the same time would have another session.
+    if (isUnchecked) options.hedge = false;
+    if (stayed && isRead) options.readPreference = "primary";
+    // For an evaluation: a replica may lack a role that was just created.
+    else if (
+      bound.evaluation || isRead && (!needs.isPlainRead || isUnchecked && !group.keepsConnections)
+    ) {
+      options.readPreference = group.statefulReadPreference(caller);
+    }
+    return caller.query(bound.text, bound.values, options);
+  }
+
+  readonly #settingsOn = (connection: Connection) => {
+    const hasThem = this.own.applied.isOnSession && connection === this.own.lease?.connection;
+    const missing = hasThem ? undefined : this.#carried.toSendOn(connection);
+    return withCallers(missing, this.#caller.settings);
+  };
+
+  /**
+   * Whether to set the carried settings for the session, which is faster than sending them each time. Not if the
+   * statement may run on a replica, or if connections are scarce.
+   */
+  #wantsSettings({ classification: { intent, queryType } }: Plan): boolean {
+    const { session, options, request } = this.#group;
+    // VACUUM and the like cannot share a transaction with their settings.
+    if (intent === "write" && queryType === "other") return session.hasSessions;
+    return !this.own.applied.isOnSession && this.#carried.wereSent && !request &&
+      !session.isPrimaryBusy && !this.#group.lacksConnections &&
+      this.#caller.modeOf(options.readPreference) === "primary";
+  }
+
+  #needsReserved(needs: SessionNeeds): boolean {
+    const { session } = this.#group;
+    if (needs.connection || this.own.state.isPresent) return true;
     // Notices arrive only on a reserved connection. Plain reads forgo notices so that they can still use replicas.
-    return (hasEffects(effects) || readsSequence || this.#listener.wantsNotices()) &&
-      this.#group.session.hasSessions;
+    const wantsNotices = (!needs.isPlainRead || this.own.stays) && this.#listener.wantsNotices();
+    // Over HTTP a statement's session cannot be kept afterwards.
+    const mayLeaveState = hasEffects(needs.effects) || this.own.state.hasDefinedState ||
+      needs.runsCode && needs.names.length > 0 && !this.#group.keepsConnections;
+    return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
   }
 
-  /** Runs a statement on the client's own connection, reserving a connection first if necessary. */
-  async #runOnOwn(plan: Plan, bound: BoundStatement, needs: SessionNeeds): Promise<RunResult> {
-    const loss = this.#loss;
-    if (loss !== undefined && (this.#own === undefined || loss.rethrowsFor(bound.text))) {
-      throw loss.error;
-    }
-    let own = this.#own;
-    try {
-      own ??= await this.#reserve(plan);
-      const limiting = this.#limitingSession(plan);
-      const ready = plan.classification.intent === "transaction" ? undefined : limiting.ready();
-      if (ready !== undefined) await ready;
-      const options = this.#options.of(bound, plan, limiting);
-      const callers = own.settingsFor(plan, this.#caller.settings);
-      const { applied, isInTransaction, isNeeded } = own;
-      const forSession = isNeeded || needs.connection || hasEffects(needs.effects) ||
-        this.#pinning.wantsSettings(plan, needs, this.#caller);
-      if (!isInTransaction && !applied.isCurrent(forSession)) {
-        await applied.update(forSession, {
-          ...options,
-          mayMove: !isNeeded && !needs.readsSequence,
-        });
-      }
-      const isEvaluation = bound.evaluation !== undefined;
-      const { local } = applied, connection = own;
-      const send: Send = (sent, settings) => {
-        const of = sent.text === plan.text ? plan : this.#group.session.planOf(sent.text);
-        const how = sent === bound ? options : this.#options.of(sent, of, limiting);
-        return connection.run(of, sent, needs, { how, settings, isEvaluation });
-      };
-      const outcome = await (isEvaluation && !applied.isOnSession
-        ? send(bound, bound.evaluation.settings)
-        : local?.run(plan, bound, callers, send) ?? send(bound, callers));
-      applied.note(plan);
-      if (own.mayHaveFreedResources && this.#group.lacksConnections) {
-        await own.checkResources();
-      }
-      return outcome;
-    } catch (error) {
-      // An aborted caller cannot roll back or unlock. Close the connection so that the next caller inherits nothing.
-      const isUnusable = this.#cancel.isAborted || own?.applied.hasFailed === true;
-      if (isUnusable) void own?.reservation.release(true);
-      const isLost = isUnusable || (own?.reservation.isLost ?? !isRefusal(error));
-      if (isLost && this.#loss === undefined && !own?.applied.local?.hasClosed) {
-        if (this.#isPrerequisite(plan) || own?.isNeeded) this.#loseWith(plan, error as Error);
-        else this.#pinning.release();
-      }
-      throw error;
-    } finally {
-      // Behind a transaction pooler, no state ends with the connection.
-      if (own?.applied.local?.hasClosed) this.#pinning.release();
-    }
+  #optionsOf({ protocol }: BoundStatement, { classification }: Plan): NativeOptions {
+    const { options: { readPreference, prepare }, timeoutMs } = this.#group;
+    const isPrepared = (protocol === "named" || prepare) && classification.statements === 1;
+    const unprepared = protocol === "simple" ? protocol : "unnamed";
+    return {
+      native: this.own.native(isPrepared ? undefined : unprepared),
+      timeoutMs: this.#group.timeoutOf(this.#limiting) ?? timeoutMs,
+      signal: this.#cancel.signal,
+      readPreference,
+      settings: undefined,
+      isEvaluation: false,
+      hedge: undefined,
+    };
   }
 
-  /** If a `begin` or `set` is lost, the statements queued behind it must not run. */
-  #isPrerequisite(plan: Plan): boolean {
-    return plan.control?.movesBoundary || commandsOf(plan)?.some(Boolean) ||
-      hasEffects(this.#group.catalog.needsOf(plan).effects);
+  readonly failed = (failure: Failure): void => void this.#failures.push(failure);
+
+  readonly written = (isDoubtful: boolean): void => this.#caller.noteWrite(isDoubtful);
+
+  /** Reserves the client's connection first if necessary. */
+  #runReserved(statement: Statement, wantsSettings: boolean): Promise<RunResult> {
+    const { plan, bound, needs } = statement, { reservation, state } = this.own, loss = this.#loss;
+    if (loss && (!reservation || loss.rethrowsFor(bound.text))) return Promise.reject(loss.error);
+    const forSession = state.isNeeded || needs.connection || hasEffects(needs.effects) ||
+      wantsSettings || needs.names.length > 0 || bound.evaluation?.onSession === true;
+    const run = (on: Reservation) =>
+      this.#reserved.run(on, statement, this.#caller.settings, forSession);
+    if (!reservation) return this.#reserve(plan.classification.intent).then(run);
+    const ready = needs.isControl ? undefined : this.#limiting.ready();
+    return ready?.then(() => run(reservation)) ?? run(reservation);
   }
 
-  #loseWith({ control }: Plan, error: Error): void {
-    const wasOpen = this.#own?.isInTransaction === true;
-    if (this.#pinning.isSpare) this.#pinning.release();
-    this.#lose(error, wasOpen || control?.movesBoundary === true);
-    if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
-  }
-
-  /** Returns the session whose signal and timeout apply. The caller's must not fail a `commit` or a `rollback`. */
-  #limitingSession({ classification: { intent }, control }: Plan): NativeSession {
-    return intent === "transaction" && !control?.leavesOpen ? this.#group.session : this.#caller;
-  }
-
-  async #reserve(plan: Plan): Promise<OwnConnection> {
-    const { intent } = plan.classification;
-    const { session, options, timeoutMs, request } = this.#group;
-    request?.join(this);
-    const limiting = this.#limitingSession(plan);
-    const limitMs = options.query_timeout ? timeoutMs : limiting.timeoutMs;
-    const reservation = await (intent === "transaction" ? session : limiting).reserve({
-      signal: this.#signal,
-      ...(limitMs === undefined ? {} : { timeoutMs: limitMs }),
-      ...(intent === "read" && session.hasOnlyReplicas ? { readPreference: "nearest" } : {}),
-    }, this);
-    if (this.#own === undefined && !this.#signal.aborted) return this.#pinning.take(reservation);
-    void reservation.release(false);
-    this.#signal.throwIfAborted();
-    // The application read `processID` during the wait, which reserved another connection.
-    return this.#own as OwnConnection;
+  #reserve(intent: Plan["classification"]["intent"]): Promise<Reservation> {
+    const { session, options, timeoutMs } = this.#group;
+    return this.own.reserve(intent === "transaction" ? session : this.#limiting, {
+      signal: this.#cancel.signal,
+      timeoutMs: options.query_timeout ? timeoutMs : this.#limiting.timeoutMs,
+      readPreference: intent === "read" && session.hasOnlyReplicas ? "nearest" : undefined,
+    });
   }
 
   readonly #onResult = (outcome: RunResult): RunResult => {
-    this.#afterStatement();
+    const { own } = this, { plan, needs } = this.#running as Statement;
+    if (needs.runsCode && own.lease && plan.classification.intent === "read") this.written(false);
+    this.#afterStatement(needs);
     return outcome;
   };
 
-  readonly #onError = (error: unknown): never => {
-    const { script } = this.#carried;
-    this.#afterStatement();
+  readonly #onError = (error: Error): never => {
+    const { script } = this.#carried, statement = this.#running as Statement;
+    this.#noteFailure(statement, error);
+    this.#afterStatement(statement.needs);
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) throw toQueryTimeout(error);
-    const thrown: Error & { position?: string } = toPgError(
-      error,
-      this.#failures,
-      redactErrors === true,
-    );
+    const thrown: Error & { position?: string } = toPgError(error, this.#failures, redactErrors);
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
     throw thrown;
   };
 
-  /**
-   * Cleans up after a statement. After an abort, the client stays usable unless it had session state or a transaction.
-   */
-  #afterStatement(): void {
-    this.#isRunning = false;
-    this.#unreserved = this.#carried.script = undefined;
+  /** If a `begin`, a `set` or the session is lost, the statements queued behind must not run. */
+  #noteFailure({ plan, needs }: Statement, error: Error): void {
+    const { own, own: { reservation, state, applied } } = this;
+    state.mayHaveFreedResources ||= needs.effects.holds;
+    // An aborted caller cannot roll back or unlock. Close the connection so that the next caller inherits nothing.
+    const isUnusable = this.#cancel.isAborted || applied.hasFailed;
+    if (isUnusable) void reservation?.release(true);
+    const isLost = isUnusable || (reservation?.isLost ?? !isRejection(error));
+    if (!isLost || applied.local?.hasClosed) return;
+    const isPrerequisite = plan.control?.movesBoundary || needs.commands?.some(Boolean) ||
+      hasEffects(needs.effects);
+    if (isPrerequisite || state.isNeeded) return this.#loseWith(plan, error);
+    own.unreserve();
+    const isAnswered = own.lease && isHoldfastError(error) && error.sqlState !== undefined;
+    if (!isAnswered && needs.names.length > 0) own.mayHaveLost(needs.names, error);
+  }
+
+  /** After an abort, the client stays usable unless it had session state or a transaction. */
+  #afterStatement(needs: SessionNeeds): void {
+    const { own, own: { state } } = this;
+    this.#running = this.#carried.script = undefined;
     this.#cancel.unfollow();
-    if (!this.#cancel.isAborted || this.#loss !== undefined) return;
-    const own = this.#own;
-    if (own?.isNeeded === true) {
-      void own.reservation.release(true);
-      return this.#lose(new Error("The caller aborted"), own.isInTransaction);
+    own.finish(needs);
+    if (this.#loss !== undefined) return;
+    if (this.#cancel.isAborted) {
+      if (state.isNeeded) {
+        void own.reservation?.release(true);
+        return this.#lose(new Error("The caller aborted"), state.isInTransaction);
+      }
+      own.unreserve();
+      this.#cancel = new ClientCancel(this.#group.session.signal);
     }
-    this.#pinning.release();
-    this.#cancel = new ClientCancel(this.#group.session.signal);
-    this.#options = new StatementOptions(this.#group, this, this.#signal);
+    own.settle(false);
+  }
+
+  #loseWith({ control }: Plan, error: Error): void {
+    const { own } = this, wasOpen = own.state.isInTransaction;
+    if (this.#loss !== undefined) return;
+    if (!own.state.isNeeded && !own.reservation?.isLost) own.unreserve();
+    this.#lose(error, wasOpen || control?.movesBoundary === true);
+    if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
 
   #lose(error: Error, endsTransaction: boolean, fatal?: Error): void {
-    const report = (): void => this.#listener.lost(fatal);
-    this.#loss = new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
+    // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
+    const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
+    const report = (): void => this.#listener.lost(fatal, mustBeHeard);
+    this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
   }
 }
 

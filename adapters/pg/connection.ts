@@ -28,6 +28,7 @@ import { parametersOf, wellFormed } from "./parameters.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
 import { nextTick } from "./waiting/next-tick.ts";
+import { claimProcess, connectClient, ensureConnection } from "./process-id.ts";
 
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
@@ -67,6 +68,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   #requestedRows: number | undefined;
   /** The reader of the open cursor, if any. */
   #chunkReader: ChunkReader | undefined;
+  #isNew = true;
+  #processId: number | undefined;
   #isEnded = false;
   #isRunning = false;
   /** Statements submitted while another was running, which happens with the `pipeline` option of `pg`. */
@@ -117,7 +120,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     }
     this.#group.count("clients", 1);
     const connect = (): Promise<void> =>
-      this.#isEnded ? Promise.resolve() : this.#session.connect();
+      this.#isEnded ? Promise.resolve() : connectClient(this.#group, this.#session.own);
     const connected = this.membership.reach?.()?.then(connect) ?? connect();
     connected.then(() => emitSafely(() => this.#ready()), fail);
   }
@@ -213,7 +216,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** Reserves a connection at checkout in case the application reads `client.processID`. Never rejects. */
   ensureConnection(): Promise<void> | undefined {
-    return this.#session.ensureConnection();
+    const isNew = this.#isNew;
+    this.#isNew = false;
+    return isNew ? undefined : ensureConnection(this.#group, this.#session.own);
   }
 
   /** Called when the client is released to the pool. */
@@ -229,7 +234,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 
   claimProcess(): number | undefined {
-    return this.#joined?.session.claimProcess();
+    const claimed = this.#joined && !this.#isEnded && claimProcess(this.#group, this.#session.own);
+    return this.#processId = claimed || this.#processId;
   }
 
   notified({ channel, payload, processId }: Notification): void {
@@ -276,7 +282,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   #setRef(keepsAlive: boolean): void {
     if (this.freePlace !== undefined && !this.#group.allowExitOnIdle) return;
     this.#keepAlive?.setRef(keepsAlive);
-    this.#joined?.session.setRef(keepsAlive);
+    this.#joined?.session.own.reservation?.connection?.setRef?.(keepsAlive);
   }
 
   #run(bound: BoundStatement & QueuedCall): void {

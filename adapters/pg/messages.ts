@@ -19,7 +19,10 @@ export interface BoundStatement {
   /** The data transfer of a COPY. Allowed only inside a transaction. */
   readonly transfer?: Transfer;
   /** Set if the statement only evaluates carried settings. It holds the settings to run it with. */
-  readonly evaluation?: { readonly settings: SessionSettings | undefined };
+  readonly evaluation?: {
+    readonly settings: SessionSettings | undefined;
+    readonly onSession: boolean;
+  };
 }
 
 /** The result of one statement, with its values not yet parsed. */

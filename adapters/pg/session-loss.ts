@@ -27,7 +27,9 @@ export interface SessionListener {
   /** Whether the application listens for notices. */
   wantsNotices(): boolean;
   /** Called when the server session is lost. `fatal` is the server's error, if it arrived between statements. */
-  lost(fatal: Error | undefined): void;
+  lost(fatal: Error | undefined, mustBeHeard: boolean): void;
+  /** Removes the idle client from its pool. */
+  leavePool(): void;
   /** Called when the session is lost with its BEGIN. */
   beginFailed(): void;
 }

@@ -24,7 +24,7 @@ import type { Pool } from "../pool/pool.ts";
 import { asFailure } from "../pool/pool-failure.ts";
 import { handleAnswer } from "../health/probes/probe.ts";
 import type { Operation } from "./state.ts";
-import { isKeptByCaller, runStatement } from "./run-statement.ts";
+import { runStatement } from "./run-statement.ts";
 import { recordLoadFailure } from "./attribute-failure.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { noteBreak } from "./retry/crashes.ts";
@@ -65,8 +65,8 @@ export class Attempt<R> implements Waiter {
 
   /** Takes a connection, or waits until the pool calls `granted` or `refused`. */
   protected acquire(): void {
-    const { pinnedConnection, now } = this.operation;
-    const lease = pinnedConnection?.lease ?? this.pool.acquire(this, now);
+    const { pinnedConnection, native, now } = this.operation;
+    const lease = pinnedConnection?.lease ?? (native?.owner ?? this.pool).acquire(this, now);
     if (this.isSettled) return;
     if (lease !== undefined) this.lease = lease;
     else this.timer.waitsFrom(this.timer.runAt);
@@ -133,9 +133,7 @@ export class Attempt<R> implements Waiter {
     // Cloudflare Workers: a connection that belongs to another request must not even be closed here.
     if (isOtherRequestIo(failure)) return this.fail(failure);
     if (failure.connection === "broken") this.destroy(lease, "broken");
-    else if (this.operation.pinnedConnection?.lease === undefined) {
-      this.release(lease, failure);
-    }
+    else if (this.operation.pinnedConnection?.lease === undefined) this.release(lease);
     this.fail(failure);
   }
 
@@ -181,8 +179,7 @@ export class Attempt<R> implements Waiter {
     this.timer.stop();
   }
 
-  protected release(lease: Lease, failure?: Failure): void {
-    if (isKeptByCaller(this.endpoint, this.operation, lease, failure)) return;
+  protected release(lease: Lease): void {
     const { classification } = this.operation.statement;
     this.pool.release(lease, !classification.leavesState, this.operation.now);
   }

@@ -65,7 +65,8 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
       });
     }
     this.#early?.take?.();
-    return this.#early?.answer ?? super.send(lease);
+    return this.#early?.answer.finally(() => operation.native?.onSent?.(endpoint, lease)) ??
+      super.send(lease);
   }
 
   protected override fail(reason: AttemptError): void {

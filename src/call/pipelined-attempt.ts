@@ -173,8 +173,8 @@ export class PipelinedAttempt<R> extends Attempt<R> implements PipelineMember {
     if (this.lane === "slow") this.pool.bulkhead.leave(this);
   }
 
-  protected override release(lease: Lease, failure?: Failure): void {
-    if (this.#pipeline === undefined) super.release(lease, failure);
+  protected override release(lease: Lease): void {
+    if (this.#pipeline === undefined) super.release(lease);
   }
 
   protected override destroy(lease: Lease, because: CloseReason): void {

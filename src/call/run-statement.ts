@@ -5,8 +5,6 @@
  */
 
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Failure } from "../model/failure.ts";
-import { classifyFailure } from "../outcomes/classify-failure.ts";
 import type { Answer } from "../model/result.ts";
 import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -46,7 +44,8 @@ function runChecked<R>(
       clientFailure("NO_SETTINGS", "This endpoint cannot apply a session's settings"),
     );
   }
-  operation.native?.onSent?.(endpoint, lease);
+  const ready = operation.native?.onSent?.(endpoint, lease);
+  if (ready !== undefined) return ready.then(() => runChecked(endpoint, lease, operation, start));
   if (mayLeak(lease.connection, operation)) {
     return refuseLeak(endpoint, lease.connection, operation).then(() => {
       start.begins();
@@ -54,19 +53,6 @@ function runChecked<R>(
     });
   }
   return runTraced<R>(endpoint, lease, operation, start);
-}
-
-/** Offers the connection to a caller that wants to keep it. Not after a failure that may be retried on another one. */
-export function isKeptByCaller(
-  endpoint: HealthEndpoint,
-  { native }: Operation,
-  lease: Lease,
-  failure: Failure | undefined,
-): boolean {
-  if (native?.keeps === undefined) return false;
-  const kind = failure && classifyFailure(failure, endpoint.connector.dialect).kind;
-  const isLast = kind === undefined || kind === "statement" || kind === "cancelled";
-  return isLast && native.keeps(endpoint, lease);
 }
 
 function runTraced<R>(

@@ -29,6 +29,7 @@ import type {
   RunOptions,
 } from "../ports/connector.ts";
 import type { Plan } from "../statement/statement-cache.ts";
+import type { LeaseOwner } from "../pool/lease-owner.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import type { Break } from "./retry/crashes.ts";
@@ -152,12 +153,14 @@ export interface NativeStatement {
   readonly protocol: RunOptions["protocol"];
   /** Gets the failure that the call's error is made of. Its texts are not redacted. */
   readonly onFailure?: ((failure: Failure) => void) | undefined;
-  /** Is told of the connection that the statement is sent on, unless other statements share it. */
-  readonly onSent?: ((endpoint: HealthEndpoint, lease: Lease) => void) | undefined;
+  /** Is told of the connection that the statement is sent on, unless other statements share it. The statement waits for it. */
+  readonly onSent?:
+    | ((endpoint: HealthEndpoint, lease: Lease) => Promise<void> | undefined)
+    | undefined;
   /** Returns those of the call's settings that this connection does not have already. */
   readonly settingsOn?: ((connection: Connection) => SessionSettings | undefined) | undefined;
-  /** Is offered the connection after the statement has ended on it, and returns whether it has taken it. */
-  readonly keeps?: ((endpoint: HealthEndpoint, lease: Lease) => boolean) | undefined;
+  /** Provides the connection in place of the pool. No other statement shares that. */
+  readonly owner?: LeaseOwner | undefined;
 }
 
 /** Given to a call that waited for a primary and may go on; it is returned when the call is answered. */

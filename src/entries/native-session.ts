@@ -11,56 +11,57 @@ import type { ClientState, EndpointState, ScopeSource } from "../client/client-s
 import { raiseDefaultPoolMax } from "../client/endpoints.ts";
 import type { RequestScope } from "../client/request-scope.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { Failure } from "../model/failure.ts";
-import type { RawRow, Result } from "../model/result.ts";
-import { type SessionSettings, settingsOf } from "../model/session-settings.ts";
+import type { Answer, RawRow, Result } from "../model/result.ts";
+import type { SessionSettings } from "../model/session-settings.ts";
 import { NO_OPTIONS, type QueryOptions } from "../options/call.ts";
 import type { ReserveOptions } from "../options/reserve.ts";
 import type { Lease } from "../pool/lease.ts";
-import { reserveTerms } from "../dispatch/reserving.ts";
 import type { Session } from "../session.ts";
 import type { SessionInternals } from "../dispatch/current-session.ts";
-import { declarePlan, type Plan, planFor } from "../statement/statement-cache.ts";
-import { Reservation, reserve } from "../transactions/reservation.ts";
+import { type Plan, planFor } from "../statement/statement-cache.ts";
+import { type Reservation, reserve } from "../transactions/reservation.ts";
+import { type Bound, boundOf, withTimeout } from "../async/wait.ts";
+import type { Pool } from "../pool/pool.ts";
+import { RAW, sendText } from "../pool/send.ts";
 
-export type { RequestScope, Reservation };
+export type { HealthEndpoint, Lease, NativeStatement, RequestScope, Reservation };
 export { keepsSession, type ReservedCall } from "../transactions/reserved-statement.ts";
 export { AbortListeners } from "../async/abort-listeners.ts";
 export { type Queued, WaitQueue } from "../pool/wait-queue.ts";
 export { inSession } from "../sessions/session-context.ts";
 export { suspensionOf } from "../client/suspension.ts";
-
-/** Receives the progress and the outcome of a statement. */
-export interface StatementListener {
-  /** Gets the failure that the call's error is made of. Its texts are not redacted. */
-  failed(failure: Failure): void;
-  /** It was sent on a connection that no other statement shares. `undefined`: that one cannot be kept. */
-  sent(processId: number | undefined): void;
-  /** Asked when it has ended on such a connection. */
-  wantsConnection(): boolean;
-  keep(reservation: Reservation): void;
-  /** It has committed a write on a reserved connection, or may have. */
-  written(isDoubtful: boolean): void;
-}
+export { LeaseOwner } from "../pool/lease-owner.ts";
+export { knownLending } from "../health/detect-pooler.ts";
+export { tellQuietly } from "../observability/event-bus.ts";
+export { clientFailure } from "../pool/pool-failure.ts";
+export { diedIdle } from "../transactions/reserve-loss.ts";
 
 /** The options of one statement. */
 export interface NativeOptions {
-  readonly native: NativeStatement;
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | undefined;
-  readonly readPreference: QueryOptions["readPreference"];
+  native: NativeStatement;
+  timeoutMs: number;
+  signal: AbortSignal | undefined;
+  readPreference: QueryOptions["readPreference"];
   /** They replace the session's settings. */
-  readonly settings?: SessionSettings | undefined;
+  settings?: SessionSettings | undefined;
   /** It only evaluates transaction-local settings, and so counts as a read. */
-  readonly isEvaluation?: boolean;
+  isEvaluation?: boolean;
+  hedge?: false | undefined;
 }
+
+/** The options of a reservation. */
+export type ReserveRequest = {
+  readonly [Name in "signal" | "timeoutMs" | "readPreference"]?: ReserveOptions[Name] | undefined;
+};
+
+/** The timeout of a question over a client's own connection, which is closed then (our choice). */
+const ASK_MS = 5_000;
 
 /** One session, as one pool uses it. */
 export class NativeSession {
   /** The state of the holdfast. */
   readonly client: ClientState;
   readonly #parts: SessionInternals<Session>;
-  #primaryTerms: ReserveTerms | undefined;
 
   constructor(session: Session) {
     this.#parts = session.internals;
@@ -143,40 +144,64 @@ export class NativeSession {
     return planFor(this.client.plans, text, this.client.dialect);
   }
 
-  /** What to give statements as `native`. */
-  statement(protocol: NativeStatement["protocol"], listener: StatementListener): NativeStatement {
-    return {
-      protocol,
-      onFailure: (failure) => listener.failed(failure),
-      onSent: (endpoint, lease) =>
-        listener.sent(canBeKept(endpoint, lease) ? lease.connection.processId : undefined),
-      keeps: (endpoint, lease) => {
-        const isKept = listener.wantsConnection() && canBeKept(endpoint, lease);
-        if (isKept) listener.keep(this.#adopt(endpoint, lease, listener));
-        return isKept;
-      },
-    };
+  /** Whether the only endpoint is a database with sessions, and allows so many connections. */
+  hasOneServerFor(clients: number): boolean {
+    const { endpoints } = this.client;
+    if (endpoints.size !== 1) return false;
+    const { connector, pool } = endpoints.values().next().value as EndpointState;
+    return connector.transport === "socket" && connector.transactions &&
+      connector.hasCatalog !== false && clients <= pool.permits.most;
+  }
+
+  poolOf(endpoint: HealthEndpoint): Pool {
+    return this.#parts.scope.poolOf(endpoint);
+  }
+
+  /** The limit of a session's reset. */
+  get bound(): Bound {
+    return boundOf(this.#parts.scope, this.client.settings.probe.timeoutMs);
+  }
+
+  /** Keeps a request from ending before `work` does. */
+  keep<T>(work: Promise<T>): Promise<T> {
+    this.#parts.scope.keep(work);
+    return work;
+  }
+
+  /** Sends a text of our own over a connection that the caller has taken. */
+  askOver({ connection }: Lease, text: string): Promise<Answer<RawRow>> {
+    const bound = boundOf(this.#parts.scope, ASK_MS);
+    return withTimeout(sendText<RawRow>(connection, text, RAW), bound, (how) => {
+      connection.destroy();
+      return new Error(how);
+    });
   }
 
   /** As `query`, without an idempotency key: with one the parameters would be written by their values, not taken for texts. */
   query(
     text: string,
     params: readonly unknown[],
-    { native, timeoutMs, signal, readPreference, settings = this.settings, isEvaluation }:
+    { native, timeoutMs, signal, readPreference, settings = this.settings, isEvaluation, hedge }:
       NativeOptions,
   ): Promise<Result<RawRow>> {
     const { run, reads } = this.#parts;
-    return run(() => ({
-      text,
-      params,
-      native,
-      timeoutMs,
-      signal,
-      settings,
-      intent: isEvaluation ? "read" : undefined,
-      isControl: isEvaluation,
-      ...reads.where(readPreference),
-    }));
+    return run(() => {
+      const { preference, bookmark } = reads.where(readPreference);
+      const intent = isEvaluation ? "read" : undefined, isControl = isEvaluation;
+      return {
+        text,
+        params,
+        native,
+        timeoutMs,
+        signal,
+        settings,
+        hedge,
+        intent,
+        isControl,
+        preference,
+        bookmark,
+      };
+    });
   }
 
   /** Later reads of the session have to see what was written, or may have been. */
@@ -191,16 +216,9 @@ export class NativeSession {
   }
 
   /** The rows of a query about the system catalog; none where the answer would be of no use, or there is no catalog. */
-  async queryCatalog<R>(query: string, timeoutMs: number): Promise<R[]> {
+  async queryCatalog<R>(text: string, timeoutMs: number): Promise<R[]> {
     const connectors = this.#endpoints.map(({ connector }) => connector);
     if (connectors.some(({ hasCatalog }) => hasCatalog === false) || !this.hasSessions) return [];
-    // The planner's estimate for a recursive query is so high that the server would spend seconds on compiling it. Over
-    // HTTP a script would need a session, so the setting is one of the call there.
-    const takesScript = connectors.every(({ transport }) => transport === "socket");
-    const prefix = takesScript ? "set local jit = off; " : "";
-    const text = prefix + query;
-    // The first statement of a process would wait while a thousand tokens are analysed.
-    declarePlan(this.client.plans, text, `${prefix}select 1`);
     const asked = this.#parts.run<R>(() => ({
       text,
       params: [],
@@ -209,29 +227,32 @@ export class NativeSession {
       hedge: false,
       isUnlogged: true,
       native: { protocol: "simple" },
-      settings: !takesScript && this.appliesSettings ? settingsOf([["jit", "off"]]) : undefined,
       timeoutMs,
       signal: this.signal,
       ...this.#parts.reads.where("primaryPreferred"),
     }));
-    // Nobody waits for a question in the background, and a request would end before its answer.
-    this.#parts.scope.keep(asked);
-    return (await asked).rows;
+    return (await this.keep(asked)).rows;
   }
 
-  /** Reserves a connection, for as long as the caller likes. `listener` hears of its writes in place of this session. */
-  async reserve(options: ReserveOptions, listener?: StatementListener): Promise<Reservation> {
-    const terms = (): ReserveTerms => withListener(listener, this.#termsOf(options));
-    await this.#parts.begin(terms);
-    return await reserve(this.#parts.scope, terms());
+  /** Reserves a connection, for as long as the caller likes. `written` hears of its writes in place of this session. */
+  async reserve(
+    request: ReserveRequest,
+    native?: NativeStatement,
+    written?: ReserveTerms["written"],
+  ): Promise<Reservation> {
+    const ready = this.#parts.begin(() => this.#termsOf(request));
+    if (ready !== undefined) await ready;
+    return await reserve(this.#parts.scope, this.#termsOf(request, native, written));
   }
 
   /** How a connection to the primary can be had: there is an `idle` one, one can be opened, or a caller has to `queue`. */
   get primaryConnection(): "idle" | "new" | "queue" {
     const primary = this.#primary;
     if (primary === undefined) return "queue";
-    const { hasIdle, permits } = this.#parts.scope.poolOf(primary);
-    return permits.inUse >= permits.allowed ? "queue" : hasIdle ? "idle" : "new";
+    const { leases, permits } = this.poolOf(primary);
+    if (permits.inUse >= permits.allowed) return "queue";
+    for (const { state, owner } of leases) if (state === "idle" && !owner) return "idle";
+    return "new";
   }
 
   /** Whether all connections that the primary may have are in use. */
@@ -251,24 +272,14 @@ export class NativeSession {
     return primary?.pool.mayFreeze === true && primary.pool.isIdleInDoubt;
   }
 
-  /** Reserves a connection to the primary at once; `undefined`: none is idle. */
-  reserveIdle(listener: StatementListener): Reservation | undefined {
+  /** Offers an idle connection to the primary, if there is one. */
+  offerIdle(owner: { take(endpoint: HealthEndpoint, lease: Lease): void }): void {
     const primary = this.#primary;
-    const { scope } = this.#parts;
-    if (primary === undefined || scope.over || !this.hasSessions) return undefined;
-    const pool = scope.poolOf(primary);
-    const lease = pool.permits.inUse < pool.permits.allowed ? pool.takeIdle() : undefined;
-    return lease && this.#adopt(primary, lease, listener);
-  }
-
-  /** Reserves a connection to the primary that is in use for the caller. */
-  #adopt(endpoint: HealthEndpoint, lease: Lease, listener: StatementListener): Reservation {
-    const reservation = new Reservation(
-      this.#parts.scope,
-      withListener(listener, this.#primaryTerms ??= this.#termsOf({})),
-    );
-    reservation.adopt(endpoint, lease);
-    return reservation;
+    if (primary === undefined || this.#parts.scope.over || !this.hasSessions) return;
+    const pool = this.poolOf(primary), lease = pool.takeIdle();
+    if (lease === undefined) return;
+    owner.take(primary, lease);
+    pool.putBack(lease, pool.clock.now());
   }
 
   /** Raises `pool.max`, unless the application set it. */
@@ -304,21 +315,23 @@ export class NativeSession {
     return undefined;
   }
 
-  #termsOf(options: ReserveOptions): ReserveTerms {
-    const { defaults, reads } = this.#parts;
-    const terms = reserveTerms(this.client, defaults, reads, { ...options, idleTimeoutMs: 0 });
-    return { ...terms, settings: undefined };
+  #termsOf(
+    { signal = this.signal, timeoutMs = this.timeoutMs, readPreference }: ReserveRequest,
+    native?: NativeStatement,
+    written: ReserveTerms["written"] = () => {},
+  ): ReserveTerms {
+    const { reads } = this.#parts, onPrimary = readPreference === undefined;
+    const { preference, bookmark } = onPrimary ? reads.onPrimary() : reads.where(readPreference);
+    return {
+      preference,
+      bookmark,
+      onPrimary,
+      timeoutMs: timeoutMs ?? this.client.settings.execution.timeout.queryMs,
+      idleTimeoutMs: Infinity,
+      maxDurationMs: Infinity,
+      signal,
+      native,
+      written,
+    };
   }
-}
-
-/** A client may keep its connection longer than the session that has reserved it. */
-function withListener(listener: StatementListener | undefined, terms: ReserveTerms): ReserveTerms {
-  return listener === undefined
-    ? terms
-    : { ...terms, written: (isDoubtful) => listener.written(isDoubtful) };
-}
-
-/** Whether the connection is a session of the primary. */
-function canBeKept({ member }: HealthEndpoint, { connection }: Lease): boolean {
-  return member.role !== "replica" && connection.transactionState !== undefined;
 }

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type Lease, replaceable } from "./lease.ts";
+import { type Lease, type Owner, replaceable } from "./lease.ts";
 import { sizeOf } from "./rules/permits.ts";
 import type { CloseReason } from "../model/connection-event.ts";
 import type { Timer } from "../ports/runtime.ts";
@@ -48,6 +48,7 @@ export class IdleConnections {
     if (at === this.#leases.length) this.#leases.push(lease);
     else this.#leases.splice(at, 0, lease);
     this.watch();
+    lease.owner?.review();
   }
 
   /** The connection used last; it stays here. */
@@ -55,13 +56,19 @@ export class IdleConnections {
     return this.#leases.at(-1);
   }
 
-  /** Removes and returns the usable connection that was used last. */
-  take(): Lease | undefined {
-    for (let lease = this.#leases.pop(); lease !== undefined; lease = this.#leases.pop()) {
+  /** Removes and returns the usable connection of that owner, or without one, that was used last. */
+  take(by?: Owner | "probe"): Lease | undefined {
+    const leases = this.#leases;
+    for (let at = leases.length - 1; at >= 0; at--) {
+      const lease = leases[at] as Lease;
+      if (by === "probe" ? lease.owner?.isPrivate : lease.owner !== by) continue;
+      if (at === leases.length - 1) leases.pop();
+      else leases.splice(at, 1);
       this.#uncount(lease);
       if (!lease.isRef) setRef(lease, true);
       if (lease.connection.usable) return lease;
       this.#host.left(lease, "lost while idle");
+      return this.take(by);
     }
     return undefined;
   }

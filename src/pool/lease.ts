@@ -20,6 +20,8 @@ export interface Lease {
   /** The caller that uses it, and since when. */
   holder: Waiter | undefined;
   heldAt: number;
+  /** The only caller that may use it, even when it is idle. The owner sets this. */
+  owner: Owner | undefined;
   /** Since when it has been idle. */
   idleSince: number;
   /** When it last answered the health monitor; `-Infinity`: never. */
@@ -48,6 +50,16 @@ export interface Lease {
   readonly expiresAt: number;
 }
 
+/** What a pool knows of the owner of a connection (`lease-owner.ts`). */
+export interface Owner {
+  /** Whether health checks may not use the connection either. */
+  readonly isPrivate: boolean;
+  /** Asked before the connection is closed. `false`: the owner has forgotten it. */
+  keeps(because: CloseReason): boolean;
+  /** Called when the connection has become idle, and while it is idle and other callers wait. */
+  review(): void;
+}
+
 /**
  * A caller that waits for a connection. Exactly one of the two functions is called, once, unless
  * the waiter is removed.
@@ -70,6 +82,7 @@ export function createLease(connection: Connection, now: number, lifeMs: number)
     state: "inUse",
     holder: undefined,
     heldAt: now,
+    owner: undefined,
     idleSince: now,
     heardAt: -Infinity,
     isRef: true,

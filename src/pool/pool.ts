@@ -28,7 +28,7 @@ import type { Clock } from "../ports/runtime.ts";
 import { Bulkhead } from "./bulkhead.ts";
 import { Pipelines } from "./pipelining/pipelines.ts";
 import { GracefulClose } from "./graceful-close.ts";
-import { createLease, heldBy, type Lease, type Waiter, whyNotKept } from "./lease.ts";
+import { createLease, heldBy, type Lease, type Owner, type Waiter, whyNotKept } from "./lease.ts";
 import { ConnectionFactory } from "./connection-factory.ts";
 import {
   countWait,
@@ -120,7 +120,7 @@ export class Pool implements PoolParts {
     const mayWait = admitted !== "refuse" && !this.isClosed;
     if (waiter.lane === "slow" && mayWait && !this.bulkhead.admits(waiter, now)) return undefined;
     if (admitted === "now") {
-      const idle = this.#takeValidated(now);
+      const idle = this.takeValidated(now);
       if (idle !== undefined) return heldBy(idle, waiter, now);
     }
     if (this.isClosed) waiter.refused(poolClosed());
@@ -155,8 +155,8 @@ export class Pool implements PoolParts {
   }
 
   /** Takes an idle connection if there is one; it is in use until it is returned. */
-  takeIdle(): Lease | undefined {
-    const lease = this.#idle.take();
+  takeIdle(by?: Owner | "probe"): Lease | undefined {
+    const lease = this.#idle.take(by);
     if (lease === undefined) return undefined;
     lease.state = "inUse";
     countUse(this.permits);
@@ -188,7 +188,7 @@ export class Pool implements PoolParts {
     this.#endHold(lease, "finished", now);
     this.permits.inUse--;
     if (!lease.connection.usable) this.left(lease, "broken");
-    else if (!this.keeps) {
+    else if (!this.keeps && !lease.owner) {
       if (reuse && lease.generation === this.generation) this.#sessions?.keep(lease, now);
       this.left(lease, "used once");
     } else if (reuse) this.makeAvailable(lease, now);
@@ -364,6 +364,7 @@ export class Pool implements PoolParts {
    * nor idle.
    */
   left(lease: Lease, because: CloseReason): void {
+    if (lease.owner?.keeps(because)) return this.#idle.put(lease);
     lease.state = "gone";
     this.leases.delete(lease);
     this.closer.close(lease.connection);
@@ -388,13 +389,14 @@ export class Pool implements PoolParts {
   #serveWaiting(): void {
     this.#isServingDue = this.#isPlacing;
     if (this.#isPlacing) return;
-    while (mayServe(this.permits)) {
+    for (let idle = this.permits.idle; idle > 0 && mayServe(this.permits); idle--) {
       const now = this.clock.now();
       if (!mayValidate(this.permits) && this.isIdleInDoubt) break;
-      const lease = this.#takeValidated(now);
+      const lease = this.takeValidated(now);
       if (lease !== undefined) this.putBack(lease, now);
     }
     this.#factory.grow();
+    if (this.permits.idle > 0) { for (const { owner } of this.leases) owner?.review(); }
   }
 
   /** Finds a place for a connection that counts as neither in use nor idle. */
@@ -420,6 +422,7 @@ export class Pool implements PoolParts {
     const now = this.#now;
     const because = this.isClosed ? "closing" : whyNotKept(lease, this, now);
     if (because !== undefined) return this.left(lease, because);
+    if (lease.owner) return this.#idle.put(lease);
     const { permits } = this;
     const next = permits.inUse < permits.allowed ? this.waiters.next() : undefined;
     if (next !== undefined) {
@@ -439,8 +442,8 @@ export class Pool implements PoolParts {
    * Takes the idle connection used last, unless it has to be validated first: then the validation
    * begins.
    */
-  #takeValidated(now: number): Lease | undefined {
-    const lease = this.takeIdle();
+  takeValidated(now: number, by?: Owner): Lease | undefined {
+    const lease = this.takeIdle(by);
     if (lease === undefined || !this.#idle.isInDoubt(lease, now)) return lease;
     this.permits.inUse--;
     void this.#idle.validate(lease);

@@ -124,12 +124,6 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     return this.#loss !== undefined;
   }
 
-  /** Whether calls wait for a connection to its endpoint, and no further one may be opened. */
-  get isAwaited(): boolean {
-    const permits = this.#permits;
-    return permits !== undefined && permits.waiting > 0 && permits.inUse >= permits.most;
-  }
-
   mayStartAgain(): boolean {
     return this.terms.mayStartAgain?.() ?? this.#mayBegin;
   }
@@ -161,7 +155,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** Takes a connection. */
   async open(timeoutMs: number, preference?: ReadPreference): Promise<void> {
-    await this.take(this.first({ text: "", params: [] }, preference), timeoutMs);
+    await this.take(
+      this.first({ text: "", params: [], native: this.terms.native }, preference),
+      timeoutMs,
+    );
     const { endpoint, lease } = this;
     if (endpoint === undefined || lease === undefined) return;
     if (endpoint.connector.transactions) return this.adopt(endpoint, lease);

@@ -41,6 +41,8 @@ export interface ReserveTerms {
   readonly signal: AbortSignal | undefined;
   /** The role and the settings of each statement that has none of its own. */
   readonly settings?: SessionSettings | undefined;
+  /** For taking the connection. */
+  readonly native?: Call["native"];
   /** Whether its holder would reserve another one and start again, if the connection were lost now. */
   readonly mayStartAgain?: () => boolean;
   /** Called after a commit on the connection, or after one that may have happened (`isDoubtful`). */

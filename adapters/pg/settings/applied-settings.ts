@@ -25,7 +25,7 @@ import { PerTransaction } from "./per-transaction.ts";
 /** `null` restores the default. */
 type Assignment = readonly [name: string, value: string | null];
 
-/** The carried settings on one reserved connection. */
+/** The carried settings on a client's own connection. */
 export class AppliedSettings {
   /** Whether a setting was set for the server session. */
   isOnSession = false;
@@ -33,29 +33,41 @@ export class AppliedSettings {
   hasFailed = false;
   /** Set if some are sent with each transaction. */
   local: PerTransaction | undefined;
-  readonly #reservation: Reservation;
   readonly #client: CarriedSettings;
   /** The client's settings at the last `update`. */
   #carried: SessionSettings | undefined;
   /** The carried settings that the server session has. */
   #ofSession: SessionSettings | undefined;
 
-  constructor(reservation: Reservation, client: CarriedSettings) {
+  constructor(client: CarriedSettings) {
     this.#client = client;
-    this.#reservation = reservation;
+  }
+
+  /** Called when the connection is gone, or has none of them. */
+  clear(): void {
+    this.isOnSession = this.hasFailed = false;
+    this.#carried = this.#ofSession = this.local = undefined;
+  }
+
+  /** Called when the connection is reserved. */
+  attach(reservation: Reservation): void {
+    const { current } = this.#client;
     // A connection that has them anyway needs no `update`.
-    if (missingOn(reservation.connection, client.current) === undefined) {
-      this.#carried = this.#ofSession = client.current;
+    if (!this.isOnSession && missingOn(reservation.connection, current) === undefined) {
+      this.#carried = this.#ofSession = current;
     }
     reservation.setUp = () =>
-      this.#callsFor(missingOn(reservation.connection, this.#ofSession)?.entries ?? []);
+      this.#callsFor(
+        reservation,
+        missingOn(reservation.connection, this.#ofSession)?.entries ?? [],
+      );
   }
 
   /** Whether session state stays with the connection. Called outside a transaction. */
-  async keepsSession(): Promise<boolean> {
-    const { connection = this } = this.#reservation;
+  async keepsSession(reservation: Reservation): Promise<boolean> {
+    const { connection = this } = reservation;
     const { pooled } = this.#client;
-    if (!pooled.has(connection) && await keepsSession(this.#reservation)) return true;
+    if (!pooled.has(connection) && await keepsSession(reservation)) return true;
     pooled.add(connection);
     return false;
   }
@@ -76,6 +88,16 @@ export class AppliedSettings {
         undefined;
   }
 
+  /** Called when the client's latest change was evaluated for the server session. */
+  async noteSet(reservation: Reservation, options: NativeOptions): Promise<void> {
+    this.isOnSession = true;
+    // Behind pgpool-II that has reached only one of the session's servers.
+    if (reservation.connection?.clearsByDiscard) {
+      await this.update(reservation, true, { ...options, mayMove: false });
+    }
+    this.#carried = this.#ofSession = this.#client.current;
+  }
+
   /** Whether `update` has nothing to do. */
   isCurrent(forSession: boolean): boolean {
     return this.#client.current?.key === this.#carried?.key && !(forSession && this.local);
@@ -83,16 +105,16 @@ export class AppliedSettings {
 
   /** Called outside a transaction. `forSession`: the settings are set for the server session where that is possible. */
   async update(
+    reservation: Reservation,
     forSession: boolean,
     options: NativeOptions & { readonly mayMove: boolean },
   ): Promise<void> {
-    const reservation = this.#reservation;
     const carried = this.#client.current;
     const missing = missingOn(reservation.connection, carried);
     this.#carried = carried;
     this.hasFailed = true;
-    if (this.isOnSession || missing && forSession && await this.keepsSession()) {
-      const calls = this.#callsFor(difference(this.#ofSession, carried));
+    if (this.isOnSession || missing && forSession && await this.keepsSession(reservation)) {
+      const calls = this.#callsFor(reservation, difference(this.#ofSession, carried));
       this.#ofSession = carried;
       this.local = undefined;
       const native = { ...options.native, protocol: "unnamed" } as const;
@@ -106,13 +128,13 @@ export class AppliedSettings {
     this.hasFailed = false;
   }
 
-  #callsFor(assignments: readonly Assignment[]): ReservedCall[] {
+  #callsFor({ connection }: Reservation, assignments: readonly Assignment[]): ReservedCall[] {
     if (assignments.length === 0) return [];
     this.isOnSession = true;
     // As a read it is repeated if the connection turns out to be dead.
     const how = { native: { protocol: "unnamed" }, intent: "read" } as const;
     // pgpool-II sends a SET to all servers of the session, but a query to only one.
-    if (this.#reservation.connection?.clearsByDiscard) {
+    if (connection?.clearsByDiscard) {
       return assignments.map((one) => ({ ...how, text: `set ${assignment(...one)}`, params: [] }));
     }
     const calls = assignments.map((_, at) =>

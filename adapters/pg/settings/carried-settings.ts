@@ -2,7 +2,7 @@
  * The settings that a `pg` client has set, and that are applied wherever its statements run.
  *
  * A statement that only changes settings is sent in its transaction-local form. The server checks it and returns the
- * resulting values, and nothing stays on the connection.
+ * resulting values, and nothing stays on the connection. On a session that the client keeps, it is sent as it is.
  *
  * @module
  */
@@ -61,7 +61,7 @@ export class CarriedSettings {
   async change(
     commands: readonly SettingCommand[],
     bound: BoundStatement,
-    callers: SessionSettings | undefined,
+    { callers, onSession }: { callers: SessionSettings | undefined; onSession: boolean },
     evaluate: Evaluate,
   ): Promise<Result<RawRow> | RawStatementResult[] | undefined> {
     const onlyResets = commands.every(({ resets }) => resets);
@@ -73,7 +73,9 @@ export class CarriedSettings {
     for (const { name } of onlyResets ? changes : []) values.delete(name);
     const query = commands.find(({ tag }) => tag === "SELECT");
     const result = await evaluate(
-      query ? { ...bound, text: query.local, protocol: "unnamed" } : scriptOf(changes),
+      query
+        ? { ...bound, text: onSession ? bound.text : query.local, protocol: "unnamed" }
+        : scriptOf(changes, onSession ? `${bound.text}\n; ` : undefined),
       withCallers(settingsOf(values), callers),
     );
     const row = result.rows[0] ?? [];
@@ -126,14 +128,18 @@ function changesOf(
 }
 
 /** A script is one transaction. It reads with `set_config()`, which fails if the role may not call that function. */
-function scriptOf(changes: readonly Change[]): BoundStatement {
+function scriptOf(changes: readonly Change[], original?: string): BoundStatement {
   const sets = changes.map(({ name, resets, local }) =>
     resets ? `set local ${assignment(name, null)}; ` : `${local}; `
   );
   const reads = changes.map(({ name }) =>
     `pg_catalog.set_config('${name}', pg_catalog.current_setting('${name}'), true)`
   );
-  return { text: `${sets.join("")}select ${reads.join(", ")}`, values: [], protocol: "simple" };
+  return {
+    text: `${original ?? sets.join("")}select ${reads.join(", ")}`,
+    values: [],
+    protocol: "simple",
+  };
 }
 
 function canApply(settings: SessionSettings | undefined, evaluate: Evaluate): Promise<boolean> {

@@ -6,7 +6,9 @@
 
 import { effectOf, RUNS_TEXT, stateOf } from "../../../src/statement/functions/effects.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
-import type { KnownObjects } from "./known-objects.ts";
+import { commandsOf } from "../settings/commands.ts";
+import type { HiddenEffects } from "./catalog.ts";
+import { namesOf } from "./names.ts";
 import {
   changesOfCode,
   effectsByKeywords,
@@ -20,20 +22,22 @@ import {
 export interface SessionNeeds {
   /** Whether the statement requires a reserved connection, as transaction control, session commands and scripts do. */
   readonly connection: boolean;
-  /** Whether the statement is a read that is known to leave no session state, and can run on any connection. */
+  /** Whether the statement is a read that leaves no session state, unless one of its `names` does. */
   readonly isPlainRead: boolean;
   /** The session state that the statement may leave, apart from sequence values. */
-  readonly effects: StateEffects;
+  readonly effects: HiddenEffects;
+  /** The objects that it may use, unless `effects` includes theirs. */
+  readonly names: readonly string[];
+  /** Whether it calls a function or a procedure of the application, or is a DO block. */
+  readonly runsCode: boolean;
+  readonly isControl: boolean;
+  readonly commands: ReturnType<typeof commandsOf>;
   readonly readsSequence: boolean;
   /** Whether the statement may free a session resource, or fail to acquire one, as `pg_try_advisory_lock` can. */
   readonly mayFreeResources: boolean;
   readonly changesSchema: boolean;
   /** Whether the statement creates or alters a function, view or trigger that may leave session state. */
   readonly definesState: boolean;
-  /** Whether the statement may give other clients such an object, also by using an existing one in a definition. */
-  readonly definesSharedState: boolean;
-  /** Whether the statement calls a function that is neither built in nor in the cached catalog. */
-  readonly callsUnlisted: boolean;
   /** Whether the statement mentions `pg_cancel_backend`. */
   readonly cancels: boolean;
 }
@@ -43,26 +47,40 @@ const PROCESS = /pg_backend_pid/i;
 const SEQUENCE = /\b(?:currval|lastval)"?\s*\(/i;
 const CANCELS = /pg_cancel_backend/i;
 const MAY_FREE = /unlock|_try_|\b(?:unlisten|drop|discard|close|deallocate|do)\b/i;
-const DEFINES_SHARED = /\b(?:create|alter)\s+(?!\s|(?:(?:local|global)\s+)?temp)/i;
+const LOCKS = /advisory_lock|\blisten\b/i;
 /** Statements that contain no code, so that the analysis has seen all that they do. */
 const ANALYSED = /^(?:select|with|values|insert|update|delete|merge|set|reset)$/;
 
-/** Analyses a statement. In case of doubt, it is assumed to need a reserved connection and to leave session state. */
-export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
+const NEEDS = new WeakMap<Plan, SessionNeeds>();
+
+/** Analyses a statement's text. In case of doubt, it is assumed to need a reserved connection and to leave session state. */
+export function needsOf(plan: Plan): SessionNeeds {
+  let needs = NEEDS.get(plan);
+  if (needs === undefined) NEEDS.set(plan, needs = analyse(plan));
+  return needs;
+}
+
+/** Adds what the catalog says of the statement's names, if it has been asked. */
+export function checkedNeeds(needs: SessionNeeds, hidden: HiddenEffects | undefined): SessionNeeds {
+  if (hidden === undefined) return needs;
+  if (!hasEffects(hidden)) return { ...needs, names: [] };
+  return {
+    ...needs,
+    names: [],
+    isPlainRead: false,
+    effects: { ...mergeEffects(needs.effects, hidden), locks: needs.effects.locks || hidden.locks },
+    mayFreeResources: needs.mayFreeResources || hidden.holds,
+  };
+}
+
+function analyse(plan: Plan): SessionNeeds {
   const { classification, session, text, effects: each = [] } = plan;
   const { intent, statements, queryType, leavesState, callsUnknown = false } = classification;
   const isUnparsed = intent === "unknown" || each.some(({ verb }) => verb === "do");
-  const calls = plan.calls ?? each.flatMap((one) => one.calls);
   const inline = inlineFunctionOf(plan);
-  const callsUnlisted = calls.some((name) => name !== inline?.name && objects.lacks(name));
-  const hidden = objects.effectsOf(text, intent === "read");
+  const { sets, holds } = inline ? effectsByKeywords(inline.code) : visibleEffects(plan);
   // Reading the backend's process ID pins the connection, because the application may later cancel by that ID.
-  const readsProcessId = PROCESS.test(text);
-  const visible = mergeEffects(
-    inline ? effectsByKeywords(inline.code) : visibleEffects(plan),
-    callsUnlisted || readsProcessId ? SETS : NO_EFFECTS,
-  );
-  const effects = mergeEffects(hidden, visible);
+  const effects = { sets: sets || PROCESS.test(text), holds, locks: holds && LOCKS.test(text) };
   const isSelfContained = (intent === "read" || intent === "write") && statements <= 1 &&
     !leavesState &&
     session === undefined && queryType !== "procedure";
@@ -73,16 +91,16 @@ export function needsOf(plan: Plan, objects: KnownObjects): SessionNeeds {
     );
   return {
     connection: !isSelfContained,
-    isPlainRead: isSelfContained && intent === "read" && !callsUnknown && !hasEffects(effects) &&
-      objects.isLoaded,
+    isPlainRead: isSelfContained && intent === "read" && !callsUnknown && !hasEffects(effects),
     effects,
+    names: namesOf(plan, inline?.name),
+    runsCode: callsUnknown || isUnparsed || queryType === "procedure",
+    isControl: intent === "transaction",
+    commands: commandsOf(plan),
     readsSequence: SEQUENCE.test(text),
-    mayFreeResources: hidden.holds || MAY_FREE.test(text),
+    mayFreeResources: MAY_FREE.test(text),
     changesSchema,
     definesState,
-    definesSharedState: changesSchema && (definesState || hasEffects(effects)) &&
-      DEFINES_SHARED.test(text),
-    callsUnlisted,
     cancels: CANCELS.test(text),
   };
 }

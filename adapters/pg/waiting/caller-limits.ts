@@ -48,12 +48,12 @@ export function watchLimits(
 }
 
 /** Waits within the caller's limits for work that never rejects, and that goes on for other callers. */
-export function withinLimits(
+export function withinLimits<T>(
   group: CallerGroup,
   caller: NativeSession,
-  work: Promise<void>,
-): Promise<void> {
+  work: Promise<T>,
+): Promise<T> {
   return new Promise((resolve, reject) => {
-    void work.then(watchLimits(group, caller, reject)).then(resolve);
+    void work.finally(watchLimits(group, caller, reject)).then(resolve);
   });
 }

@@ -127,7 +127,7 @@ function askEndpoint(
 function closeIdleSince(scope: CallScope, endpoint: HealthEndpoint, limit: number): void {
   const pool = scope.poolOf(endpoint);
   const kept: Lease[] = [];
-  for (let lease = pool.takeIdle(); lease !== undefined; lease = pool.takeIdle()) {
+  for (let lease = pool.takeIdle("probe"); lease !== undefined; lease = pool.takeIdle("probe")) {
     if (lease.idleSince <= limit) pool.destroy(lease, "failed validation");
     else kept.push(lease);
   }

@@ -35,7 +35,7 @@ export async function askOverAny<T>(
       throw thrown;
     }
   };
-  const idle = borrowIdle(scope, endpoint, scope.poolOf(endpoint).takeIdle());
+  const idle = borrowIdle(scope, endpoint, scope.poolOf(endpoint).takeIdle("probe"));
   try {
     if (idle !== undefined) return await ask(idle, bound.limitMs / 2, clock.now());
   } catch {

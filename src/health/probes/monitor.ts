@@ -296,7 +296,7 @@ function settlePool(client: HealthClient, endpoint: HealthEndpoint, askedAt: num
   if (isQuiet(client)) pool.shrink();
   if (!background || !isMonitored(client, endpoint)) return;
   pool.warm(isInUse(client, endpoint));
-  const lease = pool.takeIdle();
+  const lease = pool.takeIdle("probe");
   if (lease === undefined) return;
   // The process may have been frozen before it read the answer.
   lease.heardAt = pool.mayFreeze ? askedAt : clock.now();

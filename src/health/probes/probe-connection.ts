@@ -72,7 +72,7 @@ export async function probeConnection(run: ProbeRun): Promise<ProbeResult> {
   }
   const bound = boundOf(scope, limitMs);
   try {
-    const lease = scope.poolOf(endpoint).takeIdle();
+    const lease = scope.poolOf(endpoint).takeIdle("probe");
     if (lease === undefined) return await askOverNew(run, bound);
     // A firewall drops idle connections, and a healthy endpoint closes them: half of the time is
     // left for a new one.

@@ -27,7 +27,7 @@ export interface LaneOperation {
   readonly batch: { readonly runPipelined?: unknown } | undefined;
   readonly pinnedConnection: object | undefined;
   readonly signal: object | undefined;
-  readonly native: object | undefined;
+  readonly native: { readonly owner?: object | undefined } | undefined;
   readonly isolate?: object | undefined;
   readonly hedge: object | undefined;
 }
@@ -35,7 +35,9 @@ export interface LaneOperation {
 /** How the call's statement may use a connection. */
 export function laneOf(operation: LaneOperation, { pipelines }: Pool): Lane {
   const { plan: { cost, session, classification }, pinnedConnection, signal } = operation;
-  if (pinnedConnection !== undefined || operation.isSecondCopy) return "alone";
+  if (pinnedConnection !== undefined || operation.isSecondCopy || operation.native?.owner) {
+    return "alone";
+  }
   const onlyReads = operation.work === "read" && !operation.mayWrite &&
     classification.intent === "read";
   if (isNew(cost) && onlyReads && pipelines.newTexts >= MANY_TEXTS) cost.prior = pipelines.newReads;

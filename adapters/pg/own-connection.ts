@@ -1,0 +1,379 @@
+/**
+ * The connection of one `pg` client, and for how long the client keeps it. It is reserved only for a transaction or for
+ * known session state. Otherwise it is idle in its pool, where no other caller gets it (`src/pool/lease-owner.ts`).
+ *
+ * Views, triggers and functions may leave state that no statement's text shows. Only when the connection is wanted by
+ * others, or lost, is the catalog asked about the names that were used on it.
+ *
+ * @module
+ */
+
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  clientFailure,
+  diedIdle,
+  type HealthEndpoint,
+  inSession,
+  knownLending,
+  type Lease,
+  LeaseOwner,
+  type NativeSession,
+  type NativeStatement,
+  type Reservation,
+  type ReserveRequest,
+  tellQuietly,
+} from "../../src/entries/native-session.ts";
+import type { CloseReason } from "../../src/model/connection-event.ts";
+import type { Notification } from "../../src/ports/connector.ts";
+import { hasEffects } from "../../src/statement/session/code.ts";
+import type { ClientGroup } from "./client-group.ts";
+import type { SessionListener } from "./session-loss.ts";
+import { AppliedSettings } from "./settings/applied-settings.ts";
+import type { CarriedSettings } from "./settings/carried-settings.ts";
+import type { SessionNeeds } from "./state/needs.ts";
+import type { Failure } from "../../src/model/failure.ts";
+import type { RawRow } from "../../src/model/result.ts";
+import type { HiddenEffects } from "./state/catalog.ts";
+import { SessionStateTracker } from "./state/tracker.ts";
+import { toFatalError } from "./to-pg-error.ts";
+
+/** After this long without a statement, a checked-out client yields to waiting calls, which it may await (our choice). */
+const YIELD_MS = 500;
+/** The pause between two questions whether a lost session had a lock (our choice). */
+const RETRY_MS = 1_000;
+const IN_DOUBT: HiddenEffects = { sets: true, holds: false, locks: false };
+
+/** The client that a connection is kept for. */
+export interface HoldingClient {
+  /** Gets the failure that a statement's error is made of. Its texts are not redacted. */
+  readonly failed: (failure: Failure) => void;
+  /** A write was committed on the reserved connection, or may have been. */
+  readonly written: (isDoubtful: boolean) => void;
+  /** Called when a session with state is lost. `fatal` is the server's error. */
+  lostState(error: Error, fatal: Error | undefined): void;
+  /** Called between statements, when the session has turned out to have state, or is lost. */
+  reconsider(): void;
+}
+
+/** What went with a connection, or with a statement that has failed, if it may have been session state. */
+interface PossibleLoss {
+  readonly names: readonly string[];
+  readonly error: Error;
+  readonly fatal: Error | undefined;
+}
+
+export class OwnConnection extends LeaseOwner {
+  readonly state: SessionStateTracker = new SessionStateTracker();
+  endpoint: HealthEndpoint | undefined;
+  reservation: Reservation | undefined;
+  readonly applied: AppliedSettings;
+  possibleLoss: PossibleLoss | undefined;
+  /** Whether a statement has been handed to the core. */
+  isBusy = false;
+  /** Whether the client has run more than plain reads since its checkout, and so may ask for `currval()`. */
+  stays = false;
+  /** Whether the pool would have closed the connection. */
+  #isOutdated = false;
+  #isEnded = false;
+  #hasLostState = false;
+  /** Which connection of the running statement becomes the client's own. */
+  #takes: "any" | "socket" | "primary" | undefined;
+  /** Where that statement runs, if the client could keep that connection. */
+  #sent: Parameters<OwnConnection["take"]> | undefined;
+  #running: SessionNeeds | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly #group: ClientGroup;
+  readonly #client: HoldingClient;
+  readonly #listener: SessionListener;
+  readonly #notified: (notification: Notification) => void;
+
+  constructor(
+    group: ClientGroup,
+    client: HoldingClient,
+    listener: SessionListener,
+    carried: CarriedSettings,
+  ) {
+    super();
+    this.applied = new AppliedSettings(carried);
+    this.#group = group;
+    this.#client = client;
+    this.#listener = listener;
+    const notified = inSession(group.session.client, listener.notified.bind(listener));
+    this.#notified = (notification) => tellQuietly(notified, notification);
+  }
+
+  /** A health check that times out closes its connection, on which a function may have taken a lock. */
+  get isPrivate(): boolean {
+    return this.state.hasUncheckedCalls || this.state.isPresent;
+  }
+
+  /** Whether a pooler lends the server session to other clients. `undefined`: that would take a test. */
+  get lending(): ReturnType<typeof knownLending> {
+    return this.lease && this.endpoint && knownLending(this.endpoint, this.lease.connection);
+  }
+
+  /** Whether the connection should go back to the pool. */
+  get isWanted(): boolean {
+    return this.isAwaited || !this.stays && (this.#isOutdated || this.pool?.keeps === false);
+  }
+
+  /** Makes a connection that is in use for the client its own. */
+  take(endpoint: HealthEndpoint, lease: Lease): void {
+    if (lease === this.lease || lease.state !== "inUse" || this.#isEnded) return;
+    // A statement went to another server, as after a failover.
+    this.cut();
+    this.endpoint = endpoint;
+    this.#isOutdated = false;
+    this.own(this.#group.session.poolOf(endpoint), lease);
+    lease.connection.onNotification ??= this.#notified;
+  }
+
+  /** Takes the connection of the running statement, or an idle one to the primary. */
+  takeAny(): boolean {
+    if (this.#sent !== undefined) this.take(...this.#sent);
+    if (this.lease === undefined) this.#group.session.offerIdle(this);
+    return this.lease !== undefined;
+  }
+
+  async reserve(session: NativeSession, request: ReserveRequest): Promise<Reservation> {
+    this.#takes = "any";
+    this.#group.request?.join(this);
+    const native = this.native("unnamed");
+    const reservation = await session.reserve(request, native, this.#client.written);
+    if (this.#isEnded) void reservation.release(false);
+    const { client } = reservation;
+    this.applied.attach(reservation);
+    reservation.listeners.add(this.#notified);
+    reservation.noticeListeners.add(inSession(client, (notice) => this.#listener.noticed(notice)));
+    void reservation.closed.then((error) => {
+      // A running statement reports the loss itself.
+      if (error === undefined || this.reservation !== reservation || this.isBusy) return;
+      if (!this.state.isNeeded) this.unreserve();
+      else this.#client.lostState(error, toFatalError(reservation.idleFailure, error));
+    });
+    return this.reservation = reservation;
+  }
+
+  /** Ends the reservation. The connection remains the client's, and is reset only when the client gives it up. */
+  unreserve(): void {
+    const { reservation } = this;
+    if (reservation === undefined) return;
+    this.state.needsReset ||= reservation.needsReset;
+    reservation.needsReset = false;
+    this.reservation = undefined;
+    if (!this.lease || !this.applied.isOnSession) this.applied.clear();
+    reservation.connection?.setRef?.(true);
+    void reservation.release(false);
+  }
+
+  /** A statement begins. A client that is never idle gives way to other callers here. `shares`: any connection will do. */
+  begin(mayYield: boolean, shares: boolean): void {
+    if (this.#timer !== undefined) this.#timer = void clearTimeout(this.#timer);
+    if (this.reservation?.isLost && !this.state.isNeeded) this.unreserve();
+    this.isBusy = true;
+    if (!mayYield || this.lease?.state !== "idle") return;
+    const isSpare = shares && !this.applied.isOnSession || this.isWanted;
+    if (this.isRetired || isSpare && !this.stays) void this.check(true);
+  }
+
+  /** Announces an ordinary call. Returns whether it may leave or need state of which nothing is known. */
+  expect(needs: SessionNeeds): boolean {
+    const isUnchecked = needs.names.length > 0 || this.state.unchecked.size > 0;
+    this.#running = needs;
+    this.#takes = isUnchecked || this.possibleLoss
+      ? "socket"
+      : needs.isPlainRead
+      ? undefined
+      : "primary";
+    // In Workers, a request's connection limit grows with each client that joins it.
+    if (this.#takes !== undefined) this.#group.request?.join(this);
+    return isUnchecked;
+  }
+
+  /** What the core needs to run a statement on this connection. */
+  native(protocol: NativeStatement["protocol"]): NativeStatement {
+    const mayShare = this.lease === undefined && (this.#takes ?? "primary") === "primary";
+    const owner = mayShare ? undefined : this;
+    return { protocol, onFailure: this.#client.failed, onSent: this.#onSent, owner };
+  }
+
+  readonly #onSent = (endpoint: HealthEndpoint, lease: Lease): Promise<void> | undefined => {
+    const takes = this.#takes, { connection } = lease;
+    if (lease !== this.lease && (takes === "any" || connection.transactionState !== undefined)) {
+      this.#sent = endpoint.member.role === "replica" ? undefined : [endpoint, lease];
+      const isTaken = takes === "primary" ? this.#sent && !this.state.isPresent : takes;
+      if (isTaken) this.take(endpoint, lease);
+    }
+    const loss = this.possibleLoss;
+    return loss && connection.usable ? this.#confirmNoLoss(loss, lease) : undefined;
+  };
+
+  /** A statement has ended. */
+  finish(needs: SessionNeeds): void {
+    if (this.lease !== undefined) this.state.noteRun(needs);
+    this.#sent = this.#running = undefined;
+    this.isBusy = false;
+  }
+
+  /** Gives up, between statements, what the client no longer needs. */
+  settle(isReleased: boolean): void {
+    const { state, reservation } = this, group = this.#group;
+    if (isReleased) this.stays = state.hasDefinedState = false;
+    // Leave one connection for other callers.
+    if (state.isPresent) group.session.raiseDefaultPoolMax(group.usage.clients + 1);
+    if (reservation === undefined) return this.review();
+    if (isReleased) reservation.setDispensable(true);
+    if (state.isInTransaction) return;
+    // The end of the reservation would close the connection.
+    state.sets ||= reservation.isTainted && state.unchecked.size > 0;
+    const mayBeOpen = this.stays && this.lease && !this.lease.connection.transactionState;
+    // Behind a transaction pooler, no state ends with the connection.
+    if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
+    if (!state.isPresent && !mayBeOpen) return this.unreserve();
+    if (state.mayHaveFreedResources && (isReleased || state.locks || group.lacksConnections)) {
+      const native = { protocol: "unnamed" } as const;
+      void state.checkResources((text) => reservation.run<RawRow>({ text, params: [], native }))
+        .then(() => this.#client.reconsider());
+    }
+  }
+
+  keeps(because: CloseReason): boolean {
+    const { state, lease, endpoint } = this;
+    if (lease === undefined || endpoint === undefined) return false;
+    const { usable, endedBy } = lease.connection;
+    const hasUse = this.stays || state.unchecked.size > 0 || state.isPresent;
+    const mayRemain = ["idle", "lifetime", "retired", "recovery"].includes(because);
+    if (usable && mayRemain && (hasUse || this.isBusy)) {
+      this.#isOutdated ||= because !== "idle" || this.pool?.watch.isPaused?.() === true;
+      return true;
+    }
+    const error = diedIdle(endpoint, endedBy)("no"), fatal = toFatalError(endedBy, error);
+    // A retry gets the carried settings only for itself, which would hide a value that it sets.
+    if (this.#running && this.applied.isOnSession) state.noteRun(this.#running);
+    if (state.isPresent && !this.reservation) {
+      this.mayHaveLost([], error, fatal);
+      this.#hasLostState = true;
+      this.#client.lostState(error, fatal);
+    } else if (state.unchecked.size > 0 && !this.#isEnded) {
+      this.mayHaveLost([...state.unchecked], error, fatal);
+      // The question would wake a database that has just gone to sleep.
+      const asks = state.hasUncheckedCalls || !endpoint.connector.scalesToZero;
+      if (!this.isBusy && asks) void this.#watchLoss(state.hasUncheckedCalls);
+    }
+    this.disown();
+    setImmediate(() => this.#client.reconsider());
+    return false;
+  }
+
+  override review(): void {
+    super.review();
+    if (this.lease?.state !== "idle") return;
+    this.lease.connection.onNotification = this.#notified;
+    if (this.isBusy || this.#timer !== undefined || !this.isWanted) return;
+    // Not at once: the next `pool.query` may call `lastval()`.
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (this.isWanted) void this.#group.session.keep(this.check(true));
+    }, this.stays ? YIELD_MS : 0);
+  }
+
+  /** Finds out whether the idle connection has state. With `frees`, it goes back to the pool if not. Never rejects. */
+  async check(frees: boolean): Promise<void> {
+    const { pool, state } = this, { session } = this.#group;
+    const lease = state.isPresent ? undefined : pool?.takeIdle(this);
+    if (lease === undefined) return;
+    if (state.unchecked.size > 0) {
+      const effects = await this.#lookUp([...state.unchecked], lease);
+      if (effects !== undefined) state.noteChecked(effects);
+      if (state.holds) await state.checkResources((text) => session.askOver(lease, text));
+    }
+    const isFree = frees && lease === this.lease && !state.isPresent && state.unchecked.size === 0;
+    if (isFree) return await this.#free(lease);
+    pool?.putBack(lease, pool.clock.now());
+    if (state.isPresent) this.#client.reconsider();
+  }
+
+  mayHaveLost(names: readonly string[], error: Error, fatal?: Error): void {
+    const earlier = this.possibleLoss;
+    this.possibleLoss = {
+      ...earlier ?? { error, fatal },
+      names: [...new Set([...earlier?.names ?? [], ...names])],
+    };
+  }
+
+  /** Precedes a statement on `lease`. Rejects if the statement would run without state that the client had. */
+  async #confirmNoLoss(loss: PossibleLoss, lease: Lease): Promise<void> {
+    if (!this.#hasLostState && !this.#judge(loss, await this.#lookUp(loss.names, lease))) return;
+    throw clientFailure(undefined, loss.error.message, loss.error);
+  }
+
+  /** Resets the connection and returns it to the pool. Never rejects. */
+  end(): Promise<void> | undefined {
+    if (this.isBusy) void this.reservation?.release(true);
+    this.begin(false, false);
+    this.#isEnded = true;
+    this.state.sets = this.state.holds = false;
+    this.unreserve();
+    return this.lease && this.#group.session.keep(this.#freeWhenIdle());
+  }
+
+  async #freeWhenIdle(): Promise<void> {
+    while (this.lease !== undefined) {
+      const lease = this.pool?.takeIdle(this);
+      if (this.lease !== undefined) await (lease ? this.#free(lease) : this.returned());
+    }
+  }
+
+  protected override disown(): void {
+    if (this.lease !== undefined) this.lease.connection.onNotification = undefined;
+    // A reservation applies the settings to its next connection.
+    if (this.reservation === undefined) this.applied.clear();
+    this.state.forgetSession();
+    super.disown();
+  }
+
+  /** Tells an idle client of a lost lock or channel, which no later statement may be there to report. */
+  async #watchLoss(persists: boolean): Promise<void> {
+    const { session, catalog } = this.#group;
+    await sleep(0, undefined, { ref: false });
+    for (let loss; (loss = this.possibleLoss) && !session.client.closed;) {
+      if (this.#judge(loss, await catalog.lookUp(loss.names)) || !persists) return;
+      await sleep(RETRY_MS, undefined, { ref: false });
+    }
+  }
+
+  /** Returns whether state was lost. */
+  #judge(loss: PossibleLoss, effects: HiddenEffects | undefined): boolean {
+    if (effects === undefined) return false;
+    if (!hasEffects(effects)) {
+      if (this.possibleLoss === loss) this.possibleLoss = undefined;
+      return false;
+    }
+    this.state.locks ||= effects.locks;
+    this.#client.lostState(loss.error, loss.fatal);
+    return true;
+  }
+
+  /** `undefined`: the connection broke. */
+  async #lookUp(names: readonly string[], lease: Lease): Promise<HiddenEffects | undefined> {
+    const { session, catalog } = this.#group;
+    return await catalog.lookUp(names, async (text) => (await session.askOver(lease, text)).rows) ??
+      (lease.connection.usable ? IN_DOUBT : undefined);
+  }
+
+  #free(lease: Lease): Promise<void> {
+    const { needsReset, hadState, unchecked } = this.state;
+    const mayHaveState = hadState || unchecked.size > 0;
+    const mayHaveSet = hadState || this.applied.isOnSession;
+    // Behind a pooler a reset might reach the server session of another client, and end its locks.
+    const how = mayHaveState && lease.isViaPooler && this.lending !== "kept"
+      ? "close"
+      : mayHaveSet
+      ? "discard"
+      : needsReset || mayHaveState
+      ? "reset"
+      : "reuse";
+    return this.giveBack(how, this.#group.session.bound);
+  }
+}

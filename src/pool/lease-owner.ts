@@ -1,0 +1,111 @@
+/**
+ * Gives all calls of one caller the same connection. Unlike a reserved connection, it is idle in its pool between the
+ * calls, and these take the usual path: with retries, validation, health checks and statistics.
+ *
+ * @module
+ */
+
+import type { Bound } from "../async/wait.ts";
+import type { CloseReason } from "../model/connection-event.ts";
+import { clearSession } from "./clear-session.ts";
+import { heldBy, type Lease, type Owner, type Waiter } from "./lease.ts";
+import type { Pool } from "./pool.ts";
+
+/** An attempt of one of the owner's calls. */
+export interface OwnWaiter extends Waiter {
+  readonly pool: Pool;
+  readonly isSettled: boolean;
+  readonly operation: Waiter["operation"] & { readonly attempts: number };
+}
+
+/** Owns at most one connection at a time. */
+export abstract class LeaseOwner implements Owner {
+  abstract readonly isPrivate: boolean;
+  lease: Lease | undefined;
+  protected pool: Pool | undefined;
+  readonly #waiting: (() => void)[] = [];
+
+  abstract keeps(because: CloseReason): boolean;
+
+  /** As `Pool.acquire`. If a health check is using the connection, the attempt waits for it. */
+  acquire(waiter: OwnWaiter, now: number): Lease | undefined {
+    const { pool, operation } = waiter;
+    // The server behind the address may have changed, and the retry would fail as the first attempt did.
+    if (operation.attempts > 1 && this.isRetired) this.cut();
+    const lease = pool === this.pool ? pool.takeValidated(now, this) : undefined;
+    if (lease !== undefined) return heldBy(lease, waiter, now);
+    if (pool !== this.pool) return pool.acquire(waiter, now);
+    void this.returned().then(() => {
+      const next = waiter.isSettled ? undefined : this.acquire(waiter, pool.clock.now());
+      if (next !== undefined) waiter.granted(next);
+    });
+    return undefined;
+  }
+
+  review(): void {
+    while (this.#waiting.length > 0) this.#waiting.shift()?.();
+  }
+
+  /** Resolves when the connection may have become idle, or is gone. */
+  protected returned(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** Whether other callers wait, and no connection can be opened for them. */
+  protected get isAwaited(): boolean {
+    const { pool } = this;
+    if (pool === undefined) return false;
+    const { waiting, connecting, checking, allowed } = pool.permits;
+    if (pool.counts.refusal !== undefined) return waiting > 0;
+    return waiting > connecting + checking && pool.size >= allowed;
+  }
+
+  protected get isRetired(): boolean {
+    return this.lease?.generation !== this.pool?.generation;
+  }
+
+  /** `lease` is in use for the owner. */
+  protected own(pool: Pool, lease: Lease): void {
+    this.pool = pool;
+    this.lease = lease;
+    lease.owner = this;
+  }
+
+  protected disown(): void {
+    if (this.lease !== undefined) this.lease.owner = undefined;
+    this.lease = this.pool = undefined;
+    this.review();
+  }
+
+  /** Closes the connection, because its server is no longer the right one. */
+  protected cut(): void {
+    const { pool, lease } = this;
+    if (pool === undefined || lease === undefined) return;
+    pool.takeIdle(this);
+    this.keeps("role changed");
+    lease.connection.destroy();
+    pool.destroy(lease, "role changed");
+  }
+
+  /** Returns the connection, which the owner has taken, to all callers. `discard`: a SET may have run. Never rejects. */
+  protected async giveBack(
+    how: "reuse" | "reset" | "discard" | "close",
+    bound: Bound,
+  ): Promise<void> {
+    const pool = this.pool as Pool, lease = this.lease as Lease, { permits, clock } = pool;
+    this.disown();
+    let isFit = how === "reuse";
+    if (how === "reset" || how === "discard") {
+      // As during a validation, a waiting caller will get this connection, and needs no other owner's.
+      permits.inUse--;
+      permits.checking++;
+      lease.state = "checking";
+      isFit = await clearSession(lease.connection, "postgres", bound, how === "discard");
+      lease.state = "inUse";
+      permits.checking--;
+      permits.inUse++;
+    }
+    if (isFit && pool.keeps) pool.putBack(lease, clock.now());
+    else pool.release(lease, isFit, clock.now());
+  }
+}
