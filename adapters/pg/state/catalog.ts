@@ -1,141 +1,167 @@
 /**
- * Caches the result of the catalog query, which lists the functions, views and tables whose use may change a
- * connection's session state. All pools of one holdfast client share the cache. The query runs before the first
- * statement, after a schema change through these pools, when a statement calls a function that the cache does not list,
- * and periodically in the background while statements run.
+ * Finds the session state that a statement may leave through the objects that it names, and caches it for each name. The
+ * names in a function's source are looked up in turn.
  *
  * @module
  */
 
 import { isHoldfastError } from "../../../src/errors.ts";
-import type { Plan } from "../../../src/statement/statement-cache.ts";
 import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { catalogQuery, type CatalogRow } from "./catalog-query.ts";
-import { KnownObjects } from "./known-objects.ts";
-import { needsOf, type SessionNeeds } from "./needs.ts";
+import { isKnown } from "../../../src/statement/functions/known-functions.ts";
+import { effectsByKeywords, type StateEffects } from "../../../src/statement/session/code.ts";
+import { namesIn } from "./names.ts";
 
-/**
- * The cache age at which a statement starts a background refresh, to notice other processes' migrations (our choice).
- */
+/** The age at which a name is looked up again, to notice other processes' migrations. All limits are our choice. */
 const MAX_AGE_MS = 30_000;
-/**
- * The timeout of the catalog query. While nothing is cached, every user-defined function is assumed to change session
- * state, and so is every read, because a view may call such a function.
- */
+/** The timeout of one query. A lookup that takes half as long is slow. */
 const TIMEOUT_MS = 2_000;
+const PAUSE_MS = 5_000;
+/** With more names than this, the cache is emptied. */
+const MAX_NAMES = 50_000;
+/** A lookup takes one query for each level of functions that call functions. */
+const MAX_QUERIES = 32;
 
-/** The retry interval until the catalog query first succeeds (our choice). */
-const RETRY_MS = 5_000;
-
-type AskCatalog = (query: string) => Promise<readonly CatalogRow[]>;
-
-/** The latest result of the catalog query, and the data derived from it. */
-export class CatalogCache {
-  objects: KnownObjects = new KnownObjects(undefined);
-  /** Caches `needsOf` per plan, because applications repeat the same few statements. */
-  needs: WeakMap<Plan, SessionNeeds> = new WeakMap();
-  queriedAt: number = -Infinity;
-  /**
-   * Counts invalidations, such as schema changes. `covered` is the value of this count when the last finished refresh
-   * began, so the cache is stale while `covered` is lower.
-   */
-  changes = 1;
-  covered = 0;
-  /** Statements that have already waited for a refresh. An unlisted function in them triggers no further refresh. */
-  readonly lookedUp: WeakSet<Plan> = new WeakSet();
-
-  replace(objects: KnownObjects): void {
-    this.objects = objects;
-    this.needs = new WeakMap();
-  }
+export interface HiddenEffects extends StateEffects {
+  /** Whether the statement may take a session advisory lock or listen on a channel. Implies `holds`. */
+  readonly locks: boolean;
 }
 
-/**
- * Reads and refreshes the shared cache. Each pool has its own instance, because a Workers request must not await
- * another request's query.
- */
+/** The effects of one name and the names in its functions; or those of several, and the names that are due. */
+type Entry = Record<keyof HiddenEffects, boolean> & { askedAt: number; names: Set<string> };
+type Entries = Map<string, Entry>;
+type Ask = (text: string) => Promise<readonly unknown[]>;
+
+/** Shared by all pools of one holdfast client. */
+export class CatalogCache {
+  entries: Entries = new Map();
+  totals: WeakMap<readonly string[], Entry> = new WeakMap();
+  pausedUntil = 0;
+  hasCatalog = false;
+}
+
+/** Each pool has its own instance, because a Workers request must not await another request's query. */
 export class Catalog {
   readonly #session: NativeSession;
   readonly #cache: CatalogCache;
-  #refreshing: Promise<void> | undefined;
+  /** The latest lookup, and its names until it starts. */
+  #latest: Promise<Entries | undefined> | undefined;
+  #batch: Set<readonly string[]> | undefined;
 
   constructor(session: NativeSession, cache: CatalogCache) {
     this.#session = session;
     this.#cache = cache;
   }
 
-  needsOf(plan: Plan): SessionNeeds {
-    const { needs, objects } = this.#cache;
-    let known = needs.get(plan);
-    if (known === undefined) needs.set(plan, known = needsOf(plan, objects));
-    return known;
+  /** Whether a lookup has just failed or was slow, so that statements should not wait for another. */
+  get isPaused(): boolean {
+    return Date.now() < this.#cache.pausedUntil;
   }
 
+  /** Answers from the cache, and refreshes it in the background. At twice its age, a name counts as not cached. */
+  effectsOf(names: readonly string[]): HiddenEffects | undefined {
+    const { totals, entries } = this.#cache;
+    let total = totals.get(names);
+    if (total === undefined) totals.set(names, total = totalOf(names, entries));
+    const ageMs = Date.now() - total.askedAt;
+    if (ageMs < MAX_AGE_MS || total.askedAt > 0 && this.isPaused) return total;
+    if (ageMs > 2 * MAX_AGE_MS) return undefined;
+    void this.#enqueue(names);
+    return total;
+  }
+
+  /** Asks for the names that are due, through `ask` if that is given. Resolves to `undefined` after a failure. */
+  async lookUp(names: readonly string[], ask?: Ask): Promise<HiddenEffects | undefined> {
+    const total = totalOf(names, this.#cache.entries);
+    if (total.names.size === 0) return total;
+    // A client with a connection must not wait for a batch, which may itself be waiting for that connection.
+    const entries = await (ask ? this.#load(names, ask) : this.#enqueue(names));
+    return entries && totalOf(names, entries);
+  }
+
+  /** Forgets everything. A running lookup goes on with the old entries. */
   noteChange(): void {
-    this.#cache.changes++;
+    this.#cache.entries = new Map();
+    this.#cache.totals = new WeakMap();
   }
 
-  /**
-   * Refreshes the cache after a change, through `ask` if that is given. Clients that have a connection do not wait for a
-   * refresh, so the client that made the change does. Never rejects.
-   */
-  async refreshNow(ask: AskCatalog | undefined): Promise<void> {
-    const { changes } = this.#cache;
-    if (ask !== undefined) await this.#read(ask).catch(() => {});
-    await this.#refreshUntil(changes);
+  #enqueue(names: readonly string[]): Promise<Entries | undefined> | undefined {
+    if (this.#batch?.add(names)) return this.#latest;
+    const batch = this.#batch = new Set([names]);
+    return this.#latest = Promise.resolve(this.#latest).then(() => {
+      this.#batch = undefined;
+      return this.#load([...batch].flat(), (text) => this.#session.queryCatalog(text, TIMEOUT_MS));
+    });
   }
 
-  /** Loads the catalog, or returns `undefined` if the first attempt has already finished. Never rejects. */
-  load(): Promise<void> | undefined {
-    return this.#cache.covered === 0 ? this.#refresh() : undefined;
-  }
-
-  /**
-   * Refreshes the cache if necessary. Returns a promise if `needsOf(plan)` must wait for the refresh. Never rejects.
-   */
-  update(plan: Plan): Promise<void> | undefined {
-    const cache = this.#cache;
-    if (cache.covered === cache.changes && !cache.lookedUp.has(plan)) {
-      if (this.needsOf(plan).callsUnlisted) cache.changes++;
+  async #load(names: readonly string[], ask: Ask): Promise<Entries | undefined> {
+    const cache = this.#cache, start = Date.now();
+    if (cache.entries.size > MAX_NAMES) this.noteChange();
+    const { entries } = cache;
+    for (let i = 0; i < MAX_QUERIES; i++) {
+      const due = [...totalOf(names, entries).names];
+      if (due.length === 0) return entries;
+      const rows = due.map((): CatalogRow[] => []);
+      try {
+        for (const row of await ask(catalogQuery(due)) as CatalogRow[]) {
+          rows[+row[0] - 1]?.push(row);
+        }
+        cache.hasCatalog = true;
+      } catch (error) {
+        // Some PostgreSQL-compatible databases lack these catalogs or this syntax, and count as having no objects.
+        if (
+          cache.hasCatalog || !isHoldfastError(error) || !/^(?:42|0A|XX)/.test(`${error.sqlState}`)
+        ) break;
+      }
+      due.forEach((name, at) => entries.set(name, entryOf(name, rows[at] ?? [], start)));
+      cache.totals = new WeakMap();
+      if (Date.now() - start > TIMEOUT_MS / 2) cache.pausedUntil = Date.now() + PAUSE_MS;
     }
-    if (cache.covered < cache.changes) return this.#refreshUntil(cache.changes, plan);
-    const maxAgeMs = cache.objects.isLoaded ? MAX_AGE_MS : RETRY_MS;
-    if (Date.now() - cache.queriedAt >= maxAgeMs) void this.#refresh();
+    cache.pausedUntil = Date.now() + PAUSE_MS;
     return undefined;
   }
+}
 
-  async #refreshUntil(changes: number, plan?: Plan): Promise<void> {
-    while (this.#cache.covered < changes) await this.#refresh();
-    if (plan !== undefined) this.#cache.lookedUp.add(plan);
+function emptyEntry(askedAt: number): Entry {
+  return { sets: false, holds: false, locks: false, askedAt, names: new Set() };
+}
+
+function totalOf(names: readonly string[], entries: Entries): Entry {
+  const total = emptyEntry(Infinity), reached = new Set(names), now = Date.now();
+  for (const name of reached) {
+    const entry = entries.get(name) ?? emptyEntry(0);
+    total.sets ||= entry.sets;
+    total.holds ||= entry.holds;
+    total.locks ||= entry.locks;
+    total.askedAt = Math.min(total.askedAt, entry.askedAt);
+    if (now - entry.askedAt >= MAX_AGE_MS) total.names.add(name);
+    for (const next of entry.names) reached.add(next);
   }
+  return total;
+}
 
-  #refresh(): Promise<void> {
-    return this.#refreshing ??= this.#query().finally(() => this.#refreshing = undefined);
-  }
-
-  async #query(): Promise<void> {
-    const cache = this.#cache;
-    const { changes } = cache;
-    try {
-      await this.#read((query) => this.#session.queryCatalog(query, TIMEOUT_MS));
-    } catch (error) {
-      // After a failure, an earlier result stays in use. If there is no earlier result, an SQL error is treated as an
-      // empty catalog, because some PostgreSQL-compatible databases lack the queried system tables.
-      if (isHoldfastError(error) && error.kind === "statement" && !cache.objects.isLoaded) {
-        cache.replace(new KnownObjects([]));
-      }
-      cache.covered = Math.max(cache.covered, changes);
+function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Entry {
+  const entry = emptyEntry(askedAt);
+  entry.sets = key[0] === "c" && rows.length === 0;
+  for (const [, name, volatility, language, source, targets] of rows) {
+    const isVolatile = volatility === "v", code = source ?? `${name}(`;
+    // Dynamic SQL counts only in a volatile function, and so does code that cannot be searched.
+    const { sets, holds } = effectsByKeywords(
+      isVolatile ? code : code.replace(/execute/gi, ""),
+      !!targets,
+    );
+    const isOpaque = source === null
+      ? key === `f${name}` && !isKnown(name, undefined, "postgres")
+      : !/^(?:plpg)?sql$/.test(language);
+    entry.sets ||= sets || isVolatile && isOpaque;
+    entry.holds ||= holds;
+    entry.locks ||= holds && /advisory_lock|\blisten\b/i.test(code);
+    // A trigger builds a table's name from its own table, its arguments, or a prefix in its source.
+    const built = targets && /execute/i.test(code) ? targets.replaceAll("\\000", " ") : "";
+    for (const next of namesIn(built, "p", "p", true)) entry.names.add(`${next}_`);
+    for (const next of namesIn(`${source ?? ""} ${built}`, isVolatile ? "w" : "r", "g", true)) {
+      entry.names.add(next).add(built ? next.replace(/^w(?=.+_$)/, "p") : next);
     }
   }
-
-  async #read(ask: AskCatalog): Promise<void> {
-    const cache = this.#cache;
-    const { changes, objects: { version } } = cache;
-    cache.queriedAt = Date.now();
-    const objects = new KnownObjects(await ask(catalogQuery(version)));
-    // A refresh that began after a later change may have finished first.
-    const isNew = objects.version !== version && changes >= cache.covered;
-    if (isNew || !cache.objects.isLoaded) cache.replace(objects);
-    cache.covered = Math.max(cache.covered, changes);
-  }
+  return entry;
 }

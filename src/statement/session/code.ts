@@ -3,8 +3,6 @@
  * patterns err towards matching. A false positive only keeps a client from using replicas, whereas a false negative
  * loses its session state.
  *
- * Each pattern must be valid in both JavaScript and PostgreSQL.
- *
  * @module
  */
 
@@ -25,43 +23,50 @@ export interface StateEffects {
 
 export const NO_EFFECTS: StateEffects = { sets: false, holds: false };
 
-/** `dynamic` matches SQL whose text is known only at run time. */
-export function patterns(): Record<"sets" | "holds" | "dynamic" | "comment", string> {
-  // The start of a statement, including inside a block or a string passed to `execute`.
-  const start = String.raw`(?:^|[;'$]|\b(?:begin|then|else|loop)\b)\s*`;
-  // The arguments of a transaction-local `set_config()`.
-  const local = String.raw`[^()]*(?:\([^()]*\)[^()]*)*,\s*true\s*\)`;
-  return {
-    sets: [
-      start +
-      String
-        .raw`(?:set\s+(?!\s|(?:local|constraints|transaction)\b)|load\s+'|reset\s|discard\s+all)`,
-      String.raw`\bset_config"?\s*\((?!${local})`,
-      String.raw`\b(?:${SETTING.replaceAll(" ", "|")}|set_user|update\s+\S*pg_settings)\b`,
-    ].join("|"),
-    holds: [
-      String.raw`advisory_(?:un)?lock|\b(?:un)?listen\b|\bwith\s+hold\b|\bpg_temp\w*"?\.`,
-      String.raw`\b(?:create|replace|local|global|into)\s+temp(?:orary)?\b`,
-      start + String.raw`prepare\s`,
-    ].join("|"),
-    dynamic: String.raw`\bexecute\b(?!\s+(?:function|procedure|on)\b)`,
-    comment: String.raw`--[^\n]*|/\*[^*]*\*/`,
-  };
-}
+/** A statement may also start inside a block or a string. A `set_config()` for the transaction does not count. */
+const SETS =
+  /(?:^|[;'$]|\b(?:begin|then|else|loop)\b)\s*(?:set\s+(?!\s|(?:local|constraints|transaction)\b)|load\s+'|reset\s|discard\s+all)|\bset_config"?\s*\((?![^()]*(?:\([^()]*\)[^()]*)*,\s*true\s*\))|\b(?:set_user|update\s+\S*pg_settings)\b/i;
+const HOLDS =
+  /(?:^|[;'$]|\b(?:begin|then|else|loop)\b)\s*prepare\s|advisory_(?:un)?lock|\b(?:un)?listen\b|\bwith\s+hold\b|\bpg_temp\w*"?\.|\b(?:create|replace|local|global|into)\s+temp(?:orary)?\b/i;
+const settingFunctions = /* @__PURE__ */ lazy(() =>
+  RegExp(`\\b(?:${SETTING.replaceAll(" ", "|")})\\b`, "i")
+);
 
-const compiled = /* @__PURE__ */ lazy(() => {
-  const { sets, holds, dynamic, comment } = patterns();
-  return [RegExp(`${sets}|${dynamic}`, "i"), RegExp(holds, "i"), RegExp(comment, "g")] as const;
-});
+const EXECUTE = /\bexecute\b(?!\s+(?:function|procedure|on)\b)/i;
+/**
+ * An expression whose text visibly reads or writes rows, or creates a partition. It must not append a statement, and a
+ * SELECT must not take its first value or a function's name from elsewhere.
+ */
+const VISIBLE =
+  /^[\s(]*(?:format[\s(]*)?(?:e?'|\$\w*\$)\s*(?:insert|update|delete|create\s+(?:table|index)|select(?!\s*(?:'|%s|\$\w*\$)|[^;]*(?:%\w|')\())\b(?![^]*;\s*(?:%|'\s*\|\|))/i;
 
 /**
  * Returns the effects that the keywords in `text` suggest. The text is searched with comments removed, because a
  * comment may separate two keywords. It is also searched unchanged, because a `--` inside a string starts no comment.
+ *
+ * Dynamic SQL may set anything, unless a trigger runs a visible statement. Elsewhere a caller may choose its table.
  */
-export function effectsByKeywords(text: string): StateEffects {
-  const [maySet, mayHold, comments] = compiled();
-  const both = `${text};${text.replace(comments, " ")}`;
-  return { sets: maySet.test(both), holds: mayHold.test(both) };
+export function effectsByKeywords(text: string, isTrigger = false): StateEffects {
+  // The SET of an UPDATE may begin a string.
+  const code = `${text};${text.replace(/--[^\n]*|\/\*[^*]*\*\//g, " ")}`
+    .replace(/('\s*update\s[^;]*?\|\|\s*'\s*)set\b/gi, "$1");
+  const isDynamic = code.split(EXECUTE).slice(1).some((rest) =>
+    !isTrigger || !isVisible(rest, code)
+  );
+  return {
+    sets: isDynamic || SETS.test(code) || settingFunctions().test(code),
+    holds: HOLDS.test(code),
+  };
+}
+
+/** Whether `rest` begins with a visible statement, or with a variable to which `code` assigns nothing else. */
+function isVisible(rest: string, code: string): boolean {
+  const name = /^\s*(\w+)\s*(?:;|using|into)/i.exec(rest)?.[1];
+  if (name === undefined) return VISIBLE.test(rest);
+  const assigns =
+    `\\b${name}\\b[\\w\\s]*(?::?=|default)(?!\\s*${name}\\s*\\|\\|)|\\b(?:into|for|foreach)\\s[\\w\\s,]*\\b${name}\\b`;
+  const values = code.split(RegExp(assigns, "i")).slice(1);
+  return values.length > 0 && values.every((value) => VISIBLE.test(value));
 }
 
 export function mergeEffects(one: StateEffects, other: StateEffects): StateEffects {
