@@ -103,12 +103,13 @@ export class ClientSession implements HoldingClient {
 
   /** Adds what the catalog says of the statement's names. It is asked only if the statement's way depends on that. */
   #checkAndSend({ plan, bound, needs }: Statement): Promise<RunResult> {
-    const { own } = this, { catalog } = this.#group;
+    const { own } = this, { catalog, session } = this.#group;
     const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> =>
       this.#send(this.#running = { plan, bound, needs: checkedNeeds(needs, hidden) });
-    const hasNoChoice = own.reservation || needs.connection || needs.readsSequence ||
-      this.#staysOnPrimary && !this.#sendsSettings;
-    if (hasNoChoice) return send();
+    if (own.reservation || needs.connection || needs.readsSequence) return send();
+    const usesOwn = this.#staysOnPrimary ||
+      plan.classification.intent === "write" && !session.hasHttp;
+    if (usesOwn && !this.#sendsSettings) return send();
     const known = catalog.effectsOf(needs.names), asks = !known && !catalog.isPaused;
     if (!asks && own.state.unchecked.size === 0) return send(known);
     const asked = own.check(false).then(() => asks ? catalog.lookUp(needs.names) : known);
@@ -287,7 +288,7 @@ export class ClientSession implements HoldingClient {
     const wantsNotices = (!needs.isPlainRead || this.own.stays) && this.#listener.wantsNotices();
     // Over HTTP a statement's session cannot be kept afterwards.
     const mayLeaveState = hasEffects(needs.effects) || this.own.state.hasDefinedState ||
-      needs.runsCode && needs.names.length > 0 && !this.#group.keepsConnections;
+      needs.runsCode && needs.names.length > 0 && session.hasHttp;
     return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
   }
 

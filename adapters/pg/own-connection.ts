@@ -228,7 +228,6 @@ export class OwnConnection extends LeaseOwner {
     // The end of the reservation would close the connection.
     state.sets ||= reservation.isTainted && state.unchecked.size > 0;
     const mayBeOpen = this.stays && this.lease && !this.lease.connection.transactionState;
-    // Behind a transaction pooler, no state ends with the connection.
     if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
     if (!state.isPresent && !mayBeOpen) return this.unreserve();
     if (state.mayHaveFreedResources && (isReleased || state.locks || group.lacksConnections)) {
@@ -295,6 +294,8 @@ export class OwnConnection extends LeaseOwner {
   }
 
   mayHaveLost(names: readonly string[], error: Error, fatal?: Error): void {
+    // Behind a transaction pooler, no state ends with the connection.
+    if (this.lending === "lent") return;
     const earlier = this.possibleLoss;
     this.possibleLoss = {
       ...earlier ?? { error, fatal },

@@ -61,7 +61,8 @@ export class ReservedStatements {
     const send = (sent: BoundStatement, settings: SessionSettings | undefined) => {
       const of = sent === bound ? plan : session.planOf(sent.text);
       const { native, timeoutMs, signal } = this.#optionsOf(sent, of);
-      const isScript = of.classification.statements > 1 && native.protocol === "simple";
+      const isScript = of.classification.statements > 1 && native.protocol === "simple" &&
+        !evaluation;
       const result = reservation.run<RawRow>({
         text: of.text,
         params: sent.values,

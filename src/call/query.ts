@@ -161,7 +161,7 @@ function awaitEndpoint(
   throw noEndpointError(client, operation, nowhere);
 }
 
-function hasHttp({ endpoints }: CallClient): boolean {
+export function hasHttp({ endpoints }: CallClient): boolean {
   for (const { connector } of endpoints.values()) if (connector.transport === "http") return true;
   return false;
 }

@@ -21,6 +21,7 @@ import type { SessionInternals } from "../dispatch/current-session.ts";
 import { type Plan, planFor } from "../statement/statement-cache.ts";
 import { type Reservation, reserve } from "../transactions/reservation.ts";
 import { type Bound, boundOf, withTimeout } from "../async/wait.ts";
+import { hasHttp } from "../call/query.ts";
 import type { Pool } from "../pool/pool.ts";
 import { RAW, sendText } from "../pool/send.ts";
 
@@ -119,6 +120,11 @@ export class NativeSession {
     return this.#endpoints.some(({ connector }) => connector.transactions);
   }
 
+  /** Whether a call may get a connection whose session ends with it. */
+  get hasHttp(): boolean {
+    return hasHttp(this.client);
+  }
+
   get appliesSettings(): boolean {
     return this.#endpoints.every(({ connector }) => connector.appliesSettings === true);
   }
@@ -170,6 +176,7 @@ export class NativeSession {
 
   /** Sends a text of our own over a connection that the caller has taken. */
   askOver({ connection }: Lease, text: string): Promise<Answer<RawRow>> {
+    if (!this.#hasCatalog) return Promise.resolve({ rows: [], fields: [], rowsAffected: 0 });
     const bound = boundOf(this.#parts.scope, ASK_MS);
     return withTimeout(sendText<RawRow>(connection, text, RAW), bound, (how) => {
       connection.destroy();
@@ -217,8 +224,7 @@ export class NativeSession {
 
   /** The rows of a query about the system catalog; none where the answer would be of no use, or there is no catalog. */
   async queryCatalog<R>(text: string, timeoutMs: number): Promise<R[]> {
-    const connectors = this.#endpoints.map(({ connector }) => connector);
-    if (connectors.some(({ hasCatalog }) => hasCatalog === false) || !this.hasSessions) return [];
+    if (!this.#hasCatalog || !this.hasSessions) return [];
     const asked = this.#parts.run<R>(() => ({
       text,
       params: [],
@@ -302,6 +308,10 @@ export class NativeSession {
     if (closed || !runtime.persistentIO) return undefined;
     cancels.add(listener);
     return () => void cancels.delete(listener);
+  }
+
+  get #hasCatalog(): boolean {
+    return this.#endpoints.every(({ connector }) => connector.hasCatalog !== false);
   }
 
   get #endpoints(): readonly EndpointState[] {

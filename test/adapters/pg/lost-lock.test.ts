@@ -1,0 +1,49 @@
+/** A lost lock or channel ends a process that has no `error` listener, as with `pg`. No other loss does. */
+
+import { describe, expect, test } from "vitest";
+import { ROOT, run } from "../../../scripts/step.ts";
+import { whyNoCluster } from "../../support/cluster/mod.ts";
+import { ground } from "./ground.ts";
+
+const SCHEMA = `
+create function take(k int) returns bool language sql as $$ select pg_try_advisory_lock(k) $$;
+create function twice(n int) returns int language sql as $$ select 2 * n $$;
+select pg_advisory_lock(7)`;
+
+const PROGRAM = `
+import pg from "pg";
+import * as holdfast from "./adapters/pg/mod.ts";
+const [url, kind, ...texts] = process.argv.slice(1);
+const own = new holdfast[kind]({ connectionString: url, application_name: "loser" });
+if (kind === "Client") await own.connect();
+for (const text of [...texts, "select 1"]) await own.query(text);
+const other = await new pg.Client(url).connect();
+await other.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'loser'");
+await own.query("select 1").catch(() => {});
+await other.end();
+await own.end();`;
+
+describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
+  const at = ground(SCHEMA);
+  const lose = (args: string[]) =>
+    run("node", ["--input-type=module", "-e", PROGRAM, at.cluster.primary.url(), ...args], ROOT);
+
+  test.for([
+    ["Client", "listen news"],
+    ["Client", "select pg_try_advisory_lock(1)"],
+    ["Client", "select take(2)"],
+    ["Pool", "select pg_advisory_lock(3)"],
+  ])("ends the process of a %s after %s", async (args) => {
+    expect(await lose(args)).toMatchObject({ code: 1, stderr: expect.stringMatching(/terminat/) });
+  });
+
+  test.for([
+    ["Client", "select twice(1)"],
+    ["Client", "create temp table mine ()"],
+    ["Client", "select pg_try_advisory_lock(7)"],
+    ["Client", "listen news", "unlisten news"],
+    ["Pool", "select pg_advisory_lock(3)", "select pg_advisory_unlock(3)"],
+  ])("leaves the process of a %s running after %s", async (args) => {
+    expect(await lose(args)).toMatchObject({ code: 0 });
+  });
+});
