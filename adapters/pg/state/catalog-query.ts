@@ -27,6 +27,7 @@ export type CatalogRow = readonly [
  * - OIDs from 16384 are those of objects created after `initdb` (FirstNormalObjectId in PostgreSQL's `transam.h`).
  * - A condition such as `n + 0 = n` is always true, but the planner expects few rows from it. With its usual estimate
  *   for a recursive query, it would scan whole catalogs and spend seconds on JIT compilation.
+ * - The functions 1646 to 1653 carry out a foreign key's CASCADE, SET NULL and SET DEFAULT.
  * - `offset 0` keeps a subquery from becoming a join.
  */
 export const catalogQuery = (names: readonly string[]): string =>
@@ -38,10 +39,12 @@ select n, class, id, kind in ('w', 'p'), '' collate "C" from (
   }])) with ordinality k (key, n) where n + 0 = n offset 0
 ) k, lateral (
   select tableoid, oid from pg_class where kind in ('r', 'w') and relname = name
-  union all select tableoid, oid from pg_class where kind = 'p' and relname > name and relname < (name || '~')::name
+  union all select tableoid, oid from pg_class where kind = 'p'
+    and relname > name and relname < (name || '~')::name and relkind <> 'i' and not relispartition
   union all select tableoid, oid from pg_type where kind in ('r', 'w') and typname = name
+    and (typrelid = 0 or oid in (select greatest(castsource, casttarget) from pg_cast))
   union all select tableoid, oid from pg_operator where kind = 'r' and oprname = name
-  union all select tableoid, oid from pg_proc where proname = name
+  union all select tableoid, oid from pg_proc where proname = name and prorettype <> 'trigger'::regtype
     and (kind < 'p' or (select typtype in ('c', 'p') from pg_type where oid = proargtypes[0])) offset 0
 ) root (class, id) where (id >= 16384 or class = 'pg_type'::regclass) and id::int8 = id and class::int8 = class
 union select n, next.* from used, lateral (
@@ -58,7 +61,8 @@ union select n, next.* from used, lateral (
         where relhasrules and relkind <> 'm' and ev_class = id and (writes or ev_type = '1')
       union all select tableoid, oid, concat(polqual, polwithcheck), false, '' from pg_policy
         where relrowsecurity and polrelid = id
-      union all select tableoid, oid, tgqual::text, false, concat(quote_ident(relname), ' ', encode(tgargs, 'escape'))
+      union all select tableoid, oid, tgqual::text, false,
+        concat(case when not relispartition then quote_ident(relname) end, ' ', encode(tgargs, 'escape'))
         from pg_trigger where writes and tgrelid = id and tgfoid >= 16384
       union all select tableoid, oid, adbin::text, false, '' from pg_attrdef where writes and adrelid = id
       union all select tableoid, oid, conbin::text, false, '' from pg_constraint
@@ -75,7 +79,7 @@ union select n, next.* from used, lateral (
   union all select class, unnest(array(select inhrelid from pg_inherits where inhparent = id)), true, ''
     from pg_class where writes and oid = id and relhassubclass
 ) next)
-select n, p.*, string_agg(nullif(target, ''), ' ') from used, lateral (
+select n, p.*, string_agg(distinct nullif(target, ''), ' ') from used, lateral (
   select proname, provolatile, (select lanname from pg_language where oid = prolang),
     case when oid >= 16384 and prolang > 13 then prosrc end
   from pg_proc where oid = id offset 0

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { isHoldfastError } from "../../../src/errors.ts";
+import type { QueryError } from "../../../src/errors.ts";
 import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { catalogQuery, type CatalogRow } from "./catalog-query.ts";
 import { isKnown } from "../../../src/statement/functions/known-functions.ts";
@@ -19,6 +19,7 @@ const TIMEOUT_MS = 2_000;
 const PAUSE_MS = 5_000;
 /** With more names than this, the cache is emptied. */
 const MAX_NAMES = 50_000;
+const MAX_NAMES_PER_QUERY = 10_000;
 /** A lookup takes one query for each level of functions that call functions. */
 const MAX_QUERIES = 32;
 
@@ -99,7 +100,7 @@ export class Catalog {
     if (cache.entries.size > MAX_NAMES) this.noteChange();
     const { entries } = cache;
     for (let i = 0; i < MAX_QUERIES; i++) {
-      const due = [...totalOf(names, entries).names];
+      const due = [...totalOf(names, entries).names].slice(0, MAX_NAMES_PER_QUERY);
       if (due.length === 0) return entries;
       const rows = due.map((): CatalogRow[] => []);
       try {
@@ -109,9 +110,7 @@ export class Catalog {
         cache.hasCatalog = true;
       } catch (error) {
         // Some PostgreSQL-compatible databases lack these catalogs or this syntax, and count as having no objects.
-        if (
-          cache.hasCatalog || !isHoldfastError(error) || !/^(?:42|0A|XX)/.test(`${error.sqlState}`)
-        ) break;
+        if (cache.hasCatalog || !/^(?:42|0A|XX)/.test(`${(error as QueryError)?.sqlState}`)) break;
       }
       due.forEach((name, at) => entries.set(name, entryOf(name, rows[at] ?? [], start)));
       cache.totals = new WeakMap();

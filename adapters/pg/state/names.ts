@@ -13,24 +13,26 @@ import type { Plan } from "../../../src/statement/statement-cache.ts";
 /** Statements that evaluate no expression. Of the definitions, those that fill or check a table do. */
 const RUNS_NOTHING =
   /^(?:begin|start|commit|rollback|set|reset|show|drop|comment|grant|revoke|alter(?![^]*\b(?:validate|using)\b)|create(?![\w\s]*\btable\b[^]*\bas[\s(]+(?:select|with|values|table|execute)))\b/i;
-/** A string may be run as SQL, or `LITERALS` may be wrong about the end of a string or a nested comment. */
-const HAS_CODE =
-  /_to_xml|\b(?:ts_stat|ts_rewrite|connectby|crosstab|xpath_table)|\\'|\/\*(?:(?!\*\/)[^])*\/\*/i;
+/** Functions that run a string as SQL, and what `LITERALS` leaves of a nested comment. */
+const HAS_CODE = /_to_xml|ts_stat\b|ts_rewrite|connectby|crosstab|xpath_table|\/\*/i;
 const LITERALS =
-  /("[^"]*")|(')[^']*'|(?<![\w$\x80-\uffff])((\$)(?!\d)[\w\x80-\uffff]*\$)[^]*?\3|--[^\n\r]*|\/\*[^]*?\*\//g;
+  /((?:"[^"]*")+)|(')[^']*'|(?<![\w$\x80-\uffff])((\$)(?!\d)[\w\x80-\uffff]*\$)[^]*?\3|--[^\n\r]*|\/\*(?:(?!\/\*)[^])*?\*\//g;
 /** A word, a quoted name or an operator. In code a quote may be unpaired, so the search also goes on inside quotes. */
 const NAMES =
-  /([a-z_\x80-\uffff][\w$\x80-\uffff]*)|"((?:[^"\0]|"")+)"|\d\w*|([-+*/<>=]{0,62}(?:[~!@#%^&|`?][-+*/<>=~!@#%^&|`?]*|[*/<>=])|[-+])/gi;
+  /([a-z_\x80-\uffff][\w$\x80-\uffff]*)|((?:"[^"\0]*")+)|\d\w*|([-+*/<>=]{0,62}(?:[~!@#%^&|`?][-+*/<>=~!@#%^&|`?]*|[*/<>=])|[-+])/gi;
 /** What stands before a table, a type, or a function that is called as `row.name`. An alias has none of it. */
-const BEFORE = /(?<=(?:[,(.:]|\b(?:from|join|into|update|table|only|using|truncate|copy))\s*)/iy;
-/** What follows a qualifier, a function, and the type of a cast, a column or a literal. */
-const AFTER = /\s*(?:[.()[']|\$(?!\d)|e'|array\b)|/iy;
+const BEFORE =
+  /(?<=(?:[,(.:]|\b(?:from|join|into|update|table|only|using|truncate|copy))\s*)|(?<=\bas\s*)(?:\S{1,63}|"[^"]+")\s*(?:\)|array\b)/iy;
+/** What follows a qualifier, a function, and the type of an array or a literal. */
+const AFTER = /\s*(?:[.([']|\$(?!\d)|e')|/iy;
 
 /** The names of a statement. `except` is a function that the statement itself creates and drops. */
 export function namesOf(plan: Plan, except?: string): readonly string[] {
   const { text, effects = [], classification: { intent } } = plan;
   const calls = [...plan.calls ?? []];
-  let runs = effects.length === 0, isCode = HAS_CODE.test(text);
+  const bare = (except ? text.replace(/\$\w*\$/g, " ") : text).replace(LITERALS, "$1$2$4 ");
+  // A quote after a backslash may or may not end its string.
+  let runs = effects.length === 0, isCode = HAS_CODE.test(bare) || text.includes("\\'");
   for (const one of effects) {
     const statement = text.slice(one.start, one.end);
     runs ||= !RUNS_NOTHING.test(statement) || one.verb === "alter" && callsUnknown(statement);
@@ -38,11 +40,11 @@ export function namesOf(plan: Plan, except?: string): readonly string[] {
     for (const name of one.calls) calls.push(name);
   }
   if (!runs) return [];
-  const use = intent === "read" ? "r" : "w";
-  const code = except === undefined ? text : text.replace(/\$\w*\$/g, " ");
-  const names = namesIn(isCode ? code : code.replace(LITERALS, "$1$2$4 "), use, "f", isCode);
+  // In a list of column definitions, a type looks like an alias.
+  const isAll = isCode || /_to_record|xmltable|json_table/i.test(text);
+  const names = namesIn(isCode ? text : bare, intent === "read" ? "r" : "w", "f", isAll);
   for (const name of calls) if (effectOf(name, "postgres") === undefined) names.add(`c${name}`);
-  if (except !== undefined) { for (const kind of "wfc") names.delete(kind + except); }
+  for (const kind of except ? "wfc" : "") names.delete(kind + except);
   return [...names];
 }
 
@@ -61,14 +63,16 @@ export function namesIn(text: string, use: string, call: string, isCode: boolean
     const [, word, quoted, operator] = match;
     BEFORE.lastIndex = match.index;
     AFTER.lastIndex = NAMES.lastIndex;
-    if (isCode && quoted) NAMES.lastIndex = match.index + 1;
+    // A dollar sign in a word may begin or end a string.
+    const inside = quoted ? 0 : match[0].indexOf("$");
+    if (isCode && inside >= 0) NAMES.lastIndex = match.index + inside + 1;
     if (operator) names.add(`r${operator}`);
     const next = AFTER.exec(text)?.[0].at(-1);
     if (next === "." || !(isCode || next || BEFORE.test(text))) continue;
     // PostgreSQL folds only ASCII letters.
     const name = word?.replace(/[A-Z]+/g, (part) => part.toLowerCase()) ??
-      quoted?.replaceAll('""', '"').slice(0, 63);
-    if (name) names.add(use + name);
+      quoted?.slice(1, -1).replaceAll('""', '"').slice(0, 63);
+    if (name) names.add(use + name).add(use + name.split("$")[0]);
     if (name && (isCode || next === "(")) names.add(call + name);
   }
   return names;
