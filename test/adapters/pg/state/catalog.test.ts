@@ -12,7 +12,7 @@ const plans = createPlans({ writingFunctions: [], readingFunctions: [] });
 const names = (text: string, except?: string) => namesOf(planFor(plans, text, "postgres"), except);
 
 function catalogOver(answer: (text: string) => Promise<unknown[]> = () => Promise.resolve([])) {
-  const ask = vi.fn(answer);
+  const ask = vi.fn<typeof answer>(answer);
   return {
     ask,
     catalog: new Catalog({ queryCatalog: ask } as unknown as NativeSession, new CatalogCache()),
