@@ -99,24 +99,12 @@ export function planFor(plans: Plans, text: string, dialect: Dialect): Plan {
   return known;
 }
 
-/**
- * Caches the plan of a long PostgreSQL text of holdfast's own without reading it. `readAs` is a short text that does the
- * same to data and session. Neither has placeholders.
- */
-export function declarePlan(plans: Plans, text: string, readAs: string): void {
-  if (plans.postgres.get(text) !== undefined) return;
-  plans.postgres.set(text, {
-    ...newPlan(plans, text, "postgres", { readAs }),
-    cost: unknownCost(),
-  });
-}
-
 function uncachedPlan(plans: Plans, text: string, dialect: Dialect): CachedPlan {
   const isOneOff = !plans.doorkeeper.admits(text);
   const last = plans.last[dialect];
   const plan = last?.text === text
     ? { ...last, isOneOff }
-    : newPlan(plans, text, dialect, { isOneOff });
+    : newPlan(plans, text, dialect, isOneOff);
   if (!isOneOff) plans[dialect].set(text, plan);
   plans.last[dialect] = text.length > MAX_CACHED_WEIGHT ? undefined : plan;
   return plan;
@@ -126,9 +114,9 @@ function newPlan(
   plans: Plans,
   text: string,
   dialect: Dialect,
-  { isOneOff = false, readAs = text },
+  isOneOff: boolean,
 ): CachedPlan {
-  const reading = readText(readAs, dialect, plans);
+  const reading = readText(text, dialect, plans);
   const { scanned, classification } = reading;
   const { session, effects, left, leftIfEscaped } = analyseSession(text, reading, dialect);
   const loss = session && lossOf(session, dialect);

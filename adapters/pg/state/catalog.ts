@@ -5,7 +5,6 @@
  * @module
  */
 
-import type { QueryError } from "../../../src/errors.ts";
 import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { catalogQuery, type CatalogRow } from "./catalog-query.ts";
 import { isKnown } from "../../../src/statement/functions/known-functions.ts";
@@ -109,8 +108,9 @@ export class Catalog {
         }
         cache.hasCatalog = true;
       } catch (error) {
+        const { code, sqlState = code } = error as { code?: string; sqlState?: string };
         // Some PostgreSQL-compatible databases lack these catalogs or this syntax, and count as having no objects.
-        if (cache.hasCatalog || !/^(?:42|0A|XX)/.test(`${(error as QueryError)?.sqlState}`)) break;
+        if (cache.hasCatalog || !/^(?:42|0A|XX)/.test(`${sqlState}`)) break;
       }
       due.forEach((name, at) => entries.set(name, entryOf(name, rows[at] ?? [], start)));
       cache.totals = new WeakMap();

@@ -87,7 +87,7 @@ function analyse(plan: Plan): SessionNeeds {
   const changesSchema = inline === undefined && (intent === "ddl" || isUnparsed);
   const definesState = changesSchema && intent === "ddl" &&
     each.some(({ verb, start, end }) =>
-      verb !== "reset" && hasEffects(effectsByKeywords(text.slice(start, end)))
+      verb !== "reset" && hasEffects(effectsByKeywords(text.slice(start, end), /\breturns\s+trigger\b/i.test(text.slice(start, end))))
     );
   return {
     connection: !isSelfContained,

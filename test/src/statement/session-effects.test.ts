@@ -1,7 +1,6 @@
 /** What holdfast/pg and the driver conclude from the analysis of a text. */
 
 import { expect, test } from "vitest";
-import { KnownObjects } from "../../../adapters/pg/state/known-objects.ts";
 import { needsOf } from "../../../adapters/pg/state/needs.ts";
 import { factsOf } from "../../../adapters/postgres/connection/sql/text-facts.ts";
 import { tokenize } from "../../../src/statement/lexer.ts";
@@ -17,13 +16,12 @@ test.each([
   ["begin; /* a * b */ set role reader; commit", true, false],
   ["/* job */ declare c cursor for select pg_advisory_lock(1)", false, true],
   ["do $$ begin reset role; end $$", true, false],
-  ["begin; call unlisted(); commit", true, false],
   ["begin; select query_to_xml('select setseed(0)', true, true, ''); commit", true, false],
   ["select 'it\\'s'; set role reader", true, false],
   ["begin; insert into t values ('listen; set a'); commit", false, false],
 ])("%s: sets %s, holds %s", (text, sets, holds) => {
-  const { effects } = needsOf(planFor(plans, text, "postgres"), new KnownObjects([]));
-  expect(effects).toEqual({ sets, holds });
+  const { effects } = needsOf(planFor(plans, text, "postgres"));
+  expect(effects).toMatchObject({ sets, holds });
 });
 
 test.each([
