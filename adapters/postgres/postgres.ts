@@ -67,9 +67,6 @@ function merged(
   return first?.connectionString === undefined ? first : { ...more, ...first };
 }
 
-/** The maximum number of parameters per statement, as in postgres.js. The protocol allows 65,535. */
-const MAX_PARAMS = 65_533;
-
 /** Creates the connector of resolved options. */
 export function connectorTo(
   target: Target,
@@ -89,7 +86,6 @@ export function connectorTo(
     types: target.types,
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
-    maxParams: MAX_PARAMS,
     problems,
     scalesToZero: target.scalesToZero,
     serverAddress: serverAddressOf(target),

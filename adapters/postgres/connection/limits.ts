@@ -70,6 +70,11 @@ export const MAX_PER_TEXT = 4;
  */
 export const RUNS_TO_DISPLACE = 16;
 
+// statements/cache-nonce.ts
+
+/** The protocol counts parameters with 16 bits. */
+export const MAX_PARAMS = 65_535;
+
 // statements/trial.ts
 
 /** The most trials in a transaction (our choice). Beyond 64 subtransactions that wrote, every snapshot gets slower. */

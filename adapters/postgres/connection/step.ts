@@ -55,6 +55,8 @@ export class Step implements RowSource {
   readonly rowMode: RowMode | undefined;
   /** Whether the step is sent as a Query message, which may hold several commands. */
   isSimple: boolean;
+  /** Whether it is the only step of a run in an open transaction. */
+  isAlone = false;
   /** How the step is sent (`plan`), and its encoded parameters (`values`), which are dropped once written. */
   plan: Plan | undefined = undefined;
   values: readonly BindValue[] | undefined = undefined;

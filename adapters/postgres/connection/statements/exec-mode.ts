@@ -101,15 +101,17 @@ function needsLookup(
 
 /**
  * Avoids the Describe of a statement's first run on a connection. Values are encoded by another connection's
- * description or by a guess, and the server checks the types. Returns `undefined` if a Describe is needed.
+ * description or by a guess, and the types are checked in the same round trip. Returns `undefined` if a Describe is
+ * needed.
  */
 function withCheck(
   step: Step,
-  { statement, declared }: Plan,
+  described: Plan,
   context: PlanningContext,
   risk: Risk,
 ): Plan | undefined {
-  const { params, hasRawStrings: raw, options: { prepare, mayStay } } = step;
+  const { statement, declared } = described;
+  const { params, hasRawStrings: raw, options: { prepare, mayStay, safety, transfer } } = step;
   const { status, descriptions, types, cache, now } = context;
   // The check finds the statement by name, and a pooler may rename it. A known role proves a direct connection.
   const isAble = status.role !== undefined && descriptions.checksTypes && context.prepares &&
@@ -121,9 +123,12 @@ function withCheck(
   if (cache.find(statement.key, params, now) !== undefined) return undefined;
   const cached = descriptions.find(statement.key, params, now);
   const isGuessed = cached === undefined;
-  if (isGuessed && !untypedValues(step, declared).every((value) => canBeGuessed(value, true))) {
-    return undefined;
-  }
+  if (untypedValues(step, declared).every((value) => canBeGuessed(value, true))) {
+    // A trial costs the server far less. But it ends its request, and a write would get a subtransaction's ID.
+    const tried = safety === "read" && step.isAlone && !transfer &&
+      asTrial(step, described, [], context);
+    if (tried && tried.mode === "tried") return tried;
+  } else if (isGuessed) return undefined;
   const description = { ...statement.description, types: cached?.types ?? declared };
   const assumed = new Statement(statement.key, description);
   if (needsLookup(step, assumed, context, true)) return undefined;

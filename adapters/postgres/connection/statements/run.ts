@@ -31,7 +31,14 @@ import type { Plan } from "./plan.ts";
 import { COMMITS, stepBefore } from "./sequential.ts";
 import type { StatementSender, TypeStaleness } from "./statement-sender.ts";
 import { ENDS_SAVEPOINT, EXPLAIN, wasRight } from "./trial.ts";
-import { hasCheckFailed, isMismatch, MAX_CHECKS, SAVEPOINT, undoCheck } from "./type-check.ts";
+import {
+  endSavepoint,
+  hasCheckFailed,
+  isMismatch,
+  MAX_CHECKS,
+  RELEASE,
+  UNDO,
+} from "./type-check.ts";
 
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
 export type Settle = (failure: Failure | undefined, completed: number) => void;
@@ -76,9 +83,11 @@ export class Run implements Request {
     }
     const { isSequential } = pipeline.status;
     const first = steps[this.next] as Step; // `next` is in bounds
-    // A simple query cannot share a request with the release.
-    const before = first.isSimple && this.#sender.hasSavepoint && !ENDS_SAVEPOINT.test(first.text)
-      ? new Step(`release ${SAVEPOINT}`, [], INTERNAL_QUERY)
+    first.isAlone = steps.length === 1 && pipeline.inTransaction;
+    // A simple query cannot share a request with the release, and Hyperdrive gets one request at a time.
+    const before = first.isSimple && this.#sender.isHyperdrive && this.#sender.hasSavepoint &&
+        !ENDS_SAVEPOINT.test(first.text)
+      ? new Step(RELEASE, [], INTERNAL_QUERY)
       : isSequential && stepBefore(this.#sender, first);
     if (before) return this.#sendAfter(before);
     const isFollowUp = this.end > 0;
@@ -145,11 +154,20 @@ export class Run implements Request {
         return this.#afterCheck(last, failure);
       }
       // The error has aborted the transaction, so only the whole transaction can be retried.
-      return this.#finish(doubt === "outdated" ? outdatedFailure(error) : failure);
+      return this.#fail(last?.plan, doubt === "outdated" ? outdatedFailure(error) : failure);
     }
     if (last?.plan?.mode === "describe") return this.#sendDescribed(last);
     if (++this.next < this.steps.length) this.send();
     else this.#finish(undefined);
+  }
+
+  /**
+   * Ends the run with the server's error. In a trial that error has aborted only the savepoint, and the transaction
+   * would keep its locks. A second release fails outside the savepoint, as the statement would have.
+   */
+  #fail(plan: Plan | undefined, failure: Failure): void {
+    if (!plan?.trial || this.#sender.isHyperdrive) return this.#finish(failure);
+    endSavepoint(this.#sender.pipeline, `${UNDO}; ${RELEASE}`, () => this.#finish(failure));
   }
 
   /** Accepts the outcome of a trial, or undoes it and sends the step with the types that are now known. */
@@ -165,12 +183,11 @@ export class Run implements Request {
       wasRight(step, plan, types);
     const isKept = !failure && (isRight || plan.mode === "explained");
     this.#sender.hasSavepoint = hasSavepoint && isKept;
-    if (isRight) {
-      return !failure && ++this.next < this.steps.length ? this.send() : this.#finish(failure);
-    }
+    if (isRight && failure) return this.#fail(plan, failure);
+    if (isRight) return ++this.next < this.steps.length ? this.send() : this.#finish(undefined);
     const resend = (lost?: Failure): void => lost ? this.#abandon(lost) : this.#sendDescribed(step);
     if (!pipeline.inTransaction || isKept) resend();
-    else if (hasSavepoint) undoCheck(pipeline, resend);
+    else if (hasSavepoint) endSavepoint(pipeline, UNDO, resend);
     else runInternalQuery(this.#sender, "rollback", resend);
   }
 
@@ -230,7 +247,11 @@ export class Run implements Request {
       }
     }
     if (!pipeline.inTransaction) return this.#sendDescribed(step);
-    undoCheck(pipeline, (failure) => failure ? this.#abandon(failure) : this.#sendDescribed(step));
+    endSavepoint(
+      pipeline,
+      UNDO,
+      (failure) => failure ? this.#abandon(failure) : this.#sendDescribed(step),
+    );
   }
 
   #sendDescribed(step: Step): void {

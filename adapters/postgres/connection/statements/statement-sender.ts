@@ -29,8 +29,8 @@ import type { Plan } from "./plan.ts";
 import { SessionTracker, setsZone } from "./session-tracker.ts";
 import { StatementCache } from "./statement-cache.ts";
 import { ENDS_SAVEPOINT, EXPLAIN } from "./trial.ts";
-import { SAVEPOINT, writeCheck } from "./type-check.ts";
-import { MAX_ROW_LIMIT } from "../limits.ts";
+import { endSavepoint, RELEASE, SAVEPOINT, writeCheck } from "./type-check.ts";
+import { MAX_PARAMS, MAX_ROW_LIMIT, MAX_SAVEPOINTS } from "../limits.ts";
 
 /** Whether the types assumed for a statement are outdated, may be wrong, or did not affect its outcome. */
 export type TypeStaleness = "outdated" | "perhaps" | "none";
@@ -48,7 +48,7 @@ const OUTDATED = /^(?:0A000|26000|42883|42704|42804|42809|42846|XX000)$/;
  */
 const PARAMETER_ERROR = /^(?:22|23|42|P0)/;
 const NO_SCRIPT =
-  "A COPY, or a text of several statements, cannot have a session's settings where Hyperdrive's cache may answer it: " +
+  "A COPY, or a text of several statements or 65535 parameters, cannot have a session's settings where Hyperdrive's cache may answer it: " +
   "use batch() or stream(), or a binding without a cache (cached: false)";
 
 /** The dependencies of a sender. */
@@ -113,7 +113,11 @@ export class StatementSender implements PlanningContext {
 
   /** Calls `planStep`, after clearing an outdated statement cache. Throws a `Failure`. */
   plan(step: Step, risk: Risk, isDescribed?: boolean): Plan {
-    if (step.isSimple && step.options.settings && (this.isCached || this.missingSettings(step))) {
+    const fitsNonce = !step.isSimple && step.params.length < MAX_PARAMS;
+    if (
+      step.options.settings &&
+      (this.isCached ? !fitsNonce : step.isSimple && this.missingSettings(step))
+    ) {
       throw clientFailure(NO_SCRIPT, "NO_SETTINGS", "sent", "usable");
     }
     if (this.#generation !== this.descriptions.generation) this.cache.clear();
@@ -169,7 +173,9 @@ export class StatementSender implements PlanningContext {
     }
     step.begin(statement);
     if (this.hasSavepoint && !ENDS_SAVEPOINT.test(text)) {
-      this.#writeCommand(step, `release ${SAVEPOINT}`);
+      // If the release fails, so does the statement.
+      if (mode === "simple") endSavepoint(this.pipeline, RELEASE, () => {});
+      else this.#writeCommand(step, RELEASE);
     }
     this.hasSavepoint = false;
     step.outputChange = facts.outputChange(params) ?? (setsZone(settings) ? "zone" : undefined);
@@ -219,6 +225,8 @@ export class StatementSender implements PlanningContext {
     if (transfer?.kind === "open") {
       const portal = transfer.portal.name = this.cache.newName();
       transfer.portal.source = step.source;
+      // A fetch would run inside the savepoint that a trial leaves.
+      if (!this.isHyperdrive) this.pipeline.trialSavepoints = MAX_SAVEPOINTS;
       return void writes.bind(name, values, portal).execute(1, portal);
     }
     const results = step.chooseFormats(name, this.status);

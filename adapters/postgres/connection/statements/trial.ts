@@ -6,6 +6,8 @@
  * response names the actual types, and its outcome counts only if they give the same encoding. The savepoint is
  * released in front of the next statement. Any other statement is sent under EXPLAIN first.
  *
+ * On a direct connection, only a read in a transaction is tried, in place of the server's check (`type-check.ts`).
+ *
  * @module
  */
 

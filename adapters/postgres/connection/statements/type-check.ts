@@ -30,6 +30,8 @@ export const MAX_CHECKS = 16;
 /** `json_out` and `jsonb_out` (`pg_proc.dat`). A domain has the output function of its base type. */
 const JSON_OUTPUTS = "322, 3804";
 export const SAVEPOINT = "savepoint holdfast_type_check";
+export const RELEASE: string = `release ${SAVEPOINT}`;
+export const UNDO: string = `rollback to ${SAVEPOINT}; ${RELEASE}`;
 /** A failed check casts this text to an integer, so that the server's log explains the error. */
 const MISMATCH =
   "holdfast sends the next statement again, because a parameter has another type than assumed";
@@ -54,7 +56,7 @@ export function writeCheck(
   // Calls the function behind the view `pg_prepared_statements`, because access to the view may be revoked.
   const query = `select ('${MISMATCH}: ' || count(*))::int from pg_catalog.pg_prepared_statement()
     where ${[`name = '${name}'`, ...conditions].join(" and ")} having count(*) = 0`;
-  const commands = inTransaction ? [SAVEPOINT, query, `release ${SAVEPOINT}`] : [query];
+  const commands = inTransaction ? [SAVEPOINT, query, RELEASE] : [query];
   for (const text of commands) writes.parse("", text, []).bind("", []).execute(0);
   return commands.length;
 }
@@ -73,10 +75,13 @@ export function isMismatch({ plan, types = [] }: Step): boolean {
   return types.join() !== expected.join();
 }
 
-/** Rolls back to the check's or the trial's savepoint. Bypasses `Run`, which would treat the rollback as a change of settings. */
-export function undoCheck(pipeline: Pipeline, settle: (failure?: Failure) => void): void {
-  const text = `rollback to ${SAVEPOINT}; release ${SAVEPOINT}`;
+/** Sends commands for the check's or the trial's savepoint. Bypasses `Run`, which would treat a rollback as a change of settings. */
+export function endSavepoint(
+  pipeline: Pipeline,
+  text: string,
+  settle: (failure?: Failure) => void,
+): void {
   pipeline.writes.query(text);
   expectAnswers(pipeline, [text], settle, (_, failure) => settle(failure));
-  pipeline.writes.send(false);
+  pipeline.writes.send(true);
 }
