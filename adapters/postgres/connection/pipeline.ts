@@ -118,6 +118,7 @@ export class Pipeline {
   state: "startup" | "open" | "closing" | "ended" = "startup";
   /** The transaction status from the last ReadyForQuery. */
   transactionState: TransactionState = "idle";
+  inTransaction = false;
   endedBy: Failure | undefined;
   /** The last request in the queue; `undefined` if the queue is empty. */
   last: Request | undefined;
@@ -131,7 +132,7 @@ export class Pipeline {
    */
   authenticate: ((body: Buffer) => boolean) | undefined;
   readonly parts: PipelineParts;
-  readonly #framer: Framer = new Framer((bytes, at, end) => this.#handle(bytes, at, end));
+  readonly #framer: Framer = new Framer(this.#handle.bind(this));
   /** The request and the step whose response is being read. */
   #request: Request | undefined;
   #step: Step | undefined;
@@ -162,11 +163,7 @@ export class Pipeline {
     const closed = (): void => this.end(connectionFailure("CONNECTION_CLOSED", this.#phase));
     socket.on("error", (error) => this.end(socketFailure(error, this.#phase)));
     socket.on("end", closed).on("close", closed);
-    socket.on("data", (chunk: Buffer, size?: number) => this.#read(chunk, size));
-  }
-
-  get inTransaction(): boolean {
-    return this.transactionState !== "idle";
+    socket.on("data", this.#read.bind(this));
   }
 
   /** The number of the transaction that the next request runs in, or begins. */
@@ -270,7 +267,7 @@ export class Pipeline {
     return this.#isAnswering || this.#step?.hasAnswered === true ? "answering" : "sent";
   }
 
-  #read(chunk: Buffer, size: number | undefined): void {
+  #read(chunk: Buffer, size?: number): void {
     this.received++;
     try {
       this.#framer.push(chunk, size);
@@ -342,7 +339,7 @@ export class Pipeline {
         step.followsClose ||= !step.isBound && step.result === undefined;
         return;
       case MESSAGE.PARAMETER_DESCRIPTION:
-        step.types = readParameterDescription(bytes, at, end);
+        if (step.plan?.statement) step.types = readParameterDescription(bytes, at, end);
         return;
       case MESSAGE.NO_DATA:
         return step.describe(this.parts.decoders.none);
@@ -390,7 +387,11 @@ export class Pipeline {
     if (this.#error && !(this.#error instanceof Failure) && this.state !== "startup") {
       throw malformed();
     }
-    if (step.commandsAhead > 0) return step.skipCommand();
+    if (step.commandsAhead > 0) {
+      step.commandsAhead--;
+      step.isBound = false;
+      return;
+    }
     const request = this.#request;
     this.#isAnswering = true;
     if (request?.sharesSync === true) {
@@ -432,8 +433,9 @@ export class Pipeline {
     // An implicit commit follows the last CommandComplete, so its warning is not in the result yet.
     if (result !== undefined) result.warning ??= this.#warning;
     this.transactionState = state;
-    this.#isLimited &&= state !== "idle";
-    if (state === "idle") this.trialSavepoints = 0;
+    this.inTransaction = state !== "idle";
+    this.#isLimited &&= this.inTransaction;
+    if (!this.inTransaction) this.trialSavepoints = 0;
     this.#answerNext(request.follower);
     request.follower = undefined;
     request.ready(error);
@@ -441,7 +443,7 @@ export class Pipeline {
 
   #answerNext(request: Request | undefined): void {
     this.#request = request;
-    this.#resume();
+    if (this.#isPaused) this.#resume();
     this.#isAnswering = false;
     this.#error = this.#warning = undefined;
     this.#setStep(request?.steps[request.next]);

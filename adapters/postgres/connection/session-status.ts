@@ -26,6 +26,8 @@ export class SessionStatus implements OutputSettings {
   /** Whether the connection leads through a pooler, so that the next statement may run in another session. */
   isPooled: boolean;
   isPgBouncer = false;
+  /** The reported role, even from a pooler. A fallback for servers that refuse every role query. */
+  reportedRole: Role | undefined;
   /**
    * Whether the session has no user, because the backend was not started by a login. Whatever accepts the connections, such
    * as PGlite's socket server, then mixes the messages of all clients in this one session.
@@ -58,12 +60,7 @@ export class SessionStatus implements OutputSettings {
 
   /** The server's role. Unknown behind a pooler, whose report may be stale or from another server. */
   get role(): Role | undefined {
-    return this.isPooled || this.isSequential ? undefined : this.#role;
-  }
-
-  /** The reported role, even from a pooler. A fallback for servers that refuse every role query. */
-  get reportedRole(): Role | undefined {
-    return this.#role;
+    return this.isPooled || this.isSequential ? undefined : this.reportedRole;
   }
 
   /** `default_transaction_read_only`, which PostgreSQL reports from 14 on. */
@@ -80,14 +77,6 @@ export class SessionStatus implements OutputSettings {
     return this.isIso && this.role !== undefined;
   }
 
-  /**
-   * Whether the statements of several callers may share one Sync. This needs real PostgreSQL and ISO dates. Decoding
-   * other styles depends on `DateStyle` and `TimeZone`, whose changes the server reports only at a Sync.
-   */
-  get allowsSharedSync(): boolean {
-    return this.allowsBinary;
-  }
-
   get dateStyle(): string | undefined {
     return this.isOutputChanging ? undefined : this.parameters.get("datestyle");
   }
@@ -100,7 +89,6 @@ export class SessionStatus implements OutputSettings {
     return this.parameters.get("server_encoding") === "UTF8";
   }
 
-  #role: Role | undefined;
   #onlyReads = false;
   /** The names of the parameters received before BackendKeyData, for recognising PgBouncer. */
   #welcome = " ";
@@ -112,7 +100,7 @@ export class SessionStatus implements OutputSettings {
       if (name === "application_name") this.isPgBouncer = PGBOUNCER_WELCOME.test(this.#welcome);
     }
     if (name === "session_authorization" && value === "") this.isSingleUser = true;
-    if (name === "in_hot_standby") this.#role = value === "on" ? "replica" : "primary";
+    if (name === "in_hot_standby") this.reportedRole = value === "on" ? "replica" : "primary";
     if (name === "default_transaction_read_only") this.#onlyReads = value === "on";
     if (name === "DateStyle") this.isIso = value.startsWith("ISO");
     if (name === "TimeZone") this.isUtc = UTC.test(value);

@@ -94,9 +94,10 @@ export async function startUp(
  */
 function logIn(
   pipeline: Pipeline,
-  { target, socket, account, refusals, extraQuery }: StartupParts,
+  parts: StartupParts,
   pipelining: LoginPipelining | undefined,
 ): Promise<{ readonly row: RawRow | undefined; readonly isOpen: boolean }> {
+  const { target, socket, account } = parts;
   const { writes, status } = pipeline;
   const { authentication, isServerKnown } = beginAuthentication(target, account, socket);
   const sendEarly = pipelining?.sendEarly;
@@ -114,7 +115,7 @@ function logIn(
       isQuerySent = true;
       const isTested = writeLoginQueries(
         pipeline,
-        { target, refusals, extraQuery },
+        parts,
         lost,
         (row) => {
           clearTimeout(timer);

@@ -53,20 +53,25 @@ export class Step implements RowSource {
   params: readonly unknown[];
   readonly options: RunOptions;
   readonly rowMode: RowMode | undefined;
+  readonly format: ValueFormat | undefined;
+  /** Whether strings among the parameters are sent unchanged, whatever their type. */
+  readonly hasRawStrings: boolean;
   /** Whether the step is sent as a Query message, which may hold several commands. */
   isSimple: boolean;
   /** Whether it is the only step of a run in an open transaction. */
   isAlone = false;
   /** How the step is sent (`plan`), and its encoded parameters (`values`), which are dropped once written. */
-  plan: Plan | undefined = undefined;
-  values: readonly BindValue[] | undefined = undefined;
+  plan: Plan | undefined;
+  values: readonly BindValue[] | undefined;
   /** The holder of the row decoder: the cached statement, or the step itself if there is none. */
   source: RowSource;
-  decoder: RowDecoder | undefined = undefined;
-  outputChange: OutputChange = undefined;
-  /** The parameter types from the ParameterDescription. */
-  types: readonly number[] | undefined = undefined;
+  decoder: RowDecoder | undefined;
+  outputChange: OutputChange;
+  /** The parameter types from the ParameterDescription, if the plan has a statement to keep them for. */
+  types: readonly number[] | undefined;
   isBound = false;
+  /** Whether a result's rows were left undecoded (`CommandResult.deferred`). */
+  hasDeferred = false;
   /** Whether a CloseComplete has arrived before the step's BindComplete. */
   followsClose = false;
   /** The number of internal commands before the step's Bind whose responses are pending. */
@@ -74,34 +79,27 @@ export class Step implements RowSource {
   /** Whether the last internal command before the Bind queries `extra_float_digits`, for decoding binary floats. */
   asksFloatDigits = false;
   /** The result of the last command. `earlier` holds the other results of a multi-command query. */
-  result: CommandResult | undefined = undefined;
-  earlier: CommandResult[] | undefined = undefined;
+  result: CommandResult | undefined;
+  earlier: CommandResult[] | undefined;
   /** Created with the first row: most results have one row, and a push onto an empty array reserves room for 17. */
-  #rows: Row[] | undefined = undefined;
-  #previousRows: Row[] | undefined = undefined;
+  #rows: Row[] | undefined;
+  #previousRows: Row[] | undefined;
   #isDeferred = false;
-  #filter: RowFilter | undefined = undefined;
+  #filter: RowFilter | undefined;
   /** The statement name and the result formats of the step's Bind. */
   #name = "";
-  formats: ResultFormats | undefined = undefined;
+  formats: ResultFormats | undefined;
 
   constructor(text: string, params: readonly unknown[], options: RunOptions) {
     this.text = text;
     this.options = options;
+    this.format = options.limit?.values ?? options.values;
+    this.hasRawStrings = options.raw === true && this.format === undefined;
     this.params = this.format?.prepare?.(text, params) ?? params;
     this.rowMode = options.rowMode;
     this.source = this;
     const { protocol, prepare } = options;
     this.isSimple = protocol === "simple" || (!protocol && !prepare && params.length === 0);
-  }
-
-  get format(): ValueFormat | undefined {
-    return this.options.limit?.values ?? this.options.values;
-  }
-
-  /** Whether strings among the parameters are sent unchanged, whatever their type. */
-  get hasRawStrings(): boolean {
-    return this.options.raw === true && this.format === undefined;
   }
 
   get hasAnswered(): boolean {
@@ -114,10 +112,6 @@ export class Step implements RowSource {
     return this.plan?.mode === "describe" || this.plan?.mode === "explained"
       ? this.types !== undefined
       : this.options.transfer?.kind === "close" && this.followsClose;
-  }
-
-  get hasDeferred(): boolean {
-    return this.result?.deferred !== undefined || this.earlier?.some((r) => r.deferred) === true;
   }
 
   get results(): readonly CommandResult[] {
@@ -139,7 +133,6 @@ export class Step implements RowSource {
     this.asksFloatDigits = false;
     this.#name = "";
     this.formats = undefined;
-    if (this.types === undefined && !this.isBound && !this.isSimple) return;
     this.types =
       this.result =
       this.earlier =
@@ -244,16 +237,11 @@ export class Step implements RowSource {
     return this.#rows?.pop() as Row;
   }
 
-  /** Handles the completion of an internal command (see `commandsAhead`). */
-  skipCommand(): void {
-    this.commandsAhead--;
-    this.isBound = false;
-  }
-
   /** Handles the completion of one of the step's own commands. */
   complete(tag: string, warning: ServerWarning | undefined): void {
     const { decoder } = this.source;
     const deferred = this.#isDeferred ? decoder : undefined;
+    this.hasDeferred ||= this.#isDeferred;
     // Under a limit, only a script's last result is read, and its warning. Commands without rows may follow that result
     // (`session-reset/isolate.ts`).
     if (this.options.limit && this.#rows) {

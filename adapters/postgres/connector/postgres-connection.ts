@@ -7,7 +7,7 @@
 
 import type { Socket } from "node:net";
 import type { Role } from "../../../src/model/endpoint.ts";
-import type { Failure } from "../../../src/model/failure.ts";
+import { Failure } from "../../../src/model/failure.ts";
 import type { Answer, Row } from "../../../src/model/result.ts";
 import type * as port from "../../../src/ports/connector.ts";
 import { HealthChecks } from "../admin/health-checks.ts";
@@ -209,20 +209,18 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
         this.run<R>(own, [], how);
       return this.runChecked(check, { text, params, options, run });
     }
-    const answer = new Promise<Answer>((resolve, reject) => {
-      // Use the extended protocol, so that the statement shares a round trip with the BEGIN or the position check.
-      const isOne = (readOnly === true || check !== undefined) && prepare && protocol === "simple";
+    // Use the extended protocol, so that the statement shares a round trip with the BEGIN or the position check.
+    const isOne = (readOnly === true || check !== undefined) && prepare && protocol === "simple";
+    return new Promise((resolve, reject) => {
       const step = this.#step(text, params, isOne ? { ...options, protocol: "unnamed" } : options);
-      const problem = this.#refusal(step);
-      if (problem !== undefined) return reject(problem);
-      const settle = (failure?: Failure): void => failure ? reject(failure) : resolve(step.answer);
+      // The row type is the caller's claim, and cannot be checked.
+      const settle = (failure?: Failure): void =>
+        failure ? reject(failure) : resolve(step.answer as Answer<R>);
       if (readOnly === true) readOnlyRun(this.#sender, step, settle, check).send();
       else if (options.settings?.spansTransactions && this.holdsSession && !check) {
         runOnHeldSession(this.#sender, step, options.settings, settle);
       } else statementRun(this.#sender, step, settle, check).send();
     });
-    // The row type is the caller's claim, and cannot be checked.
-    return answer as Promise<Answer<R>>;
   }
 
   runScript(text: string, given: Partial<port.RunOptions> = {}): Promise<readonly Answer[]> {
@@ -241,9 +239,7 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
       const step = this.#step(text, [], options);
       const settle = (failure?: Failure): void =>
         failure ? reject(failure) : resolve(step.results.map(answerOf));
-      const problem = this.#refusal(step);
-      if (problem === undefined) statementRun(this.#sender, step, settle, undefined).send();
-      else reject(problem);
+      statementRun(this.#sender, step, settle).send();
     });
   }
 
@@ -254,10 +250,11 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (isReadOnly && this.inTransaction) this.destroy();
     const steps: Step[] = [];
     let problem: Failure | undefined;
-    for (const { text, params, options } of given) {
-      const step = this.#step(text, params, options);
-      if ((problem = this.#refusal(step)) !== undefined) break;
-      steps.push(step);
+    try {
+      for (const { text, params, options } of given) steps.push(this.#step(text, params, options));
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      problem = error;
     }
     return new Promise((resolve) => {
       const settle = (failure: Failure | undefined, completed = failure ? 0 : 1): void => {
@@ -287,7 +284,9 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     if (this.#planAmongOthers(step) === undefined) return false;
     const run = new Run(this.#sender, [step], receiver);
     const coalesces = receiver.coalesces === true;
-    if (canShare && (status.isPooled || (coalesces && status.allowsSharedSync))) {
+    // Like binary results, coalescing needs real PostgreSQL and ISO dates. Decoding other styles depends on `DateStyle`
+    // and `TimeZone`, whose changes the server reports only at a Sync.
+    if (canShare && (status.isPooled || (coalesces && status.allowsBinary))) {
       shareSync(last, run, writes, !status.isPooled && this.#sender.prepares);
       if (coalesces) receiver.isCoalesced = true;
       else writes.flushOutput();
@@ -324,9 +323,17 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     this.#parts.socket[keepsAlive ? "ref" : "unref"]();
   }
 
+  /** Throws a `Failure` if the step cannot be sent: the connection is closed or busy, or the input is invalid. */
   #step(text: string, params: readonly unknown[], options: port.RunOptions): Step {
     const mustBypass = this.#sender.isCached && options.mayBeOld !== true;
-    return new Step(mustBypass ? uncacheable(text) : text, params, options);
+    const step = new Step(mustBypass ? uncacheable(text) : text, params, options);
+    const { state, last, endedBy } = this.#pipeline;
+    // `startup` is allowed for the statements that `ConnectOptions.sendEarly` pipelines with the login.
+    if (state !== "open" && state !== "startup") throw alreadyEndedFailure(endedBy);
+    if (state === "open" && last !== undefined) throw busy();
+    const problem = textProblem(text) ?? parameterProblem(step.params);
+    if (problem !== undefined) throw problem;
+    return step;
   }
 
   #pipelineReadOnly(step: Step, receiver: port.PipelineReceiver): boolean {
@@ -349,14 +356,5 @@ export class PostgresConnection extends HealthChecks implements port.Connection 
     const isTaken = this.usable && this.pipelines && !this.inTransaction &&
       (last === undefined || writes.size > 0);
     return isTaken ? this.#sender.planAmongOthers(step) : undefined;
-  }
-
-  /** The reason why the step cannot be sent, if any: a closed or busy connection, or invalid input. */
-  #refusal({ text, params }: Step): Failure | undefined {
-    const { state, last, endedBy } = this.#pipeline;
-    // `startup` is allowed for the statements that `ConnectOptions.sendEarly` pipelines with the login.
-    if (state !== "open" && state !== "startup") return alreadyEndedFailure(endedBy);
-    if (state === "open" && last !== undefined) return busy();
-    return textProblem(text) ?? parameterProblem(params);
   }
 }

@@ -78,7 +78,7 @@ export class MessageWriter {
     let at = this.#begin("P", 4 + name.length + roomFor(text) + 4 * types.length);
     const bytes = this.#bytes;
     at = putInt16(bytes, putString(bytes, putString(bytes, at, name), text), types.length);
-    for (const type of types) at = putInt32(bytes, at, type);
+    for (let i = 0; i < types.length; i++) at = putInt32(bytes, at, types[i] ?? 0);
     return this.#finish(at);
   }
 
@@ -125,6 +125,15 @@ export class MessageWriter {
   execute(maxRows: number, portal = ""): this {
     const at = this.#begin("E", 5 + portal.length);
     return this.#finish(putInt32(this.#bytes, putString(this.#bytes, at, portal), maxRows));
+  }
+
+  /** Parse, Bind and Execute of the unnamed statement. */
+  command(
+    text: string,
+    values: readonly BindValue[] = NONE,
+    types: readonly number[] = NONE,
+  ): this {
+    return this.parse("", text, types).bind("", values).execute(0);
   }
 
   /** Close of a prepared statement, or of a portal. */
@@ -202,7 +211,7 @@ function putValue(bytes: Buffer, at: number, value: BindValue): number {
 }
 
 function putString(bytes: Buffer, at: number, text: string): number {
-  const end = putText(bytes, at, text);
+  const end = text === "" ? at : putText(bytes, at, text);
   bytes[end] = 0;
   return end + 1;
 }
@@ -218,7 +227,11 @@ function putText(bytes: Buffer, at: number, text: string): number {
 }
 
 function putInt32(bytes: Buffer, at: number, value: number): number {
-  return putInt16(bytes, putInt16(bytes, at, value >> 16), value);
+  bytes[at] = value >> 24;
+  bytes[at + 1] = value >> 16;
+  bytes[at + 2] = value >> 8;
+  bytes[at + 3] = value;
+  return at + 4;
 }
 
 function putInt16(bytes: Buffer, at: number, value: number): number {

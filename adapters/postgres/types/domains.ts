@@ -39,14 +39,17 @@ export function riskOfUnknownType(value: unknown): "none" | "refusal" | "change"
 export function typesToLookUp(
   ownTypes: Pick<UserDefinedTypes, "missingFor">,
   types: readonly number[],
-  params: readonly unknown[],
-  { raw, mayFail }: { readonly raw?: boolean | undefined; readonly mayFail: boolean },
+  { params, hasRawStrings }: {
+    readonly params: readonly unknown[];
+    readonly hasRawStrings: boolean;
+  },
+  mayFail: boolean,
 ): number[] {
   const found: number[] = [];
   for (let i = 0; i < params.length; i++) {
     const value = params[i];
     const missing = ownTypes.missingFor(types[isPackedColumn(value) ? i - 1 : i] ?? 0);
-    if (missing === undefined || (raw === true && typeof value === "string")) continue;
+    if (missing === undefined || (hasRawStrings && typeof value === "string")) continue;
     const risk = riskOfUnknownType(value);
     if (risk === "change" || (risk === "refusal" && !mayFail)) found.push(missing);
   }

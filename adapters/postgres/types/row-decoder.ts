@@ -63,8 +63,8 @@ export class ResultFormats {
    * about 1,000 values.
    */
   valuesLeft = 1_000;
-  read: RowReader | undefined = undefined;
-  build: RowBuilder | undefined = undefined;
+  read: RowReader | undefined;
+  build: RowBuilder | undefined;
 
   constructor(codes: readonly number[], readers: ValueReader[]) {
     this.codes = codes;

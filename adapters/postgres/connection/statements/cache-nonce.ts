@@ -11,20 +11,16 @@ import type { BindValue } from "../../protocol/frontend.ts";
 import { wordsIn } from "../../../../src/statement/lexer.ts";
 import { UUID } from "../../types/type-oids.ts";
 
-/** The parameters of a Parse and its Bind. */
-export interface Parameters {
-  readonly declared: readonly number[];
-  readonly values: readonly BindValue[];
-}
-
-export function withNonce(text: string, { declared, values }: Parameters): Parameters {
+/** The values of a Bind and the declared types of its Parse, with the nonce. */
+export function withNonce(
+  text: string,
+  values: readonly BindValue[],
+  declared: readonly number[],
+): [values: readonly BindValue[], declared: readonly number[]] {
   const next = `$${values.length + 1}`;
   // If the caller passed too few values, the nonce must not fill the gap: the server has to report the error.
   const isUsed = text.includes(next) &&
     wordsIn(text).includes(next);
-  if (isUsed) return { declared, values };
-  return {
-    declared: [...values.map((_, i) => declared[i] ?? 0), UUID],
-    values: [...values, crypto.randomUUID()],
-  };
+  if (isUsed) return [values, declared];
+  return [[...values, crypto.randomUUID()], [...values.map((_, i) => declared[i] ?? 0), UUID]];
 }

@@ -58,18 +58,19 @@ export function planStep(
 ): Plan {
   const statement = isDescribed ? step.plan?.statement : undefined;
   if (context.types.zone !== undefined) step.params = datesAsTexts(step, context);
-  let plan = statement === undefined ? choose(step, context, risk) : asDescribed(statement);
+  // After a Describe it parses again, because behind a pooler the next round trip may reach another session.
+  let plan = statement === undefined ? choose(step, context, risk) : new Plan(
+    "unnamed",
+    "certain",
+    statement.description.facts,
+    statement,
+    statement.description.types,
+  );
   if (
     !isDescribed && plan.statement && needsLookup(step, plan.statement, context, risk !== "none")
   ) {
     // `Run` looks up the types that a Describe reports.
-    const { facts, statement: fresh, declared } = withoutTypes(
-      step,
-      plan.statement.key,
-      context,
-      "none",
-    );
-    plan = new Plan("describe", "certain", facts, fresh).declaring(declared);
+    plan = withoutTypes(step, plan.statement.key, context, "none", true);
   }
   if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
@@ -89,13 +90,13 @@ function datesAsTexts({ params }: Step, { types }: PlanningContext): unknown[] {
 
 /** Whether a value's encoding depends on a user-defined type that is not looked up yet. */
 function needsLookup(
-  { params, hasRawStrings: raw }: Step,
+  step: Step,
   { description: { types } }: Statement,
   { types: map }: PlanningContext,
   mayFail: boolean,
 ): boolean {
   return types.some(isUserDefinedType) &&
-    typesToLookUp(map, types, params, { raw, mayFail: mayFail && !map.ownTypes.hasFailedGuess })
+    typesToLookUp(map, types, step, mayFail && !map.ownTypes.hasFailedGuess)
         .length > 0;
 }
 
@@ -138,7 +139,7 @@ function withCheck(
     : description.types.flatMap((type, i) =>
       typeof params[i] === "string" && (isGuessed || types.ownTypes.isNew(type)) ? i : []
     );
-  const plan = new Plan("checked", "certain", description.facts, assumed);
+  const plan = new Plan("checked", "certain", description.facts, assumed, declared);
   plan.check = {
     name: cache.newName(),
     expected: description.types,
@@ -151,7 +152,7 @@ function withCheck(
     // The cached type may be outdated, so fall back to a Describe.
     return undefined;
   }
-  return plan.declaring(declared);
+  return plan;
 }
 
 /** The values whose encoding depends on a type that is not declared. */
@@ -161,20 +162,13 @@ function untypedValues({ params, hasRawStrings }: Step, declared: readonly numbe
   );
 }
 
-/**
- * The plan after a Describe. It parses again, because behind a pooler the next round trip may reach another session.
- */
-function asDescribed(statement: Statement): Plan {
-  const { facts, types } = statement.description;
-  return new Plan("unnamed", "certain", facts, statement).declaring(types);
-}
-
 /** Chooses the plan. Rare cases are in separate functions, so that they do not make the JIT deoptimize this one. */
 function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   const { text, params, options: { protocol, settings, isOneOff } } = step;
-  if (step.isSimple) return new Plan("simple", "certain", factsOf(text));
   // Like `pg`, parse on every run, so that literals, names, types and the query plan are always current.
-  if (protocol === "unnamed") return new Plan("unnamed", "certain", factsOf(text));
+  if (step.isSimple || protocol === "unnamed") {
+    return new Plan(step.isSimple ? "simple" : "unnamed", "certain", factsOf(text));
+  }
   const parsedBy = context.settings.keyWith(settings);
   // NUL is a safe separator, because no statement contains one.
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
@@ -221,15 +215,15 @@ function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Ris
   const { key, description, description: { facts, types } } = own;
   const mayPrepare = keepsStatements(context) && mayKeepTypes(step, description, context);
   if (mayPrepare && isWorthPreparing(step, own, context)) {
-    return new Plan("prepare", "remembered", facts, own).declaring(types);
+    return new Plan("prepare", "remembered", facts, own, types);
   }
   const declared = declaredTypes(description, params, raw) ?? (mayPrepare ? types : undefined);
   if (declared === undefined) {
     return withoutTypes(step, key, context, isGuessWrong(description, params, raw) ? "none" : risk);
   }
-  const plan = new Plan("unnamed", "remembered", facts, new Statement(key, description));
+  const plan = new Plan("unnamed", "remembered", facts, new Statement(key, description), declared);
   plan.isKnown = true;
-  return plan.declaring(declared);
+  return plan;
 }
 
 /** Plans a statement from the description that another connection may have cached. */
@@ -269,8 +263,13 @@ function fromSharedDescription(
   const isPrepared = cache.hasMany && !status.isPooled &&
     keepsStatements(context) && mayKeepTypes(step, cached, context) &&
     isWorthPreparing(step, statement, context);
-  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", cached.facts, statement)
-    .declaring(declared);
+  return new Plan(
+    isPrepared ? "prepare" : "unnamed",
+    "remembered",
+    cached.facts,
+    statement,
+    declared,
+  );
 }
 
 /** Plans a statement whose parameter types are unknown. */
@@ -279,6 +278,7 @@ function withoutTypes(
   key: string,
   { types, status, now }: PlanningContext,
   risk: Risk,
+  mustDescribe = false,
 ): Plan {
   const { text, params } = step;
   const facts = step.options.isOneOff === true ? new TextFacts(text) : factsOf(text);
@@ -299,7 +299,7 @@ function withoutTypes(
   const open = untypedValues(step, declared);
   const mayGuess = risk !== "none" && !types.isCustom && status.isUtf8 &&
     open.every((value) => canBeGuessed(value, risk === "rerun"));
-  const mode = open.length === 0 || mayGuess ? "unnamed" : "describe";
+  const mode = (open.length === 0 && !mustDescribe) || mayGuess ? "unnamed" : "describe";
   const basis = open.length > 0 && mayGuess ? "guessed" : "certain";
-  return new Plan(mode, basis, facts, statement).declaring(declared);
+  return new Plan(mode, basis, facts, statement, declared);
 }

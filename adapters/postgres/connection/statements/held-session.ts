@@ -35,7 +35,7 @@ export function runOnHeldSession(
   const steps: Step[] = [];
   const write = (text: string, ...values: string[]): void => {
     steps.push(new Step(text, values, COMMAND));
-    writes.parse("", text, []).bind("", values).execute(0);
+    writes.command(text, values);
   };
   const all = entries.map(([name, value], at) => [name, `holdfast.saved_${at}`, value] as const);
   write("begin");

@@ -17,8 +17,8 @@ export class Statement implements RowSource {
   /** The prepared statement's name; empty if not prepared. */
   name = "";
   description: Description;
-  decoder: RowDecoder | undefined = undefined;
-  fixedFor: string | undefined = undefined;
+  decoder: RowDecoder | undefined;
+  fixedFor: string | undefined;
   /** The number of recent cache hits. */
   uses = 0;
 
@@ -77,26 +77,27 @@ export class Plan {
   /** `undefined` if the step bypasses the statement cache. */
   readonly statement: Statement | undefined;
   /** The parameter types to declare in the Parse; 0 lets the server infer a type. */
-  declared: readonly number[] = NOTHING;
+  readonly declared: readonly number[];
   /** The names of the statements whose Close was sent before this Parse. */
   closed: readonly string[] = NOTHING;
   /** Whether the connection's cache has the statement, so that unchanged types need no cache update. */
   isKnown = false;
   /** Set only in the mode `checked`. */
-  check: TypeCheck | undefined = undefined;
+  check: TypeCheck | undefined;
   /** Set only in the modes `tried` and `explained`: the values of the Bind, and whether a savepoint precedes it. */
-  trial: { readonly values: readonly BindValue[]; readonly hasSavepoint: boolean } | undefined =
-    undefined;
+  trial: { readonly values: readonly BindValue[]; readonly hasSavepoint: boolean } | undefined;
 
-  constructor(mode: ExecMode, basis: Basis, facts: TextFacts, statement?: Statement) {
+  constructor(
+    mode: ExecMode,
+    basis: Basis,
+    facts: TextFacts,
+    statement?: Statement,
+    declared: readonly number[] = NOTHING,
+  ) {
     this.mode = mode;
     this.basis = basis;
     this.facts = facts;
     this.statement = statement;
-  }
-
-  declaring(types: readonly number[]): this {
-    this.declared = types;
-    return this;
+    this.declared = declared;
   }
 }

@@ -43,9 +43,7 @@ import {
 /** Called once. The first `completed` steps succeeded, and the failure belongs to the next step. */
 export type Settle = (failure: Failure | undefined, completed: number) => void;
 
-/**
- * Receives the outcome of a single-step run. Unlike a `Settle`, it serves many runs, which saves a closure for each.
- */
+/** Receives the outcome of a single-step run. Unlike a `Settle`, it needs no closure for each run. */
 export interface Receiver<A = Answer> {
   readonly resolve: (answer: A) => void;
   readonly reject: (failure: Failure) => void;
@@ -56,7 +54,7 @@ export class Run implements Request {
   readonly steps: readonly Step[];
   next = 0;
   end = 0;
-  follower: Request | undefined = undefined;
+  follower: Request | undefined;
   sharesSync = false;
   followsCommit = false;
   defersSync = false;
@@ -127,7 +125,7 @@ export class Run implements Request {
     let doubt: TypeStaleness = "none";
     for (let at = this.#from; at < this.end; at++) {
       const step = this.steps[at] as Step, plan = step.plan as Plan; // sent, so planned
-      if (plan.mode === "prepared" && error === undefined) continue;
+      if ((plan.mode === "prepared" || !plan.statement) && error === undefined) continue;
       sender.learn(step, plan, at > this.next);
       if (doubt !== "none" || at > this.next) continue;
       doubt = sender.doubt(step, plan, at === this.next ? fields : undefined);
@@ -138,7 +136,11 @@ export class Run implements Request {
     if (doubt !== "none" && sender.pipeline.last !== undefined) {
       return this.#settle(notRun("usable"), 0);
     }
-    if (doubt !== "none" && this.#mayRestart) return this.#restart();
+    if (doubt !== "none" && this.#mayRestart) {
+      this.#mayRestart = false;
+      this.next = 0;
+      return this.#undo(false, () => this.send());
+    }
     if (error instanceof Failure) return this.#finish(error);
     const last = this.steps[this.next];
     if (error?.position && last?.plan?.mode === "explained") {
@@ -185,14 +187,21 @@ export class Run implements Request {
     this.#sender.hasSavepoint = hasSavepoint && isKept;
     if (isRight && failure) return this.#fail(plan, failure);
     if (isRight) return ++this.next < this.steps.length ? this.send() : this.#finish(undefined);
-    const resend = (lost?: Failure): void => lost ? this.#abandon(lost) : this.#sendDescribed(step);
-    if (!pipeline.inTransaction || isKept) resend();
-    else if (hasSavepoint) endSavepoint(pipeline, UNDO, resend);
-    else runInternalQuery(this.#sender, "rollback", resend);
+    if (isKept) this.#sendDescribed(step);
+    else this.#undo(hasSavepoint, () => this.#sendDescribed(step));
   }
 
-  #unknownTypes({ types = [], params, hasRawStrings: raw }: Step, mayFail: boolean): number[] {
-    return typesToLookUp(this.#sender.types, types, params, { raw, mayFail });
+  /** Rolls an open transaction back, wholly or to the savepoint of a check or trial. A failure ends the connection. */
+  #undo(hasSavepoint: boolean, then: () => void): void {
+    const { pipeline } = this.#sender;
+    const settle = (failure?: Failure): void => failure ? this.#abandon(failure) : then();
+    if (!pipeline.inTransaction) then();
+    else if (hasSavepoint) endSavepoint(pipeline, UNDO, settle);
+    else runInternalQuery(this.#sender, "rollback", settle);
+  }
+
+  #unknownTypes(step: Step, mayFail: boolean): number[] {
+    return typesToLookUp(this.#sender.types, step.types ?? [], step, mayFail);
   }
 
   skipped(): void {
@@ -237,7 +246,7 @@ export class Run implements Request {
 
   /** Sends a step again after its type check failed. The step has not run, and its types are now known. */
   #afterCheck(step: Step, { code }: Failure): void {
-    const { pipeline, descriptions, refusals } = this.#sender;
+    const { descriptions, refusals } = this.#sender;
     if (!isMismatch(step)) {
       descriptions.checksTypes = false;
       // The check has run without finding the statement, so a proxy has sent that elsewhere, where it may have run.
@@ -246,16 +255,11 @@ export class Run implements Request {
         return this.#abandon(connectionFailure("PROTOCOL", "answering"));
       }
     }
-    if (!pipeline.inTransaction) return this.#sendDescribed(step);
-    endSavepoint(
-      pipeline,
-      UNDO,
-      (failure) => failure ? this.#abandon(failure) : this.#sendDescribed(step),
-    );
+    this.#undo(true, () => this.#sendDescribed(step));
   }
 
   #sendDescribed(step: Step): void {
-    const { ownTypes } = this.#sender;
+    const { ownTypes } = this.#sender.types;
     const unknown = this.#unknownTypes(step, this.#risk() !== "none" && !ownTypes.hasFailedGuess);
     if (unknown.length > 0) {
       return this.#lookUp(
@@ -274,18 +278,6 @@ export class Run implements Request {
     // Outside a transaction a pooler may switch servers now, so the earlier steps are sent again.
     if (!this.#sender.pipeline.inTransaction) this.next = 0;
     this.send();
-  }
-
-  #restart(): void {
-    this.#mayRestart = false;
-    this.next = 0;
-    if (!this.#sender.pipeline.inTransaction) return this.send();
-
-    runInternalQuery(
-      this.#sender,
-      "rollback",
-      (failure) => failure ? this.#abandon(failure) : this.send(),
-    );
   }
 
   #abandon(failure: Failure): void {
@@ -318,7 +310,7 @@ export class Run implements Request {
   }
 
   #lookUp(types: readonly number[], then: (refusal: Failure | undefined) => void): void {
-    const { ownTypes, pipeline } = this.#sender;
+    const { types: { ownTypes }, pipeline } = this.#sender;
     runInternalQuery(this.#sender, typeQuery(types), (refusal, rows) => {
       if (refusal === undefined) ownTypes.learn(types, rows);
       else if (refusal.connection === "usable" && isUnsupportedOrForbidden(refusal.code)) {

@@ -17,7 +17,6 @@ import { parameterProblem, textProblem } from "../../protocol/unsendable.ts";
 import { SHOW_FLOAT_DIGITS } from "../../types/rows/float-digits.ts";
 import type { TypeMap } from "../../types/type-map.ts";
 import { isUserDefinedType } from "../../types/type-oids.ts";
-import type { UserDefinedTypes } from "../../types/user-defined-types.ts";
 import type { Pipeline } from "../pipeline.ts";
 import type { SessionStatus } from "../session-status.ts";
 import type { Step } from "../step.ts";
@@ -56,7 +55,6 @@ export interface SenderParts {
   readonly target: Target;
   readonly types: TypeMap;
   readonly descriptions: Descriptions;
-  readonly ownTypes: UserDefinedTypes;
   readonly refusals: Refusals;
 }
 
@@ -66,7 +64,6 @@ export class StatementSender implements PlanningContext {
   readonly status: SessionStatus;
   readonly types: TypeMap;
   readonly descriptions: Descriptions;
-  readonly ownTypes: UserDefinedTypes;
   readonly refusals: Refusals;
   readonly prepares: boolean;
   readonly isHyperdrive: boolean;
@@ -81,7 +78,7 @@ export class StatementSender implements PlanningContext {
   /** The time for cache expiry. All steps of one socket write share one clock reading. */
   now = 0;
   /** The last step, if it was a COMMIT or a ROLLBACK (`sequential.ts`). */
-  lastCommand: Step | undefined = undefined;
+  lastCommand: Step | undefined;
   /** Whether the last statement has left the savepoint of its trial (`trial.ts`). */
   hasSavepoint = false;
   #generation: number;
@@ -90,14 +87,13 @@ export class StatementSender implements PlanningContext {
 
   constructor(
     pipeline: Pipeline,
-    { target, types, descriptions, ownTypes, refusals }: SenderParts,
+    { target, types, descriptions, refusals }: SenderParts,
   ) {
     this.refusals = refusals;
     this.pipeline = pipeline;
     this.status = pipeline.status;
     this.types = types;
     this.descriptions = descriptions;
-    this.ownTypes = ownTypes;
     this.prepares = target.prepare;
     this.isHyperdrive = target.hyperdrive !== undefined;
     this.isCached = target.hyperdrive?.cached === true;
@@ -169,7 +165,7 @@ export class StatementSender implements PlanningContext {
       settings !== undefined && this.isCached && mode !== "describe" &&
       facts.changes[0]?.kind !== "rollback to"
     ) {
-      ({ declared, values } = withNonce(text, { declared, values }));
+      [values, declared] = withNonce(text, values, declared);
     }
     step.begin(statement);
     if (this.hasSavepoint && !ENDS_SAVEPOINT.test(text)) {
@@ -178,10 +174,17 @@ export class StatementSender implements PlanningContext {
       else this.#writeCommand(step, RELEASE);
     }
     this.hasSavepoint = false;
-    step.outputChange = facts.outputChange(params) ?? (setsZone(settings) ? "zone" : undefined);
-    if (mode === "prepared") this.#writeSettings(step);
-    else if (mode === "simple") this.pipeline.writes.query(text);
-    else this.#writeParse(step, plan, declared, isInTransaction);
+    step.outputChange = facts.outputChange(params) ??
+      (settings && setsZone(settings) ? "zone" : undefined);
+    const isParsed = mode !== "prepared" && mode !== "simple";
+    if (mode === "prepare" && statement) this.cache.prepare(statement, this.status.isPooled);
+    if (isParsed && this.cache.closing.length > 0) {
+      plan.closed = this.cache.closing.splice(0);
+      for (const closed of plan.closed) this.pipeline.writes.close(closed);
+    }
+    if (mode === "simple") this.pipeline.writes.query(text);
+    else if (settings) this.#writeSettings(step);
+    if (isParsed) this.#writeParse(step, plan, declared, isInTransaction);
     if (mode === "describe") return;
     if (mode === "explained") {
       this.pipeline.writes.bind("", values).execute(0);
@@ -192,20 +195,14 @@ export class StatementSender implements PlanningContext {
     if (mode !== "simple") this.#writeBind(step, plan, values);
   }
 
-  /** Writes pending Close messages, the session settings, Parse, Describe and any type check. */
+  /** Writes Parse, Describe and any type check. */
   #writeParse(step: Step, plan: Plan, declared: readonly number[], isInTransaction: boolean): void {
-    const { pipeline: { writes }, status: { isPooled }, cache } = this;
+    const { pipeline: { writes }, status: { isPooled } } = this;
     const { mode, statement, check } = plan;
     let text = mode === "explained" ? EXPLAIN + step.text : step.text;
-    if (mode === "prepare" && statement !== undefined) {
-      cache.prepare(statement, isPooled);
-      if (isPooled) {
-        text += this.descriptions.poolerMark(this.settings.keyWith(step.options.settings));
-      }
+    if (mode === "prepare" && isPooled) {
+      text += this.descriptions.poolerMark(this.settings.keyWith(step.options.settings));
     }
-    if (cache.closing.length > 0) plan.closed = cache.closing.splice(0);
-    for (const closed of plan.closed) writes.close(closed);
-    this.#writeSettings(step);
     if (plan.trial?.hasSavepoint) this.#writeCommand(step, SAVEPOINT);
     const name = check?.name ?? statement?.name ?? "";
     writes.parse(name, text, declared).describe("S", name);
@@ -213,7 +210,7 @@ export class StatementSender implements PlanningContext {
   }
 
   #writeCommand(step: Step, text: string): void {
-    this.pipeline.writes.parse("", text, []).bind("", []).execute(0);
+    this.pipeline.writes.command(text);
     step.commandsAhead++;
   }
 
@@ -229,7 +226,7 @@ export class StatementSender implements PlanningContext {
       if (!this.isHyperdrive) this.pipeline.trialSavepoints = MAX_SAVEPOINTS;
       return void writes.bind(name, values, portal).execute(1, portal);
     }
-    const results = step.chooseFormats(name, this.status);
+    const results = statement && step.chooseFormats(name, this.status);
     if (step.asksFloatDigits) this.#writeCommand(step, SHOW_FLOAT_DIGITS);
     writes.bind(name, values, "", results);
     // Describe the columns again: a pooler may have re-prepared the statement, after a schema change.
@@ -250,12 +247,9 @@ export class StatementSender implements PlanningContext {
       ? setLocalCommands(settings)
       : [settingsQuery(settings)];
     for (const { text, params } of commands) {
-      const given = { declared: [], values: params };
-      const { declared, values } = this.isCached ? withNonce(text, given) : given;
-      this.pipeline.writes.parse("", this.isCached ? uncacheable(text) : text, declared).bind(
-        "",
-        values,
-      ).execute(0);
+      const { writes } = this.pipeline;
+      if (this.isCached) writes.command(uncacheable(text), ...withNonce(text, params, []));
+      else writes.command(text, params);
     }
     this.#withSettings = this.pipeline.transaction;
     step.commandsAhead += commands.length;
@@ -301,7 +295,7 @@ export class StatementSender implements PlanningContext {
         (isGuess ? isUserDefinedType(type) : this.types.missingFor(type) !== undefined)
       );
       if (isSuspect === true) {
-        this.ownTypes.hasFailedGuess = true;
+        this.types.ownTypes.hasFailedGuess = true;
         return "perhaps";
       }
     }
@@ -317,7 +311,7 @@ export class StatementSender implements PlanningContext {
     if (OUTDATED.test(code)) {
       // Other cached descriptions may be outdated too.
       this.descriptions.clear();
-      this.ownTypes.forget();
+      this.types.ownTypes.forget();
       // The pooler no longer keeps prepared statements.
       if (this.status.isPooled && code === "26000") this.descriptions.keepsStatements = false;
       return "outdated";

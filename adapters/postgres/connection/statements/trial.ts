@@ -59,10 +59,10 @@ export function asTrial(
     : undefined;
   if (!values && !isQuery(step.text)) return undefined;
   if (values && hasSavepoint) pipeline.trialSavepoints++;
-  const plan = new Plan(values ? "tried" : "explained", "certain", facts, statement);
+  const plan = new Plan(values ? "tried" : "explained", "certain", facts, statement, declared);
   step.values = values ?? step.params.map(() => null);
   plan.trial = { values: step.values, hasSavepoint };
-  return plan.declaring(declared);
+  return plan;
 }
 
 /** Whether a wrong guess nearly always fails at the Bind. A write that is undone later has advanced its sequences. */

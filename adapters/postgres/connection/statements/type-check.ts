@@ -57,7 +57,7 @@ export function writeCheck(
   const query = `select ('${MISMATCH}: ' || count(*))::int from pg_catalog.pg_prepared_statement()
     where ${[`name = '${name}'`, ...conditions].join(" and ")} having count(*) = 0`;
   const commands = inTransaction ? [SAVEPOINT, query, RELEASE] : [query];
-  for (const text of commands) writes.parse("", text, []).bind("", []).execute(0);
+  for (const text of commands) writes.command(text);
   return commands.length;
 }
 

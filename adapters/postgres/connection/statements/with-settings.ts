@@ -36,26 +36,20 @@ export function statementRun(
   sender: StatementSender,
   step: Step,
   settle: (failure: Failure | undefined) => void,
-  check: PositionCheck | undefined,
+  check?: PositionCheck,
 ): Run {
-  const { pipeline } = sender;
-  const { safety = "write" } = step.options;
+  const { pipeline, status, isHyperdrive } = sender;
+  const { safety = "write", settings, mayCommit = false } = step.options;
   const steps = stepsFor(sender, step);
-
-  if (pipeline.inTransaction || !needsBlock(sender, step)) {
-    return checkedRun(sender, steps, settle, check);
-  }
+  const needsBlock = !pipeline.inTransaction &&
+    (settings === undefined
+      ? isUnsafeAlone(sender, step)
+      : mayCommit || step.isSimple || status.isSequential || isHyperdrive ||
+        (status.isPooled && !status.isPgBouncer));
+  if (!needsBlock) return checkedRun(sender, steps, settle, check);
   const commit = new Step("commit", [], { ...COMMAND, safety });
   return checkedRun(sender, [new Step("begin", [], COMMAND), ...steps, commit], (failure) => {
     if (step.result !== undefined) step.result.warning ??= commit.result?.warning;
     leaveTransaction(sender, () => settle(failure));
   }, check);
-}
-
-function needsBlock(sender: StatementSender, step: Step): boolean {
-  const { status, isHyperdrive } = sender;
-  const { settings, mayCommit = false } = step.options;
-  if (settings === undefined) return isUnsafeAlone(sender, step);
-  return mayCommit || step.isSimple || status.isSequential || isHyperdrive ||
-    (status.isPooled && !status.isPgBouncer);
 }
