@@ -187,6 +187,8 @@ describe.skipIf(missing)("a session's role and settings", () => {
       );
     }
     await expect(db.session(as("t1")).query(`${WHO}; ${WHO}`)).rejects.toThrow("use batch()");
+    await expect(db.session(as("t1")).query("select $65535", Array(65_535).fill(true)))
+      .rejects.toThrow("65535 parameters, cannot");
     const connector = postgresJs(Object.assign(place.hyperdrive.binding(), { connect() {} }), {
       cached: true,
     });

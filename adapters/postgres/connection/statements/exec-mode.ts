@@ -59,18 +59,15 @@ export function planStep(
   const statement = isDescribed ? step.plan?.statement : undefined;
   if (context.types.zone !== undefined) step.params = datesAsTexts(step, context);
   // After a Describe it parses again, because behind a pooler the next round trip may reach another session.
-  let plan = statement === undefined ? choose(step, context, risk) : new Plan(
-    "unnamed",
-    "certain",
-    statement.description.facts,
-    statement,
-    statement.description.types,
-  );
+  let plan = statement === undefined
+    ? choose(step, context, risk)
+    : new Plan("unnamed", "certain", statement, statement.description.types);
   if (
     !isDescribed && plan.statement && needsLookup(step, plan.statement, context, risk !== "none")
   ) {
     // `Run` looks up the types that a Describe reports.
-    plan = withoutTypes(step, plan.statement.key, context, "none", true);
+    const fresh = withoutTypes(step, plan.statement.key, context, "none");
+    plan = new Plan("describe", "certain", fresh.statement as Statement, fresh.declared); // it has one
   }
   if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
@@ -139,7 +136,7 @@ function withCheck(
     : description.types.flatMap((type, i) =>
       typeof params[i] === "string" && (isGuessed || types.ownTypes.isNew(type)) ? i : []
     );
-  const plan = new Plan("checked", "certain", description.facts, assumed, declared);
+  const plan = new Plan("checked", "certain", assumed, declared);
   plan.check = {
     name: cache.newName(),
     expected: description.types,
@@ -183,7 +180,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   ) {
     return asKnown(step, own, context, risk);
   }
-  return new Plan("prepared", "remembered", own.description.facts, own);
+  return new Plan("prepared", "remembered", own);
 }
 
 function keepsStatements({ status, descriptions }: PlanningContext): boolean {
@@ -212,16 +209,16 @@ function isWorthPreparing(
 /** Plans a statement that is in the connection's cache, but has to be parsed again. */
 function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Risk): Plan {
   const { params, hasRawStrings: raw } = step;
-  const { key, description, description: { facts, types } } = own;
+  const { key, description, description: { types } } = own;
   const mayPrepare = keepsStatements(context) && mayKeepTypes(step, description, context);
   if (mayPrepare && isWorthPreparing(step, own, context)) {
-    return new Plan("prepare", "remembered", facts, own, types);
+    return new Plan("prepare", "remembered", own, types);
   }
   const declared = declaredTypes(description, params, raw) ?? (mayPrepare ? types : undefined);
   if (declared === undefined) {
     return withoutTypes(step, key, context, isGuessWrong(description, params, raw) ? "none" : risk);
   }
-  const plan = new Plan("unnamed", "remembered", facts, new Statement(key, description), declared);
+  const plan = new Plan("unnamed", "remembered", new Statement(key, description), declared);
   plan.isKnown = true;
   return plan;
 }
@@ -263,13 +260,7 @@ function fromSharedDescription(
   const isPrepared = cache.hasMany && !status.isPooled &&
     keepsStatements(context) && mayKeepTypes(step, cached, context) &&
     isWorthPreparing(step, statement, context);
-  return new Plan(
-    isPrepared ? "prepare" : "unnamed",
-    "remembered",
-    cached.facts,
-    statement,
-    declared,
-  );
+  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", statement, declared);
 }
 
 /** Plans a statement whose parameter types are unknown. */
@@ -278,7 +269,6 @@ function withoutTypes(
   key: string,
   { types, status, now }: PlanningContext,
   risk: Risk,
-  mustDescribe = false,
 ): Plan {
   const { text, params } = step;
   const facts = step.options.isOneOff === true ? new TextFacts(text) : factsOf(text);
@@ -299,7 +289,7 @@ function withoutTypes(
   const open = untypedValues(step, declared);
   const mayGuess = risk !== "none" && !types.isCustom && status.isUtf8 &&
     open.every((value) => canBeGuessed(value, risk === "rerun"));
-  const mode = (open.length === 0 && !mustDescribe) || mayGuess ? "unnamed" : "describe";
+  const mode = open.length === 0 || mayGuess ? "unnamed" : "describe";
   const basis = open.length > 0 && mayGuess ? "guessed" : "certain";
-  return new Plan(mode, basis, facts, statement, declared);
+  return new Plan(mode, basis, statement, declared);
 }

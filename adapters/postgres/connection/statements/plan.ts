@@ -90,14 +90,14 @@ export class Plan {
   constructor(
     mode: ExecMode,
     basis: Basis,
-    facts: TextFacts,
-    statement?: Statement,
+    source: Statement | TextFacts,
     declared: readonly number[] = NOTHING,
   ) {
     this.mode = mode;
     this.basis = basis;
-    this.facts = facts;
-    this.statement = statement;
+    const isCached = source instanceof Statement;
+    this.facts = isCached ? source.description.facts : source;
+    this.statement = isCached ? source : undefined;
     this.declared = declared;
   }
 }

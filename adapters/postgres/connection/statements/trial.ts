@@ -44,8 +44,8 @@ export function asTrial(
   untyped: readonly unknown[],
   { pipeline, types, descriptions, now }: TrialContext,
 ): Plan | undefined {
-  const { facts, statement, declared } = described;
-  const { key, description } = statement as Statement; // a Describe has one
+  const statement = described.statement as Statement; // a Describe has one
+  const { key, description } = statement;
   const hasSavepoint = pipeline.inTransaction;
   const cached = descriptions.find(key, step.params, now)?.types;
   const mayTry = step.options.safety === "read" ||
@@ -59,7 +59,7 @@ export function asTrial(
     : undefined;
   if (!values && !isQuery(step.text)) return undefined;
   if (values && hasSavepoint) pipeline.trialSavepoints++;
-  const plan = new Plan(values ? "tried" : "explained", "certain", facts, statement, declared);
+  const plan = new Plan(values ? "tried" : "explained", "certain", statement, described.declared);
   step.values = values ?? step.params.map(() => null);
   plan.trial = { values: step.values, hasSavepoint };
   return plan;
