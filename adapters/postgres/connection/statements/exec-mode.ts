@@ -58,18 +58,16 @@ export function planStep(
 ): Plan {
   const statement = isDescribed ? step.plan?.statement : undefined;
   if (context.types.zone !== undefined) step.params = datesAsTexts(step, context);
-  let plan = statement === undefined ? choose(step, context, risk) : asDescribed(statement);
+  // After a Describe it parses again, because behind a pooler the next round trip may reach another session.
+  let plan = statement === undefined
+    ? choose(step, context, risk)
+    : new Plan("unnamed", "certain", statement, statement.description.types);
   if (
     !isDescribed && plan.statement && needsLookup(step, plan.statement, context, risk !== "none")
   ) {
     // `Run` looks up the types that a Describe reports.
-    const { facts, statement: fresh, declared } = withoutTypes(
-      step,
-      plan.statement.key,
-      context,
-      "none",
-    );
-    plan = new Plan("describe", "certain", facts, fresh).declaring(declared);
+    const fresh = withoutTypes(step, plan.statement.key, context, "none");
+    plan = new Plan("describe", "certain", fresh.statement as Statement, fresh.declared); // it has one
   }
   if (plan.facts.copiesToClient && step.options.transfer === undefined) throw copyRefused("unsent");
   if (plan.mode !== "describe") step.values = encode(step, plan, context.types);
@@ -89,27 +87,29 @@ function datesAsTexts({ params }: Step, { types }: PlanningContext): unknown[] {
 
 /** Whether a value's encoding depends on a user-defined type that is not looked up yet. */
 function needsLookup(
-  { params, hasRawStrings: raw }: Step,
+  step: Step,
   { description: { types } }: Statement,
   { types: map }: PlanningContext,
   mayFail: boolean,
 ): boolean {
   return types.some(isUserDefinedType) &&
-    typesToLookUp(map, types, params, { raw, mayFail: mayFail && !map.ownTypes.hasFailedGuess })
+    typesToLookUp(map, types, step, mayFail && !map.ownTypes.hasFailedGuess)
         .length > 0;
 }
 
 /**
  * Avoids the Describe of a statement's first run on a connection. Values are encoded by another connection's
- * description or by a guess, and the server checks the types. Returns `undefined` if a Describe is needed.
+ * description or by a guess, and the types are checked in the same round trip. Returns `undefined` if a Describe is
+ * needed.
  */
 function withCheck(
   step: Step,
-  { statement, declared }: Plan,
+  described: Plan,
   context: PlanningContext,
   risk: Risk,
 ): Plan | undefined {
-  const { params, hasRawStrings: raw, options: { prepare, mayStay } } = step;
+  const { statement, declared } = described;
+  const { params, hasRawStrings: raw, options: { prepare, mayStay, safety, transfer } } = step;
   const { status, descriptions, types, cache, now } = context;
   // The check finds the statement by name, and a pooler may rename it. A known role proves a direct connection.
   const isAble = status.role !== undefined && descriptions.checksTypes && context.prepares &&
@@ -121,9 +121,12 @@ function withCheck(
   if (cache.find(statement.key, params, now) !== undefined) return undefined;
   const cached = descriptions.find(statement.key, params, now);
   const isGuessed = cached === undefined;
-  if (isGuessed && !untypedValues(step, declared).every((value) => canBeGuessed(value, true))) {
-    return undefined;
-  }
+  if (untypedValues(step, declared).every((value) => canBeGuessed(value, true))) {
+    // A trial costs the server far less. But it ends its request, and a write would get a subtransaction's ID.
+    const tried = safety === "read" && step.isAlone && !transfer &&
+      asTrial(step, described, [], context);
+    if (tried && tried.mode === "tried") return tried;
+  } else if (isGuessed) return undefined;
   const description = { ...statement.description, types: cached?.types ?? declared };
   const assumed = new Statement(statement.key, description);
   if (needsLookup(step, assumed, context, true)) return undefined;
@@ -133,7 +136,7 @@ function withCheck(
     : description.types.flatMap((type, i) =>
       typeof params[i] === "string" && (isGuessed || types.ownTypes.isNew(type)) ? i : []
     );
-  const plan = new Plan("checked", "certain", description.facts, assumed);
+  const plan = new Plan("checked", "certain", assumed, declared);
   plan.check = {
     name: cache.newName(),
     expected: description.types,
@@ -146,7 +149,7 @@ function withCheck(
     // The cached type may be outdated, so fall back to a Describe.
     return undefined;
   }
-  return plan.declaring(declared);
+  return plan;
 }
 
 /** The values whose encoding depends on a type that is not declared. */
@@ -156,20 +159,13 @@ function untypedValues({ params, hasRawStrings }: Step, declared: readonly numbe
   );
 }
 
-/**
- * The plan after a Describe. It parses again, because behind a pooler the next round trip may reach another session.
- */
-function asDescribed(statement: Statement): Plan {
-  const { facts, types } = statement.description;
-  return new Plan("unnamed", "certain", facts, statement).declaring(types);
-}
-
 /** Chooses the plan. Rare cases are in separate functions, so that they do not make the JIT deoptimize this one. */
 function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   const { text, params, options: { protocol, settings, isOneOff } } = step;
-  if (step.isSimple) return new Plan("simple", "certain", factsOf(text));
   // Like `pg`, parse on every run, so that literals, names, types and the query plan are always current.
-  if (protocol === "unnamed") return new Plan("unnamed", "certain", factsOf(text));
+  if (step.isSimple || protocol === "unnamed") {
+    return new Plan(step.isSimple ? "simple" : "unnamed", "certain", factsOf(text));
+  }
   const parsedBy = context.settings.keyWith(settings);
   // NUL is a safe separator, because no statement contains one.
   const key = parsedBy === "" ? text : `${parsedBy}\0${text}`;
@@ -184,7 +180,7 @@ function choose(step: Step, context: PlanningContext, risk: Risk): Plan {
   ) {
     return asKnown(step, own, context, risk);
   }
-  return new Plan("prepared", "remembered", own.description.facts, own);
+  return new Plan("prepared", "remembered", own);
 }
 
 function keepsStatements({ status, descriptions }: PlanningContext): boolean {
@@ -213,18 +209,18 @@ function isWorthPreparing(
 /** Plans a statement that is in the connection's cache, but has to be parsed again. */
 function asKnown(step: Step, own: Statement, context: PlanningContext, risk: Risk): Plan {
   const { params, hasRawStrings: raw } = step;
-  const { key, description, description: { facts, types } } = own;
+  const { key, description, description: { types } } = own;
   const mayPrepare = keepsStatements(context) && mayKeepTypes(step, description, context);
   if (mayPrepare && isWorthPreparing(step, own, context)) {
-    return new Plan("prepare", "remembered", facts, own).declaring(types);
+    return new Plan("prepare", "remembered", own, types);
   }
   const declared = declaredTypes(description, params, raw) ?? (mayPrepare ? types : undefined);
   if (declared === undefined) {
     return withoutTypes(step, key, context, isGuessWrong(description, params, raw) ? "none" : risk);
   }
-  const plan = new Plan("unnamed", "remembered", facts, new Statement(key, description));
+  const plan = new Plan("unnamed", "remembered", new Statement(key, description), declared);
   plan.isKnown = true;
-  return plan.declaring(declared);
+  return plan;
 }
 
 /** Plans a statement from the description that another connection may have cached. */
@@ -264,8 +260,7 @@ function fromSharedDescription(
   const isPrepared = cache.hasMany && !status.isPooled &&
     keepsStatements(context) && mayKeepTypes(step, cached, context) &&
     isWorthPreparing(step, statement, context);
-  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", cached.facts, statement)
-    .declaring(declared);
+  return new Plan(isPrepared ? "prepare" : "unnamed", "remembered", statement, declared);
 }
 
 /** Plans a statement whose parameter types are unknown. */
@@ -296,5 +291,5 @@ function withoutTypes(
     open.every((value) => canBeGuessed(value, risk === "rerun"));
   const mode = open.length === 0 || mayGuess ? "unnamed" : "describe";
   const basis = open.length > 0 && mayGuess ? "guessed" : "certain";
-  return new Plan(mode, basis, facts, statement).declaring(declared);
+  return new Plan(mode, basis, statement, declared);
 }

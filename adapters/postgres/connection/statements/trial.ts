@@ -6,6 +6,8 @@
  * response names the actual types, and its outcome counts only if they give the same encoding. The savepoint is
  * released in front of the next statement. Any other statement is sent under EXPLAIN first.
  *
+ * On a direct connection, only a read in a transaction is tried, in place of the server's check (`type-check.ts`).
+ *
  * @module
  */
 
@@ -42,8 +44,8 @@ export function asTrial(
   untyped: readonly unknown[],
   { pipeline, types, descriptions, now }: TrialContext,
 ): Plan | undefined {
-  const { facts, statement, declared } = described;
-  const { key, description } = statement as Statement; // a Describe has one
+  const statement = described.statement as Statement; // a Describe has one
+  const { key, description } = statement;
   const hasSavepoint = pipeline.inTransaction;
   const cached = descriptions.find(key, step.params, now)?.types;
   const mayTry = step.options.safety === "read" ||
@@ -57,10 +59,10 @@ export function asTrial(
     : undefined;
   if (!values && !isQuery(step.text)) return undefined;
   if (values && hasSavepoint) pipeline.trialSavepoints++;
-  const plan = new Plan(values ? "tried" : "explained", "certain", facts, statement);
+  const plan = new Plan(values ? "tried" : "explained", "certain", statement, described.declared);
   step.values = values ?? step.params.map(() => null);
   plan.trial = { values: step.values, hasSavepoint };
-  return plan.declaring(declared);
+  return plan;
 }
 
 /** Whether a wrong guess nearly always fails at the Bind. A write that is undone later has advanced its sequences. */
