@@ -7,24 +7,14 @@
 
 import type { EventEmitter } from "node:events";
 import { setImmediate } from "node:timers";
-import {
-  emitColumns,
-  emitCommand,
-  emitRows,
-  emitSafely,
-  type RawStatementResult,
-} from "./messages.ts";
+import { type BoundStatement, emitColumns, emitCommand, emitRows, emitSafely } from "./messages.ts";
 import type { Answer } from "../../src/model/result.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
 import { SqlCursor } from "../../src/streaming/sql-cursor.ts";
 import type { ClientSession } from "./client-session.ts";
 import { nextTick } from "./waiting/next-tick.ts";
 
-/** The statement of a cursor. */
-export interface CursorStatement {
-  readonly plan: Plan;
-  readonly params: readonly unknown[];
-}
+const IDLE_TIMEOUT = "idle_in_transaction_session_timeout";
 
 let cursors = 0;
 
@@ -32,11 +22,13 @@ let cursors = 0;
 export class ChunkReader {
   readonly #emitter: EventEmitter;
   readonly #session: ClientSession;
-  readonly #statement: CursorStatement;
+  readonly #statement: BoundStatement;
   readonly #cursor: SqlCursor;
   #ownsTransaction = false;
   readonly #end: () => void;
   #requestedRows: number | undefined;
+  /** The value of `IDLE_TIMEOUT` before the cursor first waited for its reader. */
+  #idleTimeout: string | undefined;
   #isDescribed = false;
   #isReading = false;
   #isSynced = false;
@@ -46,22 +38,20 @@ export class ChunkReader {
   constructor(
     emitter: EventEmitter,
     session: ClientSession,
-    statement: CursorStatement,
+    statement: BoundStatement,
+    plan: Plan,
     end: () => void,
   ) {
     this.#emitter = emitter;
     this.#session = session;
     this.#statement = statement;
-    this.#cursor = new SqlCursor(statement.plan, `holdfast_${++cursors}`);
+    this.#cursor = new SqlCursor(plan, `holdfast_${++cursors}`);
     this.#end = end;
   }
 
-  /** Sets the number of rows that the next `flush()` fetches. 0 means all rows. */
-  request(rows: number): void {
-    this.#requestedRows = rows;
-  }
-
-  flush(): void {
+  /** `rows` is the limit of the Execute message before the Flush, if there was one. 0 means all rows. */
+  flush(rows?: number): void {
+    this.#requestedRows = rows ?? this.#requestedRows;
     if (this.#isReading) return;
     this.#isReading = true;
     // Wait a tick: a new cursor is often read immediately, and one fetch then returns both columns and rows.
@@ -83,8 +73,9 @@ export class ChunkReader {
       this.#requestedRows = undefined;
       try {
         if (!this.#isDescribed) await this.#open();
-        const chunk: unknown = await this.#cursor.fetch(count, this.#run);
-        emitSafely(() => this.#emitChunk(chunk as RawStatementResult, count));
+        const chunk = await this.#cursor.fetch(count, this.#run);
+        if (chunk.rows.length >= count) this.#idleTimeout ??= await this.#suspendIdleTimeout();
+        emitSafely(() => this.#emitChunk(chunk, count));
       } catch (error) {
         this.#fail(error);
       }
@@ -94,7 +85,12 @@ export class ChunkReader {
     try {
       const { isQuery, name } = this.#cursor;
       if (this.#ownsTransaction) await this.#run(this.#hasFailed ? "rollback" : "commit");
-      else if (isQuery && this.#isDescribed && !this.#hasFailed) await this.#run(`close ${name}`);
+      else if (this.#isDescribed && !this.#hasFailed) {
+        if (isQuery) await this.#run(`close ${name}`);
+        if (this.#idleTimeout) {
+          await this.#run(`set local ${IDLE_TIMEOUT} = '${this.#idleTimeout}'`);
+        }
+      }
     } catch (error) {
       this.#fail(error);
     }
@@ -105,7 +101,7 @@ export class ChunkReader {
   }
 
   async #open(): Promise<void> {
-    const cursor = this.#cursor, { plan: { text }, params } = this.#statement;
+    const cursor = this.#cursor, { text, values: params } = this.#statement;
     if (cursor.isQuery && this.#session.transactionState === "idle") {
       await this.#run("begin");
       this.#ownsTransaction = true;
@@ -116,18 +112,32 @@ export class ChunkReader {
     });
   }
 
+  /** A session with a suspended portal is not idle, but one between two FETCHes is. Resolves to "" without a timeout. */
+  async #suspendIdleTimeout(): Promise<string> {
+    if (this.#session.transactionState !== "open") return "";
+    const value = (await this.#run(`show ${IDLE_TIMEOUT}`)).rows[0]?.[0];
+    if (typeof value !== "string" || value === "0") return "";
+    await this.#run(`set local ${IDLE_TIMEOUT} = 0`);
+    return value;
+  }
+
   /** An unnamed statement has one result, whose rows are raw. */
   readonly #run = async (text: string, values: readonly unknown[] = []): Promise<Answer> => {
-    const result = await this.#session.run({ text, values, protocol: "unnamed" });
+    const result = await this.#session.run({
+      ...this.#statement,
+      text,
+      values,
+      protocol: "unnamed",
+    });
     return ("rows" in result ? result : result.at(-1)) as unknown as Answer;
   };
 
-  #emitChunk(chunk: RawStatementResult, count: number): void {
+  #emitChunk(chunk: Answer, count: number): void {
     const emitter = this.#emitter;
     if (!this.#isDescribed) {
       this.#isDescribed = true;
-      if (chunk.fields.length === 0) emitter.emit("noData", { name: "noData" });
-      emitColumns(emitter, chunk);
+      if (chunk.fields.length > 0 || chunk.rows.length > 0) emitColumns(emitter, chunk);
+      else emitter.emit("noData", { name: "noData" });
     }
     if (count === 0) return;
     emitRows(emitter, chunk.rows);

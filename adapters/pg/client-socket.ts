@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { AsyncResource } from "node:async_hooks";
 import type { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import type { Sink } from "../../src/model/transfer.ts";
@@ -83,11 +84,11 @@ export class ClientSocket extends EventEmitter {
   }
 
   /** Returns a sink that queues the output of `COPY … TO STDOUT` as CopyData messages. */
-  sinkFor(activity: Activity): Sink<Uint8Array> {
+  sinkFor(activity: Activity, caller: AsyncResource): Sink<Uint8Array> {
     return {
       push: (chunk) => {
         if (activity.isStopped) return true;
-        const isRead = this.offer(MESSAGE.COPY_DATA, chunk);
+        const isRead = caller.runInAsyncScope(() => this.offer(MESSAGE.COPY_DATA, chunk));
         if (isRead) activity.awaitServer();
         else activity.awaitApplication();
         return isRead;

@@ -4,18 +4,21 @@
  * @module
  */
 
-import pg from "pg";
+import type { EventEmitter } from "node:events";
+import { setImmediate } from "node:timers";
+import type pg from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
+import { captureContext, runInCallerContext } from "./waiting/caller-context.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
-import { ClientConnection, type Membership } from "./connection.ts";
+import { ClientConnection, type Membership, type PgQuery } from "./connection.ts";
 import { reportAddress } from "./config/address.ts";
 import { warnOfIgnored } from "./config/ignored-options.ts";
 import { sharedSource, type Source } from "./config/owned-client.ts";
-import { copyConfig, isHoldfast, type Resolved, type Server } from "./config/resolve.ts";
+import { copyConfig, isHoldfast, PgClient, type Resolved, type Server } from "./config/resolve.ts";
 import type { ClientConfig } from "./config/types.ts";
+import { emitSafely } from "./messages.ts";
 import { nextTick } from "./waiting/next-tick.ts";
 
 /** The options of `new Client(db, options)`. The address and credentials are configured on the holdfast client instead. */
@@ -23,6 +26,8 @@ export interface ClientOptions
   extends
     HoldfastPgOptions,
     Pick<ClientConfig, "connectionTimeoutMillis" | "query_timeout" | "types"> {}
+
+const ClientBase: typeof pg.Client = withOverrides(PgClient);
 
 /**
  * A `pg.Client` that runs its queries through holdfast, for libraries that pool clients themselves, such as Sequelize.
@@ -41,7 +46,7 @@ export interface ClientOptions
  * await client.end();
  * ```
  */
-export class Client extends pg.Client {
+export class Client extends ClientBase {
   /** The holdfast client that this client runs over. `undefined` if it was given a session. */
   declare readonly holdfast?: Holdfast;
 
@@ -63,32 +68,18 @@ export class Client extends pg.Client {
     super({ connection, ...config } as ClientConfig);
     if (!("connection" in config)) adopt(this, config, given);
   }
-
-  static {
-    // Not a method, because the result type of `connect` differs between releases of `@types/pg`.
-    Object.defineProperty(this.prototype, "connect", {
-      configurable: true,
-      writable: true,
-      value: connect,
-    });
-  }
-}
-
-/** Gives a failed `connect()` the stack of its caller, as `pg` does for `query()`. */
-function connect(this: pg.Client, ...callback: unknown[]): Promise<unknown> | undefined {
-  const original = Reflect.get(pg.Client.prototype, "connect");
-  const connected = Reflect.apply(original, this, callback) as Promise<unknown> | undefined;
-  return connected?.catch((error: Error) => {
-    Error.captureStackTrace(error);
-    throw error;
-  });
 }
 
 /** Keeps `pg.Client` from reading the TLS files that an ignored connection string names. */
 const NO_ADDRESS = { connectionString: undefined, ssl: false };
 
 function membershipOf(source: Source): Membership {
-  return { ...source, group: groupForCurrentRequest(new ClientGroup(source.db, source.options)) };
+  const group = new ClientGroup(source.db, source.options);
+  try {
+    return { ...source, group: group.spansRequests ? group.within(group.runningRequest()) : group };
+  } catch (cause) {
+    throw new UsageError(`There is no request here. ${ONE_REQUEST}`, { cause });
+  }
 }
 
 /** Joins the clients outside a pool that have the same configuration. */
@@ -98,15 +89,6 @@ export function joinShared(server: Server): Membership {
 
 function serverOf(client: pg.Client, config: ClientConfig): Server {
   return { config, resolved: client as unknown as Resolved };
-}
-
-function groupForCurrentRequest(group: ClientGroup): ClientGroup {
-  if (!group.spansRequests) return group;
-  try {
-    return group.within(group.runningRequest());
-  } catch (cause) {
-    throw new UsageError(`There is no request here. ${ONE_REQUEST}`, { cause });
-  }
 }
 
 const ONE_REQUEST = "In Workers a client of holdfast/pg belongs to one request: " +
@@ -126,8 +108,9 @@ export function clientClass(
   base: typeof pg.Client = Client,
 ): typeof pg.Client {
   // An application's subclass receives even an ignored connection string, since it may use that.
-  const ignored = base === Client || base === pg.Client ? NO_ADDRESS : { ssl: false };
-  return class Client extends base {
+  const ignored = base === Client || base === PgClient ? NO_ADDRESS : { ssl: false };
+  const parent = base.prototype instanceof ClientBase ? base : withOverrides(base);
+  return class Client extends parent {
     constructor(first?: string | ClientConfig) {
       const given = pool.given();
       const config = { ...copyConfig(first), ...(given && ignored) };
@@ -152,69 +135,104 @@ function adopt(client: pg.Client, config: ClientConfig, given: Membership | unde
     for (const one of [client, connectionParameters]) reportAddress(one, given.group.session);
   } else if (replication || (config.stream && typeof config.stream !== "function")) {
     // The replication protocol and a single socket can be neither routed nor retried, so `pg` keeps them.
-    return void Object.assign(client, { connection: new pg.Client(config).connection });
+    return void Object.assign(client, { connection: new PgClient(config).connection });
   }
   // holdfast enforces `query_timeout`, because the timer in `pg` cancels nothing and leaves the transaction open.
   config.query_timeout = Number(connectionParameters.query_timeout);
   connectionParameters.query_timeout = false;
-  Object.defineProperty(client, "holdfast", {
-    configurable: true,
-    get: () => "session" in connection.membership.db ? connection.membership.db : undefined,
-  });
-  attach(client, connection);
-}
-
-function attach(client: pg.Client, connection: ClientConnection): void {
   if (!Reflect.has(client, "unref")) {
     throw new UsageError("holdfast/pg needs pg 8.7 or later: npm install pg@8");
   }
   connection.wantsNotices = () => client.listenerCount("notice") > 0;
-  // `processID` is not enumerable: reading it reserves a connection, which printing or copying a client must not do.
-  Object.defineProperty(client, "processID", {
-    get: () => connection.claimProcess() ?? null,
-    set: noop,
-    enumerable: false,
-  });
-  // Drop an `error` event that has no listener, because it would end the process. The next query on the client reports
-  // the error.
-  const emit = client.emit.bind(client);
-  client.emit = (event: string | symbol, ...args: unknown[]): boolean =>
-    (event !== "error" || client.listenerCount("error") > 0) && emit(event, ...args);
-  const queue = client as unknown as PgQueryQueue;
-  connection.activeQuery = () => queue._queryQueue ? queue._activeQuery : queue.activeQuery;
-  preserveCallerContexts(queue, connection);
+  const inner = client as unknown as PgInternals;
+  connection.activeQuery = () =>
+    (inner._queryQueue ? inner._activeQuery : inner.activeQuery) ?? connection.nextQuery;
 }
 
-/** The private query queue of a `pg.Client`. `_queryQueue` and `_activeQuery` are the names since `pg` 8.17. */
-interface PgQueryQueue {
-  readonly _queryQueue?: QueuedQuery[];
-  readonly queryQueue: QueuedQuery[];
-  readonly _activeQuery?: QueuedQuery | null;
-  readonly activeQuery?: QueuedQuery | null;
+/** The members of `pg.Client` that its types omit, or that differ between their releases. */
+interface PgInternals extends EventEmitter {
+  /** The names with an underscore are those since `pg` 8.17. */
+  readonly _queryQueue?: PgQuery[];
+  readonly queryQueue: PgQuery[];
+  readonly _activeQuery?: PgQuery | null;
+  readonly activeQuery?: PgQuery | null;
   readonly readyForQuery?: boolean;
+  readonly _ending: boolean;
+  readonly connection: unknown;
   _pulseQueryQueue(): void;
+  connect(...args: unknown[]): Promise<unknown> | undefined;
+  query(...args: unknown[]): unknown;
 }
 
-interface QueuedQuery extends QueuedCall {
-  handleError(error: Error, connection: ClientConnection): void;
-}
-
-/**
- * Starts each queued query in its caller's asynchronous context, and rejects queries from another Workers request. `pg`
- * calls `_pulseQueryQueue` after queueing a query, still in the caller's context, and after each response.
- */
-function preserveCallerContexts(client: PgQueryQueue, connection: ClientConnection): void {
-  const pulse = client._pulseQueryQueue.bind(client);
-  client._pulseQueryQueue = () => {
-    const queue = client._queryQueue ?? client.queryQueue;
-    if (queue.length > 0 && connection.belongsToOtherRequest) {
-      const query = queue.pop();
-      const error = new UsageError(`This client belongs to another request. ${ONE_REQUEST}`);
-      return nextTick(() => query?.handleError(error, connection));
+/** Overrides members in a subclass, because V8 makes an object slow whose own properties are redefined. */
+function withOverrides(base: typeof pg.Client): typeof pg.Client {
+  return class extends (base as unknown as new () => PgInternals) {
+    get holdfast(): Holdfast | undefined {
+      const db = connectionOf(this)?.membership.db;
+      return db && "session" in db ? db : undefined;
     }
-    if (client.readyForQuery !== true || queue.length > 1) captureContext(queue.at(-1));
-    runInCallerContext(queue[0], pulse);
-  };
+
+    /** Reading it reserves a connection, which printing or copying a client must not do. */
+    get processID(): number | null {
+      return connectionOf(this)?.claimProcess() ?? null;
+    }
+
+    /** Only a connection of `pg` itself assigns a number. */
+    set processID(value: number | null) {
+      if (value !== null) Object.defineProperty(this, "processID", { value, writable: true });
+    }
+
+    /** Gives a failure the stack of its caller, as `pg` does for `query()`. */
+    override connect(...args: unknown[]): Promise<unknown> | undefined {
+      return super.connect(...args)?.catch((error: Error) => {
+        Error.captureStackTrace(error);
+        throw error;
+      });
+    }
+
+    override query(...args: [Partial<PgQuery>?]): unknown {
+      const { connection } = this;
+      if (connection instanceof ClientConnection) connection.nextTimeout = args[0]?.query_timeout;
+      return super.query(...args);
+    }
+
+    /** An `error` without a listener would end the process. Usually it is enough that the next query reports it. */
+    override emit(event: string | symbol, ...args: unknown[]): boolean {
+      const connection = event === "error" && connectionOf(this);
+      if (!connection) return super.emit(event, ...args);
+      const emit = (): boolean => super.emit(event, ...args);
+      const isHeard = this.listenerCount(event) > 0;
+      if (isHeard || connection.mustBeHeard) emitSafely(emit);
+      // After a failed statement, the connection may end before the session reports what it has lost.
+      else setImmediate(() => connection.mustBeHeard && !this._ending && emit());
+      return isHeard;
+    }
+
+    /**
+     * Starts each queued query in its caller's asynchronous context, and rejects queries from another Workers request.
+     * `pg` calls it after queueing a query, still in the caller's context, and after each response.
+     */
+    override _pulseQueryQueue(): void {
+      const { connection } = this, queue = this._queryQueue ?? this.queryQueue, last = queue.at(-1);
+      if (!last || !(connection instanceof ClientConnection)) return super._pulseQueryQueue();
+      if (connection.request?.isHere() === false) {
+        queue.pop();
+        const error = new UsageError(`This client belongs to another request. ${ONE_REQUEST}`);
+        return nextTick(() => last.handleError(error, connection));
+      }
+      if (connection.nextTimeout) last.query_timeout = connection.nextTimeout;
+      connection.nextTimeout = undefined;
+      if (this.readyForQuery !== true || queue.length > 1) captureContext(last);
+      connection.nextQuery = queue[0];
+      runInCallerContext(queue[0], () => super._pulseQueryQueue());
+      connection.nextQuery = undefined;
+    }
+  } as unknown as typeof pg.Client;
 }
 
-function noop(): void {}
+/** `undefined` if the client has a connection of `pg` itself. */
+export function connectionOf(
+  { connection }: { connection: unknown },
+): ClientConnection | undefined {
+  return connection instanceof ClientConnection ? connection : undefined;
+}

@@ -6,7 +6,7 @@
  */
 
 import { EventEmitter } from "node:events";
-import { setImmediate } from "node:timers";
+import { clearInterval, setImmediate, setInterval } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
 import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
@@ -14,17 +14,18 @@ import type { ClientGroup } from "./client-group.ts";
 import { ClientSession } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
 import { ClientSocket } from "./client-socket.ts";
-import type { Source } from "./config/owned-client.ts";
+import { type Source, toMs } from "./config/owned-client.ts";
 import { isCopyStream, runCopyStream } from "./copy-stream.ts";
-import { KeepAlive } from "./keep-alive.ts";
+import { MAX_TIMEOUT_MS } from "../query-builders/session.ts";
 import {
   type BoundStatement,
   emitResult,
   emitSafely,
-  type RawStatementResult,
   type RunResult,
+  throwLater,
 } from "./messages.ts";
-import { parametersOf, wellFormed } from "./parameters.ts";
+import { parametersOf } from "./parameters.ts";
+import { RowEvents } from "./row-events.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
 import { nextTick } from "./waiting/next-tick.ts";
@@ -35,6 +36,13 @@ const STATUS = { idle: "I", open: "T", failed: "E" } as const;
 /** The group of a `pg` client, and what its end has to close. */
 export interface Membership extends Omit<Source, "options"> {
   readonly group: ClientGroup;
+}
+
+/** A `pg.Query`, a cursor or a stream. */
+export interface PgQuery extends QueuedCall, Partial<EventEmitter> {
+  readonly callback?: unknown;
+  query_timeout?: unknown;
+  handleError(error: Error, connection: ClientConnection): void;
 }
 
 /** The object that a `pg` client sees as its `connection`. */
@@ -50,8 +58,16 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   _connecting = false;
   /** Whether the client has a `notice` listener. The client assigns this function. */
   wantsNotices: () => boolean = () => false;
-  /** Returns the query that the client is running. The client assigns this function. */
-  activeQuery: () => object | null | undefined = () => undefined;
+  /** Returns the query that the client is running or submitting. The client assigns this function. */
+  activeQuery: () => PgQuery | undefined = () => undefined;
+  /** The query that is being submitted. With the option `pipeline` it is not active yet. */
+  nextQuery: PgQuery | undefined;
+  /** The `query_timeout` of the last call of `query()`, which `pg` does not copy to its `Query`. */
+  nextTimeout: unknown;
+  /** Whether the client has lost state that it must not go on without, such as a lock. */
+  mustBeHeard = false;
+  /** The Workers request that the client belongs to. */
+  request: ClientGroup["request"];
   /** Removes the idle client from its pool. The pool assigns this function. */
   leavePool: () => void = noop;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
@@ -60,7 +76,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   cleared: Promise<void> | undefined;
   readonly #join: () => Membership;
   #joined: (Membership & { readonly session: ClientSession }) | undefined;
-  #keepAlive: KeepAlive | undefined;
+  /** Keeps the process alive in place of a socket, until this client ends or the holdfast client is closed. */
+  #keepAlive: ReturnType<typeof setInterval> | undefined;
+  /** Set while the client counts as connected. */
+  #leaveGroup: (() => void) | undefined;
   #texts = new Map<string, string>();
   #bound: BoundStatement | undefined;
   /** The row limit of the pending Execute message. 0 means all rows. */
@@ -68,7 +87,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** The reader of the open cursor, if any. */
   #chunkReader: ChunkReader | undefined;
   #isEnded = false;
-  #isRunning = false;
+  #running: BoundStatement | undefined;
+  #rowEvents: RowEvents | undefined;
   /** Statements submitted while another was running, which happens with the `pipeline` option of `pg`. */
   readonly #waiting: (BoundStatement & QueuedCall)[] = [];
 
@@ -82,22 +102,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (this.#joined !== undefined) return this.#joined;
     const joined = this.#join();
     this._connecting = true;
+    this.request = joined.group.request;
     return this.#joined = { ...joined, session: new ClientSession(joined.group, this) };
-  }
-
-  get #group(): ClientGroup {
-    return this.membership.group;
-  }
-
-  get #session(): ClientSession {
-    return this.membership.session;
-  }
-
-  /**
-   * Drops `errorMessage` events after `end()`, because `pg` fails all pending queries itself when a connection ends.
-   */
-  override emit(event: string, ...args: unknown[]): boolean {
-    return !(this.#isEnded && event === "errorMessage") && super.emit(event, ...args);
   }
 
   connect(): void {
@@ -111,24 +117,42 @@ export class ClientConnection extends EventEmitter implements SessionListener {
       this.end();
     };
     try {
-      this.#keepAlive = new KeepAlive(this.#group.session);
+      const { group, session, reach } = this.membership;
+      const unsubscribe = group.session.onClose(() => clearInterval(this.#keepAlive));
+      if (unsubscribe !== undefined) this.#keepAlive = setInterval(noop, MAX_TIMEOUT_MS);
+      group.count("clients", 1);
+      this.#leaveGroup = () => {
+        this.#leaveGroup = undefined;
+        group.count("clients", -1);
+        unsubscribe?.();
+      };
+      const connect = (): Promise<void> => this.#isEnded ? Promise.resolve() : session.connect();
+      const connected = reach?.()?.then(connect) ?? connect();
+      connected.then(() => emitSafely(() => this.#connected(group)), fail);
     } catch (error) {
-      return nextTick(fail, error);
+      nextTick(fail, error);
     }
-    this.#group.count("clients", 1);
-    const connect = (): Promise<void> =>
-      this.#isEnded ? Promise.resolve() : this.#session.connect();
-    const connected = this.membership.reach?.()?.then(connect) ?? connect();
-    connected.then(() => emitSafely(() => this.#ready()), fail);
+  }
+
+  /** Reports the version that an open connection has seen, preferably the primary's. pg-promise listens for it. */
+  #connected({ session, facts }: ClientGroup): void {
+    const name = "parameterStatus", parameterName = "server_version";
+    for (const { member, pool: { leases: [lease] } } of session.client.endpoints.values()) {
+      if (facts.serverVersion && member.role !== "primary") continue;
+      facts.serverVersion = lease?.connection.reported?.(parameterName) ?? facts.serverVersion;
+    }
+    const parameterValue = facts.serverVersion;
+    if (parameterValue) this.emit(name, { name, parameterName, parameterValue });
+    this.#ready();
   }
 
   /** Handles a Query message of the simple protocol, which has no parameters. */
   query(text: string): void {
-    this.#run({ text: wellFormed(text), values: NONE, protocol: "simple" });
+    this.#submit({ text: text.toWellFormed(), values: NONE, protocol: "simple" });
   }
 
-  parse({ name, text }: { readonly name?: string; readonly text: string }): void {
-    this.#texts.set(name ?? "", wellFormed(text));
+  parse({ name, text = "" }: { readonly name?: string; readonly text?: string }): void {
+    this.#texts.set(name ?? "", text.toWellFormed());
   }
 
   bind(config: BindConfig): void {
@@ -150,19 +174,17 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Handles a Flush message, which cursors send: fetches the requested rows and leaves the portal open. */
   flush(): void {
     if (this.#bound !== undefined) {
-      const statement = {
-        plan: this.#group.session.planOf(this.#bound.text),
-        params: this.#bound.values,
-      };
+      const { group, session } = this.membership;
+      const bound = { ...this.#bound, timeoutMs: this.#timeoutOf(this.activeQuery()) };
+      const plan = group.session.planOf(bound.text);
       this.#bound = undefined;
-      this.#chunkReader = new ChunkReader(this, this.#session, statement, () => {
+      this.#chunkReader = new ChunkReader(this, session, bound, plan, () => {
         this.#chunkReader = undefined;
         this.#ready();
       });
     }
-    if (this.#requestedRows !== undefined) this.#chunkReader?.request(this.#requestedRows);
+    this.#chunkReader?.flush(this.#requestedRows);
     this.#requestedRows = undefined;
-    this.#chunkReader?.flush();
   }
 
   close(): void {}
@@ -174,17 +196,20 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     this.#bound = undefined;
     this.#requestedRows = undefined;
     if (this.#chunkReader !== undefined) this.#chunkReader.sync();
-    else if (bound !== undefined && isExecuted) this.#run(bound);
+    else if (bound !== undefined && isExecuted) this.#submit(bound);
     else nextTick(() => this.#ready());
   }
 
-  ref(): void {
-    this.#setRef(true);
+  ref(keepsAlive = true): void {
+    if (this.freePlace !== undefined && !this.#joined?.group.allowExitOnIdle) return;
+    if (keepsAlive) this.#keepAlive?.ref();
+    else this.#keepAlive?.unref();
+    this.#joined?.session.setRef(keepsAlive);
   }
 
   /** Lets the process exit. A `Pool` calls this method for every idle client, so there it needs `allowExitOnIdle`. */
   unref(): void {
-    this.#setRef(false);
+    this.ref(false);
   }
 
   /** Ends the connection, cancelling the running statement and discarding queued statements. */
@@ -192,9 +217,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#waiting.length = 0;
-    if (this.#keepAlive !== undefined) this.#group.count("clients", -1);
+    // `pg` fails all pending queries itself when a connection ends.
+    this.removeAllListeners("errorMessage").removeAllListeners("dataRow");
+    this.#leaveGroup?.();
     const ended = (): void => {
-      this.#keepAlive?.stop();
+      clearInterval(this.#keepAlive);
       for (const event of ["end", "close"]) this.stream.emit(event);
       this.emit("end");
     };
@@ -208,24 +235,19 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** Called when the client is checked out of the pool. */
   acquire(): void {
-    this.#session.acquire();
+    this.#joined?.session.acquire();
   }
 
   /** Reserves a connection at checkout in case the application reads `client.processID`. Never rejects. */
   ensureConnection(): Promise<void> | undefined {
-    return this.#session.ensureConnection();
+    return this.#joined?.session.ensureConnection();
   }
 
   /** Called when the client is released to the pool. */
   release(): ReleaseAction {
-    const action = this.#session.release(this.#isBusy);
+    const action = this.membership.session.release(this.#isBusy);
     // An ended client has already reported any connection loss, so the pool must not report it again.
     return this.#isEnded ? "remove" : action;
-  }
-
-  /** Whether the client belongs to a Workers request other than the current request. */
-  get belongsToOtherRequest(): boolean {
-    return this.#joined?.group.request?.isHere() === false;
   }
 
   claimProcess(): number | undefined {
@@ -252,7 +274,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 
   /** Ends the connection after the server session is lost. `pg` reports the unexpected end as an error. */
-  lost(fatal: Error | undefined): void {
+  lost(fatal: Error | undefined, mustBeHeard = false): void {
+    this.mustBeHeard = mustBeHeard;
     if (fatal !== undefined && !this.#isBusy) this.emit("errorMessage", fatal);
     // With an open cursor, delay the end: a failed cursor must receive ReadyForQuery first (see `chunk-reader.ts`).
     if (this.#chunkReader === undefined) this.end();
@@ -261,79 +284,78 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** Drizzle 0.45 never releases a client whose `begin` has failed, so the client gives up all that it holds. */
   beginFailed(): void {
-    if (this.freePlace === undefined || this.#isEnded || this.#keepAlive === undefined) return;
-    this.#keepAlive.stop();
-    this.#keepAlive = undefined;
-    this.#group.count("clients", -1);
-    void this.#session.end();
+    if (this.freePlace === undefined || this.#leaveGroup === undefined) return;
+    clearInterval(this.#keepAlive);
+    this.#leaveGroup();
+    void this.#joined?.session.end();
     nextTick(this.freePlace);
   }
 
   get #isBusy(): boolean {
-    return this.#isRunning || this.#chunkReader !== undefined;
+    return this.#running !== undefined || this.#chunkReader !== undefined;
   }
 
-  #setRef(keepsAlive: boolean): void {
-    if (this.freePlace !== undefined && !this.#group.allowExitOnIdle) return;
-    this.#keepAlive?.setRef(keepsAlive);
-    this.#joined?.session.setRef(keepsAlive);
+  /** A shorter timeout than the pool's is left to the timer of `pg`, which keeps the transaction. */
+  #timeoutOf(query: PgQuery | undefined): number | undefined {
+    const ownMs = toMs(query?.query_timeout);
+    return ownMs > this.membership.group.timeoutMs ? ownMs : undefined;
   }
 
-  #run(bound: BoundStatement & QueuedCall): void {
+  #submit(bound: BoundStatement & QueuedCall): void {
     if (this.#isEnded) return;
-    if (this.#isRunning) {
-      captureContext(bound);
-      return void this.#waiting.push(bound);
-    }
-    this.#isRunning = true;
-    const query = bound.protocol === "simple" ? this.activeQuery() : undefined;
-    const running = isCopyStream(query)
-      ? runCopyStream(
-        { group: this.#group, session: this.#session, connection: this },
-        bound.text,
-        query,
-      )
-      : this.#session.run(bound);
-    running.then(
-      (outcome) => this.#settle(() => this.#emitResults(outcome, bound)),
-      (error: unknown) => this.#settle(() => this.emit("errorMessage", error)),
-    );
+    if (this.#running === undefined && this.#waiting.length === 0) return this.#run(bound);
+    captureContext(bound);
+    this.#waiting.push(bound);
   }
 
-  #emitResults(outcome: RunResult, { protocol }: BoundStatement): void {
-    if (protocol === "named") this.emit("parseComplete", { name: "parseComplete" });
-    for (const result of isScript(outcome) ? outcome : [outcome]) {
-      if (result.command === undefined && result.fields.length === 0) {
-        this.emit("emptyQuery", { name: "emptyQuery" });
-      } else emitResult(this, result);
+  #run(bound: BoundStatement): void {
+    const { membership } = this, query = this.activeQuery();
+    this.#running = bound;
+    if (query?.query_timeout) bound.timeoutMs = this.#timeoutOf(query);
+    const isCopy = query && bound.protocol === "simple" && isCopyStream(query);
+    // With a callback, `pg` collects all rows anyway.
+    if (query && !query.callback && !isCopy) {
+      bound.receiver = this.#rowEvents = new RowEvents(this, query);
     }
+    const running: Promise<RunResult> = isCopy
+      ? runCopyStream(this, membership, bound, query)
+      : membership.session.run(bound);
+    running.then(this.#settle, this.#fail);
   }
 
-  #settle(emit: () => void): void {
-    // `pg` fails the query itself when the connection ends.
+  readonly #fail = (error: unknown): void => this.#settle(undefined, error);
+
+  readonly #settle = (outcome: RunResult | undefined, error?: unknown): void => {
     if (this.#isEnded) return;
-    emitSafely(emit);
-    this.#isRunning = false;
+    try {
+      if (outcome && this.#running?.protocol === "named") {
+        this.emit("parseComplete", { name: "parseComplete" });
+      }
+      if (outcome === undefined) this.emit("errorMessage", error);
+      else if (this.#rowEvents?.step) this.#rowEvents.finish(this.#rowEvents.step);
+      else if ("rows" in outcome) emitResult(this, outcome);
+      else for (const result of outcome) emitResult(this, result);
+    } catch (thrown) {
+      throwLater(thrown);
+    }
+    this.#running = this.#rowEvents = undefined;
     this.#ready();
     // A library that pools clients itself must learn of the end before the caller returns the client to it.
-    if (this.freePlace === undefined && this.#session.isOver && !this.#isEnded) {
+    if (this.freePlace === undefined && this.#joined?.session.isOver && !this.#isEnded) {
       this.end();
       this.emit("end");
     }
-  }
+  };
 
   #ready(): void {
     if (this.#isEnded) return;
-    const status = STATUS[this.#session.transactionState];
-    this.emit("readyForQuery", { name: "readyForQuery", status });
-    const next = this.#isRunning ? undefined : this.#waiting.shift();
+    const { session } = this.membership;
+    this.emit("readyForQuery", { name: "readyForQuery", status: STATUS[session.transactionState] });
+    if (this.#running || this.#isEnded) return;
+    const next = this.#waiting.shift();
     if (next !== undefined) runInCallerContext(next, () => this.#run(next));
-    if (!this.#isBusy && !this.#isEnded && this.#session.idle() === "remove") this.leavePool();
+    else if (!this.#chunkReader && session.idle() === "remove") this.leavePool();
   }
-}
-
-function isScript(result: RunResult): result is readonly RawStatementResult[] {
-  return Array.isArray(result);
 }
 
 function noop(): void {}

@@ -8,7 +8,6 @@
 import { AsyncResource } from "node:async_hooks";
 import type { EventEmitter } from "node:events";
 import { UsageError } from "../../src/errors.ts";
-import type { Sink } from "../../src/model/transfer.ts";
 import { Activity } from "../../src/streaming/activity.ts";
 import { refuseConnector } from "../../src/streaming/host.ts";
 import { CopyIn } from "../copy/copy-in.ts";
@@ -19,35 +18,34 @@ import * as MESSAGE from "../postgres/protocol/message-types.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { ClientSession } from "./client-session.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { emitCommand, emitSafely, type RawStatementResult, type RunResult } from "./messages.ts";
+import {
+  type BoundStatement,
+  emitCommand,
+  emitSafely,
+  type RawStatementResult,
+} from "./messages.ts";
 
 /** A pg-copy-streams object, which is both a `pg` query and a Node stream. */
 export interface CopyStream extends EventEmitter {
   readonly destroyed: boolean;
 }
 
-/** The parts of a `pg` client that a COPY uses. */
-export interface CopyClient {
-  readonly group: ClientGroup;
-  readonly session: ClientSession;
-  readonly connection: EventEmitter & { readonly stream: ClientSocket };
-}
-
 /** Detects a COPY stream by its properties, because pg-copy-streams exports no class. */
-export function isCopyStream(query: object | null | undefined): query is CopyStream {
-  return typeof query === "object" && query !== null && "pipe" in query && "rowCount" in query;
+export function isCopyStream(query: object): query is CopyStream {
+  return "pipe" in query && "rowCount" in query;
 }
 
 /** Runs the COPY and delivers its messages to the stream. On failure, rejects with the error that `pg` would throw. */
 export async function runCopyStream(
-  { group, session, connection }: CopyClient,
-  text: string,
+  connection: EventEmitter & { readonly stream: ClientSocket },
+  { group, session }: { readonly group: ClientGroup; readonly session: ClientSession },
+  bound: BoundStatement,
   stream: CopyStream,
-): Promise<RunResult> {
+): Promise<[]> {
   const { client } = group.session;
   const socket = connection.stream;
   const activity = new Activity(client.runtime.clock, { idleTimeoutMs: Infinity });
-  const control = (text: string) => session.run({ text, values: [], protocol: "simple" });
+  const control = (text: string) => session.run({ ...bound, text });
   const begins = session.transactionState === "idle";
   const isIn = "write" in stream;
   // The stream's listeners must run in the caller's context, not in the context that opened the socket.
@@ -60,7 +58,7 @@ export async function runCopyStream(
   try {
     refuseConnector(client);
     const direction = isIn ? "from stdin" : "to stdout";
-    if (directionOf(group.session.planOf(text)) !== direction) {
+    if (directionOf(group.session.planOf(bound.text)) !== direction) {
       throw new UsageError(`This stream takes one statement of the form "copy ... ${direction}"`);
     }
     if (isIn) {
@@ -73,11 +71,11 @@ export async function runCopyStream(
       });
     } else if (stream.destroyed) drop();
     else stream.once("close", drop);
-    const handler = socket.copyIn ?? new CopyOut(asCaller(caller, socket.sinkFor(activity)));
+    const handler = socket.copyIn ?? new CopyOut(socket.sinkFor(activity, caller));
     const transfer = { kind: "copy", handler, progress: activity } as const;
     if (begins) await control("begin");
     activity.awaitServer();
-    const result = await session.run({ text, values: [], protocol: "simple", transfer });
+    const result = await session.run({ ...bound, transfer });
     if (begins) await control(activity.isStopped ? "rollback" : "commit");
     // Emit the command tag before CopyDone, because applications read `rowCount` when the stream ends.
     emitCommand(connection, result as RawStatementResult); // a single COPY has one result
@@ -93,11 +91,4 @@ export async function runCopyStream(
     socket.reset();
   }
   return [];
-}
-
-function asCaller(caller: AsyncResource, sink: Sink<Uint8Array>): Sink<Uint8Array> {
-  return {
-    push: (chunk, bytes) => caller.runInAsyncScope(() => sink.push(chunk, bytes)),
-    drained: () => sink.drained(),
-  };
 }

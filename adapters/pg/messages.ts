@@ -5,10 +5,9 @@
  */
 
 import type { EventEmitter } from "node:events";
-import type { FieldDef } from "pg";
 import type { Field, RawRow, Result } from "../../src/model/result.ts";
 import type { SessionSettings } from "../../src/model/session-settings.ts";
-import type { Transfer } from "../../src/model/transfer.ts";
+import type { RowReceiver, Transfer } from "../../src/model/transfer.ts";
 import { nextTick } from "./waiting/next-tick.ts";
 
 /** A statement with its parameter values and the protocol that `pg` chose for it. */
@@ -16,6 +15,10 @@ export interface BoundStatement {
   readonly text: string;
   readonly values: readonly unknown[];
   readonly protocol: "simple" | "unnamed" | "named";
+  /** The query's own `query_timeout`, if it replaces the pool's. */
+  timeoutMs?: number | undefined;
+  /** Set if the query may not need its rows all at once. */
+  receiver?: RowReceiver | undefined;
   /** The data transfer of a COPY. Allowed only inside a transaction. */
   readonly transfer?: Transfer;
   /** Set if the statement only evaluates carried settings. It holds the settings to run it with. */
@@ -33,15 +36,18 @@ export interface RawStatementResult {
 /** The result of a single statement, or one result for each statement of a script. */
 export type RunResult = Result<RawRow> | readonly RawStatementResult[];
 
-/** Emits the columns, the rows and the command tag. */
-export function emitResult(emitter: EventEmitter, result: RawStatementResult): void {
-  emitColumns(emitter, result);
-  emitRows(emitter, result.rows);
-  emitCommand(emitter, result);
-}
+/** Rows are emitted as they are, whatever type the driver gives them. */
+type Emitted = Omit<RawStatementResult, "rows"> & { readonly rows: readonly unknown[] };
 
-export function emitCommand(emitter: EventEmitter, result: RawStatementResult): void {
-  emitter.emit("commandComplete", { name: "commandComplete", text: tagOf(result) });
+/** Emits the columns, the rows and the command tag. */
+export function emitResult(emitter: EventEmitter, result: Emitted): void {
+  if (result.fields.length > 0 || result.rows.length > 0) {
+    emitColumns(emitter, result);
+    emitRows(emitter, result.rows);
+  } else if (result.command === undefined) {
+    return void emitter.emit("emptyQuery", { name: "emptyQuery" });
+  }
+  emitCommand(emitter, result);
 }
 
 /** Calls `emit`. If a listener throws, the error is rethrown on the next tick, so that the next query still runs. */
@@ -49,25 +55,19 @@ export function emitSafely(emit: () => void): void {
   try {
     emit();
   } catch (error) {
-    nextTick(() => {
-      throw error;
-    });
+    throwLater(error);
   }
 }
 
-/** Emits RowDescription if the result has columns or rows. `select from t` returns rows without columns. */
-export function emitColumns(emitter: EventEmitter, { fields, rows }: RawStatementResult): void {
-  if (fields.length === 0 && rows.length === 0) return;
-  emitter.emit("rowDescription", { name: "rowDescription", fields: definitionsOf(fields) });
-}
-
-export function emitRows(emitter: EventEmitter, rows: readonly RawRow[]): void {
-  for (const fields of rows) emitter.emit("dataRow", { name: "dataRow", fields });
+export function throwLater(error: unknown): void {
+  nextTick(() => {
+    throw error;
+  });
 }
 
 /** Creates new field objects for each result, as `pg` does, because some libraries rename fields in place. */
-function definitionsOf(fields: readonly Field[]): FieldDef[] {
-  return fields.map(({ name, type, origin }) => ({
+export function emitColumns(emitter: EventEmitter, result: Pick<Emitted, "fields">): void {
+  const fields = result.fields.map(({ name, type, origin }) => ({
     name,
     tableID: origin?.table ?? 0,
     columnID: origin?.column ?? 0,
@@ -76,16 +76,20 @@ function definitionsOf(fields: readonly Field[]): FieldDef[] {
     dataTypeModifier: origin?.modifier ?? -1,
     format: "text",
   }));
+  emitter.emit("rowDescription", { name: "rowDescription", fields });
+}
+
+export function emitRows(emitter: EventEmitter, rows: readonly unknown[]): void {
+  for (const fields of rows) emitter.emit("dataRow", { name: "dataRow", fields });
 }
 
 /** Commands whose tag includes a count of changed or returned rows (PostgreSQL's `cmdtaglist.h`). */
-const CHANGING: ReadonlySet<string> = new Set(["INSERT", "UPDATE", "DELETE", "MERGE", "COPY"]);
-const RETURNING: ReadonlySet<string> = new Set(["SELECT", "FETCH", "MOVE"]);
+const COUNTED = /^(?:INSERT|UPDATE|DELETE|MERGE|COPY|SELECT|FETCH|MOVE)$/;
 
 /** Rebuilds the server's command tag, such as `INSERT 0 1`, `SELECT 3` or `CREATE TABLE`. */
-export function tagOf({ command = "SELECT", rows, rowsAffected }: RawStatementResult): string {
-  if (command === "INSERT") return `INSERT 0 ${rowsAffected}`;
-  if (CHANGING.has(command)) return `${command} ${rowsAffected}`;
-  // `select … into t` returns no rows, but its tag still has a count.
-  return RETURNING.has(command) ? `${command} ${rows.length || rowsAffected}` : command;
+export function emitCommand(emitter: EventEmitter, result: Emitted): void {
+  const { command = "SELECT", rows, rowsAffected } = result;
+  const count = COUNTED.test(command) ? ` ${rowsAffected || rows.length}` : "";
+  const text = (command === "INSERT" ? "INSERT 0" : command) + count;
+  emitter.emit("commandComplete", { name: "commandComplete", text });
 }

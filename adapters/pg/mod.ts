@@ -19,8 +19,8 @@ export {
 export type { ClientConfig, HoldfastConfig, PoolConfig } from "./config/types.ts";
 // oxlint-disable-next-line import/no-default-export -- as `pg` has one
 export { pg as default } from "./module.ts";
-export { type PgModule, withHoldfast } from "./module.ts";
+export { type PgModule, Pool, withHoldfast } from "./module.ts";
 export { Client, type ClientOptions } from "./client.ts";
 export type { HoldfastPgOptions } from "./client-group.ts";
-export { Pool, type PoolOptions } from "./pool.ts";
+export type { PoolOptions } from "./pool.ts";
 export { type PrismaExtension, prismaSessions } from "./prisma-sessions.ts";

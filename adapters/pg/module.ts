@@ -11,12 +11,28 @@ import type { Session } from "../../src/session.ts";
 import { Client as OwnClient } from "./client.ts";
 import { copyConfig, isHoldfast } from "./config/resolve.ts";
 import type * as Config from "./config/types.ts";
-import { Pool as OwnPool } from "./pool.ts";
+import { Pool as OwnPool, type PoolOptions } from "./pool.ts";
+
+/** Inference through this type leaves a property optional, but takes `undefined` out of its type. */
+type OrUndefined<T> = { [Name in keyof T]: T[Name] | undefined };
+type WithHoldfast = { readonly holdfast?: Holdfast } extends OrUndefined<infer T> ? T : never;
+
+/** A `pg.Pool` with the property `holdfast`. A pool of `pg` itself has this type too, but lacks the property. */
+export interface Pool extends Pg.Pool, WithHoldfast {}
+
+/** A `pg.Pool` that runs its queries through holdfast. */
+export const Pool: Omit<typeof original.Pool, "prototype"> & {
+  readonly prototype: Pool;
+  /** Creates a pool from a configuration of `pg`. It has its own holdfast client, which `end()` closes. */
+  new (config?: Config.PoolConfig): Pool;
+  /** Creates a pool on a holdfast client or a session. `end()` leaves the holdfast client open. */
+  new (db: Holdfast | Session, options?: PoolOptions): Pool;
+} = OwnPool;
 
 /** The exports of `pg`, with holdfast's `Pool` and `Client`. */
 export interface PgModule extends Omit<typeof original, "Pool" | "Client" | "native"> {
   /** The class of pools. */
-  Pool: typeof OwnPool;
+  Pool: typeof Pool;
   /** The class of clients. */
   Client: typeof OwnClient;
   /** As without pg-native. TypeORM would otherwise prefer that driver, and bypass holdfast. */
@@ -29,7 +45,7 @@ export const pg: PgModule = { ...original, Pool: OwnPool, Client: OwnClient, nat
 /** The types of `pg`. */
 // oxlint-disable-next-line typescript/no-namespace -- programs write `pg.PoolClient` with the default import
 export declare namespace pg {
-  type Pool = OwnPool;
+  type Pool = InstanceType<PgModule["Pool"]>;
   type Client = OwnClient;
   type PoolConfig = Config.PoolConfig;
   type ClientConfig = Config.ClientConfig;

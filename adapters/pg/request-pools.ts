@@ -7,6 +7,7 @@
  */
 
 import type pg from "pg";
+import { quietly } from "../../src/model/quietly.ts";
 import type { ClientGroup } from "./client-group.ts";
 
 /** The part of a pool that belongs to one request. */
@@ -60,18 +61,12 @@ export class RequestPools {
     this.#pools.delete(request);
     // Let pending checkouts finish first, because an ended `pg.Pool` never serves them. In a Durable Object they may
     // belong to other concurrent calls.
-    while (pool.waitingCount > 0) await pool.connect().then((last) => last.release(), noop);
+    while (pool.waitingCount > 0) await pool.connect().then((last) => last.release(), () => {});
     await pool.end();
   }
 
   #find(): RequestPool | undefined {
-    try {
-      return this.#pools.get(this.#group.runningRequest());
-    } catch {
-      // There is no current request in global scope.
-      return undefined;
-    }
+    // There is no current request in global scope.
+    return quietly(() => this.#pools.get(this.#group.runningRequest()));
   }
 }
-
-function noop(): void {}

@@ -7,16 +7,10 @@
 import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { accountOf } from "../../postgres/config/environment.ts";
 
-/** The fields of an address, as `pg` names them. */
-export interface Address {
-  readonly host: string | undefined;
-  readonly port: number | undefined;
-  readonly database: string | undefined;
-  readonly user: string | undefined;
-}
+const FIELDS = ["host", "port", "database", "user"] as const;
 
 /** The address of the primary, or else of the first endpoint. What its connector does not tell is `undefined`. */
-export function addressOf({ client }: NativeSession): Address {
+function addressOf({ client }: NativeSession): Record<typeof FIELDS[number], unknown> {
   const endpoints = [...client.endpoints.values()];
   const endpoint = endpoints.find(({ member }) => member.role === "primary") ?? endpoints[0];
   const { hosts = [], user, database } = endpoint?.connector.serverAddress ?? {};
@@ -33,7 +27,7 @@ export function addressOf({ client }: NativeSession): Address {
 
 /** Makes the address fields of `target` follow a failover. A value that is assigned later replaces its field. */
 export function reportAddress(target: object, session: NativeSession): void {
-  for (const name of ["host", "port", "database", "user"] as const) {
+  for (const name of FIELDS) {
     Object.defineProperty(target, name, {
       configurable: true,
       enumerable: true,

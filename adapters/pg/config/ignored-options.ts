@@ -4,13 +4,9 @@
  * @module
  */
 
-const ADDRESS: readonly string[] = "connectionString host port database user password ssl".split(
-  " ",
-);
-const SETTINGS: readonly string[] = [
-  ..."application_name options statement_timeout lock_timeout role settings".split(" "),
-  "idle_in_transaction_session_timeout",
-];
+const ADDRESS = "connectionString host port database user password ssl";
+const SETTINGS =
+  "application_name options statement_timeout lock_timeout role settings idle_in_transaction_session_timeout";
 
 const reported = new Set<string>();
 
@@ -19,9 +15,10 @@ const reported = new Set<string>();
  */
 export function warnOfIgnored(options: object, className: "Pool" | "Client"): void {
   // Sequelize passes an address to every client, even if the application configured none.
-  const ignored = className === "Pool" ? [...ADDRESS, ...SETTINGS] : SETTINGS;
-  const given = new Map<string, unknown>(Object.entries(options));
-  const names = ignored.filter((name) => given.get(name) && !reported.has(name));
+  const ignored = className === "Pool" ? `${ADDRESS} ${SETTINGS}` : SETTINGS;
+  const names = ignored.split(" ").filter((name) =>
+    Reflect.get(options, name) && !reported.has(name)
+  );
   if (names.length === 0) return;
   for (const name of names) reported.add(name);
   // oxlint-disable-next-line no-console -- a lost statement_timeout or search_path must not go unnoticed

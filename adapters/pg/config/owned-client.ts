@@ -146,7 +146,7 @@ function optionsOf({ config, resolved }: Server): GroupOptions {
 }
 
 /** `pg` passes a duration to `setTimeout`, which also takes a text or a fraction. */
-function toMs(value: unknown): number {
+export function toMs(value: unknown): number {
   return Math.min(Math.max(Math.ceil(Number(value)) || 0, 0), MAX_TIMEOUT_MS);
 }
 

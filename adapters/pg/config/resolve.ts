@@ -11,6 +11,9 @@ import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import type { ClientConfig } from "./types.ts";
 
+/** Read once, because an application may replace `pg.Client` with our subclass. */
+export const PgClient: typeof pg.Client = pg.Client;
+
 /** The members of a `pg.Client` that hold its resolved configuration. */
 export interface Resolved {
   readonly host: string;
@@ -52,7 +55,7 @@ export function copyConfig<Config extends ClientConfig>(
 /** Opens nothing. Throws what the constructor of `pg.Client` throws. */
 export function resolve(given: ClientConfig): Server {
   const config = copyConfig(given);
-  const client = new pg.Client({ ...config, connection: {} } as ClientConfig);
+  const client = new PgClient({ ...config, connection: {} } as ClientConfig);
   return { config, resolved: client as unknown as Resolved };
 }
 
@@ -111,7 +114,7 @@ type ReadsPasswordFile = Partial<
 >;
 
 function fromPasswordFile({ connectionParameters }: Resolved): Promise<unknown> {
-  const { _getPassword, _checkPgPass } = pg.Client.prototype as ReadsPasswordFile;
+  const { _getPassword, _checkPgPass } = PgClient.prototype as ReadsPasswordFile;
   return new Promise((found) => {
     const done = (): void => found(copy.password);
     // `pg` stores the password, and emits an error where there is no file system.
