@@ -9,8 +9,8 @@ import type { EventEmitter } from "node:events";
 import { setImmediate } from "node:timers";
 import { type BoundStatement, emitColumns, emitCommand, emitRows, emitSafely } from "./messages.ts";
 import type { Answer } from "../../src/model/result.ts";
-import type { Plan } from "../../src/statement/statement-cache.ts";
 import { SqlCursor } from "../../src/streaming/sql-cursor.ts";
+import type { ClientGroup } from "./client-group.ts";
 import type { ClientSession } from "./client-session.ts";
 import { nextTick } from "./waiting/next-tick.ts";
 
@@ -37,15 +37,14 @@ export class ChunkReader {
   /** `end` is called when the next query may run. */
   constructor(
     emitter: EventEmitter,
-    session: ClientSession,
+    { group, session }: { readonly group: ClientGroup; readonly session: ClientSession },
     statement: BoundStatement,
-    plan: Plan,
     end: () => void,
   ) {
     this.#emitter = emitter;
     this.#session = session;
     this.#statement = statement;
-    this.#cursor = new SqlCursor(plan, `holdfast_${++cursors}`);
+    this.#cursor = new SqlCursor(group.session.planOf(statement.text), `holdfast_${++cursors}`);
     this.#end = end;
   }
 

@@ -174,11 +174,9 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** Handles a Flush message, which cursors send: fetches the requested rows and leaves the portal open. */
   flush(): void {
     if (this.#bound !== undefined) {
-      const { group, session } = this.membership;
       const bound = { ...this.#bound, timeoutMs: this.#timeoutOf(this.activeQuery()) };
-      const plan = group.session.planOf(bound.text);
       this.#bound = undefined;
-      this.#chunkReader = new ChunkReader(this, session, bound, plan, () => {
+      this.#chunkReader = new ChunkReader(this, this.membership, bound, () => {
         this.#chunkReader = undefined;
         this.#ready();
       });

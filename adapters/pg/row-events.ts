@@ -7,10 +7,7 @@
 import { AsyncResource } from "node:async_hooks";
 import type { EventEmitter } from "node:events";
 import type { Field } from "../../src/model/result.ts";
-import type { RowReceiver } from "../../src/model/transfer.ts";
-import { clientFailure } from "../../src/pool/pool-failure.ts";
-import type { Step } from "../postgres/connection/step.ts";
-import { answerOf } from "../postgres/protocol/answer.ts";
+import type { RowReceiver, RunningStep } from "../../src/model/transfer.ts";
 import { emitColumns, emitResult, emitRows, emitSafely } from "./messages.ts";
 
 /** Up to this size the rows are held back, so that the statement can still be retried (our choice). */
@@ -19,7 +16,7 @@ const LOST = "Connection terminated unexpectedly";
 
 /** The rows of one query. */
 export class RowEvents implements RowReceiver {
-  step: Step | undefined;
+  step: RunningStep | undefined;
   readonly #connection: EventEmitter;
   readonly #query: Partial<EventEmitter>;
   /** The listeners must run in the caller's context, not in the context that opened the socket. */
@@ -34,11 +31,11 @@ export class RowEvents implements RowReceiver {
     this.#query = query;
   }
 
-  receive(step: Step, rows: unknown[], fields: readonly Field[], bytes: number): void {
+  receive(step: RunningStep, rows: unknown[], fields: readonly Field[], bytes: number): void {
     if ((this.#bytes += bytes) < MAX_HELD_BYTES) return;
     if (this.step === undefined && this.#query.listenerCount?.("row") === 0) return;
     // A reservation may send its first statement again, which would repeat the rows.
-    if ((this.step ??= step) !== step) throw clientFailure(undefined, LOST, new Error(LOST));
+    if ((this.step ??= step) !== step) throw new Error(LOST);
     this.#caller.runInAsyncScope(emitSafely, undefined, () => {
       if (rows !== this.#rows) {
         this.#emitCompleted(step);
@@ -50,17 +47,17 @@ export class RowEvents implements RowReceiver {
   }
 
   /** Called after a success, which may be that of another attempt without rows. */
-  finish(step: Step): void {
-    if (step.results.length > this.#completed) this.#emitCompleted(step);
+  finish(step: RunningStep): void {
+    if (step.answers.length > this.#completed) this.#emitCompleted(step);
     else this.#connection.emit("errorMessage", new Error(LOST));
   }
 
-  #emitCompleted({ results }: Step): void {
-    for (const result of results.slice(this.#completed)) {
+  #emitCompleted({ answers }: RunningStep): void {
+    for (const result of answers.slice(this.#completed)) {
       this.#completed++;
       emitResult(
         this.#connection,
-        answerOf(result.rows === this.#rows ? { ...result, fields: [] } : result),
+        result.rows === this.#rows ? { ...result, fields: [] } : result,
       );
     }
   }

@@ -6,14 +6,14 @@ import { describe, expect, expectTypeOf, test } from "vitest";
 import holdfast, { Client, Pool } from "../../../adapters/pg/mod.ts";
 import type { Holdfast } from "../../../mod.ts";
 import { ROOT, run } from "../../../scripts/step.ts";
-import { whyNoCluster } from "../../support/cluster/mod.ts";
-import { ground, valueOf } from "./ground.ts";
+import { until, whyNoCluster } from "../../support/cluster/mod.ts";
+import { FROM_REPLICA, ground, valueOf } from "./ground.ts";
 
 const IDLE = "idle_in_transaction_session_timeout";
 const limited = (text: string, query_timeout: number) => ({ text, query_timeout });
 
 test("the pools and clients of pg have our types", () => {
-  expectTypeOf<pg.Pool>().toExtend<Pool & holdfast.Pool & InstanceType<typeof Pool>>();
+  expectTypeOf<pg.Pool>().toExtend<Pool>();
   expectTypeOf<pg.Client>().toExtend<Client>();
   const dbOf = (pool: Pool) => pool.holdfast;
   expectTypeOf(dbOf).returns.toEqualTypeOf<Holdfast>();
@@ -69,6 +69,19 @@ describe.skipIf(whyNoCluster() !== undefined)("holdfast/pg", () => {
     await client.query("commit");
     expect(await valueOf(client, `show ${IDLE}`)).toBe("1h");
     client.release();
+  });
+
+  test("still reads from a replica after a cursor has suspended the idle timeout", async () => {
+    const pool = place.pool({ ...FROM_REPLICA, max: 1 });
+    const client = await pool.connect();
+    await client.query(`set ${IDLE} = '1h'`);
+    const cursor = client.query(new Cursor("select generate_series(1, 5)"));
+    expect(await cursor.read(1)).toHaveLength(1);
+    await cursor.close();
+    client.release();
+    await until(async () => await valueOf(pool, "select pg_is_in_recovery()") === true, {
+      what: "the replica",
+    });
   });
 
   test("reports the server's version while a client connects, as pg-promise expects", async () => {
