@@ -56,6 +56,7 @@ export class ClientFacts {
   /** The settings of the sessions that have made a call through `prismaSessions`. */
   readonly separatedInPrisma: WeakSet<object> = new WeakSet();
   hasWarnedOfPrisma = false;
+  serverVersion: string | undefined;
 }
 
 /** Tracks the `pg` clients that share connections: per holdfast client, or per request in Workers. */
@@ -185,7 +186,7 @@ export class ClientGroup {
   }
 
   /** Counts a client, and raises the holdfast client's default `pool.max` to one connection for each. */
-  count(_: "clients", by: 1 | -1): void {
+  count(by: 1 | -1): void {
     this.session.raiseDefaultPoolMax(this.usage.clients += by);
   }
 

@@ -207,7 +207,7 @@ export class ClientSession implements HoldingClient {
         const of = this.#group.session.planOf(sent.text);
         const result = await this.#route({
           plan: of,
-          bound: { ...sent, evaluation },
+          bound: { ...sent, evaluation, receiver: undefined },
           needs: needsOf(this.#group.session.planOf("select")),
         });
         return ("rows" in result ? result : result.at(-1)) as Result<RawRow>;
@@ -292,18 +292,19 @@ export class ClientSession implements HoldingClient {
     return (mayLeaveState || needs.readsSequence || wantsNotices) && session.hasSessions;
   }
 
-  #optionsOf({ protocol }: BoundStatement, { classification }: Plan): NativeOptions {
+  #optionsOf(bound: BoundStatement, { classification }: Plan): NativeOptions {
+    const { protocol, receiver } = bound;
     const { options: { readPreference, prepare }, timeoutMs } = this.#group;
     const isPrepared = (protocol === "named" || prepare) && classification.statements === 1;
     const unprepared = protocol === "simple" ? protocol : "unnamed";
     return {
-      native: this.own.native(isPrepared ? undefined : unprepared),
-      timeoutMs: this.#group.timeoutOf(this.#limiting) ?? timeoutMs,
+      native: this.own.native(isPrepared ? undefined : unprepared, receiver),
+      timeoutMs: bound.timeoutMs ?? this.#group.timeoutOf(this.#limiting) ?? timeoutMs,
       signal: this.#cancel.signal,
       readPreference,
       settings: undefined,
       isEvaluation: false,
-      hedge: undefined,
+      hedge: receiver && false,
     };
   }
 
@@ -328,7 +329,9 @@ export class ClientSession implements HoldingClient {
     const { session, options, timeoutMs } = this.#group;
     return this.own.reserve(intent === "transaction" ? session : this.#limiting, {
       signal: this.#cancel.signal,
-      timeoutMs: options.query_timeout ? timeoutMs : this.#limiting.timeoutMs,
+      timeoutMs: options.query_timeout
+        ? this.#running?.bound.timeoutMs ?? timeoutMs
+        : this.#limiting.timeoutMs,
       readPreference: intent === "read" && session.hasOnlyReplicas ? "nearest" : undefined,
     });
   }

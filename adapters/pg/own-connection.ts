@@ -192,10 +192,13 @@ export class OwnConnection extends LeaseOwner {
   }
 
   /** What the core needs to run a statement on this connection. */
-  native(protocol: NativeStatement["protocol"]): NativeStatement {
-    const mayShare = this.lease === undefined && (this.#takes ?? "primary") === "primary";
+  native(
+    protocol: NativeStatement["protocol"],
+    receiver?: NativeStatement["receiver"],
+  ): NativeStatement {
+    const mayShare = !this.lease && !receiver && (this.#takes ?? "primary") === "primary";
     const owner = mayShare ? undefined : this;
-    return { protocol, onFailure: this.#client.failed, onSent: this.#onSent, owner };
+    return { protocol, receiver, onFailure: this.#client.failed, onSent: this.#onSent, owner };
   }
 
   readonly #onSent = (endpoint: HealthEndpoint, lease: Lease): Promise<void> | undefined => {

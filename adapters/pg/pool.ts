@@ -9,9 +9,9 @@ import pg, { type PoolClient } from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { clientClass, joinShared } from "./client.ts";
+import { clientClass, connectionOf, joinShared } from "./client.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
-import { ClientConnection, type Membership } from "./connection.ts";
+import type { ClientConnection, Membership } from "./connection.ts";
 import { RequestPools } from "./request-pools.ts";
 import { reportAddress } from "./config/address.ts";
 import { warnOfIgnored } from "./config/ignored-options.ts";
@@ -46,31 +46,7 @@ export interface PoolOptions extends
   readonly allowExitOnIdle?: boolean;
 }
 
-/**
- * A `pg.Pool` for Drizzle, Kysely, Prisma, Knex, TypeORM and other libraries built on `pg`. Reads follow the read
- * preference and are retried; writes and transactions go to the primary. A query runs in the current session (see
- * `withSession`). Without a current session, all pools of a holdfast client share one session, so each query sees
- * earlier writes. Create the pool at module scope, even in Workers, where each request gets separate clients.
- *
- * Any statement other than a read without session state pins its client to one connection. A released client keeps that
- * connection while session state may remain, for example after `set`, `listen` or an advisory lock. `max` limits the
- * number of clients. Each client can have a connection, unless the holdfast client has a lower `pool.max`.
- *
- * As with `pg`, clients keep the process alive until `idleTimeoutMillis` expires or `end()` is called, or with
- * `allowExitOnIdle` until they are released. Once a pool exists, the holdfast client's idle connections no longer keep
- * the process alive.
- *
- * @example
- * ```ts
- * import { Pool } from "holdfast/pg";
- *
- * const pool = new Pool({
- *   connectionString: "postgres://app@db-a/shop",
- *   holdfast: { replicas: ["postgres://app@db-b/shop"], readPreference: "secondaryPreferred" },
- * });
- * const { rows } = await pool.query("select * from users where id = $1", [1]);
- * ```
- */
+/** Exported, and described for users, by `module.ts`. */
 export class Pool extends pg.Pool {
   /** The per-request pools in Workers. `undefined` in other runtimes, or if this pool belongs to a single request. */
   #requests: RequestPools | undefined;
@@ -97,8 +73,12 @@ export class Pool extends pg.Pool {
     const config: PoolConfig = isHoldfast(first) ? options : copyConfig(first);
     super(config);
     // An `error` event without a listener would end the process. The event is safe to ignore, because the pool replaces
-    // an idle client that lost its connection.
-    this.on("error", noop);
+    // an idle client that lost its connection, unless that had a lock or a channel.
+    this.on("error", (error, client) => {
+      if (this.listenerCount("error") === 1 && client && connectionOf(client)?.mustBeHeard) {
+        throw error;
+      }
+    });
     const Client = clientClass({
       given: () => this.#server ? undefined : this.#membership(),
       join: (server) => this.#server?.admits(server) ? this.#membership() : joinShared(server),
@@ -154,7 +134,8 @@ export class Pool extends pg.Pool {
           log: Reflect.get(this, "log"),
           Client: Reflect.get(this, "Client"),
         });
-        pool.#start({ db: source.db, options: source.options }, requestGroup);
+        // Its events go to this pool.
+        pool.on("error", noop).#start({ db: source.db, options: source.options }, requestGroup);
         requestGroup.hasConnectHook = () =>
           this.listenerCount("connect") > 0 || this.options.onConnect !== undefined;
         return pool;
@@ -173,7 +154,13 @@ export class Pool extends pg.Pool {
       connection.freePlace = () => checkouts.freePlace(client);
       // A client's last statement may finish after the client's release, too late for the `release` listener below to
       // remove the client. `leavePool` lets the client remove itself.
-      connection.leavePool = () => remove(this, client);
+      connection.leavePool = () => {
+        if (!connection.membership.session.isOver) {
+          connection.reportToPool = (fatal) =>
+            this.emit("error", terminated(client, fatal), client);
+        }
+        remove(this, client);
+      };
     });
     group.hasConnectHook = () =>
       this.listenerCount("connect") > 1 || this.options.onConnect !== undefined;
@@ -252,8 +239,8 @@ function whenConnected(client: PoolClient): PoolClient | Promise<PoolClient> {
 function noop(): void {}
 
 /** Creates the error for a lost connection, with the exact message of `pg` because libraries match on it. */
-function terminated(client: PoolClient): Error {
-  return Object.assign(new Error("Connection terminated unexpectedly"), { client });
+function terminated(client: PoolClient, fatal?: Error): Error {
+  return Object.assign(fatal ?? new Error("Connection terminated unexpectedly"), { client });
 }
 
 /** Removes an idle client in the same way as the idle timer of `pg.Pool`. */
@@ -263,9 +250,4 @@ function remove(pool: pg.Pool, client: PoolClient): void {
     _pulseQueue(): void;
   };
   inner._remove(client, () => inner._pulseQueue());
-}
-
-function connectionOf(client: PoolClient): ClientConnection | undefined {
-  const connection: unknown = client.connection;
-  return connection instanceof ClientConnection ? connection : undefined;
 }

@@ -58,7 +58,7 @@ export function runOn<R>(
 
 function requestOf(operation: Operation, connection: Connection): RunRequest {
   const { batch, isScript } = operation;
-  if (isScript) return { kind: "script", steps: [stepOf(operation)] };
+  if (isScript) return { kind: "script", steps: [stepOf(operation, connection)] };
   if (batch === undefined) return { kind: "statement", steps: [stepOf(operation, connection)] };
   const options = runOptionsFor(operation);
   const steps = batch.statements.map(({ text, params }) => ({ text, params, options }));
@@ -116,6 +116,8 @@ function runOptionsFor(operation: Operation, connection?: Connection): RunOption
     // A COPY goes in a simple query: there the server's ReadyForQuery does not depend on when the COPY fails.
     how.prepare = transfer.kind !== "copy";
   }
+  // The rows do not count before a check of the server's position has passed.
+  if (native?.receiver && !connection?.positionCheck) how.receiver = native.receiver;
   const settings = connection && native?.settingsOn
     ? native.settingsOn(connection)
     : operation.settings;

@@ -151,6 +151,7 @@ export interface Batch {
 export interface NativeStatement {
   /** How it is sent; `undefined`: it may be prepared. */
   readonly protocol: RunOptions["protocol"];
+  readonly receiver?: RunOptions["receiver"];
   /** Gets the failure that the call's error is made of. Its texts are not redacted. */
   readonly onFailure?: ((failure: Failure) => void) | undefined;
   /** Is told of the connection that the statement is sent on, unless other statements share it. The statement waits for it. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Answer, Row } from "./result.ts";
+import type { Answer, Field, Row } from "./result.ts";
 import type { BoundText } from "./transaction.ts";
 
 /** Takes data as it arrives. */
@@ -12,6 +12,19 @@ export interface Sink<T> {
   /** `false`: it is full, and nothing more should be read until `drained` resolves. */
   push(item: T, bytes: number): boolean;
   drained(): Promise<void>;
+}
+
+/** One attempt at a statement or a script, with the answers that are complete. */
+export interface RunningStep {
+  readonly answers: readonly Answer[];
+}
+
+/** Takes the rows of an ordinary statement while they arrive. A connector may ignore it. */
+export interface RowReceiver {
+  /** The step from which it has taken rows. There can be no other attempt then. */
+  readonly step: RunningStep | undefined;
+  /** Called after each row, of `bytes`. Removes from `rows` those that it takes. */
+  receive(step: RunningStep, rows: unknown[], fields: readonly Field[], bytes: number): void;
 }
 
 /** Runs a text on the connection of a stream, with the stream's options. */

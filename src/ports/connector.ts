@@ -18,7 +18,7 @@ import type { SessionSettings } from "../model/session-settings.ts";
 import type { RoleReport } from "../model/role-report.ts";
 import type { ServerView } from "../model/server-view.ts";
 import type { BoundText, TransactionTerms } from "../model/transaction.ts";
-import type { Transfer } from "../model/transfer.ts";
+import type { RowReceiver, Transfer } from "../model/transfer.ts";
 
 /** The commands that a failover sends to one server. Each may be sent twice. Every rejection is a `Failure`. */
 export interface Replication {
@@ -91,6 +91,8 @@ export interface RunOptions {
   readonly isOneOff?: boolean;
   /** @internal It is a part of a stream, or a COPY. */
   readonly transfer?: Transfer | undefined;
+  /** @internal With `raw`. */
+  readonly receiver?: RowReceiver | undefined;
   /** Whether a query cache between the client and the database may answer with an older result. @default {false} */
   readonly mayBeOld?: boolean;
   /**

@@ -99,7 +99,7 @@ export class PerTransaction {
     if (isAmbiguous) throw this.#refusal("Nothing was sent: write a quote in a string as ''");
     this.#client.script = script;
     this.#unnoticed = "applied";
-    const outcome = await send({ ...bound, text: script.text }, undefined);
+    const outcome = await send({ ...bound, text: script.text, receiver: undefined }, undefined);
     return "rows" in outcome ? outcome : script.originalResults(outcome);
   }
 

@@ -17,7 +17,7 @@ import type { Refusals } from "./refusals.ts";
 
 /** The settings whose reports hold behind a pooler too. */
 export const TRACKED: RegExp =
-  /^(?:timezone|datestyle|(?:server|client)_encoding|standard_conforming_strings)$/i;
+  /^(?:timezone|datestyle|(?:server|client)_encoding|server_version|standard_conforming_strings)$/i;
 
 /** A write for a proxy that goes by the first word or by the syntax tree. It locks nothing, and runs on a standby. */
 export const LIKE_A_WRITE = "(select now() for update)";

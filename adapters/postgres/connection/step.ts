@@ -118,6 +118,10 @@ export class Step implements RowSource {
     return this.result === undefined ? [] : [...this.earlier ?? [], this.result];
   }
 
+  get answers(): readonly Answer[] {
+    return this.results.map(answerOf);
+  }
+
   /** The result of the last command, with the last warning of any command. */
   get answer(): Answer {
     const { result = { rows: [], fields: [], tag: "", warning: undefined }, earlier } = this;
@@ -195,6 +199,7 @@ export class Step implements RowSource {
     if (row === undefined && this.#filter !== undefined) return;
     if (this.#rows === undefined) this.#rows = [row as Row];
     else this.#rows.push(row as Row);
+    this.options.receiver?.receive(this, this.#rows, decoder.fields, end - at);
   }
 
   #read(decoder: RowDecoder, bytes: Buffer, at: number, end: number): Row | undefined {

@@ -62,6 +62,7 @@ export function decideRetry(
   if (operation.safety === "write" && operation.mayHaveRun && outcome.executed === "no") {
     return giveUp();
   }
+  if (operation.native?.receiver?.step) return giveUp();
   const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
   const decision = decide({
     isLasting,

@@ -12,5 +12,8 @@ const pool = new Pool(db);
 export const Pools: unknown = poolObject(db, DurableObject);
 
 export default {
-  fetch: async (): Promise<Response> => Response.json((await pool.query("show jit")).rows),
+  fetch: async (): Promise<Response> =>
+    Response.json(
+      (await pool.query("select setting as jit from pg_settings where name = 'jit'")).rows,
+    ),
 };

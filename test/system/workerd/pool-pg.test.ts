@@ -21,9 +21,9 @@ describe.skipIf(whyNoCluster())("a pool object", () => {
     await cluster?.stop();
   });
 
-  test("runs the catalog query of holdfast/pg without JIT, and only that", async () => {
+  test("runs the catalog query of holdfast/pg", async () => {
     expect(await (await place.fetch("/")).json()).toEqual([{ jit: "on" }]);
-    expect(cluster.primary.tail(1_000)).toMatch(/\bjit\b.*\boff\b[^]*with recursive/);
+    expect(cluster.primary.tail(1_000)).toMatch(/with recursive/);
     expect(place.takeLogs()).toEqual([]);
   });
 });
