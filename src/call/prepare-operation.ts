@@ -157,6 +157,8 @@ class CallOperation implements Operation {
   declare now;
   declare readonly timeoutMs;
   declare deadlineAt;
+  declare readonly connectTimeoutMs;
+  declare connectBy;
   declare readonly signal;
   declare readonly trace;
   declare readonly pinnedConnection;
@@ -212,6 +214,8 @@ class CallOperation implements Operation {
     this.startedAt = this.now = client.runtime.clock.now();
     this.timeoutMs = timeoutOf(client, call);
     this.deadlineAt = this.now + this.timeoutMs;
+    this.connectTimeoutMs = (call.native ?? pinned?.terms)?.connectTimeoutMs || Infinity;
+    this.connectBy = this.now + this.connectTimeoutMs;
     this.signal = call.signal;
     this.trace = call.trace;
     this.pinnedConnection = call.pinnedConnection;

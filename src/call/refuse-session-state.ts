@@ -7,8 +7,9 @@
  */
 
 import { UsageError } from "../errors.ts";
+import type { Failure } from "../model/failure.ts";
 import type { Connection } from "../ports/connector.ts";
-import type { Left } from "../statement/session/left-to-others.ts";
+import type { Left } from "../statement/session/session-use.ts";
 import { knownLending, type Lending, lendingOf } from "../health/detect-pooler.ts";
 import { openConnection } from "../pool/open-connection.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -38,7 +39,8 @@ export function mayLeak(
   connection: Connection,
   { statement, pinnedConnection }: Operation,
 ): boolean {
-  return statement.classification.leavesState && pinnedConnection?.isOpening !== true &&
+  return (statement.classification.leavesState || pinnedConnection?.uncommitted !== undefined) &&
+    pinnedConnection?.isOpening !== true &&
     connection.processId === undefined && "processId" in connection;
 }
 
@@ -57,19 +59,29 @@ export async function refuseLeak(
   );
   if (left === undefined) return;
   const lending = await lendingFor(endpoint, connection, operation);
-  if (lending === "kept") return;
-  const what = lending === "lent"
-    ? "is a pooler in transaction mode"
-    : "is a pooler that may be in transaction mode " +
-      '(if it is in session mode, say so: pooler: "session" beside the endpoint\'s id)';
-  const message =
-    `Endpoint "${endpoint.id}" ${what}: what ${left.by} leaves would stay there, for the next client of the session. ${
-      insteadOf(left)
-    }. Dumps and migrations need the address of the database itself, or of a pooler in session mode`;
-  throw clientFailure(undefined, message, new UsageError(message, { endpoint: endpoint.id }));
+  if (lending !== "kept") throw leakFailure(endpoint, lending, left);
 }
 
-async function lendingFor(
+/** The refusal of `left`. */
+export function leakFailure(endpoint: HealthEndpoint, lending: Lending, left: Left): Failure {
+  const problem = `what ${left.by} leaves would stay there, for the next client of the session`;
+  const error = poolerError(endpoint, lending, `${problem}. ${insteadOf(left)}`);
+  return clientFailure(undefined, error.message, error);
+}
+
+/** The endpoint is a pooler in transaction mode, or may be. */
+export function poolerError({ id }: HealthEndpoint, lending: Lending, problem: string): UsageError {
+  const what = lending === "lent" ? "in transaction mode" : "that may be in transaction mode " +
+    '(if it is in session mode, say so: pooler: "session" beside the endpoint\'s id)';
+  return new UsageError(
+    `Endpoint "${id}" is a pooler ${what}: ${problem}. ` +
+      "Dumps and migrations need the address of the database itself, or of a pooler in session mode",
+    { endpoint: id },
+  );
+}
+
+/** The pooler's mode, also while the connection is in a transaction. */
+export async function lendingFor(
   endpoint: HealthEndpoint,
   connection: Connection,
   { scope }: Operation,

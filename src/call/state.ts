@@ -29,6 +29,7 @@ import type {
   RunOptions,
 } from "../ports/connector.ts";
 import type { Plan } from "../statement/statement-cache.ts";
+import type { Left } from "../statement/session/session-use.ts";
 import type { Lease } from "../pool/lease.ts";
 import type { NoEndpoint } from "../routing/select-endpoint.ts";
 import type { Break } from "./retry/crashes.ts";
@@ -48,6 +49,8 @@ export interface CallClient extends RoutingClient {
   readonly budget: Budget;
   /** Is called when `running` becomes 0. */
   onIdle?: (() => void) | undefined;
+  /** Whether it has warned of session state behind a pooler (`native-leak.ts`). */
+  hasWarnedOfPooler?: boolean;
 }
 
 /** The owner of connections: the process, or one request in Workers. */
@@ -125,6 +128,17 @@ export interface PinnedConnection {
   routedAs?: Operation | undefined;
   /** Whether its holder would start again on another connection, if this one were lost now. */
   readonly mayStartAgain?: () => boolean;
+  /** Behind a pooler: the session state of its open transaction. */
+  uncommitted?: UncommittedState | undefined;
+  /** As that of a `NativeStatement`, for taking the connection. */
+  readonly terms?: object & Pick<NativeStatement, "connectTimeoutMs">;
+}
+
+/** Session state that a transaction has to remove before it commits. */
+export interface UncommittedState {
+  readonly left: Left[];
+  /** What was there at any savepoint, and so may come back with a ROLLBACK TO. */
+  readonly saved: Left[];
 }
 
 /** A batch: statements that are sent in one message and run in one transaction. */
@@ -150,6 +164,14 @@ export interface Batch {
 export interface NativeStatement {
   /** How it is sent; `undefined`: it may be prepared. */
   readonly protocol: RunOptions["protocol"];
+  /** The longest wait for a server that gives no connection. Not for a busy pool, nor for the statement. 0: no limit. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** Replaces the check of session state behind a pooler (`refuse-session-state.ts`). */
+  readonly refuseLeak?: (
+    endpoint: HealthEndpoint,
+    connection: Connection,
+    operation: Operation,
+  ) => Promise<void>;
   /** Gets the failure that the call's error is made of. Its texts are not redacted. */
   readonly onFailure?: ((failure: Failure) => void) | undefined;
   /** Is told of the connection that the statement is sent on, unless other statements share it. */
@@ -209,6 +231,10 @@ export interface Operation {
   readonly timeoutMs: number;
   /** That of a transfer moves with its progress. */
   deadlineAt: number;
+  /** See `NativeStatement`; `Infinity`: no limit. */
+  readonly connectTimeoutMs: number;
+  /** When that time is over. The time in which the call had a connection does not count. */
+  connectBy: number;
   readonly signal: AbortSignal | undefined;
   /** The trace span that gets the attempts as events. */
   readonly trace: Trace | undefined;

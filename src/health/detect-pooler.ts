@@ -119,9 +119,11 @@ async function testOnce(
     await other("begin");
     const { pid } = await other(PIN);
     // This check comes before the lock, so that a lock is rarely left behind.
-    if (pid === ownPid || (await own(PID)).pid !== ownPid) return "lent";
-    await other(LOCK);
+    const isLent = pid === ownPid || (await own(PID)).pid !== ownPid;
+    if (!isLent) await other(LOCK);
+    // A pooler closes a session that is left in a transaction, and other clients' locks would end with it.
     await other("commit");
+    if (isLent) return "lent";
     const after = await other(`${PID}, ${isHeldBy(pid)} as held`);
     // If a pooler lends it the session with the lock, that is the only chance to release it.
     const look = `${PID}, case when pg_catalog.pg_backend_pid() = ${Number(pid)} ` +

@@ -98,18 +98,6 @@ export function cannotHold(connector = ""): string {
     "to reserve. Use db.transaction(), or an endpoint with a connector that speaks to the database itself";
 }
 
-/** The endpoint is a pooler in transaction mode, or may be. */
-export function lent({ id }: HealthEndpoint, loss: string, isCertain: boolean): string {
-  const finding = isCertain
-    ? "keeps a session for one transaction only, as a pooler in transaction mode does: use the " +
-      "address of the database itself, or of a pooler in session mode"
-    : "is reached through a pooler, and nothing proved in time that it keeps a session for each " +
-      'connection. If it is in session mode, say so: pooler: "session" beside the endpoint\'s id. Otherwise use the ' +
-      "address of the database itself";
-  // Without the advice to reserve a connection: the caller has done that.
-  return `Endpoint "${id}" ${finding}. Here ${loss.replace(/\. [^]*/, "")}`;
-}
-
 function facts({ id }: HealthEndpoint, executed: Executed): ErrorFacts {
   return { executed, attempts: 1, endpoint: id };
 }

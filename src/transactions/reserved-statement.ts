@@ -6,8 +6,9 @@
  */
 
 import type { Call, InsideCall } from "../call/prepare-operation.ts";
+import { poolerError } from "../call/refuse-session-state.ts";
 import type { Break } from "../call/retry/crashes.ts";
-import { DeadlineError, isHoldfastError, UsageError } from "../errors.ts";
+import { DeadlineError, isHoldfastError } from "../errors.ts";
 import { lendingOf } from "../health/detect-pooler.ts";
 import type { ReadPreference } from "../model/read-preference.ts";
 import type { Bookmark } from "../model/replication-position.ts";
@@ -20,7 +21,6 @@ import type { Plan } from "../statement/statement-cache.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
 import type { QueuedStatement } from "./queued-statement.ts";
-import { lent } from "./reserve-loss.ts";
 
 /** What a reserved connection is asked for, after its options were checked. */
 export interface ReserveTerms {
@@ -34,6 +34,8 @@ export interface ReserveTerms {
   readonly bookmark: Bookmark | undefined;
   /** The timeout for taking the connection, and for each statement on it. */
   readonly timeoutMs: number;
+  /** As that of a `NativeStatement`, each time a connection is taken. */
+  readonly connectTimeoutMs?: number | undefined;
   /** `undefined`: the default, and no limit while the connection listens or holds a lock. */
   readonly idleTimeoutMs: number | undefined;
   /** `Infinity`: no limit. */
@@ -73,14 +75,14 @@ export async function keepsSession({ scope, endpoint, connection }: Holder): Pro
 export async function refuseLoss(holder: Holder, plan: Plan, call: ReservedCall): Promise<void> {
   const { scope, endpoint, connection } = holder;
   if (!endpoint || !connection || plan.loss === undefined || stateOf(holder) !== "idle") return;
-  // Such as a lone `set local`: with `pg` it has no effect, and is no error.
-  if (
-    call.native && plan.left === undefined &&
-    !plan.session?.some(({ reads }) => reads !== undefined)
-  ) return;
+  // As with `pg`: a lone `set local` is no error, a lock is taken, and a transaction that stays open may remove its state.
+  const mayRun = plan.left === undefined || plan.left.state === "lock" ||
+    plan.control?.leavesOpen && holder.lease?.isViaPooler;
+  if (call.native && mayRun && !plan.session?.some(({ reads }) => reads !== undefined)) return;
   const lending = await lendingOf(scope, endpoint, connection);
   if (lending === "kept") return;
-  throw new UsageError(lent(endpoint, plan.loss, lending === "lent"), { endpoint: endpoint.id });
+  // Without the advice to reserve a connection: the caller has done that.
+  throw poolerError(endpoint, lending, plan.loss.replace(/\. [^]*/, ""));
 }
 
 /** How to send a statement now. Notes on the holder what follows from an open transaction, or from the lack of one. */

@@ -63,6 +63,11 @@ export function decideRetry(
     return giveUp();
   }
   const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
+  const hasOther = elsewhere(client, operation);
+  // Each endpoint has the whole `connectTimeoutMs`, as each host has in libpq.
+  const connectMs = hasOther || outcome.kind !== "unavailable"
+    ? Infinity
+    : operation.connectBy - now;
   const decision = decide({
     isLasting,
     outcome,
@@ -70,8 +75,8 @@ export function decideRetry(
     maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
     safe: operation.safety,
     inTransaction: operation.pinnedConnection?.lease !== undefined,
-    remainingMs: remainingMs(operation, now),
-    elsewhere: elsewhere(client, operation),
+    remainingMs: Math.min(remainingMs(operation, now), connectMs),
+    elsewhere: hasOther,
     delayMs: delayBefore(retry, operation.attempts, operation.delayMs, random),
     budget: failed.isMove === true || balance(client.budget, now) >= 1,
   });

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { DeadlineError, NoPrimaryError } from "../../errors.ts";
+import { DeadlineError, type ErrorFacts, NoPrimaryError, UnavailableError } from "../../errors.ts";
 import { wait, type WaitEnd } from "../../async/wait.ts";
 import { factsOf, throwIfEnded } from "../../call/prepare-operation.ts";
 import { retryLogin } from "../../call/retry/decide-retry.ts";
@@ -53,7 +53,7 @@ export function awaitEndpoint(
   );
   if (!(operation.now < until) || (client.closed && policy.failsWith === "cause")) return undefined;
   if (operation.attempts === 0) waitQueue.untriedAt = operation.now;
-  const call = joinQueue(client, operation, how, until);
+  const call = joinQueue(client, operation, how, Math.min(until, operation.connectBy));
   if (call !== undefined) return waitInQueue(client, call, cause);
   if (policy.failsWith === "cause") return undefined;
   return Promise.reject(
@@ -91,6 +91,7 @@ async function waitInQueue(
   throwIfEnded(operation, end, "while the call waited for an endpoint");
   if (call.state !== "admitted" || operation.now >= operation.deadlineAt) {
     if (isCounted(policy)) client.waitQueue.counts.expired++;
+    if (call.until === operation.connectBy) throw connectTimeoutError(cause());
     throw policy.failsWith === "cause" ? cause() : noPrimaryError(client, call);
   }
   // What the call has found out is from before the change that it waited for.
@@ -141,6 +142,16 @@ function leftMs({ runtime }: FailoverClient, { until }: WaitingCall): number {
 function whyUnserved(client: FailoverClient, operation: FailoverOperation): Error {
   const nowhere = whyNoEndpoint(client, tiersFor(client, operation), operation.now);
   return noEndpointError(client, operation, nowhere);
+}
+
+/** With the words of `pg`, and the code of the last failure. */
+function connectTimeoutError(cause: ErrorFacts & { readonly message: string }): Error {
+  return new UnavailableError(`timeout exceeded when trying to connect: ${cause.message}`, {
+    ...cause,
+    cause,
+    kind: "unavailable",
+    networkCode: cause.networkCode ?? "CONNECT_TIMEOUT",
+  });
 }
 
 function noPrimaryError(client: FailoverClient, { operation, until }: WaitingCall): Error {

@@ -11,9 +11,10 @@ import { scan, scanEscaped } from "../lists.ts";
 import { wordAt } from "../span.ts";
 import { splitStatements } from "../statements.ts";
 import { readChanges } from "./changes.ts";
-import { findLeft, type Left } from "./left-to-others.ts";
+import { findLeft, readSteps } from "./left-to-others.ts";
 import { readSessionUse } from "./session-state.ts";
 import {
+  type Left,
   type SessionChange,
   type SessionUse,
   setToUnknown,
@@ -26,7 +27,7 @@ export interface SessionAnalysis {
   readonly session?: readonly SessionUse[] | undefined;
   /** PostgreSQL: what each statement may change. */
   readonly effects?: readonly StatementEffects[] | undefined;
-  /** PostgreSQL: the first session state that certainly outlasts the text. */
+  /** PostgreSQL: the first session state that certainly outlasts the text; a lock only if there is no other. */
   readonly left?: Left | undefined;
   /** The same with `standard_conforming_strings` off, if the text is another one then. */
   readonly leftIfEscaped?: Left | undefined;
@@ -49,17 +50,20 @@ export function analyseSession(text: string, reading: Reading, dialect: Dialect)
   const isPlain = !mayUse && intent === "write" && spans.length === 1 &&
     !reading.calls[0]?.includes("set_config");
   if (dialect === "mysql" || isPlain) return { session };
-  const effects = spans.map((span, i): StatementEffects => ({
-    verb: wordAt(span, span.from),
-    start: span.tokens[span.from]?.start ?? 0,
-    end: span.tokens[span.to - 1]?.end ?? 0,
-    leavesState: !complete || findings[i]?.intent === "unknown"
-      ? undefined
-      : findings[i]?.leavesState,
-    calls: reading.calls[i] ?? [],
-    changes: readChanges(span, text),
-  }));
-  const left = leavesState ? findLeft(reading, uses, effects) : undefined;
+  const effects = spans.map((span, i): StatementEffects => {
+    const leavesState = findings[i]?.intent === "unknown" ? undefined : findings[i]?.leavesState;
+    const calls = reading.calls[i] ?? [], changes = readChanges(span, text);
+    return {
+      verb: wordAt(span, span.from),
+      start: span.tokens[span.from]?.start ?? 0,
+      end: span.tokens[span.to - 1]?.end ?? 0,
+      leavesState: complete ? leavesState : undefined,
+      calls,
+      changes,
+      steps: readSteps(span, leavesState ? uses[i] : undefined, calls, changes),
+    };
+  });
+  const left = leavesState ? findLeft(effects) : undefined;
   return {
     session,
     effects,

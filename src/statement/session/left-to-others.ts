@@ -6,18 +6,17 @@
  * @module
  */
 
-import type { Reading } from "../classify.ts";
 import { stateOf } from "../functions/effects.ts";
 import { isMark, type Span, wordAt } from "../span.ts";
-import type { SessionState, SessionUse, SettingChange, StatementEffects } from "./session-use.ts";
+import type {
+  Left,
+  SessionChange,
+  SessionState,
+  SessionUse,
+  StatementEffects,
+  StateStep,
+} from "./session-use.ts";
 import { endsWithTransaction, isTemporarySchema } from "./clauses.ts";
-
-/** Session state that outlasts its text. */
-export interface Left {
-  readonly state: SessionState;
-  /** The words of the statement that leaves it, such as `SET` or `pg_advisory_lock()`. */
-  readonly by: string;
-}
 
 /** Statements whose effect on the session only the server knows, or that remove state. */
 const UNSEEN = /^(?:do|reset|deallocate|discard)$/;
@@ -28,101 +27,87 @@ const TAKES_BACK: Readonly<Record<string, SessionState>> = {
   close: "cursor",
 };
 
-/** The first session state that PostgreSQL statements certainly leave; `undefined`: none is found. */
-export function findLeft(
-  { spans, findings }: Reading,
-  uses: readonly SessionUse[],
-  effects: readonly StatementEffects[],
-): Left | undefined {
-  // What later statements take back, as "state name".
-  const undone = new Set<string>();
-  const resets: LaterResets = { all: new Set(), certain: new Set(), mayFail: false };
-  return effects.reduceRight<Left | undefined>(
-    (later, effect, i) => {
-      const { verb, calls } = effect;
-      const span = spans[i] as Span, use = uses[i] as SessionUse; // the lists are of one length
-      const setting = settingLeft(effect, resets);
-      if (verb in TAKES_BACK) {
-        for (const { text } of span.tokens.slice(span.from + 1, span.to)) {
-          undone.add(`${TAKES_BACK[verb]} ${text}`);
-        }
-      }
-      if (!findings[i]?.leavesState || findings[i].intent === "unknown" || UNSEEN.test(verb)) {
-        return later;
-      }
-      // What an EXPLAIN creates is not known.
-      const isByCalls = (use.by === "" || use.by.endsWith("()")) && verb !== "explain" &&
-        calls.some((name) => stateOf(name, "postgres"));
-      const own = isByCalls || verb === "set" ? undefined : objectLeft(span, use, undone);
-      return own ?? leftByCalls(calls) ?? setting ?? later;
-    },
-    undefined,
-  );
-}
-
 /** The settings that RESET ALL leaves as they are. */
-const IDENTITY = /^(?:role|session_authorization)$/;
+const IDENTITY = /^setting (?:role|session_authorization)$/;
 
 /** The settings that decide which rows a client sees. Policies read the custom ones, whose names have a dot. */
-const ACCESS = /^(?:role|session_authorization|search_path)$|\./;
+const ACCESS = /^setting (?:role|session_authorization|search_path)$|\./;
 
-/** The settings that the rest of a text resets. */
-interface LaterResets {
-  readonly all: Set<string>;
-  /** Without those whose reset an error or a rollback may prevent after a COMMIT has kept the value. */
-  readonly certain: Set<string>;
-  /** Whether anything but resets comes before the next COMMIT. */
-  mayFail: boolean;
-}
-
-/** A setting that the statement leaves. Adds the statement to `resets`. */
-function settingLeft({ verb, changes }: StatementEffects, resets: LaterResets): Left | undefined {
-  const [first] = changes;
-  if (first?.kind === "end" && verb !== "rollback" && verb !== "abort") {
-    if (resets.mayFail) resets.certain.clear();
-    resets.mayFail = false;
-  } else resets.mayFail ||= !(verb.endsWith("set") && first?.kind === "set" && isReset(first));
-  let stays = false;
-  for (const change of [...changes].reverse()) {
-    if (change.kind !== "set" || change.name === "temp" || change.isLocal === "true") continue;
-    const name = String(change.name);
-    if (!isReset(change)) {
-      const undone = ACCESS.test(name) ? resets.certain : resets.all;
-      stays ||= !undone.has(name) && (IDENTITY.test(name) || !undone.has("all"));
-    } else if (change.isLocal === "false") {
-      for (const undone of [resets.all, resets.certain]) {
-        undone.add(name);
-        if (name === "session_authorization") undone.add("role");
+/** The first session state that PostgreSQL statements certainly leave; a lock only if there is no other. */
+export function findLeft(effects: readonly StatementEffects[]): Left | undefined {
+  // What later statements remove.
+  const removed = new Set<string>();
+  // Without the resets that an error or a rollback may prevent after a COMMIT has kept the value.
+  const certain = new Set<string>();
+  // Whether anything but resets comes before the next COMMIT.
+  let mayFail = false;
+  let left: Left | undefined;
+  for (const { verb, changes, steps } of [...effects].reverse()) {
+    if (changes[0]?.kind === "end" && verb !== "rollback" && verb !== "abort") {
+      if (mayFail) certain.clear();
+      mayFail = false;
+    } else mayFail ||= !(verb.endsWith("set") && typeof steps[0] === "string");
+    for (const step of [...steps].reverse()) {
+      if (typeof step === "string") {
+        removed.add(step);
+        certain.add(step);
+      } else if (step.state === "lock") left ??= step;
+      else if (stays(step, ACCESS.test(`${step.state} ${step.name}`) ? certain : removed)) {
+        left = step;
       }
     }
   }
-  return stays ? { state: "setting", by: verb === "set" ? "SET" : "set_config()" } : undefined;
+  return left;
 }
 
-function isReset({ name, value }: SettingChange): boolean {
-  return value === null ||
-    name === "role" && /^(?:set|string)['"]?none['"]?$/i.test(value.join(""));
+/** Whether the state outlasts those steps. */
+export function stays({ state, name }: Left, removed: ReadonlySet<string>): boolean {
+  return !removed.has(`${state} ${name}`) &&
+    (IDENTITY.test(`${state} ${name}`) || !removed.has(`${state} all`));
 }
 
-/** What built-in functions leave, but for settings. */
-function leftByCalls(calls: readonly string[]): Left | undefined {
-  // The seed of later random numbers harms no other client.
-  const name = calls.find((one) =>
-    one !== "set_config" && one !== "setseed" && stateOf(one, "postgres")
-  );
-  if (name === undefined) return undefined;
-  return { state: stateOf(name, "postgres") === "lock" ? "lock" : "other", by: `${name}()` };
-}
-
-/** What the statement itself creates, such as a table or a cursor. */
-function objectLeft(
+/** The steps of one statement. `use` is given if the statement is known to leave state. */
+export function readSteps(
   span: Span,
-  { leaves: state = "other", by }: SessionUse,
-  undone: ReadonlySet<string>,
-): Left | undefined {
-  const isUndone = undone.has(`${state} ${nameOf(span, state)}`) ||
-    (state === "temporary" ? endsWithTransaction(span) : undone.has(`${state} all`));
-  return isUndone ? undefined : { state, by: by || wordAt(span, span.from).toUpperCase() };
+  use: SessionUse | undefined,
+  calls: readonly string[],
+  changes: readonly SessionChange[],
+): StateStep[] {
+  const verb = wordAt(span, span.from);
+  if (verb in TAKES_BACK) {
+    return span.tokens.slice(span.from + 1, span.to).map(({ text }) =>
+      `${TAKES_BACK[verb]} ${text}`
+    );
+  }
+  const settings = changes.flatMap((change) => settingSteps(verb, change));
+  if (!use || UNSEEN.test(verb)) return settings.filter((step) => typeof step === "string");
+  const { leaves: state = "other", by } = use;
+  // What an EXPLAIN creates is not known.
+  const isByCalls = (by === "" || by.endsWith("()")) && verb !== "explain" &&
+    calls.some((name) => stateOf(name, "postgres"));
+  const steps = [...calls.flatMap(leftByCall), ...settings];
+  return isByCalls || verb === "set" || state === "temporary" && endsWithTransaction(span)
+    ? steps
+    : [{ state, by: by || verb.toUpperCase(), name: nameOf(span, state) }, ...steps];
+}
+
+function settingSteps(verb: string, change: SessionChange): StateStep[] {
+  if (change.kind !== "set" || change.isLocal === "true") return [];
+  const { name, value, isLocal } = change;
+  if (name === "temp") return value === null ? ["temporary all"] : [];
+  const isReset = value === null ||
+    name === "role" && /^(?:set|string)['"]?none['"]?$/i.test(value.join(""));
+  if (!isReset) return [{ state: "setting", by: verb === "set" ? "SET" : "set_config()", name }];
+  if (isLocal !== "false") return [];
+  return [`setting ${name}`, ...name === "session_authorization" ? ["setting role"] : []];
+}
+
+/** What a built-in function leaves, but for settings. */
+function leftByCall(name: string): Left[] {
+  const state = stateOf(name, "postgres");
+  // The seed of later random numbers harms no other client.
+  if (!state || name === "set_config" || name === "setseed") return [];
+  return [{ state: state === "lock" ? state : "other", by: `${name}()` }];
 }
 
 function nameOf(span: Span, state: SessionState): string {

@@ -55,6 +55,18 @@ export function setToUnknown(name: string | undefined, isLocal = false): Setting
   return { kind: "set", name, value: [undefined], isLocal: String(isLocal) };
 }
 
+/** Session state that outlasts its statement. */
+export interface Left {
+  readonly state: SessionState;
+  /** The words of the statement that leaves it, such as `SET` or `pg_advisory_lock()`. */
+  readonly by: string;
+  /** The name by which a later statement can remove it. */
+  readonly name?: Argument;
+}
+
+/** State that a statement leaves, or the `state name` of what it removes. */
+export type StateStep = Left | string;
+
 /** What one PostgreSQL statement may change, and its place in the text. */
 export interface StatementEffects {
   readonly verb: string;
@@ -65,4 +77,6 @@ export interface StatementEffects {
   /** The called functions, but for built-in ones that only read. */
   readonly calls: readonly string[];
   readonly changes: readonly SessionChange[];
+  /** What it certainly leaves and removes, in order. */
+  readonly steps: readonly StateStep[];
 }

@@ -400,8 +400,14 @@ describe.skipIf(whyNoPooler())("carried settings behind a transaction pooler", (
       PATH,
     ];
     const refused = { code: "USAGE" };
-    expect(await outcomesOf(pool, steps)).toMatchObject([[{}], refused, [{}], refused, refused, [
-      {},
-    ], [{ rows: [{ search_path: "north, public" }] }]]);
+    expect(await outcomesOf(pool, steps)).toMatchObject([
+      [{}],
+      refused,
+      [{}],
+      refused,
+      [{}],
+      refused,
+      [{ rows: [{ search_path: "north, public" }] }],
+    ]);
   });
 });
