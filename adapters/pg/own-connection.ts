@@ -20,6 +20,7 @@ import {
   LeaseOwner,
   type NativeSession,
   type NativeStatement,
+  refuseNativeLeak,
   type Reservation,
   type ReserveRequest,
   tellQuietly,
@@ -198,7 +199,15 @@ export class OwnConnection extends LeaseOwner {
   ): NativeStatement {
     const mayShare = !this.lease && !receiver && (this.#takes ?? "primary") === "primary";
     const owner = mayShare ? undefined : this;
-    return { protocol, receiver, onFailure: this.#client.failed, onSent: this.#onSent, owner };
+    return {
+      protocol,
+      receiver,
+      onFailure: this.#client.failed,
+      onSent: this.#onSent,
+      owner,
+      refuseLeak: refuseNativeLeak,
+      connectTimeoutMs: +(this.#group.options.connectionTimeoutMillis ?? 0),
+    };
   }
 
   readonly #onSent = (endpoint: HealthEndpoint, lease: Lease): Promise<void> | undefined => {
@@ -227,6 +236,8 @@ export class OwnConnection extends LeaseOwner {
     if (state.isPresent) group.session.raiseDefaultPoolMax(group.usage.clients + 1);
     if (reservation === undefined) return this.review();
     if (isReleased) reservation.setDispensable(true);
+    // The lock is on a session of the pooler, and does not end with the connection.
+    state.locks &&= this.lending !== "lent";
     if (state.isInTransaction) return;
     // The end of the reservation would close the connection.
     state.sets ||= reservation.isTainted && state.unchecked.size > 0;

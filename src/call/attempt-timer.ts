@@ -8,6 +8,8 @@
 import { abandoned, began } from "../health/rules/load.ts";
 import type { Timer } from "../ports/runtime.ts";
 import { aborted, acquireTimeout, deadlinePassed, keepsWaiting } from "./attempt-failures.ts";
+import { unsent } from "./local-failure.ts";
+import { noFirstConnection } from "../pool/pool-failure.ts";
 import { LivenessCheck, livenessCheckDelayMs } from "./unanswered/liveness-check.ts";
 import { isOnReplaced, primaryReplaced, REPLACEMENT_CHECK_MS } from "./replaced-primary.ts";
 import type { Lease } from "../pool/lease.ts";
@@ -39,6 +41,8 @@ export class AttemptTimer implements Entry, WatchedWork {
   #acquireBy: number | undefined;
   /** How many callers the queue had served when that wait began. */
   #servedBefore = 0;
+  /** When to look whether that wait is for a login, by the call's `connectTimeoutMs`. */
+  #connectBy: number;
   #isAbandoned = false;
   #checkAt: number;
   #liveness: LivenessCheck | undefined;
@@ -50,6 +54,7 @@ export class AttemptTimer implements Entry, WatchedWork {
     const client = this.#client = operation.scope.client;
     this.#attempt = attempt;
     this.runAt = client.deadlineTimers.awake(operation.now) - (operation.batch?.aheadMs ?? 0);
+    this.#connectBy = operation.now + operation.connectTimeoutMs;
     this.#checkAt = operation.now + livenessCheckDelayMs(client, operation);
   }
 
@@ -115,7 +120,7 @@ export class AttemptTimer implements Entry, WatchedWork {
     let dueAt = Math.min(this.#attempt.operation.deadlineAt, this.#checkAt);
     if (this.#overdueAt !== undefined) dueAt = Math.min(dueAt, this.#overdueAt);
     if (this.lease === undefined) {
-      dueAt = Math.min(dueAt, this.#acquireDeadline(now));
+      dueAt = Math.min(dueAt, this.#acquireDeadline(now), this.#connectBy);
     } else if (this.#liveness !== undefined) dueAt = Math.min(dueAt, now + REPLACEMENT_CHECK_MS);
     this.#client.deadlineTimers.set(this, dueAt, now);
   }
@@ -140,8 +145,15 @@ export class AttemptTimer implements Entry, WatchedWork {
     if (isLate && lease && isOnReplaced(attempt, lease, now)) {
       return attempt.giveUp(primaryReplaced("unknown"));
     }
+    const served = pool.counts.waited - this.#servedBefore;
+    if (!lease && now >= this.#connectBy) {
+      if (served === 0 && pool.permits.connecting > 0) {
+        const failure = noFirstConnection(operation.connectTimeoutMs);
+        return attempt.giveUp(unsent("unavailable", failure.message, failure));
+      }
+      this.#connectBy = now + operation.connectTimeoutMs;
+    }
     if (this.#acquireDeadline(now) <= now) {
-      const served = pool.counts.waited - this.#servedBefore;
       if (!keepsWaiting(attempt, served, now)) return attempt.giveUp(acquireTimeout(attempt));
       this.waitsFrom(this.#client.deadlineTimers.awake(now));
     }

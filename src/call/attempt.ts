@@ -165,7 +165,10 @@ export class Attempt<R> implements Waiter {
     this.settle();
     const ranMs = this.timer.ranMs(now);
     if ("origin" in reason) noteBreak(this, reason, ranMs);
-    if (this.lease) recordFailedCost(this.operation, this.pool, this.timer.runAt, ranMs);
+    if (this.lease) {
+      this.operation.connectBy += ranMs;
+      recordFailedCost(this.operation, this.pool, this.timer.runAt, ranMs);
+    }
     recordLoadFailure(this, reason, ranMs);
     this.reject(reason);
   }

@@ -47,7 +47,8 @@ function runChecked<R>(
   const ready = operation.native?.onSent?.(endpoint, lease);
   if (ready !== undefined) return ready.then(() => runChecked(endpoint, lease, operation, start));
   if (mayLeak(lease.connection, operation)) {
-    return refuseLeak(endpoint, lease.connection, operation).then(() => {
+    const refuse = operation.native?.refuseLeak ?? refuseLeak;
+    return refuse(endpoint, lease.connection, operation).then(() => {
       start.begins();
       return runTraced<R>(endpoint, lease, operation, start);
     });

@@ -35,6 +35,7 @@ export { LeaseOwner } from "../pool/lease-owner.ts";
 export { knownLending } from "../health/detect-pooler.ts";
 export { tellQuietly } from "../observability/event-bus.ts";
 export { clientFailure } from "../pool/pool-failure.ts";
+export { refuseNativeLeak } from "../call/native-leak.ts";
 export { diedIdle } from "../transactions/reserve-loss.ts";
 
 /** The options of one statement. */

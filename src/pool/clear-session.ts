@@ -30,8 +30,9 @@ export async function clearSession(
   connection: Connection,
   dialect: Dialect,
   bound: Bound,
-  mayHaveSet = false,
+  { mayHaveSet, sharesLocks }: { mayHaveSet: boolean; sharesLocks: boolean | undefined },
 ): Promise<boolean> {
-  const text = mayHaveSet && connection.clearsByDiscard ? "discard all" : CLEARS[dialect];
+  let text = mayHaveSet && connection.clearsByDiscard ? "discard all" : CLEARS[dialect];
+  if (sharesLocks) text = text?.replace(UNLOCK_ALL, "");
   return text !== undefined && await succeeds(() => sendText(connection, text), bound);
 }

@@ -69,13 +69,13 @@ export abstract class LeaseHolder {
     const { isTainted, needsReset, mayHaveSet } = this;
     const lease = this.detach();
     if (lease === undefined) return;
-    const { pool } = this, { connection } = lease;
+    const { pool } = this, { connection } = lease, { sharesLocks } = pool;
     const rollBack = () => sendText(connection, "rollback");
     if (connection.usable && isOpen && !(await succeeds(rollBack, bound))) {
       return pool.destroy(lease, "transaction lost");
     }
     const isFit = !isTainted && connection.usable &&
-      (!needsReset || await clearSession(connection, dialect, bound, mayHaveSet));
+      (!needsReset || await clearSession(connection, dialect, bound, { mayHaveSet, sharesLocks }));
     pool.release(lease, isFit, this.clock.now());
   }
 

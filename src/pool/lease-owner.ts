@@ -100,7 +100,10 @@ export abstract class LeaseOwner implements Owner {
       permits.inUse--;
       permits.checking++;
       lease.state = "checking";
-      isFit = await clearSession(lease.connection, "postgres", bound, how === "discard");
+      isFit = await clearSession(lease.connection, "postgres", bound, {
+        mayHaveSet: how === "discard",
+        sharesLocks: pool.sharesLocks,
+      });
       lease.state = "inUse";
       permits.checking--;
       permits.inUse++;

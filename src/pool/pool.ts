@@ -50,6 +50,8 @@ export class Pool implements PoolParts {
   declare readonly permits: Permits;
   /** Rises when all connections are to be replaced at once. */
   generation = 0;
+  /** Clients hold advisory locks on the sessions of a transaction pooler, so a reset must not release them. */
+  declare sharesLocks?: boolean;
   declare readonly waiters: WaitQueue<Waiter>;
   declare readonly clock: Clock;
   declare readonly keeps: boolean;

@@ -10,7 +10,8 @@ import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import type { SharedWrites } from "../../../src/sessions/causal-session.ts";
-import { connect } from "../../postgres/mod.ts";
+import { connectWith, type Driver } from "../../../src/entries/connect.ts";
+import type { Connector } from "../../../src/ports/connector.ts";
 import { isWorkerd } from "../../postgres/connection/workerd.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
@@ -38,6 +39,13 @@ const CONNECT_MS = 30_000;
 const POSITION_MS = 1_000;
 /** The most entries in each of the two maps (our choice). An evicted entry stays valid for those who have it. */
 const MAX_ENTRIES = isWorkerd ? 64 : 10_000;
+
+/** `pg` has read the configuration, so a bundle needs none of the driver's parsers of URLs and options. */
+const DRIVER: Driver = {
+  dialect: "postgres",
+  connectorOptions: "",
+  connectorOf: (connector) => connector as Connector,
+};
 
 const shared = new Map<string, Owned & { users: number }>();
 /** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
@@ -85,7 +93,7 @@ function create(current: () => Server, countClients?: () => number): Owned {
   const connectionMs = toMs(config.connectionTimeoutMillis) ||
     (replicas.length > 0 ? 0 : CONNECT_MS);
   const db = withinField(() =>
-    connect(replicas.length > 0 ? connectors : connectors[0], {
+    connectWith(DRIVER, replicas.length > 0 ? connectors : connectors[0], {
       ...options,
       pool: { ...lifetimesOf(config), ...options.pool },
       execution: {

@@ -64,6 +64,11 @@ export function decideRetry(
   }
   if (operation.native?.receiver?.step) return giveUp();
   const isLasting = lastingCause(saidBy(failed.failure)) !== undefined;
+  const hasOther = elsewhere(client, operation);
+  // Each endpoint has the whole `connectTimeoutMs`, as each host has in libpq.
+  const connectMs = hasOther || outcome.kind !== "unavailable"
+    ? Infinity
+    : operation.connectBy - now;
   const decision = decide({
     isLasting,
     outcome,
@@ -71,8 +76,8 @@ export function decideRetry(
     maxAttempts: retry.maxAttempts + spareAttempts(client, endpoint, failed.failure),
     safe: operation.safety,
     inTransaction: operation.pinnedConnection?.lease !== undefined,
-    remainingMs: remainingMs(operation, now),
-    elsewhere: elsewhere(client, operation),
+    remainingMs: Math.min(remainingMs(operation, now), connectMs),
+    elsewhere: hasOther,
     delayMs: delayBefore(retry, operation.attempts, operation.delayMs, random),
     budget: failed.isMove === true || balance(client.budget, now) >= 1,
   });
