@@ -214,7 +214,7 @@ class CallOperation implements Operation {
     this.startedAt = this.now = client.runtime.clock.now();
     this.timeoutMs = timeoutOf(client, call);
     this.deadlineAt = this.now + this.timeoutMs;
-    this.connectTimeoutMs = (call.native ?? pinned?.terms)?.connectTimeoutMs || Infinity;
+    this.connectTimeoutMs = call.native?.connectTimeoutMs || Infinity;
     this.connectBy = this.now + this.connectTimeoutMs;
     this.signal = call.signal;
     this.trace = call.trace;
