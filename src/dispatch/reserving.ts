@@ -24,11 +24,12 @@ export function reserveTerms(
 ): ReserveTerms {
   const given = readReserve(options);
   const mayWrite = given.readPreference === undefined && given.readOnly !== true;
-  const where = mayWrite ? reads.onPrimary() : reads.where(given.readPreference);
+  const { preference, bookmark } = mayWrite ? reads.onPrimary() : reads.where(given.readPreference);
   return {
-    ...where,
+    preference,
+    bookmark,
     onPrimary: mayWrite ||
-      (where.preference?.mode === "primary" && where.preference !== AFTER_BOOKMARK),
+      (preference?.mode === "primary" && preference !== AFTER_BOOKMARK),
     timeoutMs: given.timeoutMs ?? defaults.timeoutMs ?? client.settings.execution.timeout.queryMs,
     idleTimeoutMs: given.idleTimeoutMs,
     maxDurationMs: given.maxDurationMs ?? Infinity,

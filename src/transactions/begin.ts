@@ -16,7 +16,7 @@ import { takesWritesOnNewSession } from "../failover/waiting/refused-write.ts";
 import { probe } from "../health/probes/probe.ts";
 import type { Dialect } from "../model/statement.ts";
 import type { TransactionTerms } from "../model/transaction.ts";
-import type { SessionScope } from "../sessions/state.ts";
+import type { ConnectionHolder } from "./connection-holder.ts";
 import { isBarred } from "../model/role-event.ts";
 import { loneReplica } from "../routing/rules/lone-replica.ts";
 
@@ -37,15 +37,21 @@ export function beginTexts(
 }
 
 const PLAIN_BEGIN =
-  /^\s*(begin|start transaction)(?: isolation level (?:read committed|repeatable read|(serializable)))?(?: read only| (read write))?\s*;?\s*$/i;
+  /^\s*(?:(begin)|start transaction)(?: isolation level (?:read committed|repeatable read|(serializable)))?(?: read only| (read write))?\s*;?\s*$/i;
 
 /** The command tag of a text that only begins a transaction, in a way that the server accepts; otherwise `undefined`. */
 export function plainBeginCommand(text: string, onPrimary: boolean): string | undefined {
-  const [, command, serializable, readWrite] = PLAIN_BEGIN.exec(text) ?? [];
-  // A hot standby refuses these two.
-  return onPrimary || (serializable ?? readWrite) === undefined
-    ? command?.toUpperCase()
-    : undefined;
+  const match = PLAIN_BEGIN.exec(text);
+  // A hot standby refuses SERIALIZABLE and READ WRITE.
+  if (match === null || !onPrimary && (match[2] ?? match[3])) return undefined;
+  return match[1] ? "BEGIN" : "START TRANSACTION";
+}
+
+/** Where there is a doubt about the endpoint or the session, BEGIN goes first and settles it. */
+export function mayDeferBegin({ endpoint, connection }: ConnectionHolder): boolean {
+  return connection?.runSteps !== undefined && connection.usable &&
+    connection.onlyReads !== true && endpoint?.circuit.phase === "closed" &&
+    endpoint.refusesWritesSince === undefined;
 }
 
 /** Whether a transaction that may write has begun in a session that only reads. If not, that is noted on its lease. */
@@ -63,12 +69,10 @@ export function mayBeOnReadOnly({ needsPrimary, lease }: PinnedConnection): bool
  * primary. For any other see `movable-transaction.ts`.
  */
 export async function isBegunOnReadOnly(
-  scope: SessionScope,
-  pinned: PinnedConnection,
-  signal: AbortSignal | undefined,
+  pinned: ConnectionHolder,
   leftMs: number,
 ): Promise<boolean> {
-  const { client } = scope, { endpoint, lease, writes } = pinned;
+  const { scope, client, endpoint, lease, writes, terms: { signal } } = pinned;
   if (endpoint === undefined || lease === undefined || !mayBeOnReadOnly(pinned)) return false;
   if (endpoint.member.role === "replica" && loneReplica(client.topology)) return false;
   const waits = (): boolean => writes === true || isHandingOver(client, endpoint);

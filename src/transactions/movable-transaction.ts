@@ -20,6 +20,7 @@ import { isHoldfastError } from "../errors.ts";
 import { beginPrimarySearch } from "../failover/waiting/follow-primary.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { ConnectionHolder } from "./connection-holder.ts";
+import { runOne } from "./steps.ts";
 import { isPureRead } from "../statement/classify.ts";
 
 const SETUP =
@@ -155,6 +156,6 @@ export class MovableTransaction {
   async #send(call: InsideCall, leftMs: () => number): Promise<unknown> {
     // The signal of a statement that is sent again belongs to a call that has ended.
     const statement = { call: { ...call, signal: undefined }, isControl: true };
-    return (await this.#holder.runOne(statement, leftMs())).rows;
+    return (await runOne(this.#holder, statement, leftMs())).rows;
   }
 }

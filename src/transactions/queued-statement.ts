@@ -71,6 +71,6 @@ export function endStatement(
   failure?: { readonly error: unknown },
 ): void {
   if (statement?.trace === undefined) return;
-  endTrace(statement.trace, failure && { error: failure.error });
+  endTrace(statement.trace, failure);
   statement.trace = undefined;
 }

@@ -8,6 +8,7 @@
  */
 
 import { boundOf, wait } from "../async/wait.ts";
+import { beginCall, endCall, type RunningCall } from "../call/in-flight.ts";
 import { refuseAfterCrashes } from "../call/retry/crashes.ts";
 import { ClosedError, type HoldfastError, isHoldfastError, UsageError } from "../errors.ts";
 import { reportGivenUp } from "../health/record-attempt.ts";
@@ -26,12 +27,12 @@ import type { SessionScope } from "../sessions/state.ts";
 import { isBehind } from "../sessions/wait-for-position.ts";
 import type { Plan } from "../statement/statement-cache.ts";
 import { FROM_PRIMARY } from "../topology/replication-positions.ts";
-import { plainBeginCommand } from "./begin.ts";
+import { isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin, plainBeginCommand } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
 import { asksToWrite, mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 import { findPrimaryAgain, isReplacedPrimary } from "./pinned-statement.ts";
 import { endStatement } from "./queued-statement.ts";
-import { ReserveLimits } from "./reserve-limits.ts";
+import { refuseWithoutSessions, watchLimits } from "./reserve-limits.ts";
 import {
   cannotHold,
   diedIdle,
@@ -52,7 +53,7 @@ import {
   type ReserveTerms,
   stateOf,
 } from "./reserved-statement.ts";
-import { runsSteps } from "./steps.ts";
+import { isStep, judgeOne, runOne, runsSteps, sendSteps } from "./steps.ts";
 
 /** How often the first statement may get another connection (our choice). */
 const MAX_EXCHANGES = 3;
@@ -61,17 +62,13 @@ const IDLE_MS = 300_000;
 
 /** Reserves a connection. Rejects as a call does that gets no connection. */
 export async function reserve(scope: SessionScope, terms: ReserveTerms): Promise<Reservation> {
-  const { client } = scope;
-  const endpoints = [...client.endpoints.values()];
-  if (endpoints.length > 0 && !endpoints.some(({ connector }) => connector.transactions)) {
-    throw new UsageError(cannotHold(endpoints[0]?.connector.name));
-  }
+  refuseWithoutSessions(scope.client);
   const reservation = new Reservation(scope, terms);
   try {
     await reservation.open(terms.timeoutMs);
     return reservation;
   } catch (error) {
-    reportGivenUp(client, error);
+    reportGivenUp(scope.client, error);
     throw error;
   }
 }
@@ -88,7 +85,15 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   idleFailure: Failure | undefined;
   /** The statements that a connection has to run before it replaces the present one. */
   setUp: (() => readonly ReservedCall[]) | undefined;
-  readonly #limits: ReserveLimits;
+  #stopWatching: (() => void) | undefined;
+  #openTurns = 0;
+  readonly #endTurn = (): number => this.#openTurns--;
+  /** Whether a statement runs. */
+  #isBusy = false;
+  /** Ends the reservation as soon as its running statement has ended. */
+  #dueLoss: Loss | undefined;
+  /** `false`: it is not counted as running. */
+  #presence: RunningCall | undefined | false = false;
   /** Of the pool that counts it as reserved. */
   #permits: Permits | undefined;
   #resolveClosed: ((why: HoldfastError | undefined) => void) | undefined;
@@ -113,7 +118,6 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     super(scope, terms, terms.onPrimary);
     this.writes = terms.writes;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
-    this.#limits = new ReserveLimits(scope, terms, (loss) => this.#end(loss, "abandoned"));
   }
 
   get transactionState(): TransactionState {
@@ -139,14 +143,16 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     return this.#isUnused && (this.begin !== undefined || this.transactionState === "idle");
   }
 
-  protected whyNoRetry(isTransfer: boolean): string {
+  whyNoRetry(isTransfer: boolean): string {
     return isTransfer ? "its stream or COPY had begun" : "it belongs to a reserved connection";
   }
 
-  protected noteState(plan: Plan): void {
+  noteState(plan: Plan): void {
     const { leavesState, callsUnknown, queryType } = plan.classification;
-    this.#listens ||= plan.session?.some(({ leaves }) => leaves === "listen") === true;
-    this.#locks ||= plan.session?.some(({ leaves }) => leaves === "lock") === true;
+    plan.session?.forEach(({ leaves }) => {
+      this.#listens ||= leaves === "listen";
+      this.#locks ||= leaves === "lock";
+    });
     this.mayHaveSet ||= leavesState;
     this.needsReset ||= leavesState || callsUnknown === true || queryType === "procedure";
     this.isTainted ||= leavesForGood(plan);
@@ -161,7 +167,12 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** Takes a connection. */
   async open(timeoutMs: number, preference?: ReadPreference): Promise<void> {
-    await this.take(this.first({ text: "", params: [] }, preference), timeoutMs);
+    this.isOpening = true;
+    try {
+      await this.take(this.first({ text: "", params: [] }, preference), timeoutMs);
+    } finally {
+      this.isOpening = false;
+    }
     const { endpoint, lease } = this;
     if (endpoint === undefined || lease === undefined) return;
     if (endpoint.connector.transactions) return this.adopt(endpoint, lease);
@@ -180,21 +191,33 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     lease.connection.onNotice = (notice) => {
       for (const listener of this.noticeListeners) tellQuietly(listener, notice);
     };
-    this.#limits.start(endpoint);
+    this.#stopWatching = watchLimits(this.scope, this.terms, endpoint, (loss, mayWait) => {
+      if (mayWait && this.#isBusy) this.#dueLoss = loss;
+      else this.#end(loss);
+    });
     this.#watchIdle();
   }
 
-  /** Runs one statement, after those already asked for. */
+  /** Runs one statement, after those already asked for. The caller of `wrap` goes on before the next one. */
   run<R = Row>(call: ReservedCall, wrap?: <T>(turn: Promise<T>) => Promise<T>): Promise<Result<R>> {
     const refusal = this.#released ? new ClosedError(RELEASED) : this.refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
-    const result = this.inTurn(() => this.#deferBegin(call) ?? this.#runInTurn(call), wrap);
-    return result as Promise<Result<R>>;
+    return this.#addTurn(this.#run(call, this.lastTurn), wrap) as Promise<Result<R>>;
+  }
+
+  /** What is asked for later waits for `turn`, also if that fails. */
+  #addTurn<T>(turn: Promise<T>, wrap?: (turn: Promise<T>) => Promise<T>): Promise<T> {
+    const result = wrap?.(turn) ?? turn;
+    this.#openTurns++;
+    this.lastTurn = turn.then(this.#endTurn, this.#endTurn);
+    return result;
   }
 
   /** Sends a BEGIN that still waits for a statement. Never rejects: if it fails, the connection is lost. */
   flushBegin(): Promise<unknown> {
-    if (!this.#released && this.begin !== undefined) void this.inTurn(() => this.#sendBegin({}));
+    if (!this.#released && this.begin !== undefined) {
+      void this.#addTurn(this.lastTurn.then(() => this.#sendBegin({})));
+    }
     return this.lastTurn;
   }
 
@@ -202,10 +225,10 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   release(destroys: boolean): Promise<void> {
     if (this.#released !== undefined) return this.#released;
     // With nothing to wait for or to send, the caller's next call finds the connection in the pool.
-    const isDone = this.openTurns === 0 && !this.needsReset && this.transactionState === "idle";
+    const isDone = this.#openTurns === 0 && !this.needsReset && this.transactionState === "idle";
     this.#released = isDone && !destroys
       ? this.#releaseNow()
-      : this.inTurn(() => this.#releaseNow());
+      : this.#addTurn(this.lastTurn.then(() => this.#releaseNow()));
     this.#isDestroyed = destroys;
     this.exclusiveUse?.stop();
     if (destroys) this.destroy("abandoned");
@@ -225,13 +248,12 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** Answers a BEGIN without sending it, if it can go with the next statement. */
   #deferBegin(call: ReservedCall): Result | undefined {
-    const { endpoint, needsPrimary } = this;
-    if (call.mayDefer !== true || endpoint === undefined) return undefined;
-    const onPrimary = needsPrimary && endpoint.member.role !== "replica";
+    const endpoint = this.endpoint as HealthEndpoint;
+    const onPrimary = this.needsPrimary && endpoint.member.role !== "replica";
     const command = plainBeginCommand(call.text, onPrimary);
     const mayDefer = command !== undefined && (call.mayMove ?? this.#isUnused) &&
       call.params.length === 0 && stateOf(this) === "idle" && call.signal?.aborted !== true &&
-      runsSteps(this.scope) && this.mayDeferBegin && !isReplacedPrimary(this.client, endpoint);
+      runsSteps(this.scope) && mayDeferBegin(this) && !isReplacedPrimary(this.client, endpoint);
     if (!mayDefer) return undefined;
     this.begin = this.first(call);
     this.#watchIdle();
@@ -254,7 +276,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.begin = undefined;
     this.#isSendingBegin = true;
     try {
-      await this.#runInTurn({ ...begin.call, ...limits, mayMove: true });
+      await this.#run({ ...begin.call, ...limits, mayMove: true });
     } catch (error) {
       // Its caller takes the transaction for open: no statement may run outside it.
       this.lose(error);
@@ -264,11 +286,17 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     }
   }
 
-  async #runInTurn(call: ReservedCall): Promise<Result> {
+  /** @param before the turn to wait for; without it, the statement is part of the running turn */
+  async #run(call: ReservedCall, before?: Promise<unknown>): Promise<Result> {
+    if (before !== undefined) {
+      await before;
+      const deferred = call.mayDefer && this.#deferBegin(call);
+      if (deferred) return deferred;
+    }
     const { timeoutMs, signal } = call;
     // Nothing is sent for a statement whose signal has fired, so the BEGIN goes on waiting.
     const takesBegin = this.begin !== undefined && signal?.aborted !== true;
-    if (takesBegin && !this.isStep(call)) await this.#sendBegin({ timeoutMs, signal });
+    if (takesBegin && !isStep(this, call)) await this.#sendBegin({ timeoutMs, signal });
     const begin = takesBegin ? this.begin : undefined;
     let lost: HoldfastError | undefined;
     this.#isUnused = begin !== undefined || (call.mayMove ?? this.#isUnused);
@@ -276,7 +304,8 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const left = (): number => Math.max(0, deadlineAt - this.clock.now());
     const send = (): Promise<Result> => this.#runOnce(call, left());
     const breaks = this.breaks = this.terms.breaks ?? [];
-    this.#limits.setBusy(deadlineAt);
+    this.#isBusy = true;
+    this.#countUntil(deadlineAt);
     this.setBusy();
     try {
       if (this.#movable?.canMove) return await this.#movable.run(call, left, send);
@@ -291,7 +320,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
           }
           const result = await send();
           if (!this.#isUnused || this.transactionState === "idle") return result;
-          if (!(await this.isBegunOnReadOnly(left()))) {
+          if (!(mayBeOnReadOnly(this) && await isBegunOnReadOnly(this, left()))) {
             if (mayBegin && mayHaveToMove(this) && this.transactionState === "open") {
               const movable = this.#movable = new MovableTransaction(this);
               // A statement that went with the BEGIN is sent again, as it may hold a snapshot or a lock.
@@ -310,7 +339,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
             this.writes ||= error.kind === "readOnly";
             // After its BEGIN was answered, a statement moves only for a reason that BEGIN would have found.
             const mayReplace = begin !== undefined && this.begin === undefined
-              ? this.transactionState !== "idle" && await this.isBegunOnReadOnly(left())
+              ? this.transactionState !== "idle" && await isBegunOnReadOnly(this, left())
               : this.#mayReplaceConnection(error);
             if (!mayReplace) throw error;
             await refuseAfterCrashes(this.scope, { signal, breaks, deadlineAt }, () => error);
@@ -329,18 +358,16 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
       if (this.lease === undefined || hasBeginFailed) this.lose(error);
       throw error;
     } finally {
-      this.#isUnused = false;
-      this.#limits.setIdle();
-      if (this.lease === undefined) this.#limits.countUntil(undefined);
+      this.#isUnused = this.#isBusy = false;
+      if (this.#dueLoss !== undefined) this.#end(this.#dueLoss);
+      if (this.lease === undefined) this.#countUntil(undefined);
       this.#watchIdle();
     }
   }
 
   async #runOnce(call: ReservedCall, timeoutMs: number): Promise<Result> {
-    const { endpoint } = this;
-    if (endpoint !== undefined && this.isReplaced(endpoint)) {
-      this.#end(noLongerPrimary(endpoint), "transaction lost");
-    }
+    const endpoint = this.endpoint as HealthEndpoint;
+    if (this.isReplaced(endpoint)) this.#end(noLongerPrimary(endpoint), "transaction lost");
     const plan = this.planOf(call);
     if (plan.loss !== undefined) await refuseLoss(this, plan, call);
     if (this.lease === undefined || this.isLost || this.#isDestroyed) throw this.#lostError();
@@ -348,14 +375,16 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.trace(this.begin);
     this.trace(statement);
     try {
-      const result = await this.runOne(statement, timeoutMs);
+      const result = judgeOne(await sendSteps(this, [statement], timeoutMs)) ??
+        await runOne(this, statement, timeoutMs);
       this.#hasWritten ||= mayHaveWritten(this, plan);
+      const isIdle = stateOf(this) === "idle";
       // A script, and COMMIT AND CHAIN, may commit and leave a transaction open.
-      const mayEnd = stateOf(this) === "idle" || plan.control?.movesBoundary === true;
+      const mayEnd = isIdle || plan.control?.movesBoundary === true;
       const isUndone = result.command === "ROLLBACK" && plan.classification.statements === 1;
       this.#mayHaveCommitted ||= this.#hasWritten && mayEnd && !isUndone;
       // After a commit the session's later reads have to see the writes.
-      if (this.#hasWritten && stateOf(this) === "idle") {
+      if (this.#hasWritten && isIdle) {
         this.#hasWritten = false;
         if (result.command !== "ROLLBACK") this.terms.written(false);
       }
@@ -410,16 +439,25 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
   /** To be idle is the purpose of a connection that listens or holds a lock: no default idle timeout applies to it. */
   #watchIdle(): void {
     const { endpoint, connection } = this;
-    if (this.#limits.isBusy || endpoint === undefined || connection === undefined) return;
+    if (this.#isBusy || endpoint === undefined || connection === undefined) return;
     const limitMs = this.terms.idleTimeoutMs ?? (this.#listens || this.#locks ? Infinity : IDLE_MS);
-    const until = this.clock.now() + limitMs;
+    const until = limitMs === Infinity ? limitMs : this.clock.now() + limitMs;
     const isDispensable = this.#isDispensable || this.#listens && !this.#locks;
-    this.#limits.countUntil(isDispensable && this.transactionState === "idle" ? undefined : until);
+    this.#countUntil(isDispensable && this.transactionState === "idle" ? undefined : until);
     this.setIdle(until, (isTimeout) => {
-      if (isTimeout) return this.#end(idleTooLong(endpoint, limitMs), "abandoned");
+      if (isTimeout) return this.#end(idleTooLong(endpoint, limitMs));
       this.idleFailure = connection.endedBy;
       this.#end(diedIdle(endpoint, connection.endedBy), "broken");
     });
+  }
+
+  /** Counts it as running; `undefined`: `close()` need not wait. In Workers, where requests can be cut off, each part needs an end. */
+  #countUntil(until: number | undefined): void {
+    const presence = this.#presence;
+    if (presence === undefined && until !== undefined) return;
+    // The new entry first: otherwise `close()` could see a count of 0 in between.
+    this.#presence = until !== undefined && beginCall(this.client, until);
+    if (presence !== false) endCall(this.client, presence);
   }
 
   async #releaseNow(): Promise<void> {
@@ -430,7 +468,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.isTainted ||= !isKnown && !this.needsReset;
     const bound = boundOf(this.scope, settings.probe.timeoutMs);
     await this.reset(dialect, bound, this.transactionState !== "idle");
-    this.#limits.countUntil(undefined);
+    this.#countUntil(undefined);
     this.#resolveClosed?.(undefined);
   }
 
@@ -441,11 +479,11 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     this.#end(() => error as HoldfastError, "broken");
   }
 
-  #end(loss: Loss, because: CloseReason): void {
+  #end(loss: Loss, because: CloseReason = "abandoned"): void {
     if (this.isLost) return;
     this.#loss = loss;
     this.destroy(because);
-    this.#limits.countUntil(undefined);
+    this.#countUntil(undefined);
     this.#resolveClosed?.(loss("no"));
   }
 
@@ -453,9 +491,9 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
     const { connection } = this;
     if (connection !== undefined) connection.onNotification = connection.onNotice = undefined;
     if (this.#permits !== undefined) countReserved(this.#permits, -1);
-    this.#permits = undefined;
+    this.#stopWatching?.();
+    this.#permits = this.#stopWatching = this.#dueLoss = undefined;
     this.#listens = this.#locks = false;
-    this.#limits.stop();
     return super.detach();
   }
 }

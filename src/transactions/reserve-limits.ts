@@ -1,98 +1,63 @@
 /**
- * Ends a reserved connection from outside: by `maxDurationMs`, the caller's signal, a new primary, or the client's `close()`.
+ * Refuses a reserved connection, or ends it from outside: by `maxDurationMs`, the caller's signal, a new primary, or the client's `close()`.
  *
  * @module
  */
 
+import { UsageError } from "../errors.ts";
 import { isBarred } from "../model/role-event.ts";
 import {
   abortedWith,
+  cannotHold,
   closedWith,
   lastedTooLong,
   type Loss,
   noLongerPrimary,
 } from "./reserve-loss.ts";
 import type { ReserveTerms } from "./reserved-statement.ts";
-import { beginCall, endCall, type RunningCall } from "../call/in-flight.ts";
 import type { HealthEndpoint } from "../health/state.ts";
-import type { SessionScope } from "../sessions/state.ts";
+import type { SessionClient, SessionScope } from "../sessions/state.ts";
 
-/** The limits of one reservation; calls `end` when one of them is reached. */
-export class ReserveLimits {
-  readonly #scope: SessionScope;
-  readonly #terms: ReserveTerms;
-  readonly #end: (loss: Loss) => void;
-  readonly #cleanups: (() => void)[] = [];
-  /** Whether a statement runs. */
-  isBusy = false;
-  /** Ends the reservation as soon as its running statement has ended. */
-  #dueLoss: Loss | undefined;
-  #presence: RunningCall | undefined;
-  #isCounted = false;
-
-  constructor(scope: SessionScope, terms: ReserveTerms, end: (loss: Loss) => void) {
-    this.#scope = scope;
-    this.#terms = terms;
-    this.#end = end;
+/** Throws if the client has endpoints, and none of them has sessions. */
+export function refuseWithoutSessions({ endpoints }: SessionClient): void {
+  let name: string | undefined;
+  for (const { connector } of endpoints.values()) {
+    if (connector.transactions) return;
+    name ??= connector.name;
   }
+  if (endpoints.size > 0) throw new UsageError(cannotHold(name));
+}
 
-  start(endpoint: HealthEndpoint): void {
-    const { client, cancels } = this.#scope;
-    const { signal, maxDurationMs, onPrimary } = this.#terms;
-    const cut = (): void => this.#end(closedWith(endpoint));
-    cancels.add(cut);
-    this.#cleanups.push(() => cancels.delete(cut));
-    if (signal !== undefined) {
-      // Its statements share this listener, so that none of them adds one to the signal.
-      const { abortListeners } = this.#scope.poolOf(endpoint);
-      const listener = { abort: () => this.#end(abortedWith(endpoint, signal.reason)) };
-      abortListeners.add(signal, listener);
-      this.#cleanups.push(() => abortListeners.delete(signal, listener));
-    }
-    if (maxDurationMs !== Infinity) {
-      const late = (): void => this.#end(lastedTooLong(endpoint, maxDurationMs));
-      const timer = client.runtime.clock.background(maxDurationMs, late);
-      this.#cleanups.push(() => timer.cancel());
-    }
-    // In Workers an event of another request must not close this one's connection: the next statement checks the role.
-    if (client.runtime.persistentIO) {
-      this.#cleanups.push(client.bus.on("role", ({ endpoint: id, to }) => {
-        const isOver = isBarred(to) || onPrimary && to === "replica";
-        if (id !== endpoint.id || !isOver) return;
-        // The answer of a running write may still count: its attempt decides (`call/replaced-primary.ts`).
-        if (onPrimary && this.isBusy) this.#dueLoss = noLongerPrimary(endpoint);
-        else this.#end(noLongerPrimary(endpoint));
-      }));
-    }
-  }
-
-  /** A statement begins, with the deadline `until`. */
-  setBusy(until: number): void {
-    this.isBusy = true;
-    this.countUntil(until);
-  }
-
-  setIdle(): void {
-    this.isBusy = false;
-    if (this.#dueLoss !== undefined) this.#end(this.#dueLoss);
-  }
-
-  stop(): void {
-    this.#dueLoss = undefined;
-    for (const undo of this.#cleanups.splice(0)) undo();
-  }
-
-  /**
-   * Counts the reservation as running; `undefined`: `close()` need not wait for it. In Workers, where requests can be cut
-   * off, each part needs an end.
-   */
-  countUntil(until: number | undefined): void {
-    const { client } = this.#scope;
-    const wasCounted = this.#isCounted, presence = this.#presence;
-    this.#isCounted = until !== undefined;
-    if (wasCounted && until !== undefined && client.requestWatchdog === undefined) return;
-    // The new entry first: otherwise `close()` could see a count of 0 in between.
-    if (until !== undefined) this.#presence = beginCall(client, until);
-    if (wasCounted) endCall(client, presence);
-  }
+/**
+ * Calls `end` when a limit is reached, until the returned function is called. `mayWait`: a running statement may end first,
+ * because the answer of a write may still count. Its attempt decides (`call/replaced-primary.ts`).
+ */
+export function watchLimits(
+  scope: SessionScope,
+  { signal, maxDurationMs, onPrimary }: ReserveTerms,
+  endpoint: HealthEndpoint,
+  end: (loss: Loss, mayWait?: boolean) => void,
+): () => void {
+  const { client: { runtime, bus }, cancels } = scope;
+  const cut = (): void => end(closedWith(endpoint));
+  cancels.add(cut);
+  // Its statements share this listener, so that none of them adds one to the signal.
+  const { abortListeners } = scope.poolOf(endpoint);
+  const listener = { abort: () => end(abortedWith(endpoint, signal?.reason)) };
+  if (signal) abortListeners.add(signal, listener);
+  const late = (): void => end(lastedTooLong(endpoint, maxDurationMs));
+  const timer = maxDurationMs === Infinity
+    ? undefined
+    : runtime.clock.background(maxDurationMs, late);
+  // In Workers an event of another request must not close this one's connection: the next statement checks the role.
+  const stopListening = runtime.persistentIO && bus.on("role", ({ endpoint: id, to }) => {
+    const isOver = isBarred(to) || onPrimary && to === "replica";
+    if (id === endpoint.id && isOver) end(noLongerPrimary(endpoint), onPrimary);
+  });
+  return () => {
+    cancels.delete(cut);
+    if (signal) abortListeners.delete(signal, listener);
+    timer?.cancel();
+    if (stopListening) stopListening();
+  };
 }

@@ -5,12 +5,12 @@
  * @module
  */
 
-import { attempt } from "../call/begin-attempt.ts";
+import { createAttempt } from "../call/begin-attempt.ts";
 import { awaitConfirmation } from "../call/confirm-primary.ts";
 import { classifyAttempt, LocalFailure } from "../call/local-failure.ts";
 import { stepOf } from "../call/operation.ts";
-import type { Operation, PinnedConnection } from "../call/state.ts";
-import { type Call, prepareOperation } from "../call/prepare-operation.ts";
+import type { Operation } from "../call/state.ts";
+import { type Call, type InsideCall, prepareOperation } from "../call/prepare-operation.ts";
 import { toResult } from "../call/to-result.ts";
 import { reportSuccess } from "../health/record-attempt.ts";
 import type { HealthEndpoint } from "../health/state.ts";
@@ -19,7 +19,10 @@ import type { Answer, Result, Row } from "../model/result.ts";
 import { tellAttempt } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
+import { isBehind } from "../sessions/wait-for-position.ts";
 import { freshPace } from "../time/pace.ts";
+import type { ConnectionHolder } from "./connection-holder.ts";
+import { endStatement, type QueuedStatement } from "./queued-statement.ts";
 import { findPrimaryAgain } from "./pinned-statement.ts";
 import { type RunRequest, send } from "../pool/send.ts";
 import { attributeFailure } from "../call/attribute-failure.ts";
@@ -31,11 +34,12 @@ export const MAX_STEPS = 1_024;
 /** The results of the first steps, and the caller's error for the one that failed. */
 export interface JudgedSteps {
   readonly results: readonly Result[];
-  readonly failed: FailedStep & { readonly error: unknown } | undefined;
+  readonly failed: FailedStep | undefined;
 }
 
 /** The step that a failure counts for. `isKnown`: no other one can have been running. */
 interface FailedStep {
+  readonly error: unknown;
   readonly at: number;
   readonly isKnown: boolean;
 }
@@ -48,6 +52,19 @@ export interface SentAhead {
   readonly sentAt: number;
 }
 
+/** Steps whose attempt has ended. Nothing of it is reported before `judgeSteps`. */
+export interface SentSteps {
+  readonly holder: ConnectionHolder;
+  readonly endpoint: HealthEndpoint;
+  readonly operations: Operations;
+  /** The operation of the attempt as a whole. */
+  readonly whole: Operation;
+  readonly answers: readonly Answer[];
+  readonly failed: FailedStep | undefined;
+}
+
+type Operations = readonly [Operation, ...Operation[]];
+
 /** Whether every endpoint can take the statements of a transaction together. */
 export function runsSteps({ client }: SessionScope): boolean {
   for (const { connector } of client.endpoints.values()) {
@@ -56,17 +73,31 @@ export function runsSteps({ client }: SessionScope): boolean {
   return true;
 }
 
-/** Sends BEGIN and statements on a connection that is logging in. `Steps` of the same calls have to follow. */
+/**
+ * Whether a statement may be sent together with others. Session state is checked, and cleared, for one statement at a
+ * time, and a simple query takes a round trip of its own.
+ */
+export function isStep(holder: ConnectionHolder, call: InsideCall): boolean {
+  if (call.isScript || call.native?.protocol === "simple") return false;
+  if ((call.transfer?.kind ?? "open") !== "open") return false;
+  const { classification, control } = holder.planOf(call);
+  const { statements, leavesState, intent, queryType } = classification;
+  return statements === 1 && !leavesState && intent !== "unknown" && queryType !== "procedure" &&
+    queryType !== "copy" && control?.movesBoundary !== true;
+}
+
+/** Sends BEGIN and statements on a connection that is logging in. `sendSteps` of the same statements has to follow. */
 export function sendAhead(
-  scope: SessionScope,
+  holder: ConnectionHolder,
+  group: readonly QueuedStatement[],
+  timeoutMs: number,
   connection: Connection,
-  calls: readonly Call[],
 ): SentAhead | undefined {
-  let operations: readonly Operation[];
+  let operations: Operations;
   try {
-    operations = prepareSteps(scope, calls);
+    operations = prepareSteps(holder, group, timeoutMs);
   } catch {
-    // `Steps` refuses it again.
+    // `sendSteps` refuses it again.
     return undefined;
   }
   if (operations.length === 1 || connection.runSteps === undefined) return undefined;
@@ -74,162 +105,193 @@ export function sendAhead(
   const answer = send(connection, request);
   // Nobody waits for it if the login fails.
   answer.catch(() => {});
-  return { connection, request, answer, sentAt: scope.client.runtime.clock.now() };
+  return { connection, request, answer, sentAt: holder.client.runtime.clock.now() };
 }
 
-/** One or more calls, up to the first one that is refused unsent. Only the first may be BEGIN, and only the last COMMIT. */
-export class Steps {
-  declare readonly operations: readonly [Operation, ...Operation[]];
-  failed: FailedStep & { readonly thrown: unknown } | undefined;
-  readonly #scope: SessionScope;
-  readonly #endpoint: HealthEndpoint;
-  /** The operation of the attempt as a whole. */
-  readonly #whole: Operation;
-  #answers = NO_ANSWERS;
-
-  /** Throws if the first call is refused. */
-  constructor(
-    scope: SessionScope,
-    endpoint: HealthEndpoint,
-    calls: readonly Call[],
-    ahead?: SentAhead,
-  ) {
-    this.#scope = scope;
-    this.#endpoint = endpoint;
-    this.operations = prepareSteps(scope, calls);
-    this.#whole = this.operations.length === 1
-      ? this.operations[0]
-      : this.#together(calls[0] as Call, ahead);
-  }
-
-  /** Makes the attempt. Never rejects, and reports nothing: see `judge`. */
-  send(): Promise<this> {
-    const whole = this.#whole;
-    whole.attempts = 1;
-    whole.circuitRound = this.#endpoint.circuit.round;
-    const answered = awaitConfirmation(this.#endpoint, whole)
-      ?.then(() => attempt<Row>(this.#endpoint, whole), (thrown) => {
-        // As an attempt that is given up: steps that were sent with the login may still run on the connection.
-        const pinned = whole.pinnedConnection as PinnedConnection;
-        if (pinned.lease) this.#scope.poolOf(this.#endpoint).destroy(pinned.lease, "abandoned");
-        pinned.lease = undefined;
-        throw thrown;
-      });
-    return (answered ?? attempt<Row>(this.#endpoint, whole)).then(
-      (answer) => this.#ended(whole.batch?.request?.outcome?.answers ?? [answer]),
-      (thrown: unknown) => {
-        const outcome = whole.batch?.request?.outcome;
-        this.#ended(
-          outcome !== undefined && outcome.failure === thrown ? outcome.answers : NO_ANSWERS,
-        );
-        this.failed = { thrown, ...this.#failedStep(thrown) };
-        return this;
-      },
-    );
-  }
-
-  /** Reports the steps, and makes their results. Those before `from` get none, and `failed.at` counts from there. */
-  judge(from: number, because: string): JudgedSteps {
-    const endpoint = this.#endpoint;
-    const results: Result[] = [];
-    let { failed } = this;
-    const answered = Math.min(this.#answers.length, this.operations.length);
-    for (let at = 0; at < answered; at++) {
-      const operation = this.operations[at] as Operation;
-      try {
-        const result = toResult(endpoint, operation, this.#answers[at] as Answer);
-        if (at >= from) results.push(result);
-      } catch (thrown) {
-        failed = { thrown, at, isKnown: true };
-        break;
+/**
+ * Sends statements in one round trip, behind the deferred BEGIN, up to one that is refused unsent. Only the last may be
+ * COMMIT. Throws if the first step is refused; never rejects.
+ */
+export function sendSteps(
+  holder: ConnectionHolder,
+  group: readonly QueuedStatement[],
+  timeoutMs: number,
+  ahead?: SentAhead,
+): Promise<SentSteps> {
+  const endpoint = holder.endpoint as HealthEndpoint;
+  const operations = prepareSteps(holder, group, timeoutMs);
+  const whole = operations.length === 1
+    ? operations[0]
+    : together(holder, group, operations, ahead);
+  for (const { plan } of operations) holder.noteState(plan);
+  whole.attempts = 1;
+  whole.circuitRound = endpoint.circuit.round;
+  const confirmed = awaitConfirmation(endpoint, whole);
+  return new Promise((resolve) => {
+    const end = (answers: readonly Answer[], failed?: FailedStep): void => {
+      for (const operation of operations) {
+        operation.now = whole.now;
+        operation.serviceMs = whole.serviceMs;
+        operation.circuitRound = whole.circuitRound;
+        operation.attemptBeganAt = whole.attemptBeganAt;
+        operation.attempts = 1;
       }
-      // The attempt is one sample of the endpoint's latency, however many statements it has answered.
-      if (at === 0 && failed === undefined) {
-        reportSuccess(this.#scope.client, endpoint, this.#whole);
-      } else {
-        endpoint.answered++;
-        tellAttempt(operation, endpoint, undefined);
-      }
-    }
-    if (failed === undefined) return { results, failed };
-    const { at, isKnown, thrown } = failed;
-    const operation = this.operations[at] as Operation;
-    const judged = classifyAttempt(thrown, endpoint, operation);
-    attributeFailure(this.#scope.client, endpoint, operation, judged);
-    // Of a connection that was taken for reads, that refusal is expected.
-    if (judged.outcome.kind === "readOnly" && operation.pinnedConnection?.needsPrimary) {
-      this.#scope.keep(findPrimaryAgain(this.#scope, endpoint));
-    }
-    const error = judged.failure?.passOn ?? toError(endpoint, operation, judged, because);
-    return { results, failed: { at: at - from, isKnown, error } };
-  }
-
-  /** The operation that sends several steps. It is as safe to give up as the last of them. */
-  #together(firstCall: Call, ahead: SentAhead | undefined): Operation {
-    const { operations } = this;
-    const first = operations[0].plan;
-    const begins = first.control?.leavesOpen === true;
-    const { plan } = operations[begins ? 1 : 0] as Operation;
-    // The time of several statements must not become the usual time of one of them.
-    const pace = begins && operations.length === 2 ? plan.pace : plan.paceOfSteps ??= freshPace();
-    return prepareOperation(this.#scope, {
-      ...firstCall,
-      idempotent: operations.every(({ safety }) => safety !== "write"),
-      batch: {
-        statements: operations.map(({ statement }) => statement),
-        plan: { ...first, pace },
-        request: ahead?.request ?? requestOf(operations),
-        run: ahead && (() => ahead.answer),
-        aheadMs: ahead && this.#scope.client.runtime.clock.now() - ahead.sentAt,
-      },
-    });
-  }
-
-  #ended(answers: readonly Answer[]): this {
-    const whole = this.#whole;
-    this.#answers = answers;
-    if (this.operations.length === 1) return this;
-    for (const operation of this.operations) {
-      operation.now = whole.now;
-      operation.serviceMs = whole.serviceMs;
-      operation.circuitRound = whole.circuitRound;
-      operation.attemptBeganAt = whole.attemptBeganAt;
-      operation.attempts = 1;
-    }
-    return this;
-  }
-
-  /**
-   * The server holds its answers back until the last step has run. So without an error for one of them, any of the
-   * unanswered ones may have run, and a COMMIT among them decides what the caller is told.
-   */
-  #failedStep(thrown: unknown): FailedStep {
-    const { operations } = this;
-    const lastAt = operations.length - 1;
-    const last = operations[lastAt] as Operation;
-    const at = Math.min(this.#answers.length, lastAt);
-    if (thrown instanceof Failure && thrown.connection === "usable") return { at, isKnown: true };
-    const isLocal = thrown instanceof LocalFailure;
-    const outcome = isLocal || thrown instanceof Failure
-      ? classifyAttempt(thrown, this.#endpoint, last).outcome
-      : undefined;
-    if (last.mayCommit && outcome?.executed !== "no") return { at: lastAt, isKnown: false };
-    const isCallers = isLocal && outcome?.kind !== "disconnected";
-    // A timeout or a signal ends the caller's statement, not the BEGIN before it.
-    const from = isCallers && lastAt > 0 && operations[0].plan.control?.leavesOpen ? 1 : at;
-    return {
-      at: from,
-      isKnown: thrown instanceof Failure && thrown.origin === "server" || from === lastAt,
+      resolve({ holder, endpoint, operations, whole, answers, failed });
     };
-  }
+    const fail = (error: unknown): void => {
+      const outcome = whole.batch?.request?.outcome;
+      const answers = outcome !== undefined && outcome.failure === error ? outcome.answers : [];
+      end(answers, failedStep(endpoint, operations, answers.length, error));
+    };
+    const start = (): void => {
+      try {
+        createAttempt<Row>(endpoint, whole)
+          .start((answer) => end(whole.batch?.request?.outcome?.answers ?? [answer]), fail);
+      } catch (error) {
+        fail(error);
+      }
+    };
+    if (confirmed === undefined) return start();
+    confirmed.then(start, (error: unknown) => {
+      // As an attempt that is given up: steps that were sent with the login may still run on the connection.
+      if (holder.lease) holder.scope.poolOf(endpoint).destroy(holder.lease, "abandoned");
+      holder.lease = undefined;
+      fail(error);
+    });
+  });
 }
 
-const NO_ANSWERS: readonly Answer[] = [];
+/** Reports the steps, and makes the results of those behind the deferred BEGIN. Throws if that BEGIN has failed. */
+export function judgeSteps(
+  { holder, endpoint, operations, whole, answers, failed }: SentSteps,
+): JudgedSteps {
+  const { scope, client, begin } = holder;
+  const from = begin === undefined ? 0 : 1;
+  const results: Result[] = [];
+  for (let at = 0; at < answers.length && at < operations.length; at++) {
+    const operation = operations[at] as Operation;
+    try {
+      const result = toResult(endpoint, operation, answers[at] as Answer);
+      if (at >= from) results.push(result);
+    } catch (error) {
+      failed = { error, at, isKnown: true };
+      break;
+    }
+    // The attempt is one sample of the endpoint's latency, however many statements it has answered.
+    if (at === 0 && failed === undefined) reportSuccess(client, endpoint, whole);
+    else {
+      endpoint.answered++;
+      tellAttempt(operation, endpoint, undefined);
+    }
+  }
+  if (failed !== undefined) {
+    const { at, isKnown } = failed;
+    const operation = operations[at] as Operation;
+    const judged = classifyAttempt(failed.error, endpoint, operation);
+    attributeFailure(client, endpoint, operation, judged);
+    // Of a connection that was taken for reads, that refusal is expected.
+    if (judged.outcome.kind === "readOnly" && holder.needsPrimary) {
+      scope.keep(findPrimaryAgain(scope, endpoint));
+    }
+    const because = holder.whyNoRetry(operations.at(-1)?.transfer !== undefined);
+    const error = judged.failure?.passOn ?? toError(endpoint, operation, judged, because);
+    if (at < from) throw error;
+    failed = { error, at: at - from, isKnown };
+  }
+  endStatement(begin);
+  holder.begin = undefined;
+  return { results, failed };
+}
 
-function prepareSteps(scope: SessionScope, calls: readonly Call[]): Steps["operations"] {
-  const operations: Operation[] = [];
+/** Judges a single statement. `undefined`: only the BEGIN was sent, and sending the statement again throws its refusal. */
+export function judgeOne(steps: SentSteps): Result | undefined {
+  if (steps.failed && isBehind(steps.failed.error)) throw steps.failed.error;
+  const { results, failed } = judgeSteps(steps);
+  if (failed !== undefined) throw failed.error;
+  return results[0];
+}
+
+/** Sends and judges one statement. If it rejects because the connection is lost, `lease` is `undefined`. */
+export async function runOne(
+  holder: ConnectionHolder,
+  statement: QueuedStatement,
+  timeoutMs: number,
+): Promise<Result> {
+  return judgeOne(await sendSteps(holder, [statement], timeoutMs)) ??
+    await runOne(holder, statement, timeoutMs);
+}
+
+/** The operation that sends several steps. It is as safe to give up as the last of them. */
+function together(
+  holder: ConnectionHolder,
+  group: readonly QueuedStatement[],
+  operations: Operations,
+  ahead: SentAhead | undefined,
+): Operation {
+  const { plan: first, timeoutMs } = operations[0];
+  const begins = first.control?.leavesOpen === true;
+  const { plan } = operations[begins ? 1 : 0] as Operation;
+  // The time of several statements must not become the usual time of one of them.
+  const pace = begins && operations.length === 2 ? plan.pace : plan.paceOfSteps ??= freshPace();
+  const { begin } = holder, statement = group[0] as QueuedStatement;
+  const firstCall: Call = holder.callOf(begin ?? statement, timeoutMs, begin && statement.call);
+  return prepareOperation(holder.scope, {
+    ...firstCall,
+    idempotent: operations.every(({ safety }) => safety !== "write"),
+    batch: {
+      statements: operations.map(({ statement }) => statement),
+      plan: { ...first, pace },
+      request: ahead?.request ?? requestOf(operations),
+      run: ahead && (() => ahead.answer),
+      aheadMs: ahead && holder.client.runtime.clock.now() - ahead.sentAt,
+    },
+  });
+}
+
+/**
+ * The server holds its answers back until the last step has run. So without an error for one of them, any of the
+ * unanswered ones may have run, and a COMMIT among them decides what the caller is told.
+ */
+function failedStep(
+  endpoint: HealthEndpoint,
+  operations: Operations,
+  answered: number,
+  error: unknown,
+): FailedStep {
+  const lastAt = operations.length - 1;
+  const last = operations[lastAt] as Operation;
+  const at = Math.min(answered, lastAt);
+  if (error instanceof Failure && error.connection === "usable") {
+    return { error, at, isKnown: true };
+  }
+  const isLocal = error instanceof LocalFailure;
+  const outcome = isLocal || error instanceof Failure
+    ? classifyAttempt(error, endpoint, last).outcome
+    : undefined;
+  if (last.mayCommit && outcome?.executed !== "no") return { error, at: lastAt, isKnown: false };
+  const isCallers = isLocal && outcome?.kind !== "disconnected";
+  // A timeout or a signal ends the caller's statement, not the BEGIN before it.
+  const from = isCallers && lastAt > 0 && operations[0].plan.control?.leavesOpen ? 1 : at;
+  return {
+    error,
+    at: from,
+    isKnown: error instanceof Failure && error.origin === "server" || from === lastAt,
+  };
+}
+
+function prepareSteps(
+  holder: ConnectionHolder,
+  group: readonly QueuedStatement[],
+  timeoutMs: number,
+): Operations {
+  const { scope, begin } = holder;
+  const operations = begin
+    ? [prepareOperation(scope, holder.callOf(begin, timeoutMs, group[0]?.call))]
+    : [];
   try {
-    for (const call of calls) operations.push(prepareOperation(scope, call));
+    for (const one of group) {
+      operations.push(prepareOperation(scope, holder.callOf(one, timeoutMs)));
+    }
   } catch (error) {
     // A later one is refused again when it is the first.
     if (operations.length === 0) throw error;
@@ -237,6 +299,6 @@ function prepareSteps(scope: SessionScope, calls: readonly Call[]): Steps["opera
   return operations as [Operation, ...Operation[]];
 }
 
-function requestOf(operations: readonly Operation[]): RunRequest {
+function requestOf(operations: Operations): RunRequest {
   return { kind: "transaction", steps: operations.map((operation) => stepOf(operation)) };
 }

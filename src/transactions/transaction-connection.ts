@@ -10,7 +10,7 @@
  * @module
  */
 
-import { query, retryQuery } from "../call/query.ts";
+import { retryQuery } from "../call/query.ts";
 import {
   ClosedError,
   DeadlineError,
@@ -25,7 +25,7 @@ import { inTrace } from "../observability/trace.ts";
 import type { Connection } from "../ports/connector.ts";
 import type { SessionScope } from "../sessions/state.ts";
 import type { Plan } from "../statement/statement-cache.ts";
-import { beginTexts, mayBeOnReadOnly } from "./begin.ts";
+import { beginTexts, isBegunOnReadOnly, mayBeOnReadOnly, mayDeferBegin } from "./begin.ts";
 import { ConnectionHolder } from "./connection-holder.ts";
 import { transactionLost } from "./pinned-statement.ts";
 import { lostEarlier, TRANSACTION_LOST } from "./reserve-loss.ts";
@@ -35,7 +35,17 @@ import {
   type QueuedStatement,
   type TransactionCall,
 } from "./queued-statement.ts";
-import { type JudgedSteps, MAX_STEPS, runsSteps, sendAhead, type SentAhead } from "./steps.ts";
+import {
+  isStep,
+  type JudgedSteps,
+  judgeSteps,
+  MAX_STEPS,
+  runOne,
+  runsSteps,
+  sendAhead,
+  sendSteps,
+  type SentAhead,
+} from "./steps.ts";
 import { mayHaveToMove, MovableTransaction } from "./movable-transaction.ts";
 
 /** One for each run of a transaction. */
@@ -64,18 +74,18 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     return this.begin !== undefined || this.terms.attempts > 1;
   }
 
-  protected whyNoRetry(): string {
+  whyNoRetry(): string {
     return "it belongs to a transaction";
   }
 
-  protected noteState({ classification }: Plan): void {
+  noteState({ classification }: Plan): void {
     this.isTainted ||= classification.leavesState;
   }
 
   /** Takes a connection, and begins the transaction unless BEGIN can go with the first statement. */
   open(): Promise<void> {
-    if (!runsSteps(this.scope)) return this.#beginAlone().then(() => this.#leaveIfReadOnly());
     const begin = this.begin = this.#beginStatement();
+    if (!runsSteps(this.scope)) return this.#beginAfresh(begin);
     return this.scope.isRequest ? this.#takeAtLogin(begin) : this.#take(begin);
   }
 
@@ -97,15 +107,17 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   }
 
   async #take(begin: QueuedStatement): Promise<void> {
+    this.isOpening = true;
     try {
       await this.#inTraceOf(begin, () => this.take(begin, this.#remainingMs()));
     } finally {
+      this.isOpening = false;
       this.onLogin = this.#loggingIn = undefined;
     }
     if (this.state === "lost") return this.lose();
     if (this.lease === undefined || this.#ahead?.connection === this.connection) return;
     this.#ahead = undefined;
-    if (!this.mayDeferBegin) await this.#sendWithBegin(begin, []);
+    if (!mayDeferBegin(this)) await this.#sendWithBegin(begin, []);
   }
 
   /** Sends the first statements with the login, unless they commit. Then waits for it. */
@@ -114,7 +126,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     this.#loggingIn = undefined;
     const group = this.#stepsOf(queue);
     if (connection && this.begin && this.state === "open" && !group.some((one) => one.isCommit)) {
-      this.#ahead = sendAhead(this.scope, connection, this.callsOf(group, this.#remainingMs()));
+      this.#ahead = sendAhead(this, group, this.#remainingMs(), connection);
     }
     await this.opening;
     if (this.beginFailure !== undefined) throw this.beginFailure.error;
@@ -133,7 +145,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
       try {
         if (this.#movable?.canMove) judged = await this.#runMovable(this.#movable, next);
         else if (this.begin) judged = await this.#sendWithBegin(this.begin, this.#stepsOf(group));
-        else judged = this.judge(await this.send(group, this.#timeoutOrThrow()));
+        else judged = judgeSteps(await sendSteps(this, group, this.#timeoutOrThrow()));
       } catch (thrown) {
         const error = this.beginFailure === undefined && next.toError
           ? next.toError(thrown)
@@ -147,7 +159,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   /** Sends a statement by itself. */
   #runMovable(movable: MovableTransaction, statement: QueuedStatement): Promise<JudgedSteps> {
-    const send = async () => this.judge(await this.send([statement], this.#timeoutOrThrow()));
+    const send = async () => judgeSteps(await sendSteps(this, [statement], this.#timeoutOrThrow()));
     return movable.run(
       statement.call,
       () => this.#remainingMs(),
@@ -237,7 +249,7 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
   #stepsOf(queue: readonly QueuedStatement[]): QueuedStatement[] {
     const group: QueuedStatement[] = [];
     for (const statement of queue) {
-      if (statement.isCommit !== true && !this.isStep(statement.call)) break;
+      if (statement.isCommit !== true && !isStep(this, statement.call)) break;
       if (group.push(statement) === MAX_STEPS - 1 || statement.isAwaited === true) break;
     }
     return group;
@@ -284,8 +296,8 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
 
   /** Sends BEGIN by itself, on any suitable connection, with all retries. */
   async #beginAlone(
-    begin = this.#beginStatement(),
-    route = () => query(this.scope, this.callOf(begin, this.#remainingMs())),
+    begin: QueuedStatement,
+    route = () => this.take(begin, this.#remainingMs()),
   ): Promise<void> {
     this.begin = undefined;
     await this.#inTraceOf(begin, route);
@@ -302,11 +314,6 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     }
   }
 
-  async #leaveIfReadOnly(): Promise<void> {
-    if (await this.isBegunOnReadOnly(this.#remainingMs())) await this.#beginElsewhere();
-    else this.#noteBegun();
-  }
-
   async replaceConnection(leftMs: () => number): Promise<void> {
     await this.#beginElsewhere(leftMs);
     this.refuseIfLost();
@@ -320,12 +327,12 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     if (this.lease !== undefined) {
       const rollback = controlStatement("rollback");
       this.trace(rollback);
-      await this.#endingOnError([rollback], this.runOne(rollback, this.#remainingMs()))
+      await this.#endingOnError([rollback], runOne(this, rollback, this.#remainingMs()))
         .then(() => endStatement(rollback), () => this.isTainted = true);
     }
     this.giveBack();
     const begin = this.#beginStatement();
-    await this.#beginAlone(begin, () => query(this.scope, this.callOf(begin, leftMs())));
+    await this.#beginAlone(begin, () => this.take(begin, leftMs()));
     this.#noteBegun();
   }
 
@@ -338,19 +345,19 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     const endpoint = this.endpoint as HealthEndpoint;
     this.#isBeginSent = true;
     try {
-      if (this.isReplaced(endpoint)) return await this.#beginAgain(begin);
-      const steps = await this.send(group, timeoutMs, this.#ahead);
+      if (this.isReplaced(endpoint)) return await this.#beginAfresh(begin);
+      const steps = await sendSteps(this, group, timeoutMs, this.#ahead);
       const { failed, operations } = steps;
       if (failed?.at === 0 && this.state === "open") {
-        if (this.isReplaced(endpoint)) return await this.#beginAgain(begin);
-        if (isBehind(failed.thrown)) this.giveBack();
-        const retry = () => retryQuery(operations[0], endpoint, failed.thrown);
-        return await this.#beginAgain(begin, retry);
+        if (this.isReplaced(endpoint)) return await this.#beginAfresh(begin);
+        if (isBehind(failed.error)) this.giveBack();
+        const retry = () => retryQuery(operations[0], endpoint, failed.error);
+        return await this.#beginAfresh(begin, retry);
       }
-      if (group[(failed?.at ?? operations.length - 1) - 1]?.isCommit) return this.judge(steps);
-      const leaves = mayBeOnReadOnly(this) && await this.isBegunOnReadOnly(this.#remainingMs());
+      if (group[(failed?.at ?? operations.length - 1) - 1]?.isCommit) return judgeSteps(steps);
+      const leaves = mayBeOnReadOnly(this) && await isBegunOnReadOnly(this, this.#remainingMs());
       // A movable transaction has to see each of its statements.
-      if (!leaves && !(this.#noteBegun() && group.length > 0)) return this.judge(steps);
+      if (!leaves && !(this.#noteBegun() && group.length > 0)) return judgeSteps(steps);
       await this.#beginElsewhere();
       return undefined;
     } catch (error) {
@@ -364,11 +371,12 @@ export class TransactionConnection extends ConnectionHolder<TransactionCall> {
     }
   }
 
-  /** Sends a BEGIN by itself, on another connection. */
-  async #beginAgain(begin: QueuedStatement, retry?: () => Promise<Result>): Promise<undefined> {
+  /** Sends a BEGIN by itself, on a connection that is taken for it. */
+  async #beginAfresh(begin: QueuedStatement, retry?: () => Promise<Result>): Promise<undefined> {
     this.destroy("transaction lost");
     await this.#beginAlone(begin, retry);
-    await this.#leaveIfReadOnly();
+    if (await isBegunOnReadOnly(this, this.#remainingMs())) await this.#beginElsewhere();
+    else this.#noteBegun();
   }
 }
 

@@ -204,9 +204,12 @@ export class OpenTransaction {
     this.#hasWorked = this.#listenRefusal === undefined;
   }
 
+  /** Runs `task` after all that was asked for before, also if that fails. */
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
     this.#gathered = undefined;
-    return this.connection.inTurn(task);
+    const turn = this.connection.lastTurn.then(task);
+    this.connection.lastTurn = turn.catch(() => {});
+    return turn;
   }
 
   /** Adds a statement to the last turn if that has not begun, so that statements started together are sent together. */
