@@ -13,6 +13,7 @@ import { refuseToConnect } from "./config/raw-options.ts";
 import { forgetServers } from "./connector/known-servers.ts";
 import { Logins } from "./connector/logins.ts";
 import { type Connect, opener } from "./connector/open.ts";
+import { atBinding } from "./config/at-binding.ts";
 import { toHosts } from "./connection/several-hosts.ts";
 
 /** A connector to one PostgreSQL server. */
@@ -43,15 +44,16 @@ export function postgres(given: string | URL | PostgresOptions, more?: unknown):
     typeof more === "object" ? { ...more } : undefined,
   );
   const { target, problems } = readOptions(options);
+  const logins = new Logins(), open = (): Connect => connectTo(target, logins);
   const beside = directOptions(options);
-  if (beside === undefined) return connectorTo(target, problems, new Logins());
+  if (beside === undefined) return connectorTo(target, problems, open);
   const direct = postgres(beside);
   const wrong = direct.problems.filter(({ path }) => path.startsWith("url"));
   const all = [
     ...problems,
     ...wrong.map((one) => ({ ...one, path: `directU${one.path.slice(1)}` })),
   ];
-  return connectorTo(target, all, new Logins(), direct);
+  return connectorTo(target, all, open, direct);
 }
 
 /** Merges the two arguments of `postgres()`. */
@@ -71,7 +73,7 @@ function merged(
 export function connectorTo(
   target: Target,
   problems: readonly ConnectorProblem[],
-  logins: Logins,
+  open: () => Connect,
   direct?: PostgresConnector,
 ): PostgresConnector {
   const followAt = direct?.followAt ?? target.followAt;
@@ -91,14 +93,12 @@ export function connectorTo(
     serverAddress: serverAddressOf(target),
     ...(followAt === undefined ? {} : { followAt }),
     ...(direct === undefined ? {} : { direct }),
-    // The new connector starts without pending cancels, lag measurements or cached types. Only `logins` is kept.
+    // The new connector starts without pending cancels, lag measurements or cached types. Only the pauses after refused logins are kept.
     renew: () => {
       forgetServers(target);
-      return connectorTo(target, problems, logins, direct?.renew());
+      return connectorTo(target, problems, open, direct?.renew());
     },
-    connect: problems.length > 0
-      ? refuseToConnect("postgres", problems)
-      : connectTo(target, logins),
+    connect: problems.length > 0 ? refuseToConnect("postgres", problems) : open(),
   };
 }
 
@@ -120,16 +120,16 @@ function connectTo(target: Target, logins: Logins): Connect {
   if (hyperdrive?.fresh !== undefined) {
     const fresh = { binding: hyperdrive.fresh, cached: false, fresh: undefined };
     return connectByTwoBindings({
-      cached: opener(target, logins),
-      fresh: opener({ ...target, hyperdrive: fresh }, logins),
+      cached: opener(target, logins, atBinding),
+      fresh: opener({ ...target, hyperdrive: fresh }, logins, atBinding),
     });
   }
   const { others, sessionType } = target;
   const takesAny = [undefined, "any", "prefer-standby"].includes(sessionType);
-  if (others.length === 0 && takesAny) return opener(target, logins);
+  if (others.length === 0 && takesAny) return opener(target, logins, atBinding);
   const hosts = [target.address, ...others].map((address) => {
     const name = formatHostPort({ host: address.host, port: String(address.port) });
-    return [name, opener({ ...target, address }, logins)] as const;
+    return [name, opener({ ...target, address }, logins, atBinding)] as const;
   });
   return toHosts(hosts, sessionType);
 }

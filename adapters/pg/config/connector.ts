@@ -13,6 +13,7 @@ import type { LoginQuery } from "../../postgres/config/options.ts";
 import { formatHostPort } from "../../postgres/config/primary-conninfo.ts";
 import type { TlsPlan } from "../../postgres/config/tls.ts";
 import type { Logins } from "../../postgres/connector/logins.ts";
+import { opener } from "../../postgres/connector/open.ts";
 import { connectorTo } from "../../postgres/postgres.ts";
 import { passwordOf, type Resolved, type Server } from "./resolve.ts";
 
@@ -83,7 +84,7 @@ export function connectorOf(
     transform: undefined,
     onNotice: undefined,
   };
-  return connectorTo(target, problems, logins);
+  return connectorTo(target, problems, () => opener(target, logins));
 }
 
 function tlsOf({ ssl, sslNegotiation }: Resolved, host: string): TlsPlan {

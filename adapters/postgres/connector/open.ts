@@ -10,7 +10,6 @@ import type { Connection, ConnectOptions } from "../../../src/ports/connector.ts
 import { Refusals } from "../admin/refusals.ts";
 import { Lags } from "../admin/replication-lag.ts";
 import { accountOf } from "../config/environment.ts";
-import { atBinding } from "../config/at-binding.ts";
 import type { Target } from "../config/options.ts";
 import { Canceller } from "../connection/cancel.ts";
 import { openSocket } from "../connection/socket.ts";
@@ -23,8 +22,12 @@ import { PostgresConnection } from "./postgres-connection.ts";
 /** A connector's `connect`. */
 export type Connect = (options: ConnectOptions) => Promise<Connection>;
 
-/** Creates the `connect` function for the target's first address. */
-export function opener(target: Target, logins: Logins): Connect {
+/** Creates the `connect` function for the target's first address. `resolve` completes the target at each connect. */
+export function opener(
+  target: Target,
+  logins: Logins,
+  resolve?: (target: Target) => Target,
+): Connect {
   const canceller = new Canceller(target.address);
   const lags = new Lags();
   const refusals = new Refusals();
@@ -40,7 +43,7 @@ export function opener(target: Target, logins: Logins): Connect {
     deadline.onExpiry(() => hasTime = false);
     const { sendEarly } = options;
     try {
-      const resolved = atBinding(target);
+      const resolved = resolve?.(target) ?? target;
       const account = accountOf(await logins.next(resolved, deadline), resolved.database);
       const open: Open = async (ahead) => {
         const sent = startup;
