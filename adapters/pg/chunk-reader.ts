@@ -7,12 +7,18 @@
 
 import type { EventEmitter } from "node:events";
 import { setImmediate } from "node:timers";
-import { type BoundStatement, emitColumns, emitCommand, emitRows, emitSafely } from "./messages.ts";
+import {
+  type BoundStatement,
+  emitColumns,
+  emitCommand,
+  emitRows,
+  emitSafely,
+  nextTick,
+} from "./messages.ts";
 import type { Answer } from "../../src/model/result.ts";
 import { SqlCursor } from "../../src/streaming/sql-cursor.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { ClientSession } from "./client-session.ts";
-import { nextTick } from "./waiting/next-tick.ts";
 
 const IDLE_TIMEOUT = "idle_in_transaction_session_timeout";
 

@@ -10,7 +10,7 @@ import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
 import { Client as OwnClient } from "./client.ts";
 import { copyConfig, isHoldfast } from "./config/resolve.ts";
-import type * as Config from "./config/types.ts";
+import type * as Config from "./config/resolve.ts";
 import { Pool as OwnPool, type PoolOptions } from "./pool.ts";
 
 /** Inference through this type leaves a property optional, but takes `undefined` out of its type. */

@@ -6,8 +6,9 @@
  * @module
  */
 
-import type { Pool, PoolClient } from "pg";
+import type { Pool } from "pg";
 import { type NativeSession, suspensionOf } from "../../src/entries/native-session.ts";
+import { type PgPool, removeIdle } from "./waiting/checkouts.ts";
 
 /**
  * Arranges for idle connections to close before Vercel suspends the instance, if the application calls
@@ -16,23 +17,18 @@ import { type NativeSession, suspensionOf } from "../../src/entries/native-sessi
  * Every version of `attachDatabasePool` adds a `release` listener, so any `release` listener beside the pool's own one
  * is treated as that call.
  */
-export function followSuspension(
-  pool: Pool,
-  client: NativeSession["client"],
-  remove: (idle: PoolClient) => void,
-): void {
+export function followSuspension(pool: Pool, client: NativeSession["client"]): void {
   // Remove all idle clients before suspension. The pool's idle timer would leave up to `min` clients, and each may
   // still hold a connection to preserve its settings.
-  const removeIdle = (): void => {
-    const { _idle: idle } = pool as unknown as { _idle: readonly { client: PoolClient }[] };
-    for (const idleClient of idle.map((item) => item.client)) remove(idleClient);
+  const removeAllIdle = (): void => {
+    for (const idle of (pool as PgPool)._idle.slice()) removeIdle(pool, idle.client);
   };
   pool.on("release", () => {
-    client.suspension?.onPause.add(removeIdle);
+    client.suspension?.onPause.add(removeAllIdle);
     client.suspension?.noteCall();
   });
   pool.on("remove", () => {
-    if (pool.totalCount === 0) client.suspension?.onPause.delete(removeIdle);
+    if (pool.totalCount === 0) client.suspension?.onPause.delete(removeAllIdle);
   });
   const attach = (event: unknown): void => {
     const suspension = event === "release" ? suspensionOf(client) : undefined;

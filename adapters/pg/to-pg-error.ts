@@ -9,6 +9,9 @@ import pg from "pg";
 import { type HoldfastError, isHoldfastError, type QueryError } from "../../src/errors.ts";
 import type { Failure, ServerReport } from "../../src/model/failure.ts";
 
+/** The exact message of `pg` for a lost connection, because libraries match on it. */
+export const LOST = "Connection terminated unexpectedly";
+
 /**
  * Converts a holdfast error with an SQLSTATE or a network code to the equivalent `pg` error, with the original as its
  * `cause`. Other errors are returned unchanged.

@@ -6,7 +6,7 @@
  */
 
 import { wait } from "../../../src/async/wait.ts";
-import { OptionError } from "../../../src/errors.ts";
+import { OptionError, UsageError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import type { SharedWrites } from "../../../src/sessions/causal-session.ts";
@@ -15,11 +15,15 @@ import type { Connector } from "../../../src/ports/connector.ts";
 import { isWorkerd } from "../../postgres/connection/workerd.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
 import type { GroupOptions } from "../client-group.ts";
-import { sharingKey } from "./key.ts";
-import { NewClients } from "./new-clients.ts";
-import { resolveReplica, type Server } from "./resolve.ts";
-import { ServerLogin } from "./server-login.ts";
-import type { PoolConfig } from "./types.ts";
+import {
+  destinationKey,
+  type PoolConfig,
+  resolve,
+  resolveReplica,
+  type Server,
+  sharingKey,
+} from "./resolve.ts";
+import { NewClients, ServerLogin } from "./new-clients.ts";
 
 /** What a pool or a `pg` client runs over. */
 export interface Source {
@@ -50,11 +54,6 @@ const DRIVER: Driver = {
 const shared = new Map<string, Owned & { users: number }>();
 /** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
 const writes = new Map<string, SharedWrites>();
-
-/** Creates a holdfast client for one pool. */
-export function ownSource(current: () => Server): Source {
-  return { ...create(current), options: optionsOf(current()) };
-}
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
@@ -171,4 +170,68 @@ function entryOf<Entry>(map: Map<string, Entry>, key: string, create: () => Entr
   const [oldest = key] = map.keys();
   if (map.size > MAX_ENTRIES) map.delete(oldest);
   return entry;
+}
+
+const DIFFERS =
+  "A client of this pool has another address or other settings than pool.holdfast, whose sessions would not " +
+  "apply to it. Give them in the pool's configuration, and create a new pool when they change";
+
+/**
+ * The server of a pool's first use, with the latest credentials for it. `pg` reads `pool.options` again for each client,
+ * and a subclass in the option `Client` may change what it is given. Programs use both to rotate credentials.
+ */
+export class PoolServer {
+  readonly #options: PoolConfig;
+  #key: string | undefined;
+  #latest: Server | undefined;
+  #isExposed = false;
+  #hasOthers = false;
+
+  constructor(options: PoolConfig) {
+    this.#options = options;
+    try {
+      if (options.connectionString) this.#report(resolve(options));
+    } catch {
+      // As with `pg`, the first use throws it.
+    }
+  }
+
+  readonly #current = (): Server => {
+    if (this.#latest === undefined) {
+      this.#report(this.#latest = resolve(this.#options));
+      this.#key = destinationKey(this.#latest);
+    } else if (this.#options.Client === undefined) this.#follow(resolve(this.#options));
+    return this.#latest;
+  };
+
+  /** Creates the pool's own holdfast client. */
+  createSource(): Source {
+    return { ...create(this.#current), options: optionsOf(this.#current()) };
+  }
+
+  /** Whether a client may use the pool's connections. If so, later logins have its credentials. */
+  admits(server: Server): boolean {
+    if (this.#latest === undefined) this.#current();
+    if (this.#follow(server)) return true;
+    if (this.#isExposed) throw new UsageError(DIFFERS);
+    this.#hasOthers = true;
+    return false;
+  }
+
+  /** The application takes the holdfast client. The role and settings of its sessions have to reach every client. */
+  expose(): void {
+    if (this.#hasOthers) throw new UsageError(DIFFERS);
+    this.#isExposed = true;
+  }
+
+  #follow(server: Server): boolean {
+    if (destinationKey(server) !== this.#key) return false;
+    this.#latest = server;
+    return true;
+  }
+
+  /** Completes `pool.options` for OpenTelemetry and Sentry. A connection string overrides these fields. */
+  #report({ resolved: { host, port, database, user } }: Server): void {
+    Object.assign(this.#options, { host, port, database, user });
+  }
 }

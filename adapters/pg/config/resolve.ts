@@ -1,5 +1,6 @@
 /**
- * Lets `pg` resolve a configuration, so that the URL, the `PG*` variables and `pg.defaults` have its precedence.
+ * A configuration of `pg`. `pg` itself resolves it, so that the URL, the `PG*` variables and `pg.defaults` have its
+ * precedence. Its keys decide which clients may share connections.
  *
  * @module
  */
@@ -9,7 +10,11 @@ import pg from "pg";
 import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
-import type { ClientConfig } from "./types.ts";
+import { createHash } from "node:crypto";
+import type pg from "pg";
+import type { ClientOptions } from "../../postgres/connect.ts";
+import type { PostgresOptions } from "../../postgres/config/options.ts";
+import type { HoldfastPgOptions } from "../client-group.ts";
 
 /** Read once, because an application may replace `pg.Client` with our subclass. */
 export const PgClient: typeof pg.Client = pg.Client;
@@ -121,4 +126,73 @@ function fromPasswordFile({ connectionParameters }: Resolved): Promise<unknown> 
     const copy = { password: null, connectionParameters: { ...connectionParameters }, emit: done };
     (_getPassword ?? _checkPgPass ?? done).call(copy, done);
   });
+}
+
+/** Deeper objects are compared by identity, which also ends a cycle. */
+const MAX_DEPTH = 6;
+
+const ids = new WeakMap<object, number>();
+let lastId = 0;
+
+/** Equal if both connect to the same database with the same settings, whatever the credentials and certificates. */
+export function destinationKey({ config, resolved }: Server): string {
+  const { host, port } = resolved;
+  const startup = { ...resolved.getStartupConf(), user: undefined };
+  return keyOf([host, port, startup, config.stream]);
+}
+
+/** Equal if the credentials, the replicas and the options are equal too. */
+export function sharingKey(server: Server): string {
+  const { config, resolved: { user, password, ssl, sslNegotiation } } = server;
+  const { store, tracer, ...options } = config.holdfast ?? {};
+  return keyOf([
+    [destinationKey(server), user, password, ssl, sslNegotiation, config.enableChannelBinding],
+    [config.keepAlive, config.keepAliveInitialDelayMillis, config.connectionTimeoutMillis],
+    [describe(store, 0), describe(tracer, 0)],
+    options,
+  ]);
+}
+
+function keyOf(parts: readonly unknown[]): string {
+  return createHash("sha256").update(describe(parts, MAX_DEPTH)).digest("base64");
+}
+
+/** Plain data counts by its content, because Sequelize copies it for each client. All else counts by its identity. */
+function describe(value: unknown, depth: number): string {
+  if (typeof value === "string" || value instanceof Uint8Array) return JSON.stringify(value);
+  if (Object(value) !== value) return String(value);
+  const object = value as Record<string, unknown>;
+  const prototype = Reflect.getPrototypeOf(object);
+  const isPlain = Array.isArray(value) || prototype === null || prototype === Object.prototype;
+  if (isPlain && depth > 0) {
+    const fields = Object.getOwnPropertyNames(object).sort();
+    return `{${fields.map((name) => `${name}:${describe(object[name], depth - 1)}`).join()}}`;
+  }
+  if (!ids.has(object)) ids.set(object, ++lastId);
+  return `#${ids.get(object)}`;
+}
+
+/** The field `holdfast` of a configuration: replicas, and the options of `connect()`. */
+export interface HoldfastConfig
+  extends
+    Omit<ClientOptions, "fresh">,
+    Pick<HoldfastPgOptions, "prepare" | "redactErrors">,
+    Pick<PostgresOptions, "scalesToZero"> {
+  /**
+   * The replicas, as connection strings or configurations of `pg`. Each must name its host, and takes from the primary
+   * what it leaves out. `readPreference` decides whether reads go there.
+   */
+  readonly replicas?: readonly (string | pg.ClientConfig | undefined)[];
+}
+
+/** The configuration of a `pg.Client`. */
+export interface ClientConfig extends pg.ClientConfig {
+  /** Replicas and holdfast's options. */
+  holdfast?: HoldfastConfig | undefined;
+}
+
+/** The configuration of a `pg.Pool`. */
+export interface PoolConfig extends pg.PoolConfig {
+  /** Replicas and holdfast's options. */
+  holdfast?: HoldfastConfig | undefined;
 }

@@ -18,12 +18,14 @@ import {
   settingsOf,
 } from "../../../src/model/session-settings.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
-import { type CarriedSettings, missingOn } from "./carried-settings.ts";
+import {
+  type Assignment,
+  type CarriedSettings,
+  missingOn,
+  setConfigText,
+} from "./carried-settings.ts";
 import { commandsOf, discardsAll } from "./commands.ts";
 import { PerTransaction } from "./per-transaction.ts";
-
-/** `null` restores the default. */
-type Assignment = readonly [name: string, value: string | null];
 
 /** The carried settings on a client's own connection. */
 export class AppliedSettings {
@@ -137,10 +139,7 @@ export class AppliedSettings {
     if (connection?.clearsByDiscard) {
       return assignments.map((one) => ({ ...how, text: `set ${assignment(...one)}`, params: [] }));
     }
-    const calls = assignments.map((_, at) =>
-      `pg_catalog.set_config($${2 * at + 1}, $${2 * at + 2}, false)`
-    );
-    return [{ ...how, text: `select ${calls.join(", ")}`, params: assignments.flat() }];
+    return [{ ...how, text: setConfigText(assignments, false), params: assignments.flat() }];
   }
 }
 

@@ -142,16 +142,21 @@ function scriptOf(changes: readonly Change[], original?: string): BoundStatement
   };
 }
 
-function canApply(settings: SessionSettings | undefined, evaluate: Evaluate): Promise<boolean> {
-  const entries = [["role", null], ...settings?.entries ?? []];
-  const calls = entries.map((_, at) =>
-    `pg_catalog.set_config($${2 * at + 1}, $${2 * at + 2}, true)`
+/** `null` restores the default. */
+export type Assignment = readonly [name: string, value: string | null];
+
+/** A query that makes the assignments. Its parameters are `assignments.flat()`. */
+export function setConfigText(assignments: readonly Assignment[], isLocal: boolean): string {
+  const calls = assignments.map((_, at) =>
+    `pg_catalog.set_config($${2 * at + 1}, $${2 * at + 2}, ${isLocal})`
   );
-  return evaluate({
-    text: `select ${calls.join(", ")}`,
-    values: entries.flat(),
-    protocol: "unnamed",
-  }, undefined)
+  return `select ${calls.join(", ")}`;
+}
+
+function canApply(settings: SessionSettings | undefined, evaluate: Evaluate): Promise<boolean> {
+  const entries: Assignment[] = [["role", null], ...settings?.entries ?? []];
+  const text = setConfigText(entries, true);
+  return evaluate({ text, values: entries.flat(), protocol: "unnamed" }, undefined)
     .then(() => true, (error: unknown) => isRejection(error) ? false : Promise.reject(error));
 }
 

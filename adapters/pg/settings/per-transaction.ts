@@ -19,8 +19,9 @@ import type { BoundStatement, RunResult } from "../messages.ts";
 import { type CarriedSettings, withCallers } from "./carried-settings.ts";
 import { commandsOf, discardsAll } from "./commands.ts";
 import { ExtendedScript } from "./extended-script.ts";
-import { affects, differsInBlock } from "./outside-block.ts";
-import { afterControl, afterReset, beginWith, type TransactionSettings } from "./resets.ts";
+import type { StatementEffects } from "../../../src/statement/session/session-use.ts";
+import { isBlockWhole, isConcurrentDdl } from "../../../src/statement/partial-commits.ts";
+import { tokenize } from "../../../src/statement/lexer.ts";
 
 type Settings = SessionSettings | undefined;
 
@@ -195,4 +196,78 @@ export class PerTransaction {
 
 function unbound(text: string): BoundStatement {
   return { text, values: [], protocol: "unnamed" };
+}
+
+/** A client's settings at one point of a transaction. Its RESETs last only if it commits. */
+interface TransactionSettings {
+  readonly committed: Settings;
+  readonly current: Settings;
+  /** Only those after the first RESET. Any other has the `committed` settings. */
+  readonly savepoints: readonly (readonly [name: string, settings: Settings])[];
+}
+
+function beginWith(committed: Settings): TransactionSettings {
+  return { committed, current: committed, savepoints: [] };
+}
+
+function afterReset(
+  before: TransactionSettings,
+  names: readonly unknown[],
+): TransactionSettings {
+  const { entries = [] } = before.current ?? {};
+  const kept = entries.filter(([name]) =>
+    !names.includes(name) && (name === "role" || !names.includes("all"))
+  );
+  return kept.length === entries.length ? before : { ...before, current: settingsOf(kept) };
+}
+
+/** The settings after a statement of `text` that ends the transaction or concerns a savepoint; else `before` itself. */
+function afterControl(
+  before: TransactionSettings,
+  { verb, start, end, changes: [change] }: StatementEffects,
+  text: string,
+  hasFailed: boolean,
+): TransactionSettings {
+  const { committed, current, savepoints } = before;
+  if (current === committed) return before;
+  if (change?.kind === "end") {
+    return beginWith(hasFailed || verb === "rollback" || verb === "abort" ? committed : current);
+  }
+  if (verb !== "savepoint" && verb !== "release" && change?.kind !== "rollback to") return before;
+  const [word = "", quoted] = /"((?:[^"]|"")+)"$|[^\s"/]+$/.exec(text.slice(start, end)) ?? [];
+  const name = quoted ?? word.toLowerCase();
+  if (verb === "savepoint") return { ...before, savepoints: [...savepoints, [name, current]] };
+  const at = savepoints.findLastIndex(([other]) => other === name);
+  if (verb === "release") return { ...before, savepoints: savepoints.slice(0, Math.max(0, at)) };
+  return at < 0
+    ? beginWith(committed)
+    : { committed, current: savepoints[at]?.[1], savepoints: savepoints.slice(0, at + 1) };
+}
+
+/** The first two words of the statements that PostgreSQL refuses in a block, and of those that need one. */
+const PREVENTED =
+  /^(?:vacuum|cluster|reindex|repack)\b|^(?:create|alter|drop) (?:database|tablespace|subscription|system)$|^(?:commit|rollback) prepared$/;
+const REQUIRED = /^(?:lock|declare|set local|set constraints)\b/;
+/** Spares other texts the lexer. */
+const KEYWORD =
+  /\b(?:vacuum|cluster|reindex|repack|database|tablespace|subscription|system|prepared|lock|declare|set)\b/i;
+const WITHOUT_EFFECT =
+  /^(?:client_min_messages|application_name|idle_in_transaction_session_timeout|jit\w*)$/;
+const FORMATS = /^(?:timezone|datestyle|intervalstyle|extra_float_digits|bytea_output)$/;
+
+/** Whether the statement behaves differently in a transaction block. */
+function differsInBlock({ text, classification: { statements, queryType } }: Plan): boolean {
+  if (statements !== 1) return false;
+  if (queryType === "procedure") return !isBlockWhole(text);
+  if (/^(?:select|insert|update|delete)$/.test(queryType)) return false;
+  if (isConcurrentDdl(text)) return true;
+  if (!KEYWORD.test(text)) return false;
+  const words = tokenize(text, "postgres").tokens.slice(0, 2).map((one) => one.text).join(" ");
+  return PREVENTED.test(words) || REQUIRED.test(words);
+}
+
+/** Whether a setting can change what such a statement does. Index expressions are immutable, but for their literals. */
+function affects(name: string, { text, classification }: Plan): boolean {
+  if (FORMATS.test(name)) return classification.queryType === "procedure" || /['$]/.test(text);
+  return !WITHOUT_EFFECT.test(name);
 }

@@ -9,8 +9,8 @@ import type pg from "pg";
 import { type Queued, WaitQueue } from "../../../src/entries/native-session.ts";
 import { ExhaustedError } from "../../../src/errors.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "./caller-context.ts";
-import { type CallerGroup, watchLimits } from "./caller-limits.ts";
+import type { ClientGroup } from "../client-group.ts";
+import { captureContext, type QueuedCall, runInCallerContext, watchLimits } from "./caller.ts";
 
 /** A pending checkout of `pg.Pool`. */
 interface PendingItem extends QueuedCall {
@@ -28,20 +28,28 @@ interface Checkout extends Queued {
 }
 
 /** The private members of a `pg.Pool`. */
-interface PgPool extends pg.Pool {
+export interface PgPool extends pg.Pool {
   readonly _pendingQueue: PendingItem[];
   _clients: pg.PoolClient[];
+  readonly _idle: readonly { client: pg.PoolClient }[];
+  _remove(client: pg.PoolClient, then: () => void): void;
   _pulseQueue(): void;
   _isFull(): boolean;
 }
 
+/** Removes an idle client in the same way as the idle timer of `pg.Pool`. */
+export function removeIdle(given: pg.Pool, client: pg.PoolClient): void {
+  const pool = given as PgPool;
+  pool._remove(client, () => pool._pulseQueue());
+}
+
 export class Checkouts {
   readonly #pool: PgPool;
-  readonly #group: CallerGroup;
+  readonly #group: ClientGroup;
   readonly #queue: WaitQueue<Checkout>;
   readonly #holders = new WeakMap<pg.PoolClient, Checkout>();
 
-  constructor(given: pg.Pool, group: CallerGroup) {
+  constructor(given: pg.Pool, group: ClientGroup) {
     const pool = this.#pool = given as PgPool;
     this.#group = group;
     this.#queue = new WaitQueue({ most: pool.options.max });

@@ -1,23 +1,37 @@
 /**
- * Applies a session's timeout and signal to a wait that comes before its statement.
+ * A call that waits keeps its caller's timeout, signal and asynchronous context. The context determines which holdfast
+ * session the call uses. By itself, `pg` resumes a queued call in the context of the call that has just finished.
  *
  * @module
  */
 
-import type { AbortListeners, NativeSession } from "../../../src/entries/native-session.ts";
+import { AsyncResource } from "node:async_hooks";
+import type { NativeSession } from "../../../src/entries/native-session.ts";
 import { AbortedError, DeadlineError } from "../../../src/errors.ts";
+import type { ClientGroup } from "../client-group.ts";
 
-/** The parts of a `ClientGroup` that a wait uses. */
-export interface CallerGroup {
-  readonly session: NativeSession;
-  readonly abortListeners: AbortListeners;
-  caller(): NativeSession;
-  timeoutOf(caller: NativeSession): number | undefined;
+const CONTEXT: unique symbol = Symbol("context");
+
+/** An entry in a queue of `pg`: a pending checkout or query. */
+export interface QueuedCall {
+  [CONTEXT]?: AsyncResource | undefined;
+}
+
+/** Stores the current asynchronous context on the queue entry, unless the entry already has a context. */
+export function captureContext(entry: QueuedCall | undefined): void {
+  if (entry !== undefined) entry[CONTEXT] ??= new AsyncResource("holdfast/pg");
+}
+
+/** Calls `serve` in the context stored on the queue entry, or in the current context if none was stored. */
+export function runInCallerContext(entry: QueuedCall | undefined, serve: () => void): void {
+  const context = entry?.[CONTEXT];
+  if (context === undefined) serve();
+  else context.runInAsyncScope(serve);
 }
 
 /** Calls `fail` when the caller may wait no longer, possibly at once. The returned function ends the watch. */
 export function watchLimits(
-  group: CallerGroup,
+  group: ClientGroup,
   caller: NativeSession,
   fail: (error: Error) => void,
 ): () => void {
@@ -49,7 +63,7 @@ export function watchLimits(
 
 /** Waits within the caller's limits for work that never rejects, and that goes on for other callers. */
 export function withinLimits<T>(
-  group: CallerGroup,
+  group: ClientGroup,
   caller: NativeSession,
   work: Promise<T>,
 ): Promise<T> {
