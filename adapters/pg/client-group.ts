@@ -199,7 +199,7 @@ export class ClientGroup {
       this.usage.running,
       processId,
       (cancelText, params) =>
-        session.query(cancelText, params.map(String), {
+        session.query(session.planOf(cancelText), params.map(String), {
           native: { protocol: "unnamed" },
           timeoutMs,
           signal: session.signal,

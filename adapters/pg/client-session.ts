@@ -35,6 +35,9 @@ import type { SettingCommand } from "./settings/commands.ts";
 import { checkedNeeds, needsOf, type SessionNeeds } from "./state/needs.ts";
 import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
 import { withinLimits } from "./waiting/caller-limits.ts";
+import { nextTick } from "./waiting/next-tick.ts";
+
+type Settle = (outcome: RunResult | undefined, error?: Error) => void;
 
 /** Runs the statements of one `pg` client. */
 export class ClientSession implements HoldingClient {
@@ -53,6 +56,7 @@ export class ClientSession implements HoldingClient {
   /** Whether `requireTenant` accepted the caller that began the open transaction. */
   #beganWithTenant = false;
   #running: Statement | undefined;
+  #settle: Settle | undefined;
   /** Whether the client is in its pool. `undefined`: it is in no `Pool`, and its release is never reported. */
   #isReleased: boolean | undefined;
   /** Set when the client's server session was lost or could not be opened. */
@@ -71,18 +75,30 @@ export class ClientSession implements HoldingClient {
     return this.own.reservation?.transactionState ?? "idle";
   }
 
+  get signal(): AbortSignal {
+    return this.#cancel.signal;
+  }
+
   get isOver(): boolean {
     return this.#loss?.isFinal === true;
   }
 
-  /** Runs a statement in the current session. Rejects with the error that `pg` would throw. */
+  /** As `start`, for the several statements of a cursor or a COPY. */
   run(bound: BoundStatement): Promise<RunResult> {
+    return new Promise((resolve, reject) =>
+      this.start(bound, (outcome, error) => outcome ? resolve(outcome) : reject(error))
+    );
+  }
+
+  /** Runs a statement in the current session. A failure has the error that `pg` would throw. */
+  start(bound: BoundStatement, settle: Settle): void {
+    this.#settle = settle;
     const rollback = this.#loss?.emulateRollback(bound.text);
-    if (rollback !== undefined) return Promise.resolve([rollback]);
+    if (rollback !== undefined) return nextTick(settle, [rollback]);
     const group = this.#group, caller = this.#caller = group.caller();
     const plan = group.session.planOf(bound.text), needs = needsOf(plan);
     const refusal = this.#tenantRefusal(plan) ?? checkPrisma(group, caller, bound.text);
-    if (refusal !== undefined) return Promise.reject(toPgError(refusal));
+    if (refusal !== undefined) return nextTick(settle, undefined, toPgError(refusal));
     // The caller's limits must not fail a `commit` or a `rollback`.
     this.#limiting = needs.isControl && !plan.control?.leavesOpen ? group.session : caller;
     if (this.#limiting !== group.session) this.#cancel.follow(caller.signal);
@@ -91,7 +107,7 @@ export class ClientSession implements HoldingClient {
     // A setting that is sent with each statement would hide the value that a function has set.
     const isDeferred = group.keepsConnections && !this.#sendsSettings ||
       this.#reserved.hasChangedSchema;
-    return (isDeferred ? this.#send(statement) : this.#checkAndSend(statement))
+    (isDeferred ? this.#send(statement) : this.#checkAndSend(statement))
       .then(this.#onResult, this.#onError);
   }
 
@@ -259,7 +275,7 @@ export class ClientSession implements HoldingClient {
     ) {
       options.readPreference = group.statefulReadPreference(caller);
     }
-    return caller.query(bound.text, bound.values, options);
+    return caller.query(plan, bound.values, options);
   }
 
   readonly #settingsOn = (connection: Connection) => {
@@ -336,22 +352,22 @@ export class ClientSession implements HoldingClient {
     });
   }
 
-  readonly #onResult = (outcome: RunResult): RunResult => {
+  readonly #onResult = (outcome: RunResult): void => {
     const { own } = this, { plan, needs } = this.#running as Statement;
     if (needs.runsCode && own.lease && plan.classification.intent === "read") this.written(false);
     this.#afterStatement(needs);
-    return outcome;
+    this.#settle?.(outcome);
   };
 
-  readonly #onError = (error: Error): never => {
+  readonly #onError = (error: Error): void => {
     const { script } = this.#carried, statement = this.#running as Statement;
     this.#noteFailure(statement, error);
     this.#afterStatement(statement.needs);
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
-    if (limitMs && isTimeout(error)) throw toQueryTimeout(error);
+    if (limitMs && isTimeout(error)) return this.#settle?.(undefined, toQueryTimeout(error));
     const thrown: Error & { position?: string } = toPgError(error, this.#failures, redactErrors);
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
-    throw thrown;
+    this.#settle?.(undefined, thrown);
   };
 
   /** If a `begin`, a `set` or the session is lost, the statements queued behind must not run. */

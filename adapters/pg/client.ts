@@ -132,7 +132,8 @@ function adopt(client: pg.Client, config: ClientConfig, given: Membership | unde
   const connection = client.connection as unknown as ClientConnection;
   const { replication, connectionParameters } = client as unknown as Resolved;
   if (given !== undefined) {
-    for (const one of [client, connectionParameters]) reportAddress(one, given.group.session);
+    if (Object.hasOwn(client, "host")) reportAddress(client, given.group.session);
+    reportAddress(connectionParameters, given.group.session);
   } else if (replication || (config.stream && typeof config.stream !== "function")) {
     // The replication protocol and a single socket can be neither routed nor retried, so `pg` keeps them.
     return void Object.assign(client, { connection: new PgClient(config).connection });

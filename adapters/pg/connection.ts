@@ -326,13 +326,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (query && !query.callback && !isCopy) {
       bound.receiver = this.#rowEvents = new RowEvents(this, query);
     }
-    const running: Promise<RunResult> = isCopy
-      ? runCopyStream(this, membership, bound, query)
-      : membership.session.run(bound);
-    running.then(this.#settle, this.#fail);
+    if (!isCopy) return membership.session.start(bound, this.#settle);
+    runCopyStream(this, membership, bound, query)
+      .then(this.#settle, (error: unknown) => this.#settle(undefined, error));
   }
-
-  readonly #fail = (error: unknown): void => this.#settle(undefined, error);
 
   readonly #settle = (outcome: RunResult | undefined, error?: unknown): void => {
     if (this.#isEnded) return;

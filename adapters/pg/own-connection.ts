@@ -26,7 +26,7 @@ import {
   tellQuietly,
 } from "../../src/entries/native-session.ts";
 import type { CloseReason } from "../../src/model/connection-event.ts";
-import type { Notification } from "../../src/ports/connector.ts";
+import type { Notice, Notification } from "../../src/ports/connector.ts";
 import { hasEffects } from "../../src/statement/session/code.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { SessionListener } from "./session-loss.ts";
@@ -43,10 +43,13 @@ import { toFatalError } from "./to-pg-error.ts";
 const YIELD_MS = 500;
 /** The pause between two questions whether a lost session had a lock (our choice). */
 const RETRY_MS = 1_000;
+const LOST = "Connection terminated unexpectedly";
 const IN_DOUBT: HiddenEffects = { sets: true, holds: false, locks: false };
 
 /** The client that a connection is kept for. */
 export interface HoldingClient {
+  /** The signal of its statements. */
+  readonly signal: AbortSignal;
   /** Gets the failure that a statement's error is made of. Its texts are not redacted. */
   readonly failed: (failure: Failure) => void;
   /** A write was committed on the reserved connection, or may have been. */
@@ -86,7 +89,7 @@ export class OwnConnection extends LeaseOwner {
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #group: ClientGroup;
   readonly #client: HoldingClient;
-  readonly #listener: SessionListener;
+  readonly #noticed: (notice: Notice) => void;
   readonly #notified: (notification: Notification) => void;
 
   constructor(
@@ -99,7 +102,7 @@ export class OwnConnection extends LeaseOwner {
     this.applied = new AppliedSettings(carried);
     this.#group = group;
     this.#client = client;
-    this.#listener = listener;
+    this.#noticed = inSession(group.session.client, listener.noticed.bind(listener));
     const notified = inSession(group.session.client, listener.notified.bind(listener));
     this.#notified = (notification) => tellQuietly(notified, notification);
   }
@@ -126,7 +129,7 @@ export class OwnConnection extends LeaseOwner {
     this.cut();
     this.endpoint = endpoint;
     this.#isOutdated = false;
-    this.own(this.#group.session.poolOf(endpoint), lease);
+    this.own(this.#group.session.poolOf(endpoint), lease, this.#client.signal);
     lease.connection.onNotification ??= this.#notified;
   }
 
@@ -143,10 +146,9 @@ export class OwnConnection extends LeaseOwner {
     const native = this.native("unnamed");
     const reservation = await session.reserve(request, native, this.#client.written);
     if (this.#isEnded) void reservation.release(false);
-    const { client } = reservation;
     this.applied.attach(reservation);
     reservation.listeners.add(this.#notified);
-    reservation.noticeListeners.add(inSession(client, (notice) => this.#listener.noticed(notice)));
+    reservation.noticeListeners.add(this.#noticed);
     void reservation.closed.then((error) => {
       // A running statement reports the loss itself.
       if (error === undefined || this.reservation !== reservation || this.isBusy) return;
@@ -224,6 +226,9 @@ export class OwnConnection extends LeaseOwner {
   /** A statement has ended. */
   finish(needs: SessionNeeds): void {
     if (this.lease !== undefined) this.state.noteRun(needs);
+    else if (this.#sent && this.#running?.names.length) {
+      this.mayHaveLost(needs.names, new Error(LOST));
+    }
     this.#sent = this.#running = undefined;
     this.isBusy = false;
   }
@@ -299,6 +304,8 @@ export class OwnConnection extends LeaseOwner {
     if (state.unchecked.size > 0) {
       const effects = await this.#lookUp([...state.unchecked], lease);
       if (effects !== undefined) state.noteChecked(effects);
+      // The catalog does not show an object that was dropped after its use.
+      state.needsReset ||= !lease.isViaPooler;
       if (state.holds) await state.checkResources((text) => session.askOver(lease, text));
     }
     const isFree = frees && lease === this.lease && !state.isPresent && state.unchecked.size === 0;

@@ -87,7 +87,9 @@ export class Pool extends pg.Pool {
     if (isHoldfast(first)) {
       warnOfIgnored(options, "Pool");
       this.options.Client = Client;
-      reportAddress(this.options, this.#start({ db: first, options }).group.session);
+      const { session } = this.#start({ db: first, options }).group;
+      // On the prototype, because V8 makes an object slow whose own properties are redefined.
+      for (const one of [this.options, Client.prototype]) reportAddress(one, session);
     } else this.#server = new PoolServer(this.options);
   }
 

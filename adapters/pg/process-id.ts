@@ -18,7 +18,9 @@ export async function connectClient(group: ClientGroup, own: OwnConnection): Pro
   if (group.session.isPrimaryBusy) return;
   await group.checkReachable();
   // Grow the pool to one connection per client, as in `pg`.
-  if (group.connectsEagerly) await take(group, own, group.session.growTowards(group.usage.clients));
+  if (group.connectsEagerly) {
+    await take(group, own, group.session.growTowards(group.usage.clients)).catch(noop);
+  }
 }
 
 /** Called at a later checkout. Returns `undefined` if there is nothing to wait for. Never rejects. */
@@ -31,7 +33,7 @@ export function ensureConnection(
   // Take nothing if the checkout would have to queue for a connection. Also take nothing if a connection is idle, unless
   // the application is known to read `processID`: another client could take the idle connection first.
   const isUseful = availability === "new" || availability === "idle" && group.facts.readsProcessIds;
-  return isUseful && group.connectsEagerly ? take(group, own) : undefined;
+  return isUseful && group.connectsEagerly ? take(group, own).catch(noop) : undefined;
 }
 
 /** Pins the client to a connection until it ends. `undefined`: none is available immediately. */
@@ -48,8 +50,9 @@ async function take(group: ClientGroup, own: OwnConnection, opened?: Promise<voi
   const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
   if (opened) await Promise.race([opened, sleep(timeoutMs, undefined, { ref: false })]);
   if (!session.isIdleInDoubt && own.takeAny()) return;
-  const reservation = await session.reserve({ timeoutMs }).catch(() => undefined);
-  const { endpoint, lease } = reservation ?? {};
+  const reservation = await session.reserve({ timeoutMs }), { endpoint, lease } = reservation;
   if (endpoint && lease && !own.lease && !own.isBusy) own.take(endpoint, lease);
-  await reservation?.release(false);
+  await reservation.release(false);
 }
+
+function noop(): void {}

@@ -65,6 +65,7 @@ export class ReservedStatements {
         !evaluation;
       const result = reservation.run<RawRow>({
         text: of.text,
+        plan: of,
         params: sent.values,
         native,
         timeoutMs,

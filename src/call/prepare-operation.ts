@@ -69,6 +69,8 @@ export interface Call {
   readonly isolate?: Isolate | undefined;
   /** The text holds several statements and no parameters, and the result of each is wanted. */
   readonly isScript?: boolean;
+  /** That of `text`, if it was looked up already. A second lookup would count as a repetition of the text. */
+  plan?: Plan | undefined;
   readonly native?: NativeStatement | undefined;
   /** The read was sent before, on a connection that was lost. */
   readonly isSecondCopy?: boolean | undefined;
@@ -84,6 +86,7 @@ export interface Call {
 export type InsideCall = Pick<
   Call,
   | "text"
+  | "plan"
   | "params"
   | "transfer"
   | "signal"
@@ -107,7 +110,7 @@ export function prepareOperation(scope: CallScope, call: Call): Operation {
   }
   // The parameters of a batch were counted for each of its statements.
   if (call.batch === undefined) refuseTooMany(client, call.params.length);
-  const plan = call.batch?.plan ?? planFor(client.plans, call.text, client.dialect);
+  const plan = call.batch?.plan ?? call.plan ?? planFor(client.plans, call.text, client.dialect);
   const statement = new CallStatement(call, plan);
   refuseTransactionControl(plan, call);
   refuseSessionState(plan, call);

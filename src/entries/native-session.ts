@@ -187,7 +187,7 @@ export class NativeSession {
 
   /** As `query`, without an idempotency key: with one the parameters would be written by their values, not taken for texts. */
   query(
-    text: string,
+    plan: Plan,
     params: readonly unknown[],
     { native, timeoutMs, signal, readPreference, settings = this.settings, isEvaluation, hedge }:
       NativeOptions,
@@ -197,7 +197,8 @@ export class NativeSession {
       const { preference, bookmark } = reads.where(readPreference);
       const intent = isEvaluation ? "read" : undefined, isControl = isEvaluation;
       return {
-        text,
+        text: plan.text,
+        plan,
         params,
         native,
         timeoutMs,
@@ -241,15 +242,15 @@ export class NativeSession {
     return (await this.keep(asked)).rows;
   }
 
-  /** Reserves a connection, for as long as the caller likes. `written` hears of its writes in place of this session. */
-  async reserve(
+  /** Reserves a connection, for as long as the caller likes. May throw. `written` hears of its writes in place of this session. */
+  reserve(
     request: ReserveRequest,
     native?: NativeStatement,
     written?: ReserveTerms["written"],
   ): Promise<Reservation> {
     const ready = this.#parts.begin(() => this.#termsOf(request));
-    if (ready !== undefined) await ready;
-    return await reserve(this.#parts.scope, this.#termsOf(request, native, written));
+    const take = () => reserve(this.#parts.scope, this.#termsOf(request, native, written));
+    return ready?.then(take) ?? take();
   }
 
   /** How a connection to the primary can be had: there is an `idle` one, one can be opened, or a caller has to `queue`. */

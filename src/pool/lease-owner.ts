@@ -23,6 +23,8 @@ export abstract class LeaseOwner implements Owner {
   abstract readonly isPrivate: boolean;
   lease: Lease | undefined;
   protected pool: Pool | undefined;
+  #signal: AbortSignal | undefined;
+  readonly #listener = { abort(): void {} };
   readonly #waiting: (() => void)[] = [];
 
   abstract keeps(because: CloseReason): boolean;
@@ -64,8 +66,9 @@ export abstract class LeaseOwner implements Owner {
     return this.lease?.generation !== this.pool?.generation;
   }
 
-  /** `lease` is in use for the owner. */
-  protected own(pool: Pool, lease: Lease): void {
+  /** `lease` is in use for the owner. Its calls share one listener on their `signal`, which is slow to add. */
+  protected own(pool: Pool, lease: Lease, signal: AbortSignal): void {
+    pool.abortListeners.add(this.#signal = signal, this.#listener);
     this.pool = pool;
     this.lease = lease;
     lease.owner = this;
@@ -73,6 +76,7 @@ export abstract class LeaseOwner implements Owner {
 
   protected disown(): void {
     if (this.lease !== undefined) this.lease.owner = undefined;
+    if (this.#signal) this.pool?.abortListeners.delete(this.#signal, this.#listener);
     this.lease = this.pool = undefined;
     this.review();
   }

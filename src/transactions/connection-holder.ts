@@ -85,8 +85,8 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
     return this.endpoint && declaredId(this.endpoint.id);
   }
 
-  planOf({ text }: InsideCall): Plan {
-    return planFor(this.client.plans, text, this.client.dialect);
+  planOf(call: InsideCall): Plan {
+    return call.plan ??= planFor(this.client.plans, call.text, this.client.dialect);
   }
 
   /** Why the caller may not add a statement now. */
@@ -120,6 +120,7 @@ export abstract class ConnectionHolder<Terms extends HolderTerms = HolderTerms> 
     const { signal, settings, native, isSecondCopy } = next ?? call;
     return {
       text: call.text,
+      plan: call.plan,
       params: call.params,
       options: call.options,
       transfer: call.transfer,

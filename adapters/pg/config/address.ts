@@ -32,8 +32,10 @@ export function reportAddress(target: object, session: NativeSession): void {
       configurable: true,
       enumerable: true,
       get: () => addressOf(session)[name],
-      set(value: unknown) {
-        Object.defineProperty(target, name, { value, writable: true });
+      set(this: object, value: unknown) {
+        // The constructor of `pg.Client` assigns its defaults before its connection.
+        if (this !== target && !("connection" in this)) return;
+        Object.defineProperty(this, name, { value, writable: true, enumerable: true });
       },
     });
   }

@@ -9,6 +9,7 @@
 import { effectOf } from "../../../src/statement/functions/effects.ts";
 import { isKnown } from "../../../src/statement/functions/known-functions.ts";
 import type { Plan } from "../../../src/statement/statement-cache.ts";
+import { TextCache } from "../../../src/model/text-cache.ts";
 
 /** Statements that evaluate no expression. Of the definitions, those that fill or check a table do. */
 const RUNS_NOTHING =
@@ -16,7 +17,7 @@ const RUNS_NOTHING =
 /** Functions that run a string as SQL, and what `LITERALS` leaves of a nested comment. */
 const HAS_CODE = /_to_xml|ts_stat\b|ts_rewrite|connectby|crosstab|xpath_table|\/\*/i;
 const LITERALS =
-  /((?:"[^"]*")+)|(')[^']*'|(?<![\w$\x80-\uffff])((\$)(?!\d)[\w\x80-\uffff]*\$)[^]*?\3|--[^\n\r]*|\/\*(?:(?!\/\*)[^])*?\*\//g;
+  /((?:"[^"]*")+)|(')[^']*'|(?<![\w$\x80-\uffff])((\$)(?!\d)[\w\x80-\uffff]*\$)[^]*?\3|(?<![\w$.\x80-\uffff])\d+(?![\w.])|--[^\n\r]*|\/\*(?:(?!\/\*)[^])*?\*\//g;
 /** A word, a quoted name or an operator. In code a quote may be unpaired, so the search also goes on inside quotes. */
 const NAMES =
   /([a-z_\x80-\uffff][\w$\x80-\uffff]*)|((?:"[^"\0]*")+)|\d\w*|([-+*/<>=]{0,62}(?:[~!@#%^&|`?][-+*/<>=~!@#%^&|`?]*|[*/<>=])|[-+])/gi;
@@ -26,6 +27,9 @@ const BEFORE =
 /** What follows a qualifier, a function, and the type of an array or a literal. */
 const AFTER = /\s*(?:[.([']|\$(?!\d)|e')|/iy;
 
+/** The names of plain reads and writes, which many texts that differ only in their literals share. */
+const similar = new TextCache<readonly string[]>();
+
 /** The names of a statement. `except` is a function that the statement itself creates and drops. */
 export function namesOf(plan: Plan, except?: string): readonly string[] {
   const { text, effects = [], classification: { intent } } = plan;
@@ -33,6 +37,9 @@ export function namesOf(plan: Plan, except?: string): readonly string[] {
   const bare = (except ? text.replace(/\$\w*\$/g, " ") : text).replace(LITERALS, "$1$2$4 ");
   // A quote after a backslash may or may not end its string.
   let runs = effects.length === 0, isCode = HAS_CODE.test(bare) || text.includes("\\'");
+  const key = runs && !isCode ? intent + calls.join() + bare : undefined;
+  const known = key && similar.get(key);
+  if (known) return known;
   for (const one of effects) {
     const statement = text.slice(one.start, one.end);
     runs ||= !RUNS_NOTHING.test(statement) || one.verb === "alter" && callsUnknown(statement);
@@ -41,11 +48,13 @@ export function namesOf(plan: Plan, except?: string): readonly string[] {
   }
   if (!runs) return [];
   // In a list of column definitions, a type looks like an alias.
-  const isAll = isCode || /_to_record|xmltable|json_table/i.test(text);
+  const isAll = isCode || /_to_record|xmltable|json_table/i.test(bare);
   const names = namesIn(isCode ? text : bare, intent === "read" ? "r" : "w", "f", isAll);
   for (const name of calls) if (effectOf(name, "postgres") === undefined) names.add(`c${name}`);
   for (const kind of except ? "wfc" : "") names.delete(kind + except);
-  return [...names];
+  const all = [...names];
+  if (key) similar.set(key, all);
+  return all;
 }
 
 /** Whether a new default or check, which ALTER TABLE evaluates, calls a function that is not built in. */
