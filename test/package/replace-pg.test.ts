@@ -1,28 +1,15 @@
 /** The manual's recipe for a dependency that loads `pg` itself, on the packed package. */
 
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { run } from "../../scripts/step.ts";
 import { startCluster, whyNoCluster } from "../support/cluster/mod.ts";
 import { installPacked } from "./packed.ts";
 
-const RECIPE = `import { createRequire, registerHooks } from "node:module";
-import { pathToFileURL } from "node:url";
-import { Client, Pool } from "holdfast/pg";
-
-const require = createRequire(import.meta.url);
-Object.assign(require("pg"), { Client, Pool });
-const required = pathToFileURL(require.resolve("pg")).href;
-const imported = import.meta.resolve("holdfast/pg");
-registerHooks({
-  resolve(name, context, next) {
-    if (name !== "pg") return next(name, context);
-    const url = [...context.conditions].includes("import") ? imported : required;
-    return { url, shortCircuit: true };
-  },
-});
-`;
+const RECIPE = /```text\n(import \{ createRequire[^]*?)```/.exec(
+  readFileSync(new URL("../../docs/move-over.md", import.meta.url), "utf8"),
+)?.[1] ?? "";
 
 const FILES = {
   "replace-pg.mjs": RECIPE,
