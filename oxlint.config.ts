@@ -397,7 +397,7 @@ const config: OxlintConfig = {
       message: "A configuration of pg becomes a client of holdfast's own driver.",
     }),
     // pg-copy-streams speaks the protocol itself.
-    forbidImports(["adapters/pg/copy-stream.ts"], {
+    forbidImports(["adapters/pg/streams.ts"], {
       group: ["**/{connectors,stores,cloudflare,connector}/**", "**/mod.ts"],
       message:
         "The COPY of a client uses src/streaming/, adapters/copy/ and the driver's protocol/.",

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { isHoldfastError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { QueryOptions } from "../../src/options/call.ts";
 import type { Session } from "../../src/session.ts";
@@ -14,8 +13,9 @@ import {
   NativeSession,
   type RequestScope,
 } from "../../src/entries/native-session.ts";
-import { cancelledProcess, repeatCancel, type RunningStatements } from "./repeat-cancel.ts";
+import { isUsageError } from "./to-pg-error.ts";
 import { Catalog, CatalogCache } from "./state/catalog.ts";
+import { setTimeout } from "node:timers/promises";
 
 /** The options that `holdfast/pg` adds to those of `pg`. */
 export interface HoldfastPgOptions {
@@ -61,7 +61,8 @@ export class ClientFacts {
 
 /** Tracks the `pg` clients that share connections: per holdfast client, or per request in Workers. */
 export class ConnectionUsage {
-  readonly running: RunningStatements = new Map();
+  /** The statements running on reserved connections, keyed by backend process ID. */
+  readonly running: Map<number, object> = new Map();
   /** The number of connected clients. */
   clients = 0;
   /** Shared by the groups without a session of their own, so that many new clients read the catalog once. */
@@ -212,29 +213,57 @@ export class ClientGroup {
   checkReachable(): Promise<void> | undefined {
     // Skipped in Workers: the check would stop every request from pipelining its first statement with the login.
     if (this.request !== undefined) return undefined;
-    return this.#reached ??= this.#connectOnce().catch((error: unknown) => {
-      this.#reached = undefined;
-      throw error;
-    });
-  }
-
-  /** Opens a connection and releases it to the pool, where the first statement can reuse it. */
-  async #connectOnce(): Promise<void> {
     const timeoutMs = this.options.connectionTimeoutMillis || undefined;
-    try {
-      const connection = await this.session.reserve({
-        readPreference: "primaryPreferred",
-        timeoutMs,
+    // The connection goes to the pool, where the first statement can reuse it.
+    return this.#reached ??= this.session.reserve({ readPreference: "primaryPreferred", timeoutMs })
+      .then((reservation) => reservation.release(false))
+      .catch((error: unknown) => {
+        // A `UsageError` only means that the connector cannot reserve connections.
+        if (isUsageError(error)) return;
+        this.#reached = undefined;
+        throw error;
       });
-      await connection.release(false);
-    } catch (error) {
-      // A `UsageError` only means that the connector cannot reserve connections.
-      if (!isHoldfastError(error) || error.code !== "USAGE") throw error;
-    }
   }
 
   #nativeOf(session: Session): NativeSession {
     const native = new NativeSession(session);
     return this.request === undefined ? native : native.within(this.request);
+  }
+}
+
+/** Matches the call with a literal process ID, as Kysely writes it, or with a parameter. */
+const CANCEL = /\bpg_cancel_backend\s*\(\s*(?:(\d+)|\$1)\s*\)/i;
+/** The nth repeat waits n times this long (our choice: longer than a statement usually takes to reach the server). */
+const PAUSE_MS = 20;
+/**
+ * The maximum number of repeats. A statement that still runs afterwards is assumed to be cancelled but slow to stop.
+ */
+const MAX_REPEATS = 5;
+
+/** Returns the process ID that a statement passes to `pg_cancel_backend()`, or `undefined` if there is none. */
+export function cancelledProcess(text: string, [value]: readonly unknown[]): number | undefined {
+  const found = CANCEL.exec(text);
+  if (found === null) return undefined;
+  const processId = Number(found[1] ?? value);
+  return Number.isSafeInteger(processId) ? processId : undefined;
+}
+
+/**
+ * PostgreSQL ignores a cancel for an idle backend. With `pg`, opening a new connection delays the cancel enough. holdfast
+ * reuses an open connection, so the cancel can overtake the statement.
+ *
+ * Repeats the cancel while the same statement runs. Never rejects: the caller gets the result of the original cancel.
+ */
+export async function repeatCancel(
+  running: ConnectionUsage["running"],
+  processId: number,
+  send: (text: string, values: readonly unknown[]) => Promise<unknown>,
+): Promise<void> {
+  const statement = running.get(processId);
+  if (statement === undefined) return;
+  for (let times = 1; times <= MAX_REPEATS; times++) {
+    await setTimeout(times * PAUSE_MS, undefined, { ref: false });
+    if (running.get(processId) !== statement) return;
+    await send("select pg_catalog.pg_cancel_backend($1)", [processId]).catch(() => undefined);
   }
 }

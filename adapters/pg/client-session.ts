@@ -17,25 +17,28 @@ import type { RawRow, Result } from "../../src/model/result.ts";
 import type { Connection, TransactionState } from "../../src/ports/connector.ts";
 import { hasEffects } from "../../src/statement/session/code.ts";
 import type { Plan } from "../../src/statement/statement-cache.ts";
-import { ClientCancel } from "./client-cancel.ts";
+import {
+  ClientCancel,
+  type ReleaseAction,
+  type SessionListener,
+  SessionLoss,
+} from "./session-loss.ts";
 import type { ClientGroup } from "./client-group.ts";
-import type { BoundStatement, RunResult } from "./messages.ts";
+import { type BoundStatement, nextTick, type RunResult } from "./messages.ts";
 import { type HoldingClient, OwnConnection } from "./own-connection.ts";
 import { checkPrisma } from "./prisma-sessions.ts";
 import { ReservedStatements, type Statement } from "./reserved-statements.ts";
-import { type ReleaseAction, type SessionListener, SessionLoss } from "./session-loss.ts";
 import {
   CarriedSettings,
   type Evaluate,
   isAboutSetting,
   isRejection,
+  type SettingCommand,
   withCallers,
 } from "./settings/carried-settings.ts";
-import type { SettingCommand } from "./settings/commands.ts";
 import { checkedNeeds, needsOf, type SessionNeeds } from "./state/needs.ts";
-import { isTimeout, toPgError, toQueryTimeout } from "./to-pg-error.ts";
-import { withinLimits } from "./waiting/caller-limits.ts";
-import { nextTick } from "./waiting/next-tick.ts";
+import { isTimeout, isUsageError, toPgError } from "./to-pg-error.ts";
+import { withinLimits } from "./waiting/caller.ts";
 
 type Settle = (outcome: RunResult | undefined, error?: Error) => void;
 
@@ -193,10 +196,6 @@ export class ClientSession implements HoldingClient {
     return this.own.end()?.then(() => this.#cancel.destroy()) ?? void this.#cancel.destroy();
   }
 
-  lostState(error: Error, fatal: Error | undefined): void {
-    this.#lose(error, false, fatal);
-  }
-
   #send(statement: Statement): Promise<RunResult> {
     const { own } = this, { commands, readsSequence, isPlainRead, names } = statement.needs;
     // Without a connection of its own a read can be pipelined.
@@ -243,7 +242,7 @@ export class ClientSession implements HoldingClient {
       rejection = error;
     }
     return await this.#route(statement).catch((error: unknown) => {
-      throw isRefusal(error) ? rejection ?? error : error;
+      throw isUsageError(error) ? rejection ?? error : error;
     });
   }
 
@@ -364,7 +363,10 @@ export class ClientSession implements HoldingClient {
     this.#noteFailure(statement, error);
     this.#afterStatement(statement.needs);
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
-    if (limitMs && isTimeout(error)) return this.#settle?.(undefined, toQueryTimeout(error));
+    if (limitMs && isTimeout(error)) {
+      // The exact message of `pg`.
+      return this.#settle?.(undefined, new Error("Query read timeout", { cause: error }));
+    }
     const thrown: Error & { position?: string } = toPgError(error, this.#failures, redactErrors);
     if (script && thrown.position) thrown.position = `${script.originalPosition(+thrown.position)}`;
     this.#settle?.(undefined, thrown);
@@ -397,7 +399,7 @@ export class ClientSession implements HoldingClient {
     if (this.#cancel.isAborted) {
       if (state.isNeeded) {
         void own.reservation?.release(true);
-        return this.#lose(new Error("The caller aborted"), state.isInTransaction);
+        return this.lostState(new Error("The caller aborted"), undefined, state.isInTransaction);
       }
       own.unreserve();
       this.#cancel = new ClientCancel(this.#group.session.signal);
@@ -409,18 +411,14 @@ export class ClientSession implements HoldingClient {
     const { own } = this, wasOpen = own.state.isInTransaction;
     if (this.#loss !== undefined) return;
     if (!own.state.isNeeded && !own.reservation?.isLost) own.unreserve();
-    this.#lose(error, wasOpen || control?.movesBoundary === true);
+    this.lostState(error, undefined, wasOpen || control?.movesBoundary === true);
     if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
 
-  #lose(error: Error, endsTransaction: boolean, fatal?: Error): void {
+  lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
     // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
     const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
     const report = (): void => this.#listener.lost(fatal, mustBeHeard);
     this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
   }
-}
-
-function isRefusal(error: unknown): boolean {
-  return isHoldfastError(error) && error.code === "USAGE";
 }

@@ -10,16 +10,20 @@ import type pg from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
 import type { Session } from "../../src/session.ts";
-import { captureContext, runInCallerContext } from "./waiting/caller-context.ts";
+import { captureContext, runInCallerContext } from "./waiting/caller.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import { ClientConnection, type Membership, type PgQuery } from "./connection.ts";
-import { reportAddress } from "./config/address.ts";
-import { warnOfIgnored } from "./config/ignored-options.ts";
+import { reportAddress, warnOfIgnored } from "./config/given-client.ts";
 import { sharedSource, type Source } from "./config/owned-client.ts";
-import { copyConfig, isHoldfast, PgClient, type Resolved, type Server } from "./config/resolve.ts";
-import type { ClientConfig } from "./config/types.ts";
-import { emitSafely } from "./messages.ts";
-import { nextTick } from "./waiting/next-tick.ts";
+import {
+  type ClientConfig,
+  copyConfig,
+  isHoldfast,
+  PgClient,
+  type Resolved,
+  type Server,
+} from "./config/resolve.ts";
+import { emitSafely, nextTick } from "./messages.ts";
 
 /** The options of `new Client(db, options)`. The address and credentials are configured on the holdfast client instead. */
 export interface ClientOptions
@@ -94,17 +98,12 @@ function serverOf(client: pg.Client, config: ClientConfig): Server {
 const ONE_REQUEST = "In Workers a client of holdfast/pg belongs to one request: " +
   "create or check out one in each request, and keep only the Pool at module scope";
 
-/** How the clients of a pool find their group. */
-export interface PoolOfClients {
-  /** The group of a pool that was given a holdfast client or a session. */
-  given(): Membership | undefined;
-  /** The group for a client's configuration. */
-  join(server: Server): Membership;
-}
-
-/** Returns the class of a pool's clients. `base` may be the application's subclass of `pg.Client`. */
+/**
+ * Returns the class of a pool's clients. `base` may be the application's subclass of `pg.Client`. They join the `given`
+ * group if the pool was given a holdfast client or a session, or else the group for their configuration.
+ */
 export function clientClass(
-  pool: PoolOfClients,
+  pool: { given(): Membership | undefined; join(server: Server): Membership },
   base: typeof pg.Client = Client,
 ): typeof pg.Client {
   // An application's subclass receives even an ignored connection string, since it may use that.

@@ -9,27 +9,23 @@ import { EventEmitter } from "node:events";
 import { clearInterval, setImmediate, setInterval } from "node:timers";
 import type { BindConfig } from "pg";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
-import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller-context.ts";
+import { captureContext, type QueuedCall, runInCallerContext } from "./waiting/caller.ts";
 import type { ClientGroup } from "./client-group.ts";
 import { ClientSession } from "./client-session.ts";
 import type { ReleaseAction, SessionListener } from "./session-loss.ts";
-import { ClientSocket } from "./client-socket.ts";
+import { ChunkReader, ClientSocket, isCopyStream, runCopyStream } from "./streams.ts";
 import { type Source, toMs } from "./config/owned-client.ts";
-import { isCopyStream, runCopyStream } from "./copy-stream.ts";
 import { MAX_TIMEOUT_MS } from "../query-builders/session.ts";
 import {
   type BoundStatement,
   emitResult,
   emitSafely,
+  nextTick,
+  RowEvents,
   type RunResult,
   throwLater,
 } from "./messages.ts";
-import { parametersOf } from "./parameters.ts";
-import { RowEvents } from "./row-events.ts";
-import { ChunkReader } from "./chunk-reader.ts";
 import { fieldsOf, toPgError } from "./to-pg-error.ts";
-import { nextTick } from "./waiting/next-tick.ts";
-import { claimProcess, connectClient, ensureConnection } from "./process-id.ts";
 
 const NONE: readonly unknown[] = [];
 const STATUS = { idle: "I", open: "T", failed: "E" } as const;
@@ -70,7 +66,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   /** The Workers request that the client belongs to. */
   request: ClientGroup["request"];
   /** Removes the idle client from its pool. The pool assigns this function. */
-  leavePool: () => void = noop;
+  leavePool: () => void = () => {};
   /** Set after `leavePool`, because the catalog may show only later that the client has lost state. */
   reportToPool: ((fatal: Error | undefined) => void) | undefined;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
@@ -124,7 +120,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     try {
       const { group, session, reach } = this.membership;
       const unsubscribe = group.session.onClose(() => clearInterval(this.#keepAlive));
-      if (unsubscribe !== undefined) this.#keepAlive = setInterval(noop, MAX_TIMEOUT_MS);
+      if (unsubscribe !== undefined) this.#keepAlive = setInterval(() => {}, MAX_TIMEOUT_MS);
       group.count(1);
       this.#leaveGroup = () => {
         this.#leaveGroup = undefined;
@@ -132,7 +128,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
         unsubscribe?.();
       };
       const connect = (): Promise<void> =>
-        this.#isEnded ? Promise.resolve() : connectClient(group, session.own);
+        this.#isEnded ? Promise.resolve() : session.own.connect();
       const connected = reach?.()?.then(connect) ?? connect();
       connected.then(() => emitSafely(() => this.#connected(group)), fail);
     } catch (error) {
@@ -237,16 +233,11 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     else void cleared.then(() => nextTick(ended));
   }
 
-  /** Called when the client is checked out of the pool. */
-  acquire(): void {
-    this.#joined?.session.acquire();
-  }
-
   /** Takes a connection at checkout in case the application reads `client.processID`. Never rejects. */
   ensureConnection(): Promise<void> | undefined {
     // `connect()` has just tried.
     if (this.#checkouts++ === 0) return undefined;
-    return this.#joined && ensureConnection(this.#joined.group, this.#joined.session.own);
+    return this.#joined?.session.own.ensureConnection();
   }
 
   /** Called when the client is released to the pool. */
@@ -258,8 +249,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   claimProcess(): number | undefined {
     const joined = this.#isEnded ? undefined : this.#joined;
-    return this.#processId = joined && claimProcess(joined.group, joined.session.own) ||
-      this.#processId;
+    return this.#processId = joined?.session.own.claimProcess() || this.#processId;
   }
 
   notified({ channel, payload, processId }: Notification): void {
@@ -286,7 +276,7 @@ export class ClientConnection extends EventEmitter implements SessionListener {
     if (this.reportToPool !== undefined) return this.reportToPool(fatal);
     this.mustBeHeard = mustBeHeard;
     if (fatal !== undefined && !this.#isBusy) this.emit("errorMessage", fatal);
-    // With an open cursor, delay the end: a failed cursor must receive ReadyForQuery first (see `chunk-reader.ts`).
+    // With an open cursor, delay the end: a failed cursor must receive ReadyForQuery first (see `streams.ts`).
     if (this.#chunkReader === undefined) this.end();
     else setImmediate(() => this.end());
   }
@@ -364,4 +354,18 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   }
 }
 
-function noop(): void {}
+/**
+ * Returns the parameters as strings, bytes or nulls. Bytes are copied, because the caller may modify them before they
+ * are sent. Lone surrogates, which UTF-8 cannot encode, become U+FFFD, as with `pg`.
+ */
+function parametersOf({ values, valueMapper }: BindConfig): readonly unknown[] {
+  const given: readonly unknown[] = values ?? [];
+  // A loop is needed because `map` skips the holes of a sparse array.
+  const written = new Array<unknown>(given.length);
+  for (let i = 0; i < given.length; i++) {
+    const value: unknown = valueMapper === undefined ? given[i] : valueMapper(given[i], i);
+    if (typeof value === "string") written[i] = value.toWellFormed();
+    else written[i] = value instanceof Uint8Array ? new Uint8Array(value) : value ?? null;
+  }
+  return written;
+}

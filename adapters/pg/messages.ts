@@ -38,6 +38,11 @@ export interface RawStatementResult {
   readonly command?: string | undefined;
 }
 
+/** The result of a statement that has only a command tag. */
+export function commandResult(command: string): RawStatementResult {
+  return { command, rows: [], fields: [], rowsAffected: 0 };
+}
+
 /** The result of a single statement, or one result for each statement of a script. */
 export type RunResult = Result<RawRow> | readonly RawStatementResult[];
 

@@ -32,18 +32,18 @@ import type { ClientGroup } from "./client-group.ts";
 import type { SessionListener } from "./session-loss.ts";
 import { AppliedSettings } from "./settings/applied-settings.ts";
 import type { CarriedSettings } from "./settings/carried-settings.ts";
-import type { SessionNeeds } from "./state/needs.ts";
+import { type SessionNeeds, SessionStateTracker } from "./state/needs.ts";
 import type { Failure } from "../../src/model/failure.ts";
 import type { RawRow } from "../../src/model/result.ts";
 import type { HiddenEffects } from "./state/catalog.ts";
-import { SessionStateTracker } from "./state/tracker.ts";
-import { toFatalError } from "./to-pg-error.ts";
+import { LOST, toFatalError } from "./to-pg-error.ts";
 
 /** After this long without a statement, a checked-out client yields to waiting calls, which it may await (our choice). */
 const YIELD_MS = 500;
 /** The pause between two questions whether a lost session had a lock (our choice). */
 const RETRY_MS = 1_000;
-const LOST = "Connection terminated unexpectedly";
+/** The longest wait for a connection at checkout (our choice). After this time the client continues without one. */
+const CONNECT_MS = 1_000;
 const IN_DOUBT: HiddenEffects = { sets: true, holds: false, locks: false };
 
 /** The client that a connection is kept for. */
@@ -138,6 +138,52 @@ export class OwnConnection extends LeaseOwner {
     if (this.#sent !== undefined) this.take(...this.#sent);
     if (this.lease === undefined) this.#group.session.offerIdle(this);
     return this.lease !== undefined;
+  }
+
+  /** Implements `client.connect()`. Rejects if the database is unreachable. */
+  async connect(): Promise<void> {
+    // The database has been reached then. The first statement waits instead, within its caller's limits.
+    if (this.#group.session.isPrimaryBusy) return;
+    await this.#group.checkReachable();
+    // Grow the pool to one connection per client, as in `pg`.
+    if (this.#group.connectsEagerly) {
+      await this.#takeEarly(this.#group.session.growTowards(this.#group.usage.clients)).catch(
+        () => {},
+      );
+    }
+  }
+
+  /** Called at a later checkout. Returns `undefined` if there is nothing to wait for. Never rejects. */
+  ensureConnection(): Promise<void> | undefined {
+    if (this.lease !== undefined || this.isBusy) return undefined;
+    const availability = this.#group.session.primaryConnection;
+    // Take nothing if the checkout would have to queue for a connection. Also take nothing if a connection is idle, unless
+    // the application is known to read `processID`: another client could take the idle connection first.
+    const isUseful = availability === "new" ||
+      availability === "idle" && this.#group.facts.readsProcessIds;
+    return isUseful && this.#group.connectsEagerly ? this.#takeEarly().catch(() => {}) : undefined;
+  }
+
+  /**
+   * Provides `client.processID`, and pins the client to a connection until it ends. That getter cannot wait, so a checkout
+   * sees to it that one is open. `undefined`: none is available immediately.
+   */
+  claimProcess(): number | undefined {
+    this.#group.facts.readsProcessIds = true;
+    if (this.lease === undefined && !this.state.isNeeded) this.takeAny();
+    const processId = this.lease?.connection.processId;
+    if (processId !== undefined) this.state.sets = this.state.hadState = true;
+    return processId;
+  }
+
+  async #takeEarly(opened?: Promise<void>): Promise<void> {
+    const { session, options: { connectionTimeoutMillis } } = this.#group;
+    const timeoutMs = Math.min(CONNECT_MS, Math.ceil((connectionTimeoutMillis || Infinity) / 4));
+    if (opened) await Promise.race([opened, sleep(timeoutMs, undefined, { ref: false })]);
+    if (!session.isIdleInDoubt && this.takeAny()) return;
+    const reservation = await session.reserve({ timeoutMs }), { endpoint, lease } = reservation;
+    if (endpoint && lease && !this.lease && !this.isBusy) this.take(endpoint, lease);
+    await reservation.release(false);
   }
 
   async reserve(session: NativeSession, request: ReserveRequest): Promise<Reservation> {

@@ -12,16 +12,13 @@ import type { Session } from "../../src/session.ts";
 import { clientClass, connectionOf, joinShared } from "./client.ts";
 import { ClientGroup, type HoldfastPgOptions } from "./client-group.ts";
 import type { ClientConnection, Membership } from "./connection.ts";
-import { RequestPools } from "./request-pools.ts";
-import { reportAddress } from "./config/address.ts";
-import { warnOfIgnored } from "./config/ignored-options.ts";
-import { PoolServer } from "./config/pool-server.ts";
-import { ownSource, type Source } from "./config/owned-client.ts";
-import { copyConfig, isHoldfast } from "./config/resolve.ts";
-import type { PoolConfig } from "./config/types.ts";
+import { reportAddress, warnOfIgnored } from "./config/given-client.ts";
+import { PoolServer, type Source } from "./config/owned-client.ts";
+import { copyConfig, isHoldfast, type PoolConfig } from "./config/resolve.ts";
+import { LOST } from "./to-pg-error.ts";
 import { Checkouts } from "./waiting/checkouts.ts";
-import { followSuspension } from "./suspension.ts";
-import { nextTick } from "./waiting/next-tick.ts";
+import { nextTick } from "./messages.ts";
+import { quietly } from "../../src/model/quietly.ts";
 
 /** The options of `new Pool(db, options)`. The address and credentials are configured on the holdfast client instead. */
 export interface PoolOptions extends
@@ -59,13 +56,6 @@ export class Pool extends pg.Pool {
   /** Those of its clients, including removed ones whose server session is still being reset. */
   readonly #connections = new Set<ClientConnection>();
 
-  /** Creates a pool from a configuration of `pg`. It has its own holdfast client, which `end()` closes. */
-  constructor(config?: PoolConfig);
-  /**
-   * Creates a pool on a holdfast client, or on a session that all its queries then use, such as `db.session({
-   * readPreference: "nearest" })`. `end()` leaves the holdfast client open.
-   */
-  constructor(db: Holdfast | Session, options?: PoolOptions);
   constructor(first?: PoolConfig | Holdfast | Session, options: PoolOptions = {}) {
     if (first instanceof pg.Pool) {
       throw new UsageError("Expected a configuration of pg or a holdfast client, not a pool");
@@ -102,7 +92,7 @@ export class Pool extends pg.Pool {
   }
 
   #ensureStarted(): Membership {
-    return this.#started ?? this.#start(ownSource((this.#server as PoolServer).current));
+    return this.#started ?? this.#start((this.#server as PoolServer).createSource());
   }
 
   #membership(): Membership {
@@ -161,12 +151,15 @@ export class Pool extends pg.Pool {
           connection.reportToPool = (fatal) =>
             this.emit("error", terminated(client, fatal), client);
         }
-        remove(this, client);
+        checkouts.removeIdle(client);
       };
     });
     group.hasConnectHook = () =>
       this.listenerCount("connect") > 1 || this.options.onConnect !== undefined;
-    this.prependListener("acquire", (client: PoolClient) => connectionOf(client)?.acquire());
+    this.prependListener(
+      "acquire",
+      (client: PoolClient) => connectionOf(client)?.membership.session.acquire(),
+    );
     this.prependListener("release", (error: unknown, client: PoolClient) => {
       checkouts.released(client);
       const action = error ? "remove" : connectionOf(client)?.release() ?? "keep";
@@ -174,7 +167,7 @@ export class Pool extends pg.Pool {
       if (action !== "keep") Object.assign(client, { _ending: true });
       if (action === "lost") setImmediate(() => this.emit("error", terminated(client), client));
     });
-    followSuspension(this, group.session.client, (client) => remove(this, client));
+    checkouts.followSuspension();
   }
 
   /** Checks a client out of the pool. Call `client.release()` to return it. */
@@ -240,16 +233,71 @@ function whenConnected(client: PoolClient): PoolClient | Promise<PoolClient> {
 
 function noop(): void {}
 
-/** Creates the error for a lost connection, with the exact message of `pg` because libraries match on it. */
 function terminated(client: PoolClient, fatal?: Error): Error {
-  return Object.assign(fatal ?? new Error("Connection terminated unexpectedly"), { client });
+  return Object.assign(fatal ?? new Error(LOST), { client });
 }
 
-/** Removes an idle client in the same way as the idle timer of `pg.Pool`. */
-function remove(pool: pg.Pool, client: PoolClient): void {
-  const inner = pool as unknown as {
-    _remove(client: PoolClient, then: () => void): void;
-    _pulseQueue(): void;
-  };
-  inner._remove(client, () => inner._pulseQueue());
+/** The part of a pool that belongs to one request. */
+interface RequestPool {
+  readonly group: ClientGroup;
+  readonly pool: pg.Pool;
+}
+
+const COUNTS = ["totalCount", "idleCount", "waitingCount", "expiredCount"] as const;
+
+/**
+ * Gives each Workers request or Durable Object a separate `pg.Pool`, with its own clients, queue and `max`, which is
+ * garbage-collected with it. A request can be terminated at any moment without releasing its clients or firing its timers,
+ * which would exhaust a shared pool.
+ */
+class RequestPools {
+  readonly #pools = new WeakMap<object, RequestPool>();
+  readonly #group: ClientGroup;
+  readonly #shared: pg.Pool;
+  readonly #create: (group: ClientGroup) => pg.Pool;
+
+  /**
+   * `shared` is the application's pool. It emits the events of all requests and reports the current request's counts.
+   */
+  constructor(shared: pg.Pool, group: ClientGroup, create: (group: ClientGroup) => pg.Pool) {
+    this.#shared = shared;
+    this.#group = group;
+    this.#create = create;
+    for (const name of COUNTS) {
+      Object.defineProperty(shared, name, { get: () => this.#find()?.pool[name] ?? 0 });
+    }
+  }
+
+  /** Returns the current request's pool, creating it on first use. Throws a `UsageError` outside a request. */
+  open(): RequestPool {
+    const request = this.#group.runningRequest();
+    const known = this.#pools.get(request);
+    if (known !== undefined) return known;
+    const group = this.#group.within(request);
+    const pool = this.#create(group);
+    const emit = pool.emit.bind(pool);
+    pool.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+      emit(event, ...args);
+      return this.#shared.emit(event, ...args);
+    };
+    this.#pools.set(request, { group, pool });
+    return { group, pool };
+  }
+
+  /** Ends the current request's pool once its clients are released. A later query creates a new pool. */
+  async end(): Promise<void> {
+    const found = this.#find();
+    if (found?.group.request === undefined) return;
+    const { group: { request }, pool } = found;
+    this.#pools.delete(request);
+    // Let pending checkouts finish first, because an ended `pg.Pool` never serves them. In a Durable Object they may
+    // belong to other concurrent calls.
+    while (pool.waitingCount > 0) await pool.connect().then((last) => last.release(), () => {});
+    await pool.end();
+  }
+
+  #find(): RequestPool | undefined {
+    // There is no current request in global scope.
+    return quietly(() => this.#pools.get(this.#group.runningRequest()));
+  }
 }

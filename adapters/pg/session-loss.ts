@@ -8,17 +8,11 @@
 import { setImmediate } from "node:timers";
 import { isHoldfastError } from "../../src/errors.ts";
 import type { Notice, Notification } from "../../src/ports/connector.ts";
-import type { RawStatementResult } from "./messages.ts";
+import { commandResult, type RawStatementResult } from "./messages.ts";
 import { isTimeout } from "./to-pg-error.ts";
 
 const ROLLBACK = /^\s*rollback(?:\s+(?:work|transaction))?\s*;?\s*$/i;
 const TO_SAVEPOINT = /^\s*rollback\s+(?:(?:work|transaction)\s+)?to\b/i;
-const ROLLED_BACK: RawStatementResult = {
-  rows: [],
-  fields: [],
-  rowsAffected: 0,
-  command: "ROLLBACK",
-};
 
 /** Receives the asynchronous events of a client's connection: notifications, notices and connection loss. */
 export interface SessionListener {
@@ -75,11 +69,53 @@ export class SessionLoss {
     if (!this.#awaitsRollback || !ROLLBACK.test(text)) return undefined;
     this.#awaitsRollback = false;
     setImmediate(this.#report);
-    return ROLLED_BACK;
+    return commandResult("ROLLBACK");
   }
 
   /** Whether `text` is a nested transaction's `rollback to`, which must fail with the original error. */
   rethrowsFor(text: string): boolean {
     return this.#awaitsRollback && TO_SAVEPOINT.test(text);
   }
+}
+
+/** The one signal that cancels a client's statement, whether running or not yet sent. It cannot be reused after an abort. */
+export class ClientCancel {
+  /** Aborts when the client is destroyed, or when the signal of the pool or of the current caller aborts. */
+  readonly signal: AbortSignal;
+  readonly #controller = new AbortController();
+  #followed: AbortSignal | undefined;
+  #isDestroyed = false;
+
+  /** `poolSignal` is the signal of the session that the pool was created with. */
+  constructor(poolSignal: AbortSignal | undefined) {
+    const { signal } = this.#controller;
+    this.signal = poolSignal === undefined ? signal : AbortSignal.any([signal, poolSignal]);
+  }
+
+  /** Whether a caller's signal caused the abort. False after `destroy()`. */
+  get isAborted(): boolean {
+    return !this.#isDestroyed && this.#controller.signal.aborted;
+  }
+
+  /**
+   * Aborts `signal` when `callerSignal` aborts. Call `unfollow()` after the statement, because the client's next
+   * statement may have a different caller.
+   */
+  follow(callerSignal: AbortSignal | undefined): void {
+    this.#followed = callerSignal;
+    if (callerSignal?.aborted === true) this.#abort();
+    else callerSignal?.addEventListener("abort", this.#abort);
+  }
+
+  unfollow(): void {
+    this.#followed?.removeEventListener("abort", this.#abort);
+    this.#followed = undefined;
+  }
+
+  destroy(): void {
+    this.#isDestroyed = true;
+    this.#controller.abort();
+  }
+
+  readonly #abort = (): void => this.#controller.abort(this.#followed?.reason);
 }

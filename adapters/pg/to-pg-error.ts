@@ -50,11 +50,6 @@ function databaseError(
   return Object.assign(error, fieldsOf({ severity: "ERROR", ...report }, code), { cause });
 }
 
-/** Creates the error for an expired `query_timeout`, with the exact message of `pg`. */
-export function toQueryTimeout(cause: HoldfastError): Error {
-  return new Error("Query read timeout", { cause });
-}
-
 /** The fields of an error or a notice, as `pg` names and orders them. */
 export function fieldsOf(report: PartialServerReport, code: string | undefined): object {
   const { severity, detail, hint, internalQuery, where, schema, table, column } = report;
@@ -76,6 +71,10 @@ export function fieldsOf(report: PartialServerReport, code: string | undefined):
     line: report.line?.toString(),
     routine: report.routine,
   };
+}
+
+export function isUsageError(error: unknown): boolean {
+  return isHoldfastError(error) && error.code === "USAGE";
 }
 
 export function isTimeout(error: unknown): error is HoldfastError {

@@ -170,10 +170,8 @@ export class AttemptTimer implements Entry, WatchedWork {
   /** The time in which a stream or a COPY waits for the application is not the endpoint's. */
   #followProgress(now: number): void {
     const { transfer, startedAt, timeoutMs } = this.#attempt.operation;
-    const progress = transfer !== undefined && "progress" in transfer
-      ? transfer.progress
-      : undefined;
-    if (progress === undefined) return;
+    const progress = transfer && "progress" in transfer && transfer.progress;
+    if (!progress) return;
     const since = Math.max(startedAt, progress.waitsSince ?? now);
     this.#attempt.operation.deadlineAt = since + timeoutMs;
     this.runAt = this.#client.deadlineTimers.awake(now) - (now - since);

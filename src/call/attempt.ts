@@ -19,7 +19,6 @@ import { isAnswerInDoubt, isOnReplaced, primaryReplaced } from "./replaced-prima
 import { closeWindowIfDue } from "../health/adaptive-concurrency.ts";
 import { type Lease, noteStatement, type Waiter } from "../pool/lease.ts";
 import { recordCost, recordFailedCost } from "../pool/pipelining/record-cost.ts";
-import { pinConnection } from "./operation.ts";
 import type { Pool } from "../pool/pool.ts";
 import { asFailure } from "../pool/pool-failure.ts";
 import { handleAnswer } from "../health/probes/probe.ts";
@@ -123,7 +122,12 @@ export class Attempt<R> implements Waiter {
     else ended(endpoint.member.load, operation.serviceMs, now);
     handleAnswer(operation.scope, endpoint, lease.connection);
     if (pinnedConnection === undefined) this.release(lease);
-    else pinConnection(operation, endpoint, lease);
+    else {
+      // The connection is kept for the transaction's next statement.
+      if (pinnedConnection.lease !== lease) pinnedConnection.routedAs = operation;
+      pinnedConnection.lease = lease;
+      pinnedConnection.endpoint = endpoint;
+    }
     this.resolve(answer);
   }
 

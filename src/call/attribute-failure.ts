@@ -33,10 +33,23 @@ export function attributeFailure(
   client: CallClient,
   endpoint: HealthEndpoint,
   operation: Operation,
-  failed: ClassifiedFailure,
+  { outcome, message, failure }: ClassifiedFailure,
 ): void {
-  const { outcome, failure } = failed;
-  noteFailure(endpoint, operation, failed);
+  // For the error of later calls that find no endpoint. A refused statement is an answer: it shows that the endpoint works.
+  if (outcome.scope === "endpoint") {
+    recordFailedRequest(endpoint, failure);
+    const secrets = secretsOf(operation);
+    const said = saidBy(failure, secrets);
+    recordError(endpoint, {
+      kind: outcome.kind,
+      message: failure ? redact(failure, secrets) : message,
+      said,
+    });
+  } else if (outcome.scope === "statement") endpoint.lastError = undefined;
+  // A new client has no other sign that this endpoint was the primary, and is worth waiting for.
+  if (outcome.kind === "readOnly" && outcome.isThere && endpoint.answeredAt === -Infinity) {
+    endpoint.answeredAt = operation.now;
+  }
   tellAttempt(operation, endpoint, outcome);
   const isLine = outcome.kind === "disconnected" && outcome.scope === "endpoint" &&
     failure !== undefined && outcome.relayed === undefined;
@@ -59,31 +72,6 @@ export function reportAfterProbe(
     else reportEndpointFailure(scope.client, endpoint, "disconnected", context);
   });
   scope.keep(reported);
-}
-
-/**
- * Remembers why the endpoint failed, for the error of later calls that find no endpoint. A refused statement is an answer:
- * it shows that the endpoint works.
- */
-function noteFailure(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-  { outcome, message, failure }: ClassifiedFailure,
-): void {
-  if (outcome.scope === "endpoint") {
-    recordFailedRequest(endpoint, failure);
-    const secrets = secretsOf(operation);
-    const said = saidBy(failure, secrets);
-    recordError(endpoint, {
-      kind: outcome.kind,
-      message: failure ? redact(failure, secrets) : message,
-      said,
-    });
-  } else if (outcome.scope === "statement") endpoint.lastError = undefined;
-  // A new client has no other sign that this endpoint was the primary, and is worth waiting for.
-  if (outcome.kind === "readOnly" && outcome.isThere && endpoint.answeredAt === -Infinity) {
-    endpoint.answeredAt = operation.now;
-  }
 }
 
 /**

@@ -4,20 +4,12 @@
  * @module
  */
 
-import type { Answer } from "../model/result.ts";
 import { laneOf } from "../pool/pipelining/choose-lane.ts";
 import type { Operation } from "./state.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import { Attempt } from "./attempt.ts";
 import { EarlyAttempt } from "./early-attempt.ts";
 import { PipelinedAttempt } from "./pipelined-attempt.ts";
-
-/** Runs the call's statement on the endpoint. Rejects with an `AttemptError`. */
-export function attempt<R>(endpoint: HealthEndpoint, operation: Operation): Promise<Answer<R>> {
-  return new Promise((resolve, reject) => {
-    createAttempt<R>(endpoint, operation).start(resolve, reject);
-  });
-}
 
 export function createAttempt<R>(endpoint: HealthEndpoint, operation: Operation): Attempt<R> {
   const pool = operation.scope.poolOf(endpoint);

@@ -30,20 +30,6 @@ export function mayLock({ statement, pinnedConnection }: Operation): boolean {
     namesLock(statement.text);
 }
 
-/** Settles as `answer` does, once the locks have ended. */
-export async function endingLocks<T>(
-  answer: Promise<T>,
-  { scope }: Operation,
-  endpoint: HealthEndpoint,
-  connection: Connection,
-): Promise<T> {
-  try {
-    return await answer;
-  } finally {
-    await endLocks(scope, endpoint, connection);
-  }
-}
-
 /**
  * Does nothing where the next statement may reach another session, as behind a pooler. Never rejects: if it fails, the
  * locks end with the connection.

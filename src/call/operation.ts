@@ -8,7 +8,6 @@ import type { Secrets } from "../outcomes/redact.ts";
 import type { Answer } from "../model/result.ts";
 import type { RunText } from "../model/transfer.ts";
 import type { Connection, RunOptions, Step } from "../ports/connector.ts";
-import type { Lease } from "../pool/lease.ts";
 import type { HealthEndpoint } from "../health/state.ts";
 import type { Operation } from "./state.ts";
 import type { Pipeline } from "../pool/pipelining/pipeline.ts";
@@ -17,19 +16,6 @@ import { type RunRequest, send, sendText, statementRequest } from "../pool/send.
 /** The time left until the deadline; never negative. */
 export function remainingMs(operation: Operation, now: number): number {
   return Math.max(0, operation.deadlineAt - now);
-}
-
-/** Keeps the connection for the transaction's next statement. */
-export function pinConnection(
-  operation: Operation,
-  endpoint: HealthEndpoint,
-  lease: Lease,
-): void {
-  const { pinnedConnection } = operation;
-  if (pinnedConnection === undefined) return;
-  if (pinnedConnection.lease !== lease) pinnedConnection.routedAs = operation;
-  pinnedConnection.lease = lease;
-  pinnedConnection.endpoint = endpoint;
 }
 
 /** Runs the call's statement, script or batch. The rows of a batch or a script are the answers of its statements. */

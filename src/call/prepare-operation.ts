@@ -221,8 +221,8 @@ class CallOperation implements Operation {
     this.connectBy = this.now + this.connectTimeoutMs;
     this.signal = call.signal;
     this.trace = call.trace;
-    this.pinnedConnection = call.pinnedConnection;
-    this.breaks = call.breaks ?? call.pinnedConnection?.breaks;
+    this.pinnedConnection = pinned;
+    this.breaks = call.breaks ?? pinned?.breaks;
     this.options = call.native === undefined ? call.options : RAW;
     this.settings = call.settings;
     this.isolate = call.isolate;

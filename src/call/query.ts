@@ -15,8 +15,8 @@ import {
   presumeFor,
   withdrawPresumption,
 } from "./check-role.ts";
-import { attempt } from "./begin-attempt.ts";
-import { attemptHedged, mayHedge } from "./unanswered/hedge.ts";
+import { createAttempt } from "./begin-attempt.ts";
+import { HedgedRead, mayHedge } from "./unanswered/hedge.ts";
 import { awaitMeasurements } from "./await-measurements.ts";
 import { toResult } from "./to-result.ts";
 import { type Call, closedUnderway, prepareOperation } from "./prepare-operation.ts";
@@ -178,5 +178,10 @@ function attemptOnce<R>(
   if (isHedged ? hasHttp(client) : endpoint.connector.transport === "http") {
     operation.context ??= callerContext();
   }
-  return isHedged ? attemptHedged<R>(endpoint, operation) : attempt<R>(endpoint, operation);
+  return new Promise((resolve, reject) => {
+    const attempt = isHedged
+      ? new HedgedRead<R>(endpoint, operation)
+      : createAttempt<R>(endpoint, operation);
+    attempt.start(resolve, reject);
+  });
 }

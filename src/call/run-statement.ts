@@ -10,7 +10,7 @@ import { inTrace } from "../observability/trace.ts";
 import type { Lease } from "../pool/lease.ts";
 import { clientFailure } from "../pool/pool-failure.ts";
 import { roleQuestion } from "./check-role.ts";
-import { endingLocks, mayLock } from "./end-locks.ts";
+import { endLocks, mayLock } from "./end-locks.ts";
 import { runOn } from "./operation.ts";
 import type { Operation } from "./state.ts";
 import { mayLeak, refuseLeak } from "./refuse-session-state.ts";
@@ -66,7 +66,9 @@ function runTraced<R>(
   const answer = trace === undefined
     ? runWhenReady<R>(endpoint, lease, operation, start)
     : inTrace(trace, () => runWhenReady<R>(endpoint, lease, operation, start));
-  return mayLock(operation) ? endingLocks(answer, operation, endpoint, lease.connection) : answer;
+  if (!mayLock(operation)) return answer;
+  // oxlint-disable-next-line typescript/no-misused-promises -- `finally` waits for the promise, although its type omits that
+  return answer.finally(() => endLocks(operation.scope, endpoint, lease.connection));
 }
 
 function runWhenReady<R>(

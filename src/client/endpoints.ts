@@ -219,7 +219,8 @@ export function raiseDefaultPoolMax(client: ClientState, max: number): void {
   if (settings.isMaxDefault !== true || max <= (client.raisedPoolMax ?? settings.max)) return;
   client.raisedPoolMax = max;
   for (const endpoint of client.endpoints.values()) {
-    if (!endpoint.pool.raiseDefaultMax(max)) continue;
+    if (!endpoint.pool.limits.isMaxDefault) continue;
+    endpoint.pool.raiseMax(max);
     const { serviceTimes } = endpoint;
     serviceTimes.limits = { ...serviceTimes.limits, max };
     endpoint.limit = fullLimit(serviceTimes.limits);

@@ -277,7 +277,7 @@ export class NativeSession {
   /** Whether the primary's idle connection may have died while the process was frozen: `reserve` validates it. */
   get isIdleInDoubt(): boolean {
     const primary = this.#primary;
-    return primary?.pool.mayFreeze === true && primary.pool.isIdleInDoubt;
+    return primary?.pool.limits.mayFreeze === true && primary.pool.isIdleInDoubt;
   }
 
   /** Offers an idle connection to the primary, if there is one. */

@@ -161,7 +161,7 @@ export class IdleConnections {
     const now = this.#host.clock.now();
     const most = replaceable(this.#host);
     this.clear("lifetime", ({ expiresAt }) => expiresAt <= now, most);
-    const spare = Math.min(most, Math.max(0, sizeOf(this.#host.permits) - min));
+    const spare = Math.min(most, sizeOf(this.#host.permits) - min);
     const limit = idleTimeoutMs === 0 ? -Infinity : now - (isQuiet ? 0 : idleTimeoutMs);
     const kept = this.#host.watch.keepsOne?.() === true ? this.newest : undefined;
     this.clear("idle", (lease) => lease.idleSince <= limit && lease !== kept, spare);

@@ -13,7 +13,7 @@ import type { PoolCounts } from "./pool-counts.ts";
 
 /** The pool's limits. */
 export interface PoolLimits extends PermitLimits {
-  /** The application set no `max`: `Pool.raiseDefaultMax` may raise it. @default {false} */
+  /** The application set no `max`: `raiseDefaultPoolMax` may raise it. @default {false} */
   readonly isMaxDefault?: boolean;
   /** The application set no `maxConnecting`. @default {false} */
   readonly isMaxConnectingDefault?: boolean;

@@ -101,10 +101,6 @@ export class Pool implements PoolParts {
     return sizeOf(this.permits);
   }
 
-  get mayFreeze(): boolean {
-    return this.limits.mayFreeze === true;
-  }
-
   stats(): PoolStats {
     return poolStats(this.counts, this.permits, this.generation, this.clock.now());
   }
@@ -270,12 +266,10 @@ export class Pool implements PoolParts {
     this.#idle.unref();
   }
 
-  /** Raises the limit of connections; `false`: the application set it, so it stays. */
-  raiseDefaultMax(max: number): boolean {
-    if (this.limits.isMaxDefault !== true) return false;
+  /** Raises the limit of connections. */
+  raiseMax(max: number): void {
     this.permits.most = max;
     this.allow(max);
-    return true;
   }
 
   /** Sets how many connections may be in use at once. Those in use now stay so. */
@@ -350,7 +344,9 @@ export class Pool implements PoolParts {
     lease.generation = this.generation;
     lease.wasLent = because === "a failover left it";
     // Its last answer may have waited in a frozen process.
-    if (this.mayFreeze && this.#idle.isInDoubt({ idleSince: askedAt, heardAt: askedAt }, now)) {
+    if (
+      this.limits.mayFreeze && this.#idle.isInDoubt({ idleSince: askedAt, heardAt: askedAt }, now)
+    ) {
       void this.#idle.validate(lease);
     } else this.makeAvailable(lease, now);
   }

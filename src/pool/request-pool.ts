@@ -53,10 +53,7 @@ export class RequestPool extends Pool {
    * The limit of connections rises to `max`.
    */
   follow(max: number): void {
-    if (max > this.permits.most) {
-      this.permits.most = max;
-      this.allow(max);
-    }
+    if (max > this.permits.most) this.raiseMax(max);
     const { connector, pool } = this.#environment.endpoint;
     if (this.#connector === connector && this.#generation === pool.generation) return;
     this.#generation = pool.generation;

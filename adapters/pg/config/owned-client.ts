@@ -23,7 +23,7 @@ import {
   type Server,
   sharingKey,
 } from "./resolve.ts";
-import { NewClients, ServerLogin } from "./new-clients.ts";
+import { NewClients, ServerLogin } from "./logins.ts";
 
 /** What a pool or a `pg` client runs over. */
 export interface Source {

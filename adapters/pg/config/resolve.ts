@@ -11,7 +11,6 @@ import { OptionError } from "../../../src/errors.ts";
 import type { Holdfast } from "../../../src/holdfast.ts";
 import type { Session } from "../../../src/session.ts";
 import { createHash } from "node:crypto";
-import type pg from "pg";
 import type { ClientOptions } from "../../postgres/connect.ts";
 import type { PostgresOptions } from "../../postgres/config/options.ts";
 import type { HoldfastPgOptions } from "../client-group.ts";
@@ -113,18 +112,15 @@ export async function passwordOf(resolved: Resolved): Promise<string> {
   return (found ?? "") as string;
 }
 
-/** The private method of `pg.Client` that reads the password file, by its present and its earlier name. */
-type ReadsPasswordFile = Partial<
-  Record<"_getPassword" | "_checkPgPass", (done: () => void) => void>
->;
-
 function fromPasswordFile({ connectionParameters }: Resolved): Promise<unknown> {
-  const { _getPassword, _checkPgPass } = PgClient.prototype as ReadsPasswordFile;
+  // The private method that reads the password file, by its present and its earlier name.
+  const read: unknown = Reflect.get(PgClient.prototype, "_getPassword") ??
+    Reflect.get(PgClient.prototype, "_checkPgPass");
   return new Promise((found) => {
     const done = (): void => found(copy.password);
     // `pg` stores the password, and emits an error where there is no file system.
     const copy = { password: null, connectionParameters: { ...connectionParameters }, emit: done };
-    (_getPassword ?? _checkPgPass ?? done).call(copy, done);
+    Reflect.apply(typeof read === "function" ? read : done, copy, [done]);
   });
 }
 

@@ -16,9 +16,9 @@ import {
   settingsOf,
 } from "../../../src/model/session-settings.ts";
 import type { Connection } from "../../../src/ports/connector.ts";
-import type { SettingCommand } from "./commands.ts";
-import type { ExtendedScript } from "./extended-script.ts";
-import type { BoundStatement, RawStatementResult } from "../messages.ts";
+import { type BoundStatement, commandResult, type RawStatementResult } from "../messages.ts";
+import type { StatementEffects } from "../../../src/statement/session/session-use.ts";
+import type { Plan } from "../../../src/statement/statement-cache.ts";
 
 /** Such a name needs no escaping, and the server does not shorten it. */
 const NAME = /^[a-z_]\w{0,62}(?:\.[a-z_]\w{0,62})*$/i;
@@ -31,15 +31,14 @@ const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
   ["standard_conforming_strings", "on"],
 ]);
 
+export type Settings = SessionSettings | undefined;
+
 /** Runs a statement that leaves no state with the given settings, and resolves to its last result. */
-export type Evaluate = (
-  bound: BoundStatement,
-  settings: SessionSettings | undefined,
-) => Promise<Result<RawRow>>;
+export type Evaluate = (bound: BoundStatement, settings: Settings) => Promise<Result<RawRow>>;
 
 /** The carried settings of one client. */
 export class CarriedSettings {
-  current: SessionSettings | undefined;
+  current: Settings;
   /** Whether they had to be sent with the last statement, on a connection that could have kept them. */
   wereSent = false;
   /** The connections that may lead through a transaction pooler. An inconclusive test is too slow to repeat. */
@@ -48,7 +47,7 @@ export class CarriedSettings {
   script: ExtendedScript | undefined;
 
   /** Returns those that have to be sent with a statement on an unreserved connection. */
-  toSendOn(connection: Connection): SessionSettings | undefined {
+  toSendOn(connection: Connection): Settings {
     const missing = missingOn(connection, this.current);
     this.wereSent = missing !== undefined && connection.processId !== undefined;
     return missing;
@@ -61,7 +60,7 @@ export class CarriedSettings {
   async change(
     commands: readonly SettingCommand[],
     bound: BoundStatement,
-    { callers, onSession }: { callers: SessionSettings | undefined; onSession: boolean },
+    { callers, onSession }: { callers: Settings; onSession: boolean },
     evaluate: Evaluate,
   ): Promise<Result<RawRow> | RawStatementResult[] | undefined> {
     const onlyResets = commands.every(({ resets }) => resets);
@@ -95,9 +94,7 @@ export class CarriedSettings {
     // The role is applied last, so the login's own role must be allowed to set the others.
     if (dependsOnRole && !await canApply(next, evaluate)) return undefined;
     this.current = next;
-    return query
-      ? result
-      : commands.map(({ tag }) => ({ command: tag, rows: [], fields: [], rowsAffected: 0 }));
+    return query ? result : commands.map(({ tag }) => commandResult(tag));
   }
 }
 
@@ -153,7 +150,7 @@ export function setConfigText(assignments: readonly Assignment[], isLocal: boole
   return `select ${calls.join(", ")}`;
 }
 
-function canApply(settings: SessionSettings | undefined, evaluate: Evaluate): Promise<boolean> {
+function canApply(settings: Settings, evaluate: Evaluate): Promise<boolean> {
   const entries: Assignment[] = [["role", null], ...settings?.entries ?? []];
   const text = setConfigText(entries, true);
   return evaluate({ text, values: entries.flat(), protocol: "unnamed" }, undefined)
@@ -173,10 +170,7 @@ export function isAboutSetting({ sqlState = "", routine = "" }: HoldfastError): 
 }
 
 /** The settings without those that the server has reported with the same value. */
-export function missingOn(
-  connection: Connection | undefined,
-  settings: SessionSettings | undefined,
-): SessionSettings | undefined {
+export function missingOn(connection: Connection | undefined, settings: Settings): Settings {
   const missing = settings?.entries.filter(([name, value]) =>
     connection?.reported?.(name) !== value
   );
@@ -185,11 +179,108 @@ export function missingOn(
 }
 
 /** Adds the settings of the caller's holdfast session, which take precedence. */
-export function withCallers(
-  carried: SessionSettings | undefined,
-  callers: SessionSettings | undefined,
-): SessionSettings | undefined {
+export function withCallers(carried: Settings, callers: Settings): Settings {
   return carried && callers
     ? settingsOf(new Map([...carried.entries, ...callers.entries]))
     : carried ?? callers;
+}
+
+/** A statement whose only effect is to change settings. */
+export interface SettingCommand {
+  /** `SELECT`: a list of `set_config()` calls. `DISCARD`: DISCARD ALL. */
+  readonly tag: "SET" | "RESET" | "SELECT" | "DISCARD";
+  /** The name of each setting, or the index of the parameter that holds it. `all` stands for all settings. */
+  readonly names: readonly (string | number)[];
+  /** Whether it restores the default. */
+  readonly resets: boolean;
+  /** The statement with its effect limited to the transaction. Empty if it `resets`. */
+  readonly local: string;
+}
+
+/** For each statement, its command; `undefined` if it does something else, or more. */
+export function commandsOf(
+  { text, effects }: Plan,
+): readonly (SettingCommand | undefined)[] | undefined {
+  return effects?.map((statement) => commandOf(statement, text));
+}
+
+/** Whether the text is a DISCARD ALL. */
+export function discardsAll(plan: Plan): boolean {
+  return plan.effects?.length === 1 && plan.effects[0]?.changes[0]?.kind === "discard";
+}
+
+function commandOf(
+  { verb, end, changes, leavesState }: StatementEffects,
+  text: string,
+): SettingCommand | undefined {
+  if (leavesState === undefined) return undefined;
+  const names: (string | number)[] = [];
+  let local = "";
+  for (const change of changes) {
+    if (change.kind === "discard") return { tag: "DISCARD", names: ["all"], resets: true, local };
+    if (change.kind !== "set") return undefined;
+    const { name, scopeAt } = change, resets = change.value === null;
+    if (name === undefined || scopeAt === undefined) return undefined;
+    // A change of the user also ends a SET ROLE.
+    names.push(name, ...name === "session_authorization" ? ["role"] : []);
+    if (verb !== "select") {
+      if (!resets) local = `set local ${text.slice(scopeAt, end)}`;
+      return { tag: verb === "set" ? "SET" : "RESET", names, resets, local };
+    }
+    // As long as `false`, so positions in both texts are equal.
+    local += `${text.slice(local.length, scopeAt)}true `;
+  }
+  return local
+    ? { tag: "SELECT", names, resets: false, local: local + text.slice(local.length) }
+    : undefined;
+}
+
+/** Adds SET LOCAL statements to a script, from first to last, and takes them out of its results and error positions. */
+export class ExtendedScript {
+  readonly #source: string;
+  #head = "";
+  /** How much of the source is in `#head`. */
+  #copied = 0;
+  /** For each statement, whether it is the application's. */
+  readonly #isOriginal: boolean[] = [];
+  /** The start and the end of each addition. */
+  readonly #added: (readonly [number, number])[] = [];
+
+  constructor(source: string) {
+    this.#source = source;
+  }
+
+  get text(): string {
+    return this.#head + this.#source.slice(this.#copied);
+  }
+
+  /** Passes one statement of the source. */
+  keep(): void {
+    this.#isOriginal.push(true);
+  }
+
+  /** `at` is the start or the end of a statement of the source. */
+  add(at: number, settings: SessionSettings | undefined): void {
+    if (settings === undefined) return;
+    const sets = settings.entries.map((one) => `set local ${assignment(...one)}; `);
+    this.#head += this.#source.slice(this.#copied, at);
+    const start = this.#head.length;
+    this.#head += `; ${sets.join("")}`;
+    this.#copied = at;
+    this.#added.push([start, this.#head.length]);
+    this.#isOriginal.push(...sets.map(() => false));
+  }
+
+  originalResults<R>(results: readonly R[]): R[] {
+    return results.filter((_, at) => this.#isOriginal[at] !== false);
+  }
+
+  /** The server counts characters, from 1. */
+  originalPosition(position: number): number {
+    const before = Array.from(this.text).slice(0, position - 1).join("");
+    return this.#added.reduce(
+      (left, range) => left - Array.from(before.slice(...range)).length,
+      position,
+    );
+  }
 }

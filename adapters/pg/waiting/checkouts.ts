@@ -1,12 +1,12 @@
 /**
- * The callers that wait for a client of a `pg.Pool`. Each is served in its own asynchronous context. Those whose session
- * has a timeout or a signal wait no longer than that, and in the order of holdfast's own queue.
+ * The idle clients of a `pg.Pool`, and the callers that wait for one. Each is served in its own asynchronous context. Those
+ * whose session has a timeout or a signal wait no longer than that, and in the order of holdfast's own queue.
  *
  * @module
  */
 
 import type pg from "pg";
-import { type Queued, WaitQueue } from "../../../src/entries/native-session.ts";
+import { type Queued, suspensionOf, WaitQueue } from "../../../src/entries/native-session.ts";
 import { ExhaustedError } from "../../../src/errors.ts";
 import { MAX_TIMEOUT_MS } from "../../query-builders/session.ts";
 import type { ClientGroup } from "../client-group.ts";
@@ -28,19 +28,13 @@ interface Checkout extends Queued {
 }
 
 /** The private members of a `pg.Pool`. */
-export interface PgPool extends pg.Pool {
+interface PgPool extends pg.Pool {
   readonly _pendingQueue: PendingItem[];
   _clients: pg.PoolClient[];
   readonly _idle: readonly { client: pg.PoolClient }[];
   _remove(client: pg.PoolClient, then: () => void): void;
   _pulseQueue(): void;
   _isFull(): boolean;
-}
-
-/** Removes an idle client in the same way as the idle timer of `pg.Pool`. */
-export function removeIdle(given: pg.Pool, client: pg.PoolClient): void {
-  const pool = given as PgPool;
-  pool._remove(client, () => pool._pulseQueue());
 }
 
 export class Checkouts {
@@ -112,6 +106,43 @@ export class Checkouts {
     pool._pulseQueue();
   }
 
+  /** Removes an idle client in the same way as the idle timer of `pg.Pool`. */
+  removeIdle(client: pg.PoolClient): void {
+    this.#pool._remove(client, () => this.#pool._pulseQueue());
+  }
+
+  /**
+   * Supports `attachDatabasePool(pool)` of `@vercel/functions`, which delays the suspension of an instance until
+   * `idleTimeoutMillis` has ended the pool's clients. The holdfast client owns the real connections, including those of
+   * health checks, and must close them within that time. Has no effect outside a Vercel request.
+   *
+   * Every version of `attachDatabasePool` adds a `release` listener, so any `release` listener beside the pool's own one
+   * is treated as that call.
+   */
+  followSuspension(): void {
+    const pool = this.#pool, { client } = this.#group.session;
+    // Remove all idle clients before suspension. The pool's idle timer would leave up to `min` clients, and each may
+    // still hold a connection to preserve its settings.
+    const removeAllIdle = (): void => {
+      for (const idle of pool._idle.slice()) this.removeIdle(idle.client);
+    };
+    pool.on("release", () => {
+      client.suspension?.onPause.add(removeAllIdle);
+      client.suspension?.noteCall();
+    });
+    pool.on("remove", () => {
+      if (pool.totalCount === 0) client.suspension?.onPause.delete(removeAllIdle);
+    });
+    const attach = (event: unknown): void => {
+      const suspension = event === "release" ? suspensionOf(client) : undefined;
+      if (suspension === undefined) return;
+      suspension.idleMs = pool.options.idleTimeoutMillis || suspension.idleMs;
+      suspension.attach();
+    };
+    if (pool.listenerCount("release") > 2) attach("release");
+    (pool as NodeJS.EventEmitter).on("newListener", attach);
+  }
+
   get #now(): number {
     return this.#group.session.client.runtime.clock.now();
   }
@@ -122,12 +153,11 @@ export class Checkouts {
     const first = pending[0];
     if (first?.checkout === undefined || pool.ending) return first;
     if (pool.idleCount === 0 && pool._isFull()) return first;
-    const now = this.#now;
     const checkout = this.#queue.next() ?? first.checkout;
     const { item } = checkout;
     if (item !== first && this.#remove(item)) pending.unshift(item);
     checkout.stop?.();
-    checkout.heldAt = now;
+    checkout.heldAt = this.#now;
     const { callback } = item;
     item.callback = (error, client, done) => {
       if (client !== undefined) this.#holders.set(client, checkout);

@@ -38,22 +38,15 @@ export function mayHedge({ endpoints }: CallClient, operation: Operation): boole
     operation.preference.mode !== "primary" && operation.pinnedConnection?.lease === undefined;
 }
 
-/** As `attempt`. Afterwards `operation.endpoint` is the endpoint of the attempt that decided. */
-export function attemptHedged<R>(
-  endpoint: HealthEndpoint,
-  operation: Operation,
-): Promise<Answer<R>> {
-  return new Promise((resolve, reject) => {
-    new HedgedRead<R>(endpoint, operation, resolve, reject).start();
-  });
-}
-
-/** Nearly every read ends before `overdue`, and allocates nothing but this and its attempt. */
-class HedgedRead<R> implements OverdueListener {
+/**
+ * Starts as an `Attempt` does. Afterwards `operation.endpoint` is the endpoint of the attempt that decided. Nearly every
+ * read ends before `overdue`, and allocates nothing but this and its attempt.
+ */
+export class HedgedRead<R> implements OverdueListener {
   /** The call's state, which is also that of the first attempt. Each later attempt has a copy. */
   readonly #operation: Operation;
-  readonly #resolve: (answer: Answer<R>) => void;
-  readonly #reject: (reason: AttemptError) => void;
+  #resolve!: (answer: Answer<R>) => void;
+  #reject!: (reason: AttemptError) => void;
   readonly #first: Attempt<R>;
   #wasSuspect = false;
   /** The delay that the option `hedge` asks for, until it is over. */
@@ -64,24 +57,19 @@ class HedgedRead<R> implements OverdueListener {
   /** A copy was refused because it writes. */
   #isWrite = false;
 
-  constructor(
-    endpoint: HealthEndpoint,
-    operation: Operation,
-    resolve: (answer: Answer<R>) => void,
-    reject: (reason: AttemptError) => void,
-  ) {
+  constructor(endpoint: HealthEndpoint, operation: Operation) {
     this.#operation = operation;
-    this.#resolve = resolve;
-    this.#reject = reject;
     this.#first = createAttempt(endpoint, operation);
   }
 
-  start(): void {
+  start(resolve: Attempt<R>["resolve"], reject: Attempt<R>["reject"]): void {
+    this.#resolve = resolve;
+    this.#reject = reject;
     const { endpoint, operation, timer, operation: { scope: { client } } } = this.#first;
     this.#wasSuspect = isSuspect(client, endpoint);
     this.#delayMs = operation.hedge && client.hooks.hedging?.delayMs(endpoint, operation);
     timer.notify(this, operation.now + Math.min(LOOK_MS, this.#delayMs ?? LOOK_MS));
-    this.#first.start(this.#resolve, this.#reject);
+    this.#first.start(resolve, reject);
   }
 
   /** An attempt takes long: starts another one if that is due, and returns when to look again. */

@@ -64,7 +64,7 @@ export class LivenessCheck {
 
   /** Begins what is due, and returns the time until the next call. */
   run(now: number): number {
-    if (this.#silentSince !== undefined) this.#followSilence(now, now - this.#silentSince);
+    if (this.#silentSince !== undefined) this.#followSilence(now, this.#silentSince);
     if (now + 1 > this.#checkAt && !this.#attempt.isSettled) this.#check(now);
     const leftMs = this.#checkAt - now;
     // Thousands of calls may wait in the queue of an endpoint that answers.
@@ -93,10 +93,10 @@ export class LivenessCheck {
     const now = this.#silentAt = this.#attempt.operation.scope.runtime.clock.now();
     this.#silentSince ??= now;
     this.#backAt = Infinity;
-    if (!this.#attempt.isSettled) this.#followSilence(now, now - this.#silentSince);
+    if (!this.#attempt.isSettled) this.#followSilence(now, this.#silentSince);
   }
 
-  #followSilence(now: number, silentMs: number): void {
+  #followSilence(now: number, since: number): void {
     const { endpoint, operation, lease } = this.#attempt;
     const { scope, scope: { client } } = operation;
     const { timeoutMs } = client.settings.probe;
@@ -112,7 +112,7 @@ export class LivenessCheck {
       : this.#isReplaced(lease) || canGoOnElsewhere(endpoint, operation, now);
     if (leaves && this.#leave()) return;
     // No other call and no timer may be there to find the endpoint's return, or its successor.
-    const pauseMs = pauseByAge(silentMs, REPLACEMENT_CHECK_MS, timeoutMs);
+    const pauseMs = pauseByAge(now - since, REPLACEMENT_CHECK_MS, timeoutMs);
     for (const one of client.endpoints.values()) {
       const matters = one === endpoint || endpoint.member.role !== "replica" ||
         one.health.state !== "alive";

@@ -9,6 +9,7 @@
 
 import type { Failure } from "../../model/failure.ts";
 import type { Lease } from "../../pool/lease.ts";
+import type { Pool } from "../../pool/pool.ts";
 import { askOverAny } from "../../health/probes/ask-over-any-connection.ts";
 import { noResponse } from "../../pool/pool-failure.ts";
 import { wait } from "../../async/wait.ts";
@@ -58,7 +59,7 @@ export async function findLost(
   const since = doubtedAt - Math.max(FRESH_MS, sharedCheckMs(endpoint, operation, doubtedAt));
   if (!(await seemsLost(attempt, lease, since, APART_MS))) return undefined;
   if (!(await seemsLost(attempt, lease, doubtedAt + APART_MS - FRESH_MS))) return undefined;
-  closeIdleSince(scope, endpoint, doubtedAt);
+  closeIdleSince(scope.poolOf(endpoint), doubtedAt);
   return noResponse(
     `The connection to endpoint "${endpoint.id}" was dropped silently: the endpoint answers, but is not running the statement`,
   );
@@ -124,14 +125,13 @@ function askEndpoint(
 }
 
 /** Closes connections that have been idle since `limit`: they may be lost in the same way, and the next call would hang. */
-function closeIdleSince(scope: CallScope, endpoint: HealthEndpoint, limit: number): void {
-  const pool = scope.poolOf(endpoint);
+function closeIdleSince(pool: Pool, limit: number): void {
   const kept: Lease[] = [];
   for (let lease = pool.takeIdle("probe"); lease !== undefined; lease = pool.takeIdle("probe")) {
     if (lease.idleSince <= limit) pool.destroy(lease, "failed validation");
     else kept.push(lease);
   }
-  for (const lease of kept.reverse()) pool.putBack(lease, scope.runtime.clock.now());
+  for (const lease of kept.reverse()) pool.putBack(lease, pool.clock.now());
 }
 
 /** The approximate size of the call in bytes. */

@@ -299,6 +299,6 @@ function settlePool(client: HealthClient, endpoint: HealthEndpoint, askedAt: num
   const lease = pool.takeIdle("probe");
   if (lease === undefined) return;
   // The process may have been frozen before it read the answer.
-  lease.heardAt = pool.mayFreeze ? askedAt : clock.now();
+  lease.heardAt = pool.limits.mayFreeze ? askedAt : clock.now();
   pool.putBack(lease, clock.now());
 }

@@ -139,10 +139,10 @@ export function countUse(permits: Permits): void {
   if (permits.inUse > permits.peakInUse) permits.peakInUse = permits.inUse;
 }
 
-/** How many more connects may be under way, whether they are needed or not. */
+/** How many more connects may be under way, whether they are needed or not. Negative above the limit. */
 function room(permits: Permits, { min, maxConnecting }: PermitLimits): number {
   const most = Math.min(permits.most, Math.max(permits.allowed, min)) - sizeOf(permits);
-  return Math.max(0, Math.min(most, maxConnecting - permits.connecting));
+  return Math.min(most, maxConnecting - permits.connecting);
 }
 
 /** Whether one more connect could begin, if a caller wanted it. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { cancelledProcess, repeatCancel } from "../../../adapters/pg/repeat-cancel.ts";
+import { cancelledProcess, repeatCancel } from "../../../adapters/pg/client-group.ts";
 
 test.each([
   ["select pg_cancel_backend(41)", [], 41],

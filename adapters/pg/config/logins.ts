@@ -14,12 +14,19 @@ import { classifyFailure } from "../../../src/outcomes/classify-failure.ts";
 import { constants } from "node:os";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Answer } from "../../../src/model/result.ts";
-import type { Connection, Connector } from "../../../src/ports/connector.ts";
+import type { Connection, Connector, ConnectorProblem } from "../../../src/ports/connector.ts";
 import { isWorkerd } from "../../postgres/connection/workerd.ts";
 import { Logins } from "../../postgres/connector/logins.ts";
 import { LOST, toFatalError } from "../to-pg-error.ts";
-import { connectorOf } from "./connector.ts";
-import type { Resolved, Server } from "./resolve.ts";
+import { passwordOf, type Resolved, type Server } from "./resolve.ts";
+import { isIP, type Socket } from "node:net";
+import { addressesOf, isKnownToScaleToZero } from "../../postgres/config/addresses.ts";
+import { isHyperdriveHost, warnOfCache } from "../../postgres/config/hyperdrive.ts";
+import type { LoginQuery } from "../../postgres/config/options.ts";
+import { formatHostPort } from "../../postgres/config/primary-conninfo.ts";
+import type { TlsPlan } from "../../postgres/config/tls.ts";
+import { opener } from "../../postgres/connector/open.ts";
+import { connectorTo } from "../../postgres/postgres.ts";
 
 /** Admits the new `pg` clients of one holdfast client. */
 export class NewClients {
@@ -86,7 +93,7 @@ export class NewClients {
   /** The present defaults, if a connection is idle. The sessions behind a pooler are older than any client anyway. */
   async #askIdle(endpoint: EndpointState, login: ServerLogin): Promise<string | undefined> {
     const [lease] = endpoint.pool.leases;
-    if (!login.reportsDefaults || lease?.isViaPooler !== false) return undefined;
+    if (login.defaults === undefined || lease?.isViaPooler !== false) return undefined;
     if (!endpoint.pool.hasIdle) await this.#client.scope.pending.probes.get(endpoint);
     return await askOverAny(this.#client.scope, endpoint, askDefaults, () => false).catch(() =>
       undefined
@@ -132,7 +139,7 @@ export class ServerLogin {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #credentialsError: unknown;
   /** The defaults of the latest login, and whether open connections may have others. */
-  #defaults: string | undefined;
+  defaults: string | undefined;
   #isMixed = false;
   hasSucceeded = false;
 
@@ -141,18 +148,12 @@ export class ServerLogin {
     const answered = (answer: Answer | Failure): void => {
       if (!(answer instanceof Failure)) this.#note(textOf(answer));
     };
-    const plain = this.#plain = connectorOf(current, {
-      logins: this.#backoff,
-      loginQuery: isWorkerd ? undefined : { text: DEFAULTS, answered },
-      onPasswordError: (error) => this.#credentialsError = error,
-    });
+    const query = isWorkerd ? undefined : { text: DEFAULTS, answered };
+    const onPasswordError = (error: unknown) => this.#credentialsError = error;
+    const plain = this.#plain = connectorOf(current, this.#backoff, query, onPasswordError);
     const connect: Connector["connect"] = async (options) =>
       this.#take() ?? await plain.connect(options);
     this.connector = { ...plain, connect };
-  }
-
-  get reportsDefaults(): boolean {
-    return this.#defaults !== undefined;
   }
 
   /** Resolves to the defaults, or rejects with a `Failure`. Concurrent callers share one attempt. */
@@ -187,12 +188,12 @@ export class ServerLogin {
     this.#kept = await this.#plain.connect({ timeoutMs, signal, asksRole: !this.hasSucceeded });
     this.hasSucceeded = true;
     this.#timer = setTimeout(() => void this.#take()?.close(), signal.aborted ? 0 : KEEP_MS);
-    return this.#defaults;
+    return this.defaults;
   }
 
   #note(defaults: string): void {
-    this.#isMixed ||= (this.#defaults ?? defaults) !== defaults;
-    this.#defaults = defaults;
+    this.#isMixed ||= (this.defaults ?? defaults) !== defaults;
+    this.defaults = defaults;
   }
 
   #take(): Connection | undefined {
@@ -246,4 +247,93 @@ function toConnectError(cause: Failure, { host, port }: Resolved): Error {
   const [, ofTls] =
     /^The connection failed \(\w+\): (.*?)(?:\. Give its |$)/s.exec(cause.message) ?? [];
   return toFatalError(cause, cause) ?? error(ofTls ?? cause.message, { code: cause.code });
+}
+
+/** The driver's default. The probes find a dead connection, and a program cannot observe them otherwise. */
+const KEEP_ALIVE_MS = 60_000;
+
+/**
+ * Creates a connector that connects as `pg` would. It bypasses the driver's own reading of URLs and variables, which has
+ * libpq's meanings. `current` is asked again at each login, because programs rotate passwords and certificates.
+ */
+function connectorOf(
+  current: () => Server,
+  logins: Logins,
+  loginQuery: LoginQuery | undefined,
+  onPasswordError: (error: unknown) => void,
+): Connector {
+  const { config, resolved } = current();
+  const { host } = resolved;
+  const port = String(resolved.port);
+  const { user, database, ...startup } = resolved.getStartupConf();
+  const { cached, scalesToZero = isKnownToScaleToZero(host) } = config.holdfast ?? {};
+  const keepAliveMs = config.keepAlive === false
+    ? 0
+    : config.keepAliveInitialDelayMillis || KEEP_ALIVE_MS;
+  const problems: ConnectorProblem[] = [];
+  const tls = (name: string): TlsPlan => tlsOf(resolved, name);
+  const [address] = addressesOf({ host, port }, keepAliveMs, tls, problems);
+  if (host.includes(",")) {
+    problems.push({
+      path: "host",
+      value: "a list",
+      allowed: "one host, and others in holdfast.replicas",
+    });
+  }
+  // In the startup message a NUL ends a value, and what follows would be read as another parameter.
+  for (const [path, text] of Object.entries({ database, ...startup })) {
+    if (!String(text).includes("\0")) continue;
+    problems.push({ path, value: "a NUL character", allowed: "a text without one" });
+  }
+  const isHyperdrive = isHyperdriveHost(host);
+  if (isHyperdrive) warnOfCache({ cached });
+  const isFollowed = !isHyperdrive && !host.startsWith("/");
+  const target = {
+    address: { ...address, ...(config.stream && { dial: () => dial({ config, resolved }) }) },
+    others: [],
+    sessionType: undefined,
+    hyperdrive: isHyperdrive
+      ? { binding: undefined, cached: cached ?? true, fresh: undefined }
+      : undefined,
+    database,
+    user,
+    password: undefined,
+    async credentials() {
+      const login = current().resolved;
+      if (!login.user) throw new TypeError("name a user in the configuration, or in PGUSER");
+      target.address.tls = tlsOf(login, address.host);
+      const password = passwordOf(login);
+      password.catch(onPasswordError);
+      return { user: login.user, password: await password };
+    },
+    bindsChannel: config.enableChannelBinding ? "prefer" as const : false,
+    prepare: true,
+    scalesToZero,
+    followAt: isFollowed ? formatHostPort({ host, port }) : undefined,
+    startup,
+    loginQuery,
+    types: {},
+    timestamp: undefined,
+    transform: undefined,
+    onNotice: undefined,
+  };
+  return connectorTo(target, problems, () => opener(target, logins));
+}
+
+function tlsOf({ ssl, sslNegotiation }: Resolved, host: string): TlsPlan {
+  if (!ssl) return { on: false };
+  // `pg` makes `key` non-enumerable.
+  const given = typeof ssl === "object" ? { ...ssl, ...(ssl.key && { key: ssl.key }) } : {};
+  const options = { host, ...given, ...(isIP(host) === 0 && { servername: host }) };
+  // In Workers the options have no effect with `pg`, and `node:tls` would refuse them.
+  return { on: true, orClear: false, direct: sslNegotiation === "direct", options, own: {} };
+}
+
+/** Opens the socket of the option `stream`, as the connector of Cloud SQL provides it. */
+function dial({ config: { stream, keepAlive }, resolved: { host, port, ssl } }: Server): Socket {
+  const socket = Reflect.apply(stream as () => Socket, undefined, [{ ssl, keepAlive }]) as Socket;
+  socket.setNoDelay(true);
+  if (host.startsWith("/")) socket.connect(`${host}/.s.PGSQL.${port}`);
+  else socket.connect(port, host);
+  return socket;
 }

@@ -1,12 +1,25 @@
 /**
- * Runs the COPY statement of a pg-copy-streams stream. Outside a transaction the COPY is wrapped in one, so that
- * nothing is committed unless the stream finishes.
+ * Runs the queries that transfer their data in chunks: cursors, and the streams of pg-copy-streams.
  *
  * @module
  */
 
-import { AsyncResource } from "node:async_hooks";
 import { EventEmitter } from "node:events";
+import { setImmediate } from "node:timers";
+import {
+  type BoundStatement,
+  emitColumns,
+  emitCommand,
+  emitRows,
+  emitSafely,
+  nextTick,
+  type RawStatementResult,
+} from "./messages.ts";
+import type { Answer } from "../../src/model/result.ts";
+import { SqlCursor } from "../../src/streaming/sql-cursor.ts";
+import type { ClientGroup } from "./client-group.ts";
+import type { ClientSession } from "./client-session.ts";
+import { AsyncResource } from "node:async_hooks";
 import { UsageError } from "../../src/errors.ts";
 import { Activity } from "../../src/streaming/activity.ts";
 import { refuseConnector } from "../../src/streaming/host.ts";
@@ -15,16 +28,148 @@ import { CopyOut } from "../copy/copy-out.ts";
 import { withoutData } from "../copy/redact.ts";
 import { directionOf } from "../copy/statement.ts";
 import * as MESSAGE from "../postgres/protocol/message-types.ts";
-import type { ClientGroup } from "./client-group.ts";
-import type { ClientSession } from "./client-session.ts";
-import {
-  type BoundStatement,
-  emitCommand,
-  emitSafely,
-  type RawStatementResult,
-} from "./messages.ts";
 import type { Buffer } from "node:buffer";
 import type { Sink } from "../../src/model/transfer.ts";
+
+const IDLE_TIMEOUT = "idle_in_transaction_session_timeout";
+
+let cursors = 0;
+
+/**
+ * Emulates the server's responses to a cursor: each Flush returns the requested rows, and Sync closes the portal. It
+ * uses the SQL cursor of `db.stream` directly, because a stream reads ahead, and `pg-cursor` runs only the rows it asks for.
+ */
+export class ChunkReader {
+  readonly #emitter: EventEmitter;
+  readonly #session: ClientSession;
+  readonly #statement: BoundStatement;
+  readonly #cursor: SqlCursor;
+  #ownsTransaction = false;
+  readonly #end: () => void;
+  #requestedRows: number | undefined;
+  /** The value of `IDLE_TIMEOUT` before the cursor first waited for its reader. */
+  #idleTimeout: string | undefined;
+  #isDescribed = false;
+  #isReading = false;
+  #isSynced = false;
+  #hasFailed = false;
+
+  /** `end` is called when the next query may run. */
+  constructor(
+    emitter: EventEmitter,
+    { group, session }: { readonly group: ClientGroup; readonly session: ClientSession },
+    statement: BoundStatement,
+    end: () => void,
+  ) {
+    this.#emitter = emitter;
+    this.#session = session;
+    this.#statement = statement;
+    this.#cursor = new SqlCursor(group.session.planOf(statement.text), `holdfast_${++cursors}`);
+    this.#end = end;
+  }
+
+  /** `rows` is the limit of the Execute message before the Flush, if there was one. 0 means all rows. */
+  flush(rows?: number): void {
+    this.#requestedRows = rows ?? this.#requestedRows;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    // Wait a tick: a new cursor is often read immediately, and one fetch then returns both columns and rows.
+    nextTick(() => void this.#read());
+  }
+
+  sync(): void {
+    this.#isSynced = true;
+    this.flush();
+  }
+
+  async #read(): Promise<void> {
+    // Loop because an event listener may synchronously request more rows or close the cursor.
+    while (
+      !this.#isSynced && !this.#hasFailed &&
+      (this.#requestedRows !== undefined || !this.#isDescribed)
+    ) {
+      const count = this.#requestedRows === 0 ? Infinity : this.#requestedRows ?? 0;
+      this.#requestedRows = undefined;
+      try {
+        if (!this.#isDescribed) await this.#open();
+        const chunk = await this.#cursor.fetch(count, this.#run);
+        if (chunk.rows.length >= count) this.#idleTimeout ??= await this.#suspendIdleTimeout();
+        emitSafely(() => this.#emitChunk(chunk, count));
+      } catch (error) {
+        this.#fail(error);
+      }
+    }
+    this.#isReading = false;
+    if (!this.#isSynced) return;
+    try {
+      const { isQuery, name } = this.#cursor;
+      if (this.#ownsTransaction) await this.#run(this.#hasFailed ? "rollback" : "commit");
+      else if (this.#isDescribed && !this.#hasFailed) {
+        if (isQuery) await this.#run(`close ${name}`);
+        if (this.#idleTimeout) {
+          await this.#run(`set local ${IDLE_TIMEOUT} = '${this.#idleTimeout}'`);
+        }
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+    // After an error, pg-cursor's `close()` waits for ReadyForQuery, which `#end` emits. Delay the message as a network
+    // round trip would, so that it does not arrive before `close()` is listening.
+    if (this.#hasFailed) setImmediate(this.#end);
+    else this.#end();
+  }
+
+  async #open(): Promise<void> {
+    const cursor = this.#cursor, { text, values: params } = this.#statement;
+    if (cursor.isQuery && this.#session.transactionState === "idle") {
+      await this.#run("begin");
+      this.#ownsTransaction = true;
+    }
+    await cursor.open({ text, params }, this.#run).catch((error: Error & { position?: string }) => {
+      if (error.position) error.position = String(Number(error.position) - cursor.prefix.length);
+      throw error;
+    });
+  }
+
+  /** A session with a suspended portal is not idle, but one between two FETCHes is. Resolves to "" without a timeout. */
+  async #suspendIdleTimeout(): Promise<string> {
+    if (this.#session.transactionState !== "open") return "";
+    const value = (await this.#run(`show ${IDLE_TIMEOUT}`)).rows[0]?.[0];
+    if (typeof value !== "string" || value === "0") return "";
+    await this.#run(`set local ${IDLE_TIMEOUT} = 0`);
+    return value;
+  }
+
+  /** An unnamed statement has one result, whose rows are raw. */
+  readonly #run = async (text: string, values: readonly unknown[] = []): Promise<Answer> => {
+    const result = await this.#session.run({
+      ...this.#statement,
+      text,
+      values,
+      protocol: "unnamed",
+    });
+    return ("rows" in result ? result : result.at(-1)) as unknown as Answer;
+  };
+
+  #emitChunk(chunk: Answer, count: number): void {
+    const emitter = this.#emitter;
+    if (!this.#isDescribed) {
+      this.#isDescribed = true;
+      if (chunk.fields.length > 0 || chunk.rows.length > 0) emitColumns(emitter, chunk);
+      else emitter.emit("noData", { name: "noData" });
+    }
+    if (count === 0) return;
+    emitRows(emitter, chunk.rows);
+    if (chunk.rows.length < count) emitCommand(emitter, chunk);
+    else emitter.emit("portalSuspended", { name: "portalSuspended" });
+  }
+
+  #fail(error: unknown): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    emitSafely(() => this.#emitter.emit("errorMessage", error));
+  }
+}
 
 /** A pg-copy-streams object, which is both a `pg` query and a Node stream. */
 export interface CopyStream extends EventEmitter {
@@ -74,6 +219,7 @@ export async function runCopyStream(
     else stream.once("close", drop);
     const handler = socket.copyIn ?? new CopyOut(socket.sinkFor(activity, caller));
     const transfer = { kind: "copy", handler, progress: activity } as const;
+    // Nothing is committed unless the stream finishes.
     if (begins) await control("begin");
     activity.awaitServer();
     const result = await session.run({ ...bound, transfer });
