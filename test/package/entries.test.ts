@@ -65,7 +65,7 @@ const MOST: Readonly<Record<string, number>> = {
   "./memory": 8_900,
   "./neon": 38_500,
   "./opentelemetry": 1_600,
-  "./pg": 99_000,
+  "./pg": 96_500,
   "./planetscale": 15_000,
   "./postgres": 69_600,
   "./postgres-js": 27_500,

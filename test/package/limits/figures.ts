@@ -1,4 +1,4 @@
-/** The figures of commit 6af7372, above which CI fails. Lower them after a gain; never raise them. */
+/** The figures above which CI fails. Lower them after a gain; never raise them. */
 
 /** Lines and bytes may exceed their figures by this share. */
 export const SIZE_ROOM_RATIO = 0.01;
@@ -15,52 +15,52 @@ type Work = readonly [calls: number, promises: number, statements: number];
 /** For one operation of one caller. */
 export const WORK: Readonly<Record<string, Readonly<Record<string, Work>>>> = {
   "connect()": {
-    "select": [425, 5, 1],
-    "insert": [385, 6, 1],
-    "transaction": [1429, 85, 4],
-    "new text": [898, 5, 1],
-    "new texts in a transaction": [2637, 85, 7],
+    "select": [392, 5, 1],
+    "insert": [349, 6, 1],
+    "transaction": [1276, 80, 4],
+    "new text": [782, 5, 1],
+    "new texts in a transaction": [2158, 80, 5],
   },
   "connect() with a replica": {
-    "select": [434, 5, 1],
-    "insert": [387, 6, 1],
-    "transaction": [1441, 85, 4],
-    "new text": [907, 5, 1],
-    "new texts in a transaction": [2644, 85, 7],
+    "select": [400, 5, 1],
+    "insert": [351, 6, 1],
+    "transaction": [1288, 80, 4],
+    "new text": [791, 5, 1],
+    "new texts in a transaction": [2165, 80, 5],
   },
-  // The exception: 6af7372 has 442 calls and 5 promises, but ran a nested `db.sql` alone. Now it starts a microtask later.
+  // It starts a microtask later than `db.query`, so that it can be nested.
   "db.sql": {
-    "select": [446, 8, 1],
+    "select": [414, 8, 1],
   },
   "sessionPerRequest": {
-    "select": [555, 16, 1],
-    "insert": [526, 17, 1],
-    "transaction": [1570, 96, 4],
-    "new text": [1032, 16, 1],
-    "new texts in a transaction": [2778, 96, 7],
+    "select": [514, 16, 1],
+    "insert": [481, 17, 1],
+    "transaction": [1408, 91, 4],
+    "new text": [908, 16, 1],
+    "new texts in a transaction": [2290, 91, 5],
   },
   "holdfast/pg": {
-    "checkout and select": [815, 17, 1],
-    "checkout and insert": [923, 24, 1],
-    "select": [833, 11, 1],
-    "insert": [941, 18, 1],
-    "transaction": [2600, 118, 4],
-    "new text": [1276, 11, 1],
-    "new texts in a transaction": [3470, 118, 4],
+    "checkout and select": [681, 17, 1],
+    "checkout and insert": [642, 17, 1],
+    "select": [703, 11, 1],
+    "insert": [666, 11, 1],
+    "transaction": [2018, 88, 4],
+    "new text": [1078, 11, 1],
+    "new texts in a transaction": [2794, 88, 4],
   },
   "holdfast/kysely": {
-    "select": [703, 29, 1],
-    "insert": [607, 30, 1],
-    "transaction": [2177, 167, 4],
+    "select": [668, 29, 1],
+    "insert": [567, 30, 1],
+    "transaction": [1992, 152, 4],
   },
   "Kysely on holdfast/pg": {
-    "select": [1048, 37, 1],
-    "insert": [1091, 44, 1],
-    "transaction": [3146, 196, 4],
+    "select": [914, 37, 1],
+    "insert": [810, 37, 1],
+    "transaction": [2564, 166, 4],
   },
   "Drizzle on holdfast/pg": {
-    "select": [1041, 20, 1],
-    "insert": [1087, 26, 1],
-    "transaction": [3099, 143, 4],
+    "select": [913, 20, 1],
+    "insert": [812, 19, 1],
+    "transaction": [2517, 113, 4],
   },
 };

@@ -34,9 +34,9 @@ describe.skipIf(whyNoCluster() !== undefined)("a resent read", () => {
   /** Sends a read that hangs and three behind it in one pipeline, and lets that stall. */
   async function stall(client: Client, ask: Ask, text: string) {
     await client.warm(text, [0, "pass"]);
+    await client.settle(Promise.all(Array.from({ length: 8 }, () => ask(READ, [0, "pass"]))));
     // holdfast/pg pipelines a read only after it has looked up its names.
     await client.settle(ask(text, [0, "pass"]));
-    await client.settle(Promise.all(Array.from({ length: 8 }, () => ask(READ, [0, "pass"]))));
     await client.settle(client.idle());
     await clear();
     const before = client.pool.pipelined ?? 0;
