@@ -461,7 +461,8 @@ export class Session implements AsyncDisposable {
       throw error;
     } finally {
       const hasWritten = executed !== "no" &&
-        (!call || (call.intent ?? this.planOf(call.text).classification.intent) !== "read");
+        (!call || !call.intent && call.plan?.classification.intent === "write" ||
+          (call.intent ?? this.planOf(call.text).classification.intent) !== "read");
       if (hasWritten) this.#reads.written(executed === "unknown");
     }
   }

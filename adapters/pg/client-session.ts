@@ -122,13 +122,11 @@ export class ClientSession implements HoldingClient {
 
   /** Adds what the catalog says of the statement's names. It is asked only if the statement's way depends on that. */
   #checkAndSend({ plan, bound, needs }: Statement): Promise<RunResult> {
-    const { own } = this, { catalog, session } = this.#group;
+    const { own } = this, { catalog } = this.#group;
     const send = (hidden = catalog.effectsOf(needs.names)): Promise<RunResult> =>
       this.#send(this.#running = { plan, bound, needs: checkedNeeds(needs, hidden) });
     if (own.reservation || needs.connection || needs.readsSequence) return send();
-    const usesOwn = this.#staysOnPrimary ||
-      plan.classification.intent === "write" && !session.hasHttp;
-    if (usesOwn && !this.#sendsSettings) return send();
+    if (this.#staysOnPrimary && !this.#sendsSettings) return send();
     const known = catalog.effectsOf(needs.names), asks = !known && !catalog.isPaused;
     if (!asks && own.state.unchecked.size === 0) return send(known);
     const asked = own.check(false).then(() => asks ? catalog.lookUp(needs.names) : known);
@@ -193,7 +191,9 @@ export class ClientSession implements HoldingClient {
   end(): Promise<void> | undefined {
     // Reset before aborting. An abort drops the connection, whose locks then remain until the server notices.
     if (this.#running) this.#cancel.destroy();
-    return this.own.end()?.then(() => this.#cancel.destroy()) ?? void this.#cancel.destroy();
+    const cleared = this.own.end();
+    if (cleared === undefined) this.#cancel.destroy();
+    return cleared?.then(() => this.#cancel.destroy());
   }
 
   #send(statement: Statement): Promise<RunResult> {
@@ -253,6 +253,7 @@ export class ClientSession implements HoldingClient {
     const wantsSettings = carried !== undefined && this.#wantsSettings(plan);
     const isReserved = own.reservation || this.#loss || wantsSettings || this.#needsReserved(needs);
     const stayed = !isReserved && this.#staysOnPrimary;
+    own.running = own.state.isInTransaction ? undefined : needs;
     own.stays ||= !needs.isPlainRead;
     if (isReserved) return this.#runReserved(statement, wantsSettings);
     const isUnchecked = own.expect(needs);
@@ -419,6 +420,8 @@ export class ClientSession implements HoldingClient {
     // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
     const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
     const report = (): void => this.#listener.lost(fatal, mustBeHeard);
+    // The catalog may show the lock only after the loss of other state was reported.
+    if (this.#loss && mustBeHeard) nextTick(report);
     this.#loss ??= new SessionLoss(error, endsTransaction, this.#cancel.isAborted, report);
   }
 }

@@ -5,7 +5,6 @@
  */
 
 import type { EventEmitter } from "node:events";
-import { setImmediate } from "node:timers";
 import type pg from "pg";
 import { UsageError } from "../../src/errors.ts";
 import type { Holdfast } from "../../src/holdfast.ts";
@@ -203,8 +202,7 @@ function withOverrides(base: typeof pg.Client): typeof pg.Client {
       const emit = (): boolean => super.emit(event, ...args);
       const isHeard = this.listenerCount(event) > 0;
       if (isHeard || connection.mustBeHeard) emitSafely(emit);
-      // After a failed statement, the connection may end before the session reports what it has lost.
-      else setImmediate(() => connection.mustBeHeard && !this._ending && emit());
+      else connection.reportLater = () => connection.mustBeHeard && !this._ending && emit();
       return isHeard;
     }
 

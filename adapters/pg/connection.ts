@@ -67,8 +67,8 @@ export class ClientConnection extends EventEmitter implements SessionListener {
   request: ClientGroup["request"];
   /** Removes the idle client from its pool. The pool assigns this function. */
   leavePool: () => void = () => {};
-  /** Set after `leavePool`, because the catalog may show only later that the client has lost state. */
-  reportToPool: ((fatal: Error | undefined) => void) | undefined;
+  /** Called if it turns out only after the end that the client has lost state. */
+  reportLater: ((fatal: Error | undefined) => void) | undefined;
   /** Lets the pool replace the client before its release. `undefined`: the client is in no `Pool`. */
   freePlace: (() => void) | undefined;
   /** Set by `end()` while it resets or closes the server session. */
@@ -273,8 +273,10 @@ export class ClientConnection extends EventEmitter implements SessionListener {
 
   /** Ends the connection after the server session is lost. `pg` reports the unexpected end as an error. */
   lost(fatal: Error | undefined, mustBeHeard: boolean): void {
-    if (this.reportToPool !== undefined) return this.reportToPool(fatal);
-    this.mustBeHeard = mustBeHeard;
+    this.mustBeHeard ||= mustBeHeard;
+    const { reportLater } = this;
+    this.reportLater = mustBeHeard ? undefined : reportLater;
+    if (this.#isEnded) return reportLater?.(fatal);
     if (fatal !== undefined && !this.#isBusy) this.emit("errorMessage", fatal);
     // With an open cursor, delay the end: a failed cursor must receive ReadyForQuery first (see `streams.ts`).
     if (this.#chunkReader === undefined) this.end();

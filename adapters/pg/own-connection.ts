@@ -80,12 +80,13 @@ export class OwnConnection extends LeaseOwner {
   /** Whether the pool would have closed the connection. */
   #isOutdated = false;
   #isEnded = false;
+  #watching: Promise<void> | undefined;
   #hasLostState = false;
   /** Which connection of the running statement becomes the client's own. */
   #takes: "any" | "socket" | "primary" | undefined;
   /** Where that statement runs, if the client could keep that connection. */
   #sent: Parameters<OwnConnection["take"]> | undefined;
-  #running: SessionNeeds | undefined;
+  running: SessionNeeds | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #group: ClientGroup;
   readonly #client: HoldingClient;
@@ -218,7 +219,7 @@ export class OwnConnection extends LeaseOwner {
 
   /** A statement begins. A client that is never idle gives way to other callers here. `shares`: any connection will do. */
   begin(mayYield: boolean, shares: boolean): void {
-    if (this.#timer !== undefined) this.#timer = void clearTimeout(this.#timer);
+    if (this.#timer) this.#stopTimer();
     if (this.reservation?.isLost && !this.state.isNeeded) this.unreserve();
     this.isBusy = true;
     if (!mayYield || this.lease?.state !== "idle") return;
@@ -229,7 +230,6 @@ export class OwnConnection extends LeaseOwner {
   /** Announces an ordinary call. Returns whether it may leave or need state of which nothing is known. */
   expect(needs: SessionNeeds): boolean {
     const isUnchecked = needs.names.length > 0 || this.state.unchecked.size > 0;
-    this.#running = needs;
     this.#takes = isUnchecked || this.possibleLoss
       ? "socket"
       : needs.isPlainRead
@@ -272,16 +272,17 @@ export class OwnConnection extends LeaseOwner {
   /** A statement has ended. */
   finish(needs: SessionNeeds): void {
     if (this.lease !== undefined) this.state.noteRun(needs);
-    else if (this.#sent && this.#running?.names.length) {
+    else if (this.#sent && this.#takes === "socket") {
       this.mayHaveLost(needs.names, new Error(LOST));
     }
-    this.#sent = this.#running = undefined;
+    this.#sent = this.running = undefined;
     this.isBusy = false;
   }
 
   /** Gives up, between statements, what the client no longer needs. */
   settle(isReleased: boolean): void {
     const { state, reservation } = this, group = this.#group;
+    if (isReleased && this.#timer) this.#stopTimer();
     if (isReleased) this.stays = state.hasDefinedState = false;
     // Leave one connection for other callers.
     if (state.isPresent) group.session.raiseDefaultPoolMax(group.usage.clients + 1);
@@ -313,8 +314,9 @@ export class OwnConnection extends LeaseOwner {
       return true;
     }
     const error = diedIdle(endpoint, endedBy)("no"), fatal = toFatalError(endedBy, error);
-    // A retry gets the carried settings only for itself, which would hide a value that it sets.
-    if (this.#running && this.applied.isOnSession) state.noteRun(this.#running);
+    // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
+    const { running } = this;
+    if (running && (running.isPlainRead || this.applied.isOnSession)) state.noteRun(running);
     if (state.isPresent && !this.reservation) {
       this.mayHaveLost([], error, fatal);
       this.#hasLostState = true;
@@ -323,7 +325,7 @@ export class OwnConnection extends LeaseOwner {
       this.mayHaveLost([...state.unchecked], error, fatal);
       // The question would wake a database that has just gone to sleep.
       const asks = state.hasUncheckedCalls || !endpoint.connector.scalesToZero;
-      if (!this.isBusy && asks) void this.#watchLoss(state.hasUncheckedCalls);
+      if (!this.isBusy && asks) this.#watching = this.#watchLoss(state.hasUncheckedCalls);
     }
     this.disown();
     setImmediate(() => this.#client.reconsider());
@@ -340,6 +342,11 @@ export class OwnConnection extends LeaseOwner {
       this.#timer = undefined;
       if (this.isWanted) void this.#group.session.keep(this.check(true));
     }, this.stays ? YIELD_MS : 0);
+  }
+
+  #stopTimer(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
   }
 
   /** Finds out whether the idle connection has state. With `frees`, it goes back to the pool if not. Never rejects. */
@@ -381,8 +388,11 @@ export class OwnConnection extends LeaseOwner {
     if (this.isBusy) void this.reservation?.release(true);
     this.begin(false, false);
     this.#isEnded = true;
+    const watching = this.state.isNeeded && !this.lease && this.#watching;
     this.state.sets = this.state.holds = false;
     this.unreserve();
+    // The end may close the holdfast client, which the question about a lost lock needs.
+    if (watching) return Promise.race([watching, sleep(RETRY_MS, undefined, { ref: false })]);
     return this.lease && this.#group.session.keep(this.#freeWhenIdle());
   }
 

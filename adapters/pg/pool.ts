@@ -148,8 +148,7 @@ export class Pool extends pg.Pool {
       // remove the client. `leavePool` lets the client remove itself.
       connection.leavePool = () => {
         if (!connection.membership.session.isOver) {
-          connection.reportToPool = (fatal) =>
-            this.emit("error", terminated(client, fatal), client);
+          connection.reportLater = (fatal) => this.emit("error", terminated(client, fatal), client);
         }
         checkouts.removeIdle(client);
       };

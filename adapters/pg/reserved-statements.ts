@@ -13,7 +13,7 @@ import type { Plan } from "../../src/statement/statement-cache.ts";
 import type { ClientGroup } from "./client-group.ts";
 import type { BoundStatement, RunResult } from "./messages.ts";
 import type { OwnConnection } from "./own-connection.ts";
-import type { SessionNeeds } from "./state/needs.ts";
+import { needsOf, type SessionNeeds } from "./state/needs.ts";
 
 const COMMITS = /\b(?:commit|end)\b/i;
 
@@ -54,7 +54,9 @@ export class ReservedStatements {
   ): Promise<RunResult> {
     const { state, applied } = this.#own, { session, usage: { running } } = this.#group;
     const { evaluation } = bound, callers = this.#settingsFor(plan, given);
-    const mayMove = !state.isNeeded && !needs.readsSequence;
+    // The second copy of a read is rolled back, with what its view has set.
+    const wouldLose = needs.effects.sets && needsOf(plan).isPlainRead;
+    const mayMove = !state.isNeeded && !needs.readsSequence && !wouldLose;
     if (!state.isInTransaction && !applied.isCurrent(forSession)) {
       await applied.update(reservation, forSession, { ...this.#optionsOf(bound, plan), mayMove });
     }

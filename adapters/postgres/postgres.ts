@@ -14,6 +14,7 @@ import { forgetServers } from "./connector/known-servers.ts";
 import { Logins } from "./connector/logins.ts";
 import { type Connect, opener } from "./connector/open.ts";
 import { atBinding } from "./config/at-binding.ts";
+import { MAX_PARAMS } from "./connection/limits.ts";
 import { toHosts } from "./connection/several-hosts.ts";
 
 /** A connector to one PostgreSQL server. */
@@ -88,6 +89,7 @@ export function connectorTo(
     types: target.types,
     // Behind Hyperdrive a transaction is not sent in one write: how Hyperdrive would pool and cache it is unknown.
     runsSteps: target.hyperdrive === undefined,
+    maxParams: MAX_PARAMS,
     problems,
     scalesToZero: target.scalesToZero,
     serverAddress: serverAddressOf(target),

@@ -65,6 +65,7 @@ export class EarlyAttempt<R> extends PipelinedAttempt<R> {
       });
     }
     this.#early?.take?.();
+    // oxlint-disable-next-line typescript/no-misused-promises -- `finally` waits for the promise, although its type omits that
     return this.#early?.answer.finally(() => operation.native?.onSent?.(endpoint, lease)) ??
       super.send(lease);
   }

@@ -46,17 +46,17 @@ export async function refuseNativeLeak(
     throw leakFailure(endpoint, lending, after);
   }
   if (staysOpen) pinned.uncommitted = after;
-  if (!plan.left) return;
-  const lending = client.hasWarnedOfPooler
+  // The test needs further server sessions, and open transactions may hold them all.
+  const lending = client.hasWarnedOfPooler || staysOpen || connection.inTransaction
     ? knownLending(endpoint, connection)
     : await lendingFor(endpoint, connection, operation);
   if (lending === "lent" && namesLock(plan.text)) scope.poolOf(endpoint).sharesLocks = true;
-  if (lending === "kept" || client.hasWarnedOfPooler) return;
+  if (lending === "kept" || staysOpen || client.hasWarnedOfPooler) return;
   client.hasWarnedOfPooler = true;
   warn(
     client,
-    `endpoint "${endpoint.id}" is a pooler: ${plan.left.by} runs, but in transaction mode other clients ` +
-      "share the session and its advisory locks (docs/pgbouncer.md)",
+    `endpoint "${endpoint.id}" is a pooler, and a client uses session state. In transaction mode other clients ` +
+      "share the session, its advisory locks included (docs/pgbouncer.md)",
   );
 }
 

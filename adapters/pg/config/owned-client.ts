@@ -53,7 +53,7 @@ const DRIVER: Driver = {
 
 const shared = new Map<string, Owned & { users: number }>();
 /** By database, so that a read on a replica sees the writes of other pools, and of clients that have ended. */
-const writes = new Map<string, SharedWrites>();
+const writes = new Map<string, SharedWrites & { hasWarned: boolean }>();
 
 /** Finds or creates the holdfast client of a configuration. Its last user closes it. */
 export function sharedSource(server: Server): Source {
@@ -101,14 +101,20 @@ function create(current: () => Server, countClients?: () => number): Owned {
       },
     })
   );
-  const written = entryOf(writes, `${host}:${port}/${database}`, () => ({ count: 0 }));
+  const written = entryOf(
+    writes,
+    `${host}:${port}/${database}`,
+    () => ({ count: 0, hasWarned: false }),
+  );
   const { bookmarks, client } = db.sessionOfTools.internals;
   if (bookmarks !== undefined) bookmarks.own.shared = written;
+  client.hasWarnedOfPooler = written.hasWarned;
   return {
     db,
     // In Workers a login belongs to one request, and is sent together with its first statement.
     reach: isWorkerd ? undefined : new NewClients(client, logins, countClients).admit,
     async close() {
+      written.hasWarned ||= client.hasWarnedOfPooler === true;
       const { underway, next = underway } = client.scope.pending.positionQueries;
       if (next !== undefined) await wait(client, undefined, POSITION_MS, next);
       await Promise.all([close(db), ...logins.map((login) => login.close())]);

@@ -154,7 +154,9 @@ function entryOf(key: string, rows: readonly CatalogRow[], askedAt: number): Ent
       : !/^(?:plpg)?sql$/.test(language);
     entry.sets ||= sets || isVolatile && isOpaque;
     entry.holds ||= holds;
-    entry.locks ||= holds && /advisory_lock|\blisten\b/i.test(code);
+    // A function that also unlocks is taken to need its lock only while it runs.
+    entry.locks ||= /\blisten\b/i.test(code) ||
+      /advisory_lock/i.test(code) && !/advisory_unlock/i.test(code);
     // A trigger builds a table's name from its own table, its arguments, or a prefix in its source.
     const built = targets && /execute/i.test(code) ? targets.replaceAll("\\000", " ") : "";
     for (const next of namesIn(built, "p", "p", true)) entry.names.add(`${next}_`);

@@ -209,7 +209,8 @@ export class SessionStateTracker implements HiddenEffects {
   /** Records the known effects of a statement, before it runs. */
   note({ effects, mayFreeResources, changesSchema, definesState, isControl }: SessionNeeds): void {
     this.sets ||= this.hasDefinedState && !changesSchema && !isControl;
-    this.#add(effects, mayFreeResources);
+    // A rollback undoes a LISTEN.
+    this.#add(effects, mayFreeResources || effects.locks && this.isInTransaction);
     this.hasDefinedState ||= definesState;
   }
 

@@ -75,9 +75,10 @@ export function readSteps(
 ): StateStep[] {
   const verb = wordAt(span, span.from);
   if (verb in TAKES_BACK) {
-    return span.tokens.slice(span.from + 1, span.to).map(({ text }) =>
-      `${TAKES_BACK[verb]} ${text}`
-    );
+    // A table of another schema is not the temporary one of that name.
+    return span.tokens.slice(span.from + 1, span.to).filter((_, at, all) =>
+      !isMark(all[at - 1], ".") || isTemporarySchema(span, span.from + at - 1)
+    ).map(({ text }) => `${TAKES_BACK[verb]} ${text}`);
   }
   const settings = changes.flatMap((change) => settingSteps(verb, change));
   if (!use || UNSEEN.test(verb)) return settings.filter((step) => typeof step === "string");

@@ -7,6 +7,7 @@ import { ground } from "./ground.ts";
 
 const SCHEMA = `
 create function take(k int) returns bool language sql as $$ select pg_try_advisory_lock(k) $$;
+create function job() returns bool language sql as $$ select pg_advisory_lock(6); select pg_advisory_unlock(6) $$;
 create function twice(n int) returns int language sql as $$ select 2 * n $$;
 select pg_advisory_lock(7)`;
 
@@ -20,6 +21,8 @@ for (const text of [...texts, "select 1"]) await own.query(text);
 const other = await new pg.Client(url).connect();
 await other.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'loser'");
 await own.query("select 1").catch(() => {});
+// The catalog is asked in the background. The open connection keeps the process alive until the error.
+if (/take/.test(texts)) await new Promise(() => {});
 await other.end();
 await own.end();`;
 
@@ -32,6 +35,8 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     ["Client", "listen news"],
     ["Client", "select pg_try_advisory_lock(1)"],
     ["Client", "select take(2)"],
+    ["Client", "select take(4)", "begin"],
+    ["Pool", "select take(5)"],
     ["Pool", "select pg_advisory_lock(3)"],
   ])("ends the process of a %s after %s", async (args) => {
     expect(await lose(args)).toMatchObject({ code: 1, stderr: expect.stringMatching(/terminat/) });
@@ -39,6 +44,8 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
 
   test.for([
     ["Client", "select twice(1)"],
+    ["Client", "select job()"],
+    ["Client", "begin", "listen news", "rollback"],
     ["Client", "create temp table mine ()"],
     ["Client", "select pg_try_advisory_lock(7)"],
     ["Client", "listen news", "unlisten news"],

@@ -17,6 +17,7 @@ create view entering as select enter('a');
 create table defaulted (tenant text default enter('a'));
 create function twice(n int) returns int language sql as $$ select 2 * n $$;
 create function subscribe() returns void language plpgsql as $$ begin listen news; end $$;
+create view waiting as select enter('a'), pg_advisory_xact_lock(4)::text;
 create sequence attempts;
 create function conflict_once() returns int language plpgsql as $$
   begin if nextval('attempts') = 1 then raise serialization_failure; end if; return 1; end $$`;
@@ -71,6 +72,17 @@ describe.skipIf(whyNoCluster() !== undefined)("a client of a single server", () 
     await expect(client.query(TENANT)).rejects.toThrow(/lost|terminat|not queryable/i);
   });
 
+  test.each([1, 2])("does not retry a read whose view sets state (servers: %i)", async (count) => {
+    const client = await new Client(count === 1 ? single() : at.holdfast()).connect();
+    await at.other.query("select pg_advisory_lock(4)");
+    const outcome = client.query("table waiting").catch((error) => error);
+    await until(() => valueOf(at.other, "select true from pg_locks where not granted"), {
+      what: "the read to wait",
+    });
+    await at.other.query(`${KILL}; select pg_advisory_unlock(4)`);
+    expect(await outcome).toBeInstanceOf(Error);
+  });
+
   test("goes on with its settings after it has lost a connection without other state", async () => {
     const client = await new Client(single()).connect();
     await client.query("set app.tenant = 'b'");
@@ -81,7 +93,7 @@ describe.skipIf(whyNoCluster() !== undefined)("a client of a single server", () 
   });
 
   test("is replaced in its pool after a loss, so that the connect hook runs again", async () => {
-    const pool = new Pool(single(), { onConnect: (one) => one.query("select enter('a')") });
+    const pool = new Pool(single()).on("connect", (one) => void one.query("select enter('a')"));
     await pool.query("select 1");
     const reported = once(pool, "error");
     await at.other.query(KILL);
