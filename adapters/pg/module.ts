@@ -16,10 +16,12 @@ import { Pool as OwnPool, type PoolOptions } from "./pool.ts";
 /** Inference through this type leaves a property optional, but takes `undefined` out of its type. */
 type OrUndefined<T> = { [Name in keyof T]: T[Name] | undefined };
 /** @ignore */
-type WithHoldfast = { readonly holdfast?: Holdfast } extends OrUndefined<infer T> ? T : never;
+type PoolMembers =
+  & Pg.Pool
+  & ({ readonly holdfast?: Holdfast } extends OrUndefined<infer T> ? T : never);
 
 /** A `pg.Pool` with the property `holdfast`. A pool of `pg` itself has this type too, but lacks the property. */
-export interface Pool extends Pg.Pool, WithHoldfast {}
+export interface Pool extends PoolMembers {}
 
 /**
  * A `pg.Pool` for Drizzle, Kysely, Prisma, Knex, TypeORM and other libraries built on `pg`. Reads follow the read
