@@ -111,7 +111,11 @@ describe.skipIf(missing).each([
 
   test.each(LEAVING)("nothing stays of %s", async (text) => {
     const { error, next } = await run(text);
-    expect(next).toEqual(CLEAN);
+    // The exception: behind a pooler, holdfast/pg takes advisory locks as pg does.
+    const locks = Number(
+      api === "pg" && way === "pooled" && !error && text.includes("advisory_lock"),
+    );
+    expect(next).toEqual([{ ...CLEAN[0], locks }]);
     if (way === "direct") expect(error).toBeUndefined();
     else if (error) expect(error).toMatchObject({ code: "USAGE" });
   });
