@@ -384,7 +384,7 @@ export class ClientSession implements HoldingClient {
     if (!isLost || applied.local?.hasClosed) return;
     const isPrerequisite = plan.control?.movesBoundary || needs.commands?.some(Boolean) ||
       hasEffects(needs.effects);
-    if (isPrerequisite || state.isNeeded) return this.#loseWith(plan, error);
+    if (isPrerequisite || state.isNeeded && reservation) return this.#loseWith(plan, error);
     own.unreserve();
     const isAnswered = own.lease && isHoldfastError(error) && error.sqlState !== undefined;
     if (!isAnswered && needs.names.length > 0) own.mayHaveLost(needs.names, error);

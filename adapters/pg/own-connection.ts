@@ -308,7 +308,7 @@ export class OwnConnection extends LeaseOwner {
     if (lease === undefined || endpoint === undefined) return false;
     const { usable, endedBy } = lease.connection;
     const hasUse = this.stays || state.unchecked.size > 0 || state.isPresent;
-    const mayRemain = ["idle", "lifetime", "retired", "recovery"].includes(because);
+    const mayRemain = ["idle", "lifetime", "retired", "recovery", "only reads"].includes(because);
     if (usable && mayRemain && (hasUse || this.isBusy)) {
       this.#isOutdated ||= because !== "idle" || this.pool?.watch.isPaused?.() === true;
       return true;

@@ -29,11 +29,14 @@ export abstract class LeaseOwner implements Owner {
 
   abstract keeps(because: CloseReason): boolean;
 
+  /** With `frees`, gives up the idle connection unless the owner needs its session. */
+  abstract check(frees: boolean): Promise<void>;
+
   /** As `Pool.acquire`. If a health check is using the connection, the attempt waits for it. */
   acquire(waiter: OwnWaiter, now: number): Lease | undefined {
     const { pool, operation } = waiter;
     // The server behind the address may have changed, and the retry would fail as the first attempt did.
-    if (operation.attempts > 1 && this.isRetired) this.cut();
+    if (operation.attempts > 1 && this.isRetired) void this.check(true);
     const lease = pool === this.pool ? pool.takeValidated(now, this) : undefined;
     if (lease !== undefined) return heldBy(lease, waiter, now);
     if (pool !== this.pool) return pool.acquire(waiter, now);
