@@ -328,7 +328,8 @@ export class OwnConnection extends LeaseOwner {
       if (!this.isBusy && asks) this.#watching = this.#watchLoss(state.hasUncheckedCalls);
     }
     this.disown();
-    setImmediate(() => this.#client.reconsider());
+    // Before the next checkout, but after a reservation has reported its own loss.
+    (this.reservation ? setImmediate : queueMicrotask)(() => this.#client.reconsider());
     return false;
   }
 
