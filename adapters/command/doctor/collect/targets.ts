@@ -9,7 +9,7 @@ import { readOptions } from "../../../postgres/config/options.ts";
 import { isLoopback } from "../../../postgres/config/tls.ts";
 import { Logins } from "../../../postgres/connector/logins.ts";
 import { opener } from "../../../postgres/connector/open.ts";
-import { postgres } from "../../../postgres/mod.ts";
+import { postgres } from "../../../postgres/postgres.ts";
 import type { UrlHost } from "../facts.ts";
 import { type DoctorFinding, finding } from "../finding.ts";
 import { nameOfAddress } from "../format.ts";
