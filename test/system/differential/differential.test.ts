@@ -28,13 +28,6 @@ describe.for(TOPOLOGIES)("%s", (topology) => {
     });
     afterAll(() => servers[Symbol.asyncDispose]());
 
-    if (topology === "pgpool") {
-      test("a refusal as read-only leaves a client the state that a cast may have set", async () => {
-        const { differences } = await tryProgram({ servers, surface: "pool", seed: 387_545_124 });
-        expect(differences).toEqual([]);
-      });
-    }
-
     test.for(SURFACES)("%s", { timeout: 300_000 }, async (surface) => {
       const first = SEED + 1_000 * TOPOLOGIES.indexOf(topology);
       let hedged = 0;
@@ -50,3 +43,12 @@ describe.for(TOPOLOGIES)("%s", (topology) => {
     });
   });
 });
+
+test.skipIf(whyNoCluster() ?? whyNoPgpool())(
+  "a refusal as read-only leaves a client the state that a cast may have set",
+  async () => {
+    await using servers = await startServers("pgpool");
+    const { differences } = await tryProgram({ servers, surface: "pool", seed: 387_545_124 });
+    expect(differences).toEqual([]);
+  },
+);
