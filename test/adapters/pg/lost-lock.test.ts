@@ -20,16 +20,18 @@ if (kind === "Client") await own.connect();
 for (const text of [...texts, "select 1"]) await own.query(text);
 const other = await new pg.Client(url).connect();
 await other.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'loser'");
-await own.query("select 1").catch(() => {});
-// The catalog is asked in the background. The open connection keeps the process alive until the error.
-if (/take/.test(texts)) await new Promise(() => {});
-await other.end();
-await own.end();`;
+`;
+/** Without this, the other connection keeps the process alive until the error. */
+const GO_ON = `await own.query("select 1").catch(() => {}); await other.end(); await own.end();`;
 
 describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
   const at = ground(SCHEMA);
-  const lose = (args: string[]) =>
-    run("node", ["--input-type=module", "-e", PROGRAM, at.cluster.primary.url(), ...args], ROOT);
+  const lose = (args: string[], rest = "") =>
+    run(
+      "node",
+      ["--input-type=module", "-e", PROGRAM + rest, at.cluster.primary.url(), ...args],
+      ROOT,
+    );
 
   test.for([
     ["Client", "listen news"],
@@ -51,6 +53,6 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
     ["Client", "listen news", "unlisten news"],
     ["Pool", "select pg_advisory_lock(3)", "select pg_advisory_unlock(3)"],
   ])("leaves the process of a %s running after %s", async (args) => {
-    expect(await lose(args)).toMatchObject({ code: 0 });
+    expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
   });
 });
