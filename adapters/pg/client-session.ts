@@ -354,15 +354,16 @@ export class ClientSession implements HoldingClient {
 
   readonly #onResult = (outcome: RunResult): void => {
     const { own } = this, { plan, needs } = this.#running as Statement;
-    if (needs.runsCode && own.lease && plan.classification.intent === "read") this.written(false);
-    this.#afterStatement(needs);
+    const mayHaveWritten = needs.runsCode && plan.classification.intent === "read";
+    this.#afterStatement(needs, true);
+    if (mayHaveWritten && (own.lease || own.possibleLoss)) this.written(false);
     this.#settle?.(outcome);
   };
 
   readonly #onError = (error: Error): void => {
     const { script } = this.#carried, statement = this.#running as Statement;
     this.#noteFailure(statement, error);
-    this.#afterStatement(statement.needs);
+    this.#afterStatement(statement.needs, false);
     const { query_timeout: limitMs, redactErrors } = this.#group.options;
     if (limitMs && isTimeout(error)) {
       // The exact message of `pg`.
@@ -391,11 +392,11 @@ export class ClientSession implements HoldingClient {
   }
 
   /** After an abort, the client stays usable unless it had session state or a transaction. */
-  #afterStatement(needs: SessionNeeds): void {
+  #afterStatement(needs: SessionNeeds, hasSucceeded: boolean): void {
     const { own, own: { state } } = this;
     this.#running = this.#carried.script = undefined;
     this.#cancel.unfollow();
-    own.finish(needs);
+    own.finish(needs, hasSucceeded);
     if (this.#loss !== undefined) return;
     if (this.#cancel.isAborted) {
       if (state.isNeeded) {
@@ -416,7 +417,7 @@ export class ClientSession implements HoldingClient {
     if (!wasOpen && control?.leavesOpen === true) this.#listener.beginFailed();
   }
 
-  lostState(error: Error, fatal: Error | undefined, endsTransaction = false): void {
+  lostState(error: Error, fatal?: Error, endsTransaction = false): void {
     // Nothing else would tell the application that it hears no notifications, or that another process has its lock.
     const mustBeHeard = this.own.state.locks && !this.#group.session.client.closed;
     const report = (): void => this.#listener.lost(fatal, mustBeHeard);

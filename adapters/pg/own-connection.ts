@@ -55,7 +55,7 @@ export interface HoldingClient {
   /** A write was committed on the reserved connection, or may have been. */
   readonly written: (isDoubtful: boolean) => void;
   /** Called when a session with state is lost. `fatal` is the server's error. */
-  lostState(error: Error, fatal: Error | undefined): void;
+  lostState(error: Error, fatal?: Error): void;
   /** Called between statements, when the session has turned out to have state, or is lost. */
   reconsider(): void;
 }
@@ -260,20 +260,21 @@ export class OwnConnection extends LeaseOwner {
 
   readonly #onSent = (endpoint: HealthEndpoint, lease: Lease): Promise<void> | undefined => {
     const takes = this.#takes, { connection } = lease;
-    if (lease !== this.lease && (takes === "any" || connection.transactionState !== undefined)) {
+    if (takes === "any" ? lease !== this.lease : connection.transactionState !== undefined) {
       this.#sent = endpoint.member.role === "replica" ? undefined : [endpoint, lease];
       const isTaken = takes === "primary" ? this.#sent && !this.state.isPresent : takes;
-      if (isTaken) this.take(endpoint, lease);
+      if (isTaken && lease !== this.lease) this.take(endpoint, lease);
     }
     const loss = this.possibleLoss;
     return loss && connection.usable ? this.#confirmNoLoss(loss, lease) : undefined;
   };
 
-  /** A statement has ended. */
-  finish(needs: SessionNeeds): void {
+  /** A statement has ended. Even after a success the connection may be gone, if its end came with the answer. */
+  finish(needs: SessionNeeds, hasSucceeded: boolean): void {
     if (this.lease !== undefined) this.state.noteRun(needs);
     else if (this.#sent && this.#takes === "socket") {
       this.mayHaveLost(needs.names, new Error(LOST));
+      if (hasSucceeded && !this.#isEnded) this.#watching = this.#watchLoss(needs.runsCode);
     }
     this.#sent = this.running = undefined;
     this.isBusy = false;
@@ -296,6 +297,8 @@ export class OwnConnection extends LeaseOwner {
     const mayBeOpen = this.stays && this.lease && !this.lease.connection.transactionState;
     if (this.applied.local?.hasClosed) state.sets = state.holds = state.locks = false;
     if (!state.isPresent && !mayBeOpen) return this.unreserve();
+    // The reservation would report it only after the pool has handed the client out again.
+    if (this.lease?.connection.usable === false) return this.#client.lostState(new Error(LOST));
     if (state.mayHaveFreedResources && (isReleased || state.locks || group.lacksConnections)) {
       const native = { protocol: "unnamed" } as const;
       void state.checkResources((text) => reservation.run<RawRow>({ text, params: [], native }))
@@ -304,7 +307,7 @@ export class OwnConnection extends LeaseOwner {
   }
 
   keeps(because: CloseReason): boolean {
-    const { state, lease, endpoint } = this;
+    const { state, lease, endpoint, running } = this;
     if (lease === undefined || endpoint === undefined) return false;
     const { usable, endedBy } = lease.connection;
     const hasUse = this.stays || state.unchecked.size > 0 || state.isPresent;
@@ -314,19 +317,19 @@ export class OwnConnection extends LeaseOwner {
       return true;
     }
     const error = diedIdle(endpoint, endedBy)("no"), fatal = toFatalError(endedBy, error);
-    // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
-    const { running } = this;
-    if (running && (running.isPlainRead || this.applied.isOnSession)) state.noteRun(running);
     if (state.isPresent && !this.reservation) {
       this.mayHaveLost([], error, fatal);
       this.#hasLostState = true;
       this.#client.lostState(error, fatal);
     } else if (state.unchecked.size > 0 && !this.#isEnded) {
       this.mayHaveLost([...state.unchecked], error, fatal);
-      // The question would wake a database that has just gone to sleep.
-      const asks = state.hasUncheckedCalls || !endpoint.connector.scalesToZero;
-      if (!this.isBusy && asks) this.#watching = this.#watchLoss(state.hasUncheckedCalls);
+      // A retry asks by itself, and the question would wake a database that has just gone to sleep.
+      const asks = state.hasUncheckedCalls || !this.isBusy && !endpoint.connector.scalesToZero;
+      if (asks) this.#watching = this.#watchLoss(state.hasUncheckedCalls);
     }
+    // What a retry sets would not last: that of a read is rolled back, and carried settings would hide the value.
+    const isUndone = running?.isPlainRead || this.applied.isOnSession;
+    if (isUndone && running?.names.length) this.mayHaveLost(running.names, error, fatal);
     this.disown();
     // Before the next checkout, but after a reservation has reported its own loss.
     (this.reservation ? setImmediate : queueMicrotask)(() => this.#client.reconsider());
@@ -412,12 +415,15 @@ export class OwnConnection extends LeaseOwner {
     super.disown();
   }
 
-  /** Tells an idle client of a lost lock or channel, which no later statement may be there to report. */
+  /** Tells the client of a lost lock or channel, which no later statement may be there to report. */
   async #watchLoss(persists: boolean): Promise<void> {
-    const { session, catalog } = this.#group;
+    const { session, catalog } = this.#group, { possibleLoss: loss, isBusy } = this;
     await sleep(0, undefined, { ref: false });
-    for (let loss; (loss = this.possibleLoss) && !session.client.closed;) {
-      if (this.#judge(loss, await catalog.lookUp(loss.names)) || !persists) return;
+    while (loss && this.possibleLoss && !session.client.closed) {
+      const effects = await catalog.lookUp(loss.names);
+      // During a statement the cause may be a timeout, for which other state raises no `error` event.
+      if (!isBusy || effects?.locks) this.#judge(loss, effects);
+      if (effects || !persists) return;
       await sleep(RETRY_MS, undefined, { ref: false });
     }
   }

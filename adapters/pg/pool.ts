@@ -139,6 +139,11 @@ export class Pool extends pg.Pool {
   /** Adds the pool's listeners, ahead of those that the application has added by now. */
   #followClients(group: ClientGroup): void {
     const checkouts = this.#checkouts = new Checkouts(this, group);
+    const reportLateLoss = (client: PoolClient): void => {
+      const connection = connectionOf(client);
+      if (connection === undefined || connection.membership.session.isOver) return;
+      connection.reportLater = (fatal) => this.emit("error", terminated(client, fatal), client);
+    };
     this.prependListener("connect", (client: PoolClient) => {
       const connection = connectionOf(client);
       if (connection === undefined) return;
@@ -147,9 +152,7 @@ export class Pool extends pg.Pool {
       // A client's last statement may finish after the client's release, too late for the `release` listener below to
       // remove the client. `leavePool` lets the client remove itself.
       connection.leavePool = () => {
-        if (!connection.membership.session.isOver) {
-          connection.reportLater = (fatal) => this.emit("error", terminated(client, fatal), client);
-        }
+        reportLateLoss(client);
         checkouts.removeIdle(client);
       };
     });
@@ -164,6 +167,7 @@ export class Pool extends pg.Pool {
       const action = error ? "remove" : connectionOf(client)?.release() ?? "keep";
       // `pg.Pool` removes a released client that has `_ending` set.
       if (action !== "keep") Object.assign(client, { _ending: true });
+      if (action === "remove" && !error) reportLateLoss(client);
       if (action === "lost") setImmediate(() => this.emit("error", terminated(client), client));
     });
     checkouts.followSuspension();

@@ -45,8 +45,11 @@ export abstract class LeaseHolder {
   /** Calls `onEnd` if the connection is lost before `setBusy`, or is still idle at the time `until`. */
   protected setIdle(until: number, onEnd: (isTimeout?: boolean) => void): void {
     if (this.lease === undefined) return;
+    const { connection } = this.lease;
     this.#onIdleEnd = onEnd;
-    this.lease.connection.onLost = () => onEnd();
+    connection.onLost = () => onEnd();
+    // Its end came with the last answer, while nobody listened. The caller gets that answer first.
+    if (!connection.usable) this.clock.after(0, () => connection.onLost?.());
     this.#idleUntil = until;
     if (this.#idleTimer === undefined) this.#checkIdle();
   }

@@ -433,7 +433,7 @@ export class Reservation extends ConnectionHolder<ReserveTerms> {
 
   /** To be idle is the purpose of a connection that listens or holds a lock: no default idle timeout applies to it. */
   #watchIdle(): void {
-    const { endpoint, connection } = this;
+    const { endpoint } = this, connection = this.lease?.connection;
     if (this.#isBusy || endpoint === undefined || connection === undefined) return;
     const limitMs = this.terms.idleTimeoutMs ?? (this.#listens || this.#locks ? Infinity : IDLE_MS);
     const until = limitMs === Infinity ? limitMs : this.clock.now() + limitMs;

@@ -1,14 +1,17 @@
 /** A lost lock or channel ends a process that has no `error` listener, as with `pg`. No other loss does. */
 
 import { describe, expect, test } from "vitest";
+import { postgres } from "../../../adapters/postgres/mod.ts";
 import { ROOT, run } from "../../../scripts/step.ts";
-import { whyNoCluster } from "../../support/cluster/mod.ts";
+import { until, whyNoCluster } from "../../support/cluster/mod.ts";
 import { ground } from "./ground.ts";
 
 const SCHEMA = `
 create function take(k int) returns bool language sql as $$ select pg_try_advisory_lock(k) $$;
 create function job() returns bool language sql as $$ select pg_advisory_lock(6); select pg_advisory_unlock(6) $$;
 create function twice(n int) returns int language sql as $$ select 2 * n $$;
+create function wait_for(k int) returns void language sql as $$ select pg_advisory_lock(k) $$;
+create function enter() returns text language sql as $$ select set_config('app.tenant', 'north', false) $$;
 select pg_advisory_lock(7)`;
 
 const PROGRAM = `
@@ -55,4 +58,33 @@ describe.skipIf(whyNoCluster() !== undefined)("a lost connection", () => {
   ])("leaves the process of a %s running after %s", async (args) => {
     expect(await lose(args, GO_ON)).toMatchObject({ code: 0 });
   });
+
+  /** The pool's client after `first`, and after a timeout has closed its connection. */
+  async function timedOut(first: string) {
+    const endpoints = [{ id: "main", connector: postgres(at.cluster.primary.url()) }];
+    const pool = at.pool({ query_timeout: 1_000 }, { endpoints }), client = await pool.connect();
+    const errors: Error[] = [];
+    client.on("error", (error) => errors.push(error));
+    pool.on("error", (error) => errors.push(error));
+    await client.query(first);
+    await expect(client.query("select wait_for(7)")).rejects.toThrow("Query read timeout");
+    return { pool, client, errors };
+  }
+
+  test("by a timeout is reported if a function had taken a lock", async () => {
+    const { client, errors } = await timedOut("select take(8)");
+    expect(await until(() => errors[0], { what: "an error event" })).toBeInstanceOf(Error);
+    client.release();
+  });
+
+  test.for(["select twice(1)", "select enter()"])(
+    "by a timeout is not reported after %s",
+    async (first) => {
+      const { pool, client, errors } = await timedOut(first);
+      client.release();
+      await pool.query("select pg_sleep(0.3)");
+      await pool.end();
+      expect(errors).toEqual([]);
+    },
+  );
 });
